@@ -54,6 +54,23 @@ def split_at_keyframes(
     source.raise_deferred()
 
 
+def group_start_of_shots(intervals: Iterable[KeyframeInterval], count: int) -> Iterator[list[KeyframeInterval]]:
+    """Yields the first *count* intervals of each shot together, and all others one by one."""
+    group: list[KeyframeInterval] = []
+    source = DeferredErrors(intervals)
+    for interval in source:
+        if group and not interval.links:
+            yield group
+            group = []
+        group.append(interval)
+        if group[0].links or len(group) == count:
+            yield group
+            group = []
+    if group:
+        yield group
+    source.raise_deferred()
+
+
 def masks_agree(
     start: ProbMap,
     end: ProbMap,

@@ -23,6 +23,7 @@ from gsanet.segment.inference.frames import FlowLink, FrameInfo, FrameState
 from gsanet.segment.inference.keyframes import (
     KeyframeInterval,
     flows_to_keyframes,
+    group_start_of_shots,
     interpolate_maps,
     masks_agree,
     split_at_keyframes,
@@ -34,7 +35,6 @@ from gsanet.segment.inference.neighbors import with_neighbors
 from gsanet.segment.inference.still_parts import still_pixels
 from gsanet.segment.inference.warping import FlowLinker, warp
 from gsanet.utils.masks import THRESHOLD
-from gsanet.utils.threads import DeferredErrors
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.clip import Frame
 from gsanet.video.resize import resize
@@ -90,11 +90,6 @@ def propagate(
         threshold: minimum probability of a pixel in these masks.
         timer: for the stages ``refine`` and ``smooth``.
     """
-    marked = {*given, *clicks}
-    """Key frames, whatever their number is."""
-    maps = np.zeros((0, 0, 0), np.float32)
-    waiting: list[KeyframeInterval] = []
-    """The first key frames of a shot, until their maps are revised."""
 
     def fill(between: Sequence[FrameState], links: Sequence[FlowLink], start: Maps, end: Maps) -> Iterator[Maps]:
         if not between:
@@ -114,51 +109,46 @@ def propagate(
         yield in_middle
         yield from fill(between[middle + 1 :], links[middle + 1 :], in_middle, end)
 
-    def finish(interval: KeyframeInterval, start: Maps, end: Maps) -> Iterator[tuple[FrameState, Maps]]:
-        yield from zip(interval.between, fill(interval.between, interval.links, start, end), strict=True)
-        yield interval.keyframe, end
-
-    def segment_start(shot: Sequence[KeyframeInterval]) -> Iterator[tuple[FrameState, Maps]]:
-        """Segments the start of a shot. Its maps are revised from the last one to the first."""
-        nonlocal maps
-        revised: list[Maps] = []
+    prompted = {*given, *clicks}
+    intervals = split_at_keyframes(frames, lambda frame: frame.is_keyframe or frame.info.index in prompted)
+    start = np.zeros((0, 0, 0), np.float32)
+    for group in group_start_of_shots(intervals, 1 if prompted else follower.revised):
         with timer("refine"):
-            forward = [total_forward_flow(interval.links) for interval in shot[1:]]
-            agree_on_object(shot, forward)
-            for interval in shot:
-                image, previous = image_of(interval.keyframe.info), revised[-1] if revised else maps
-                revised.append(follow(follower, interval.keyframe, image, previous, interval.links))
-            for number in reversed(range(len(shot) - 1)):
-                later, _ = forward[number].warp(revised[number + 1][0])
-                revised[number] = follower.revise(number, revised[number][0], later)[None]
-        for interval, start, end in zip(shot, [maps, *revised], revised, strict=False):
-            yield from finish(interval, start, end)
-        maps = revised[-1]
+            segmented = _segment_keyframes(group, follower, start, given, clicks, image_of)
+        while group:  # frees each interval as soon as possible
+            interval, end = group.pop(0), segmented.pop(0)
+            yield from zip(interval.between, fill(interval.between, interval.links, start, end), strict=True)
+            yield interval.keyframe, end
+            start = end
 
-    intervals = DeferredErrors(
-        split_at_keyframes(frames, lambda frame: frame.is_keyframe or frame.info.index in marked)
-    )
-    for interval in intervals:
-        keyframe, links, previous = interval.keyframe, interval.links, maps
-        if waiting and not links:
-            yield from segment_start(waiting)
-            waiting = []
-        if not marked and (waiting or not links):
-            waiting.append(interval)
-            if len(waiting) == follower.revised:
-                yield from segment_start(waiting)
-                waiting = []
-            continue
-        if keyframe.info.index in given:
-            maps = given[keyframe.info.index]
+
+def _segment_keyframes(
+    group: Sequence[KeyframeInterval],
+    follower: ObjectFollower,
+    maps: Maps,
+    given: Mapping[int, Maps],
+    clicks: Mapping[int, Sequence[Click]],
+    image_of: ImageOf,
+) -> list[Maps]:
+    """Maps (K,h,w) of consecutive key frames. Several are the start of a shot, and are revised from last to first.
+
+    Args:
+        maps: of the key frame before them.
+    """
+    forward = [total_forward_flow(interval.links) for interval in group[1:]]
+    agree_on_object(group, forward)
+    segmented = []
+    for interval in group:
+        info = interval.keyframe.info
+        if info.index in given:
+            maps = given[info.index]
         else:
-            with timer("refine"):
-                image = image_of(keyframe.info)
-                maps = follow(follower, keyframe, image, previous, links, clicks.get(keyframe.info.index, ()))
-        yield from finish(interval, previous, maps)
-    if waiting:
-        yield from segment_start(waiting)
-    intervals.raise_deferred()
+            maps = follow(follower, interval.keyframe, image_of(info), maps, interval.links, clicks.get(info.index, ()))
+        segmented.append(maps)
+    for number in reversed(range(len(forward))):
+        later, _ = forward[number].warp(segmented[number + 1][0])
+        segmented[number] = follower.revise(number, segmented[number][0], later)[None]
+    return segmented
 
 
 def propagate_without_delay(
