@@ -8,22 +8,54 @@ from gsanet.data.refiner_views import View
 from gsanet.data.sample import SampleSpec
 
 SIZE = (84, 112)
+NOTHING = np.zeros(SIZE, np.uint8)
+
+
+def box(left, right):
+    mask = NOTHING.copy()
+    mask[20:60, left:right] = 255
+    return mask
+
+
+def samples(masks, *, step, held=NOTHING, confusable=NOTHING, has_copy=False):
+    """Yields the true mask, the mask to correct and the earlier masks. Step 0 has no earlier frames, step 1 has one."""
+    masks = np.stack(masks)
+    image = np.where(masks.any(0)[..., None], np.uint8(200), np.uint8(50)).repeat(3, -1)
+    view = View(image, masks, masks.max(0), held, confusable, np.uint8([has_copy]), np.zeros((48, 2), np.float16))
+    dataset = RefinerDataset([[view, view]])
+    for index in range(100):
+        sample = dataset[SampleSpec((0, step, index), (0, 0), SIZE)]
+        truth = sample.mask[0, 0].numpy().repeat(2, 0).repeat(2, 1)
+        yield truth, sample.image[0, 3].numpy(), sample.memory_masks[0].numpy()
+
+
+def covers(mask, part):
+    return bool(np.median(mask[part > 0]) >= 127)
 
 
 @pytest.mark.parametrize("has_copy", [True, False])
 def test_the_mask_tells_similar_objects_apart(has_copy):
-    """It is never unknown, and never includes the other object."""
-    masks = np.zeros((2, *SIZE), np.uint8)
-    masks[0, 20:60, 10:40] = masks[1, 20:60, 70:100] = 255
-    image = np.where(masks.any(0)[..., None], np.uint8(200), np.uint8(50)).repeat(3, -1)
-    view = View(
-        image, masks, masks.max(0), np.zeros_like(masks[0]), np.uint8([has_copy]), np.zeros((48, 2), np.float16)
-    )
-    dataset = RefinerDataset([[view, view]])
-    confused = 0
-    for index in range(0, 200, 4):  # a step without earlier frames
-        sample = dataset[SampleSpec((0, 0, index), (0, 0), SIZE)]
-        truth, mask = (array.numpy()[0] for array in (sample.mask[0], sample.image[:, 3]))
-        number = int(truth[:, SIZE[1] // 4 :].any())
-        confused += bool(np.median(mask[masks[1 - number] > 0]) >= 127)
-    assert (confused == 0) == has_copy
+    """It is never unknown, and hardly ever includes the other object."""
+    masks = [box(10, 40), box(70, 100)]
+    found = samples(masks, step=0, has_copy=has_copy)
+    confused = sum(covers(mask, masks[covers(truth, masks[0])]) for truth, mask, _ in found)
+    assert confused < 5 if has_copy else confused > 20
+
+
+def test_earlier_frames_decide_whether_a_held_object_belongs_to_the_object():
+    held = box(50, 70)
+    found = [
+        (covers(truth, held), covers(mask, held), covers(earlier[0], held))
+        for truth, mask, earlier in samples([box(10, 50)], step=1, held=held)
+        if truth.any()
+    ]
+    truth, mask, earlier = np.transpose(found)
+    assert 0.5 < truth.mean() < 0.9
+    assert (earlier == truth).mean() > 0.9 and (mask == truth).mean() < 0.8
+
+
+def test_wrong_parts_of_a_mask_have_no_sharp_outline():
+    shadow = box(50, 90)
+    masks = [mask for _, mask, _ in samples([box(10, 50)], step=0, confusable=shadow) if np.ptp(mask)]
+    steps = [np.median(np.abs(np.diff(mask[20:60, 89:91].astype(int)))) for mask in masks if covers(mask, shadow)]
+    assert len(steps) > 20 and max(steps) < 128

@@ -12,18 +12,18 @@ from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import Mask
 
 
-def add_mask_errors(rng: np.random.Generator, image: ImageArray, mask: Mask) -> ProbMap:
-    """Returns the true *mask* (h,w) of an *image* (h,w,3) as a soft mask with random errors."""
-    soft = mask.astype(np.float32)
+def add_mask_errors(rng: np.random.Generator, image: ImageArray, probability: Mask | ProbMap) -> ProbMap:
+    """Returns a mask or a map (h,w) of an *image* (h,w,3) as a soft mask with random errors."""
+    soft, mask = probability.astype(np.float32), probability > 0.5
     if not mask.any():
         return soft
     side = float(np.sqrt(mask.sum()))
-    colors = cv2.GaussianBlur(cv2.cvtColor(image, cv2.COLOR_RGB2LAB), (5, 5), 0).astype(np.float32)
+    colors = cv2.GaussianBlur(cv2.cvtColor(image, cv2.COLOR_RGB2YCrCb), (5, 5), 0).astype(np.float32)
     for _ in range(rng.choice(4, p=[0.3, 0.35, 0.2, 0.15])):
         lost = _part_of_object(rng, colors, mask, side) & mask
         if lost.sum() <= 0.75 * mask.sum():
             soft[lost] = rng.uniform(0, 0.45)
-    near = cv2.dilate(mask.astype(np.uint8), np.ones((3, 3)), iterations=max(1, int(side / 4))) > 0
+    near = cv2.dilate(mask.astype(np.uint8), np.ones((3, 3), np.uint8), iterations=max(1, int(side / 4))) > 0
     for _ in range(rng.choice(3, p=[0.5, 0.35, 0.15])):
         outside = ~mask & (near if rng.random() < 0.7 else True)
         if outside.any():
@@ -33,6 +33,11 @@ def add_mask_errors(rng: np.random.Generator, image: ImageArray, mask: Mask) -> 
                 added &= _same_color(rng, colors, center)
             soft[added & ~mask] = rng.uniform(0.5, 1)
     return _blur(rng, _change_outline(rng, soft, side), side)
+
+
+def less_certain(probability: NDArray[np.float32]) -> NDArray[np.float32]:
+    """Maps with half of their certainty. The network then decides by its memory where the two disagree."""
+    return np.float32(0.25) + np.float32(0.5) * probability
 
 
 CLICK_RADIUS = 0.015
@@ -120,18 +125,20 @@ def _limb(rng: np.random.Generator, mask: Mask, side: float) -> Mask:
 
 
 def _same_color(rng: np.random.Generator, colors: NDArray[np.float32], center: tuple[int, int]) -> Mask:
-    return np.abs(colors - colors[center]).sum(-1) < rng.uniform(20, 70)
+    return np.abs(colors - colors[center]) @ np.ones(3, np.float32) < rng.uniform(20, 70)  # faster than sum()
 
 
 def _change_outline(rng: np.random.Generator, soft: ProbMap, side: float) -> ProbMap:
-    """Removes thin parts, and moves the outline inward or outward."""
+    """Removes thin parts, moves the outline inward or outward, and bends it as wrong optical flow does."""
     if rng.random() < 0.5:
         opened = cv2.morphologyEx(soft, cv2.MORPH_OPEN, _disk(int(rng.uniform(1, 1 + side * 0.04))))
         soft = np.minimum(soft, opened + np.float32(rng.uniform(0, 0.3)))
     radius = int(rng.integers(-4, 5) * side / 120)
     if radius:
         soft = (cv2.dilate if radius > 0 else cv2.erode)(soft, _disk(abs(radius)))
-    return soft
+    moves = rng.normal(0, side * rng.uniform(0, 0.025), (7, 7, 2)).astype(np.float32)
+    pixels = np.indices(soft.shape[::-1], np.float32).T + cv2.resize(moves, soft.shape[::-1])
+    return np.asarray(cv2.remap(soft, pixels, None, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE), np.float32)
 
 
 def _disk(radius: int) -> NDArray[np.uint8]:

@@ -1,5 +1,6 @@
 """Training dataset of the network that corrects masks and follows objects."""
 
+from collections.abc import Sequence
 from typing import NamedTuple
 
 import numpy as np
@@ -8,7 +9,7 @@ from numpy.typing import NDArray
 from torch import Tensor
 from torch.utils.data import Dataset
 
-from gsanet.data.mask_errors import add_mask_errors, click_on_errors, draw_clicks
+from gsanet.data.mask_errors import add_mask_errors, click_on_errors, draw_clicks, less_certain
 from gsanet.data.refiner_views import View, ViewStore
 from gsanet.data.sample import SampleSpec
 from gsanet.utils.types import ProbMap
@@ -24,7 +25,7 @@ OTHER_OBJECT = 0.4
 PREDICTED = 0.25
 """Share of the masks that the image model has predicted. The others are true masks with random errors."""
 
-UNKNOWN = 0.25
+UNKNOWN = 0.2
 """Share of the samples without a mask. Without earlier frames and clicks, their object is the prominent one."""
 
 HIDDEN = 0.08
@@ -33,14 +34,29 @@ HIDDEN = 0.08
 CLICKED = 0.2
 """Probability of clicks on the errors of the mask."""
 
-EXACT = 0.5
+EXACT = 0.7
 """Share of earlier frames whose mask is the true one. The others have random errors."""
 
-SHADOW_INCLUDED = 0.7
-"""Share of the masks that include the dark place beside the object."""
+CONFUSED = 0.7
+"""Share of the masks that include :attr:`~gsanet.data.refiner_views.View.confusable`."""
 
-SHADOW_REMEMBERED = 0.7
+CONFUSION_REMEMBERED = 0.5
 """Share of these samples whose earlier masks include it, too."""
+
+BYSTANDER = 0.2
+"""Share of the masks that include another object."""
+
+WITH_HELD = 0.7
+"""Probability that :attr:`~gsanet.data.refiner_views.View.held` is a part of the prominent object."""
+
+WITH_OTHER = 0.15
+"""Probability that a distractor is a part of the prominent object, if earlier frames show it."""
+
+HELD_WRONG = 0.35
+"""Share of the masks that contradict the earlier frames about the held object. The earlier frames are right."""
+
+LESS_CERTAIN = 0.7
+"""Share of the masks that have half of their certainty if there are earlier frames, as in a clip."""
 
 SIMILAR_REMEMBERED = 0.2
 """Share of earlier masks that include an object that looks like the right one."""
@@ -63,6 +79,19 @@ class RefinerSample(NamedTuple):
     """uint8 (K,1,h/2,w/2): true mask"""
 
 
+class _Object(NamedTuple):
+    """The object of a sample, which may have several parts."""
+
+    numbers: list[int]
+    """Of its masks in a view. The first one is the main part."""
+    with_held: bool = False
+
+    def mask(self, view: View) -> Mask:
+        """Its pixels in a view, (h,w)."""
+        mask: Mask = view.masks[self.numbers].max(0) > 0
+        return mask | (view.held > 0) if self.with_held else mask
+
+
 class RefinerDataset(Dataset[RefinerSample]):
     """Masks with errors, the true masks, and earlier frames."""
 
@@ -73,28 +102,22 @@ class RefinerDataset(Dataset[RefinerSample]):
         rng = np.random.default_rng(spec.seed)
         count = MEMORY[spec.seed[1] % len(MEMORY)]
         views = self.views[spec.items[0]]
-        order = rng.permutation(len(views))
-        target, others = views[order[0]], [views[i] for i in order[1:]]
-        earlier = [others[i % len(others)] for i in range(count)]
-        clicked = rng.random() < CLICKED
-        number = 0
-        if (count or clicked) and len(target.masks) > 1 and rng.random() < OTHER_OBJECT:
-            number = int(rng.integers(1, len(target.masks)))
-        truth = target.masks[number] > 0
+        target, *others = (views[i] for i in rng.permutation(len(views)))
         hidden = bool(count) and rng.random() < HIDDEN
         if hidden:  # these frames are of another video
-            views = self.views[spec.items[1]]
-            earlier = [views[i % len(views)] for i in range(count)]
-            truth, number = np.zeros_like(truth), 0
-        mask = self._mask(rng, target, number, truth, hidden)
-        includes_shadow = number == 0 and not hidden and rng.random() < SHADOW_INCLUDED
-        if includes_shadow:
-            mask = _include_shadow(rng, mask, target)
-        clicks = click_on_errors(rng, mask, truth) if clicked and not hidden else np.zeros(truth.shape, np.int8)
+            others = self.views[spec.items[1]]
+        earlier = [others[i % len(others)] for i in range(count)]
+        clicked = not hidden and rng.random() < CLICKED
+        chosen = _Object([0], True) if hidden else _choose_object(rng, target, bool(count), clicked)
+        truth = chosen.mask(target) & (not hidden)
+        confused = chosen.numbers[0] == 0 and not hidden and rng.random() < CONFUSED
+        mask = _mask_to_correct(rng, target, chosen, earlier, hidden=hidden, confused=confused)
+        confused = confused and rng.random() < CONFUSION_REMEMBERED
+        earlier_masks = [_earlier_mask(rng, view, chosen, confused=confused) for view in earlier]
+        if count and rng.random() < LESS_CERTAIN:
+            mask = less_certain(mask)
+        clicks = click_on_errors(rng, mask, truth) if clicked else np.zeros(truth.shape, np.int8)
         mask = draw_clicks(mask, clicks)
-        earlier_masks = [self._earlier_mask(rng, view, number) for view in earlier]
-        if includes_shadow and rng.random() < SHADOW_REMEMBERED:
-            earlier_masks = [_include_shadow(rng, *pair) for pair in zip(earlier_masks, earlier, strict=True)]
         size = truth.shape
         return RefinerSample(
             torch.from_numpy(np.dstack([target.image, _to_uint8(mask)])).permute(2, 0, 1)[None],
@@ -105,34 +128,52 @@ class RefinerDataset(Dataset[RefinerSample]):
             torch.from_numpy(resize(truth.astype(np.uint8) * np.uint8(255), (size[0] // 2, size[1] // 2)))[None, None],
         )
 
-    @staticmethod
-    def _mask(rng: np.random.Generator, view: View, number: int, truth: Mask, hidden: bool) -> ProbMap:
-        """The mask to correct, (h,w) from 0 to 1."""
-        similar = None if hidden else view.similar_object(number)
-        if similar is not None:  # only the mask tells which object is meant
-            mask = add_mask_errors(rng, view.image, view.masks[number] > 0)
-            return np.where(similar, np.float32(max(0, rng.uniform(-0.2, 0.5))), mask)
+
+def _choose_object(rng: np.random.Generator, view: View, has_memory: bool, clicked: bool) -> _Object:
+    """The prominent object. Earlier frames and clicks can show another one, and earlier frames also two."""
+    with_held = rng.random() < WITH_HELD
+    if len(view.masks) > 1:
+        other = int(rng.integers(1, len(view.masks)))
+        if (has_memory or clicked) and rng.random() < OTHER_OBJECT:
+            return _Object([other])
+        if has_memory and not view.has_copy.any() and rng.random() < WITH_OTHER:
+            return _Object([0, other], with_held)
+    return _Object([0], with_held)
+
+
+def _mask_to_correct(
+    rng: np.random.Generator, view: View, chosen: _Object, earlier: Sequence[View], *, hidden: bool, confused: bool
+) -> ProbMap:
+    """The mask to correct, (h,w) from 0 to 1.
+
+    Wrong parts are blurred together with the right ones. A sharp outline would tell the network which ones are wrong.
+    """
+    number, remembers_held = chosen.numbers[0], any(other.held.any() for other in earlier)
+    similar = None if hidden else view.similar_object(number)
+    only_mask_tells = similar is not None or (view.held.any() and not (chosen.with_held or remembers_held or number))
+    if not only_mask_tells:
         if rng.random() < (0.5 if hidden else UNKNOWN):
-            return np.full(truth.shape, 0.5, np.float32)
+            return np.full(view.held.shape, 0.5, np.float32)
         if number == 0 and rng.random() < PREDICTED:
             return view.predicted.astype(np.float32) / np.float32(255)
-        mask = add_mask_errors(rng, view.image, view.masks[number] > 0)
-        if len(view.masks) > 1 and rng.random() < 0.2:  # a bystander is taken for a part of the object
-            other = view.masks[(number + 1) % len(view.masks)] > 0
-            mask[other] = np.maximum(mask[other], rng.uniform(0.4, 1))
-        return mask
-
-    @staticmethod
-    def _earlier_mask(rng: np.random.Generator, view: View, number: int) -> ProbMap:
-        mask = view.masks[min(number, len(view.masks) - 1)] > 0
-        similar = view.similar_object(number)
-        if similar is not None and rng.random() < SIMILAR_REMEMBERED:
-            mask |= similar
-        return mask.astype(np.float32) if rng.random() < EXACT else add_mask_errors(rng, view.image, mask)
+    if remembers_held and rng.random() < HELD_WRONG:
+        chosen = chosen._replace(with_held=not chosen.with_held)
+    mask = chosen.mask(view).astype(np.float32)
+    if similar is not None:
+        mask[similar] = max(0, rng.uniform(-0.2, 0.5))
+    elif len(view.masks) > 1 and rng.random() < BYSTANDER:
+        mask[view.masks[(number + 1) % len(view.masks)] > 0] = rng.uniform(0.4, 1)
+    if confused:
+        mask[view.confusable > 0] = min(1, rng.uniform(0.6, 1.3))
+    return add_mask_errors(rng, view.image, mask)
 
 
-def _include_shadow(rng: np.random.Generator, mask: ProbMap, view: View) -> ProbMap:
-    return np.where(view.shadow > 0, np.maximum(mask, np.float32(rng.uniform(0.6, 1))), mask)
+def _earlier_mask(rng: np.random.Generator, view: View, chosen: _Object, *, confused: bool) -> ProbMap:
+    mask = chosen.mask(view) | (confused & (view.confusable > 0))
+    similar = view.similar_object(chosen.numbers[0])
+    if similar is not None and rng.random() < SIMILAR_REMEMBERED:
+        mask |= similar
+    return mask.astype(np.float32) if rng.random() < EXACT else add_mask_errors(rng, view.image, mask)
 
 
 def _to_uint8(mask: ProbMap) -> NDArray[np.uint8]:

@@ -19,7 +19,7 @@ from gsanet.data.datasets import DistractorSet
 from gsanet.data.layout import Video
 from gsanet.data.sample import decode_frame
 from gsanet.data.shadows import add_shadow, match_colors
-from gsanet.data.synthetic import Scene
+from gsanet.data.synthetic import Distractor, Scene
 from gsanet.utils.processes import Progress
 from gsanet.utils.types import ImageArray
 from gsanet.video.color.brightness import brighten_shadows
@@ -31,7 +31,7 @@ IMAGE_VIEWS = 2
 VIDEO_VIEWS = 12
 """Frames of each video, evenly spaced."""
 
-_VERSION = "views 6"
+_VERSION = "views 7"
 
 SHADOWS = 0.35
 """Share of the groups with a dark place beside the object."""
@@ -41,6 +41,15 @@ MATCHING_COLORS = 0.5
 
 COPIES = 0.3
 """Share of the groups whose first distractor is a copy of the prominent object, in a video from another frame."""
+
+HOLDING = 0.35
+"""Share of the groups in which a small object overlaps the prominent one, like a ball or a cup in a hand."""
+
+HELD_VISIBLE = 0.85
+"""Share of the views of such a group that show the small object."""
+
+BARS = 0.15
+"""Share of the groups with poles or a fence in front of the object."""
 
 _MIN_AREA = 0.01
 """Smallest distractor that counts as an object of its own, as a fraction of the view."""
@@ -55,8 +64,10 @@ class View(NamedTuple):
     """(K,h,w), 0 and 255: the prominent object first, then large distractors. Their order is the same in a group."""
     predicted: NDArray[np.uint8]
     """Mask that the image model predicts, (h,w), 0 to 255."""
-    shadow: NDArray[np.uint8]
-    """Dark place beside the prominent object, (h,w), 0 and 255."""
+    held: NDArray[np.uint8]
+    """Small object in front of the prominent one, (h,w), 0 and 255. It is none of the *masks*."""
+    confusable: NDArray[np.uint8]
+    """Pixels that a video model often takes for the prominent object: its shadow, and bars in front of it, (h,w)."""
     has_copy: NDArray[np.uint8]
     """(1,): 1 if the first distractor is a copy of the prominent object."""
     features: NDArray[np.float16]
@@ -120,15 +131,15 @@ def _store(
         augmentation = replace(augmentation, flip=0.0)  # videos do not flip from frame to frame
     has_copy = rng.random() < COPIES
     scenes = _scenes(rng, group.source, distractors, augmentation if has_copy else None)
-    rendered = [_render(rng, scene, shadow, group.size, augmentation) for scene, shadow in scenes]
+    rendered = [_render(rng, scene, confusable, group.size, augmentation) for scene, confusable in scenes]
     # All views have the same objects, also where a distractor is hidden.
-    large = np.max([[mask.mean() / 255 for mask in masks[1:]] for _, masks, _ in rendered], axis=0) >= _MIN_AREA
+    large = np.max([[mask.mean() / 255 for mask in masks[1:-2]] for _, masks in rendered], axis=0) >= _MIN_AREA
     kept = [0, *(1 + np.flatnonzero(large))]
     copy_is_large = np.array([has_copy and large[:1].any()], np.uint8)
-    predicted, features = encode(np.stack([image for image, *_ in rendered]))
+    predicted, features = encode(np.stack([image for image, _ in rendered]))
     arrays: list[NDArray[np.uint8]] = []
-    for (image, masks, shadow), prediction, tokens in zip(rendered, predicted, features, strict=True):
-        arrays += [image, masks[kept], prediction, shadow, copy_is_large, np.ascontiguousarray(tokens).view(np.uint8)]
+    for (image, masks), prediction, tokens in zip(rendered, predicted, np.ascontiguousarray(features), strict=True):
+        arrays += [image, masks[kept], prediction, *masks[-2:], copy_is_large, tokens.view(np.uint8)]
     return tuple(arrays)
 
 
@@ -137,7 +148,7 @@ def _scenes(
 ) -> list[tuple[Scene, Mask]]:
     """Scenes with the same objects: an image several times, or frames of a video, with the same distractors.
 
-    Each has the mask of its shadow, which is empty in most groups.
+    The last distractor of each is :attr:`View.held`. Each comes with :attr:`View.confusable`. Both are often empty.
 
     Args:
         copy_colors: changes the colors of a copy of the object, which is the first distractor. None: there is no copy.
@@ -149,34 +160,41 @@ def _scenes(
     else:
         arrays = [distractors.images.arrays(source)] * IMAGE_VIEWS
     numbers = distractors.draw(rng)
-    has_shadow = rng.random() < SHADOWS
+    has_shadow, is_holding, has_bars = rng.random(3) < (SHADOWS, HOLDING, BARS)
+    other_image, other_mask = distractors.images.arrays(int(rng.integers(len(distractors.images))))
     seed = int(rng.integers(2**32))
     visible = [(image, mask) for image, mask in arrays if mask.any()]
     scenes = []
     for image, mask in arrays:
         scene = Scene(image, mask > 0)
         if copy_colors is not None and visible:
-            other, other_mask = visible[int(rng.integers(len(visible)))]
-            recolored = color_jitter(np.random.default_rng(seed), other, copy_colors)
-            scene = scene.paste(rng, recolored, other_mask > 0, front=False)
+            copy, copy_mask = visible[int(rng.integers(len(visible)))]
+            recolored = color_jitter(np.random.default_rng(seed), copy, copy_colors)
+            scene = scene.paste(rng, recolored, copy_mask > 0, front=False)
         for number in numbers:
             scene = distractors.put(rng, scene, number)
         if rng.random() < MATCHING_COLORS:
             scene = replace(scene, image=match_colors(rng, scene.image, scene.mask))
-        shadow = np.zeros_like(scene.mask)
+        confusable = np.zeros_like(scene.mask)
         if has_shadow:
-            image, shadow = add_shadow(rng, scene.image, scene.mask)
+            image, confusable = add_shadow(rng, scene.image, scene.mask)
             scene = replace(scene, image=image)
-        scenes.append((scene, shadow))
+        if is_holding and other_mask.any() and rng.random() < HELD_VISIBLE:
+            scene = scene.paste(rng, other_image, other_mask > 0, front=True, held=True)
+        else:
+            scene = replace(scene, distractors=(*scene.distractors, Distractor(np.zeros_like(scene.mask), True)))
+        if has_bars:
+            whole, scene = scene.mask, scene.behind_bars(rng, other_image)
+            confusable |= whole & ~scene.mask
+        scenes.append((scene, confusable & ~scene.distractors[-1].mask))
     return scenes
 
 
 def _render(
-    rng: np.random.Generator, scene: Scene, shadow: Mask, size: tuple[int, int], augmentation: Augmentation
-) -> tuple[ImageArray, NDArray[np.uint8], NDArray[np.uint8]]:
-    """Random crop of a scene: image (h,w,3), masks of the objects (K,h,w), and that of the shadow (h,w)."""
+    rng: np.random.Generator, scene: Scene, confusable: Mask, size: tuple[int, int], augmentation: Augmentation
+) -> tuple[ImageArray, NDArray[np.uint8]]:
+    """Random crop of a scene: image (h,w,3), and the masks of the object, its distractors and *confusable* (K,h,w)."""
     warp = random_warp(rng, (scene.mask.shape[0], scene.mask.shape[1]), size, augmentation, scene.mask)
     image = brighten_shadows(color_jitter(rng, warp_image(scene.image, warp, size), augmentation))
-    masks = [warp_mask(mask, warp, size) for mask in (scene.mask, *(d.mask for d in scene.distractors), shadow)]
-    *objects, dark = np.stack(masks).astype(np.uint8) * np.uint8(255)
-    return image, np.stack(objects), dark
+    masks = [warp_mask(mask, warp, size) for mask in (scene.mask, *(d.mask for d in scene.distractors), confusable)]
+    return image, np.stack(masks).astype(np.uint8) * np.uint8(255)

@@ -14,6 +14,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.data.background_motion import blend_motion, fit_affine_motion
+from gsanet.data.mask_errors import random_pixel
 from gsanet.flow.color_wheel import Flow
 from gsanet.utils.config import NonNegativeFloat, Probability, config_dataclass
 from gsanet.utils.masks import object_mask
@@ -108,12 +109,15 @@ class Scene:
     """(h,w), visible pixels of the object"""
     distractors: tuple[Distractor, ...] = ()
 
-    def paste(self, rng: np.random.Generator, image: ImageArray, mask: Mask, front: bool) -> Scene:
+    def paste(self, rng: np.random.Generator, image: ImageArray, mask: Mask, front: bool, held: bool = False) -> Scene:
         """Paste the object of another *image* (h',w',3) as a distractor, behind or in front of the object.
 
         The distractor is flipped at random and scaled to between a fifth and two thirds of the scene's height. Its
         position is random and may be partly outside. It is salient in the image, but its motion is that of the
         background. It hides at most half of the object.
+
+        Args:
+            held: the distractor is smaller than the object and overlaps it, like a ball or a cup in a hand.
         """
         y, x = np.nonzero(mask)
         if not len(y):
@@ -126,8 +130,11 @@ class Scene:
         scale = rng.uniform(0.2, 0.67) * h / alpha.shape[0]
         # Limit the width, too: a wide object would cover the whole image.
         scale = min(scale, 0.67 * w / alpha.shape[1])
-        placement = np.array([[scale, 0, 0], [0, scale, 0]])
         center = np.array([rng.uniform(0, w), rng.uniform(0, h)])
+        if held and self.mask.any():
+            scale = rng.uniform(0.25, 0.75) * np.sqrt(self.mask.sum() / alpha.size)
+            center = random_pixel(rng, self.mask)[::-1] + rng.normal(0, 0.3 * scale * np.sqrt(alpha.size), 2)
+        placement = np.array([[scale, 0, 0], [0, scale, 0]])
         placement[:, 2] = center - scale * np.array(alpha.shape[::-1]) / 2
         pasted = cv2.warpAffine(np.ascontiguousarray(patch), placement, (w, h), borderMode=cv2.BORDER_REPLICATE)
         alpha = cv2.warpAffine(np.ascontiguousarray(alpha), placement, (w, h))
@@ -140,6 +147,25 @@ class Scene:
         # Remove the hidden pixels from the masks of the other distractors.
         others = tuple(Distractor(t.mask & ~visible, t.front) for t in self.distractors)
         return Scene(_over(self.image, pasted, soft_alpha), self.mask & ~visible, (*others, Distractor(visible, front)))
+
+    def behind_bars(self, rng: np.random.Generator, texture: ImageArray) -> Scene:
+        """Draw up to three parallel bars across the scene, like poles or a fence, with the colors of *texture*."""
+        if not self.mask.any():
+            return self
+        h, w = self.mask.shape
+        angle = rng.choice([0, 0, np.pi / 2, np.pi / 4]) + rng.normal(0, 0.25)
+        y, x = np.ogrid[:h, :w]
+        across = x * np.cos(angle) + y * np.sin(angle)
+        radius = np.sqrt(self.mask.sum()) * rng.uniform(0.015, 0.09)
+        distance = np.min([np.abs(across - across[random_pixel(rng, self.mask)]) for _ in range(rng.integers(1, 4))], 0)
+        share = np.clip(0.5 + (radius - distance) / rng.uniform(1, 3), 0, 1).astype(np.float32)
+        # Bars look alike along their length.
+        line = texture[rng.integers(len(texture))]
+        along = (y * np.cos(angle) - x * np.sin(angle)) * rng.uniform(0, 0.2) + distance * rng.uniform(0, 1)
+        colors = line[(along + rng.integers(len(line))).astype(int) % len(line)]
+        visible = ~object_mask(share)
+        distractors = tuple(Distractor(t.mask & visible, t.front) for t in self.distractors)
+        return Scene(_over(self.image, colors, share), self.mask & visible, distractors)
 
     def cropped(self, window: tuple[slice, slice]) -> Scene:
         distractors = tuple(Distractor(np.ascontiguousarray(t.mask[window]), t.front) for t in self.distractors)

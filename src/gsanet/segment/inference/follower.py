@@ -6,8 +6,8 @@ from typing import NamedTuple
 
 import cv2
 import numpy as np
-from numpy.typing import NDArray
 
+from gsanet.data.mask_errors import less_certain
 from gsanet.segment.inference.crops import paste_crop, touches_crop_edge
 from gsanet.segment.inference.frames import FrameState
 from gsanet.segment.inference.mask_network import (
@@ -155,7 +155,7 @@ class ObjectFollower:
         """
         if not (self._given or self._others[0] or object_mask(expected).any()):
             return expected
-        return self._segment(image, _less_certain(expected), last=expected, remember=False)
+        return self._segment(image, less_certain(expected), last=expected, remember=False)
 
     def revise(self, number: int, probability: ProbMap, later: ProbMap) -> ProbMap:
         """Segments one of the first frames of the shot again, with the frames after it in the memory, if there are any.
@@ -174,7 +174,7 @@ class ObjectFollower:
         if not memory or not object_mask(probability + later).any():
             return probability
         crop = self._start[number]
-        expected = crop.take(_less_certain(np.float32(0.5) * (probability + later)))
+        expected = crop.take(less_certain(np.float32(0.5) * (probability + later)))
         in_crop = self.network.segment(crop, expected, memory=memory)
         if number in frames:
             frames[number] = self.network.remember(crop, in_crop)
@@ -236,16 +236,16 @@ class ObjectFollower:
             return last if self._given or self._others[0] else found
         if not self._given:
             if not object_mask(found).any():
-                return _less_certain(last)
+                return less_certain(last)
             if still is not None:
                 found = keep_still_parts(found, last, still)
-            return _less_certain(found)
+            return less_certain(found)
         if not iou_at_least(object_mask(found), object_mask(last), _SAME_OBJECT):
             return last
         # The first network may also find neighbors of the object that the user has shown.
         _, parts = cv2.connectedComponents(object_mask(found).view(np.uint8))
         is_neighbor = (parts > 0) & ~np.isin(parts, parts[object_mask(last)])
-        return _less_certain(np.float32(0.5) * (np.where(is_neighbor, last, found) + last))
+        return less_certain(np.float32(0.5) * (np.where(is_neighbor, last, found) + last))
 
     def _miss(self, probability: ProbMap, found: ProbMap) -> float:
         """1 if the object is hardly a part of what the first network has found, otherwise 0.
@@ -288,15 +288,6 @@ def _without_doubtful_parts(probability: ProbMap, last: ProbMap) -> ProbMap:
     is_doubtful = certainty < _MIN_CERTAINTY
     is_doubtful[0] = False  # all other pixels
     return np.where(is_doubtful[parts], np.minimum(probability, 1 - probability), probability)
-
-
-def _less_certain(probability: NDArray[np.float32]) -> NDArray[np.float32]:
-    """Maps with half of its certainty. The network then looks into its memory where the two disagree.
-
-    This gains 2 points of J on videos whose first mask is given.
-    """
-    halved: NDArray[np.float32] = np.float32(0.25) + np.float32(0.5) * probability
-    return halved
 
 
 def _most_crowded(times: Sequence[int]) -> int:
