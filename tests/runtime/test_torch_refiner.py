@@ -12,7 +12,7 @@ import torch
 import gsanet
 from gsanet import open_clip
 from gsanet.runtime import torch_refiner
-from gsanet.runtime.onnx.metadata import REFINER_KEY, encoder_file
+from gsanet.runtime.onnx.metadata import REFINER_KEY
 from gsanet.runtime.onnx.protobuf import parse_model, read_metadata
 from gsanet.runtime.torch_refiner import TorchSession, open_refiner
 from gsanet.segment.inference import refinement
@@ -31,15 +31,18 @@ FILE = find_refiner(REFINER)
 @pytest.fixture
 def on_gpu(monkeypatch):
     """Opens the packaged network as on a GPU, but computes on the CPU."""
-    monkeypatch.setattr(torch_refiner, "open_refiner", lambda *files: open_refiner(*files[:2], "cpu"))
+    monkeypatch.setattr(torch_refiner, "open_refiner", lambda file, device: open_refiner(file, "cpu"))
     refinement._open_network.cache_clear()
     yield lambda device: load_refinement_network(REFINER, device)
     refinement._open_network.cache_clear()
 
 
 @pytest.mark.process
-def test_masks_are_those_of_onnx_runtime(on_gpu):
+@pytest.mark.parametrize("in_float32", [True, False])
+def test_masks_are_those_of_onnx_runtime(on_gpu, monkeypatch, in_float32):
     """With a coarse mask, then with clicks, then from the memory alone."""
+    if in_float32:
+        monkeypatch.setattr(refinement, "multiply_in_int8", lambda content, signed: content)
     clip, truth = open_clip(ASSETS / "bunny.mp4", start=1.2, end=1.4), open_clip(ASSETS / "bunny-masks.mp4", end=0.2)
     first, *_, last = (frame.image for frame in clip)
     mask = next(iter(truth)).image[..., 0] / np.float32(255)
@@ -63,11 +66,12 @@ def test_masks_are_those_of_onnx_runtime(on_gpu):
     for expected, result in zip(*results, strict=True):
         assert (expected > 0.5).sum() > 1000
         assert iou_at_least(expected > 0.5, result > 0.5, 0.99)
-        np.testing.assert_allclose(result, expected, atol=0.02)
+        if in_float32:
+            np.testing.assert_allclose(result, expected, atol=0.02)
 
 
 def test_patches_that_share_a_token_have_the_same_features():
-    encoder = open_refiner(FILE, encoder_file(FILE), "cpu")[1]._module
+    encoder = open_refiner(FILE, "cpu")[1]._module
     rgb = np.random.default_rng(0).integers(0, 256, (1, 28, 84, 3), np.uint8)
     image = torch_refiner.normalize(torch.from_numpy(rgb).permute(0, 3, 1, 2), encoder.model.config)
     single = single_patches((28, 84))
@@ -97,4 +101,4 @@ def test_files_of_earlier_releases_need_a_new_export(tmp_path):
     old = tmp_path / "old.onnx"
     old.write_bytes(model.SerializeToString())
     with pytest.raises(GsanetError, match="export it again"):
-        open_refiner(old, encoder_file(FILE), "cpu")
+        open_refiner(old, "cpu")

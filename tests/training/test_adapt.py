@@ -52,8 +52,6 @@ def test_model_learns_from_refined_masks(tiny_weights, tiny_clip, tmp_path, monk
     images = []
 
     class Network:
-        can_follow = False
-
         def __call__(self, image, probability):
             images.append(image)
             return np.ones(image.shape[:2], np.float32)

@@ -5,7 +5,7 @@ revision   version     stored
 =========  ==========  ============================================================================================
 f62eafd    0.1.0       summaries with options but no request; ``last.pt`` in format 1; two ONNX files for each size
 6fc2cfd    0.2.0.dev0  summaries and ``last.pt`` as before; one ONNX file for all sizes
-ed6623d    0.2.0.dev0  summaries with the request; ``last.pt`` in format 2
+ed6623d    0.2.0.dev0  summaries with the request; ``last.pt`` in format 2; a second network without a memory
 =========  ==========  ============================================================================================
 
 The first word of a file's name is the package that uses it: ``segment_summaries.py`` may import what ``segment`` may.

@@ -72,6 +72,7 @@ MOVED = {
     "gsanet.segment.find_clips": "gsanet.compat.segment_functions.find_clips",
     "gsanet.segment.folding": "gsanet.runtime.fuse",
     "gsanet.segment.fovea": "gsanet.segment.inference.crops",
+    "gsanet.segment.inference.mask_network.CorrectionNetwork": "gsanet.compat.segment_refiner.CorrectionNetwork",
     "gsanet.segment.inference.threads": "gsanet.utils.threads",
     "gsanet.segment.keep_finished": "gsanet.segment.skip_finished",
     "gsanet.segment.kept": "gsanet.segment.inference.frames",

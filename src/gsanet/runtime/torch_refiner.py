@@ -19,6 +19,7 @@ from gsanet.runtime.fuse import fold_batch_norms
 from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS
 from gsanet.runtime.onnx.weights import read_refiner
 from gsanet.utils.errors import GsanetError, error_reason
+from gsanet.weights.state_dict import load_tensors
 
 
 class ImageEncoder(nn.Module):
@@ -76,24 +77,34 @@ class TorchSession:
         return [self._module(*tensors).cpu().numpy()]
 
 
-def open_refiner(refiner: Path, encoder: Path, device: str) -> tuple[TorchSession, TorchSession]:
-    """Opens the network in two ONNX files. Returns the sessions of *refiner* and *encoder*.
+def load_refiner(file: Path) -> MaskRefiner:
+    """Loads an exported network and its encoder, in eval mode. Its batch norms only add the biases of the convolutions.
+
+    Raises:
+        GsanetError: the file has no such network, or is of an earlier release.
+    """
+    config, arrays = read_refiner(file)
+    model = MaskRefiner(config).eval()
+    tensors = model.state_dict()
+    for name, array in arrays.items():
+        tensors[name if name in tensors else name.removesuffix("0.bias") + "1.bias"] = torch.from_numpy(np.array(array))
+    load_tensors(model, tensors, str(file))
+    return model
+
+
+def open_refiner(refiner: Path, device: str) -> tuple[TorchSession, TorchSession]:
+    """Opens an exported network. Returns its session and that of its encoder.
 
     Raises:
         GsanetError: PyTorch cannot run the network on this device, or the file is of an earlier release.
     """
-    content = read_refiner(refiner, encoder)
-    if content is None:
-        raise GsanetError(f"{refiner} is of an earlier release: export it again")
-    config, tensors = content
-    model = MaskRefiner(config)
+    model = load_refiner(refiner)
     fold_refiner(model)
     try:
-        model.load_state_dict({name: torch.from_numpy(np.array(array)) for name, array in tensors.items()})
         model.to(device)
         sessions = TorchSession(MaskDecoder(model), device), TorchSession(ImageEncoder(model), device)
         _rehearse(*sessions)
-    except RuntimeError as error:  # other shapes, too little memory, or an operation that the device lacks
+    except RuntimeError as error:  # too little memory, or an operation that the device lacks
         raise GsanetError(f"PyTorch cannot run {refiner.name} on {device} ({error_reason(error)})") from None
     return sessions
 

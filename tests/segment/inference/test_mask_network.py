@@ -2,12 +2,16 @@
 
 import numpy as np
 
+from gsanet.compat.segment_refiner import CorrectionNetwork
 from gsanet.segment.inference.inputs import CropBox
-from gsanet.segment.inference.mask_network import Click, CorrectionNetwork, EncodedCrop, MaskNetwork
+from gsanet.segment.inference.mask_network import Click, EncodedCrop, MaskNetwork
 
 
 class Session:
     """Predicts a map of ones, and records its inputs."""
+
+    def get_providers(self):
+        return ["CPUExecutionProvider"]
 
     def run(self, names, inputs):
         self.inputs = inputs

@@ -33,7 +33,5 @@ def test_photos_show_objects_that_the_first_network_misses(monkeypatch, is_photo
 
 @pytest.mark.parametrize(("device", "used"), [("cpu", "cpu"), ("cuda:1", "cuda:1"), ("coreml", "cpu"), ("mps", "mps")])
 def test_network_uses_the_same_gpu(monkeypatch, device, used):
-    monkeypatch.setattr(
-        refinement, "_open_network", lambda file, device: SimpleNamespace(device=device, can_follow=True)
-    )
+    monkeypatch.setattr(refinement, "_open_network", lambda file, device: SimpleNamespace(device=device))
     assert refinement.load_refinement_network("lite", device).device == used

@@ -27,11 +27,13 @@ _MESSAGES = {
         "initializer": (5, "TensorProto*"),
         "input": (11, "ValueInfoProto*"),
         "output": (12, "ValueInfoProto*"),
+        "value_info": (13, "ValueInfoProto*"),
     },
     "NodeProto": {
         "input": (1, "string*"),
         "output": (2, "string*"),
         "op_type": (4, "string"),
+        "domain": (7, "string"),
         "attribute": (5, "AttributeProto*"),
     },
     "AttributeProto": {"name": (1, "string"), "i": (3, "int64"), "g": (6, "GraphProto"), "type": (20, "int32")},

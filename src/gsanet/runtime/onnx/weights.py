@@ -23,11 +23,13 @@ from gsanet.runtime.onnx.metadata import (
     TRANSPOSED,
     OnnxMetadata,
     WeightMapping,
+    encoder_file,
 )
 from gsanet.runtime.onnx.protobuf import FLOAT, INT8, parse_model, read_metadata, with_weights
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.text_files import parse_json
 from gsanet.weights.header import current_name, not_finite, read_config
+from gsanet.weights.packaged import REFINER, find_refiner
 
 Array = NDArray[np.float32]
 
@@ -101,20 +103,29 @@ def match_weights(weights: Mapping[str, Array], constants: Mapping[str, Array]) 
     return matches
 
 
-def read_refiner(refiner: Path, encoder: Path) -> tuple[GSANetConfig, dict[str, Array]] | None:
+def find_encoder(refiner: Path) -> Path:
+    """The encoder beside the network in *refiner*, or the packaged one. All networks of the recipe have the same."""
+    file = encoder_file(refiner)
+    return file if file.is_file() else encoder_file(find_refiner(REFINER))
+
+
+def read_refiner(refiner: Path) -> tuple[GSANetConfig, dict[str, Array]]:
     """Configuration and float32 tensors, named as in a :class:`~gsanet.model.mask_refiner.MaskRefiner`.
 
-    Returns:
-        None if *refiner* is of an earlier release.
+    Raises:
+        GsanetError: the file has no such network, or is of an earlier release.
     """
-    content = refiner.read_bytes()
-    metadata = read_metadata(content)
+    content = find_refiner(refiner).read_bytes()
+    try:
+        metadata = read_metadata(content)
+    except ValueError as error:
+        raise GsanetError(f"{refiner}: {error}") from None
     if REFINER_WEIGHTS_KEY not in metadata:
-        return None
+        raise GsanetError(f"{refiner} is of an earlier release, or no network for --refine: export it again")
     config, names = (
         parse_json(metadata[key], "its metadata", dict[str, Any]) for key in (REFINER_KEY, REFINER_WEIGHTS_KEY)
     )
-    constants = [_constants(data) for data in (encoder.read_bytes(), content)]
+    constants = [_constants(data) for data in (find_encoder(refiner).read_bytes(), content)]
     tensors = {}
     for name, source in names.items():
         array = constants[not name.startswith("backbone.")][source.removesuffix(TRANSPOSED)]

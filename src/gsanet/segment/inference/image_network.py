@@ -51,8 +51,6 @@ class ImageNetwork:
         GsanetError: the file is no such network.
     """
 
-    can_follow = False
-
     def __init__(self, file: Path, session: Any = None) -> None:
         self._session = session or new_session(str(file), str(file), threads=thread_count())
         inputs, outputs = self._session.get_inputs(), self._session.get_outputs()

@@ -100,9 +100,6 @@ class MaskNetwork:
         can_merge: whether patches can share a token. In files of earlier releases, they cannot.
     """
 
-    can_follow = True
-    """Whether it takes clicks and earlier frames."""
-
     def __init__(self, session: Any, encoder: Any, *, can_merge: bool = True) -> None:
         self._session, self._encoder, self._can_merge = session, encoder, can_merge
 
@@ -191,25 +188,6 @@ class MaskNetwork:
         """Features of the patches of a crop, (h/14,w/14,C): those of the last block of the encoder."""
         features: Features = crop.features[..., crop.features.shape[-1] // 2 :]
         return features
-
-
-class CorrectionNetwork(MaskNetwork):
-    """Network in a file of revision ed6623d. It corrects masks, but cannot follow objects."""
-
-    can_follow = False
-
-    def __init__(self, session: Any) -> None:
-        super().__init__(session, None)
-
-    def _features(self, rgb: ImageArray, merged: MergedPatches) -> Features:
-        return np.zeros((0, 0, 2), np.float32)
-
-    def segment(
-        self, crop: EncodedCrop, mask: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[MemoryFrame] = ()
-    ) -> ProbMap:
-        """Corrects the *mask* (h,w). It does not use the other arguments."""
-        output: ProbMap = self._session.run(None, {"rgb": crop.rgb[None], "mask": mask[None]})[0][0]
-        return output
 
 
 def box_around(

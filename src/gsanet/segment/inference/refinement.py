@@ -8,15 +8,18 @@ from typing import Any
 
 import numpy as np
 
-from gsanet.runtime.load import has_torch
-from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS, encoder_file
+from gsanet.compat.segment_refiner import CorrectionNetwork
+from gsanet.runtime.load import has_int8_dot_product, has_torch
+from gsanet.runtime.onnx.int8_encoder import multiply_in_int8
+from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS
 from gsanet.runtime.onnx.providers import CPU, has_provider
 from gsanet.runtime.onnx.session import new_session
+from gsanet.runtime.onnx.weights import find_encoder
 from gsanet.segment.inference.follower import ObjectFollower
 from gsanet.segment.inference.frame_by_frame import FrameByFrame
 from gsanet.segment.inference.frames import FrameState
 from gsanet.segment.inference.image_network import ImageNetwork
-from gsanet.segment.inference.mask_network import FULL_FRAME, CorrectionNetwork, MaskNetwork
+from gsanet.segment.inference.mask_network import FULL_FRAME, MaskNetwork
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.processes import thread_count
 from gsanet.utils.types import ImageArray, ProbMap
@@ -26,13 +29,16 @@ from gsanet.weights.packaged import REFINER, find_refiner, find_sam2
 
 log = logging.getLogger("gsanet")
 
+SecondNetwork = MaskNetwork | ImageNetwork | CorrectionNetwork
+"""Only a :class:`MaskNetwork` follows objects. The others correct the map of one image."""
+
 _PHOTO_SIDE = 196
 """Side of the second network's input where it looks for the prominent object of a photo. More pixels find no more."""
 
 
 def load_refinement_network(
     name_or_file: str, device: str = "cpu", side: int | None = None, clip: Clip | None = None
-) -> ImageNetwork | MaskNetwork:
+) -> SecondNetwork:
     """The second network by its name or file. All clips of a process share it, because opening it takes a second.
 
     Args:
@@ -47,10 +53,10 @@ def load_refinement_network(
     if (name := find_sam2(name_or_file)) is not None:
         return _open_sam2(name, device, side)
     network = _open_network(name_or_file, device)
-    if network.can_follow or (clip is not None and (clip.length == 1 or isinstance(network, CorrectionNetwork))):
-        return network
-    if clip is not None:
+    if isinstance(network, ImageNetwork) and clip is not None and clip.length != 1:
         clip.add_warning(f"{name_or_file} segments photos only: the second network of gsanet refines this clip")
+    elif isinstance(network, MaskNetwork) or clip is not None:
+        return network
     return _open_network(REFINER, device)
 
 
@@ -66,27 +72,25 @@ def _open_sam2(name: str, device: str, side: int | None) -> MaskNetwork:
 
 
 @cache
-def _open_network(name_or_file: str, device: str) -> ImageNetwork | MaskNetwork:
-    def open_session(file: Path) -> Any:
-        return new_session(
-            str(file), str(file), threads=thread_count(), device=device if has_provider(device) else "cpu"
-        )
+def _open_network(name_or_file: str, device: str) -> SecondNetwork:
+    def open_session(file: Path, content: bytes | None = None) -> Any:
+        return new_session(content or str(file), str(file), thread_count(), device if has_provider(device) else "cpu")
 
     file = find_refiner(name_or_file)
     session = open_session(file)
     inputs = tuple(value.name for value in session.get_inputs())
     if inputs == REFINER_INPUTS:
-        encoder = encoder_file(file)
-        if not encoder.is_file():  # all networks of the recipe have the same encoder
-            encoder = encoder_file(find_refiner(REFINER))
         if device != "cpu" and session.get_providers() == [CPU] and has_torch():
             from gsanet.runtime.torch_refiner import open_refiner
 
             try:
-                return MaskNetwork(*open_refiner(file, encoder, device))
+                return MaskNetwork(*open_refiner(file, device))
             except GsanetError as error:
                 log.warning("%s: running the second network on the CPU", error)
-        opened = open_session(encoder)
+        encoder, content = find_encoder(file), None
+        if session.get_providers() == [CPU] and encoder == find_encoder(find_refiner(REFINER)):
+            content = multiply_in_int8(encoder.read_bytes(), signed=has_int8_dot_product())
+        opened = open_session(encoder, content)
         return MaskNetwork(session, opened, can_merge=len(opened.get_inputs()) == len(ENCODER_INPUTS))
     if inputs == REFINER_INPUTS[:2]:
         return CorrectionNetwork(session)
@@ -94,7 +98,7 @@ def _open_network(name_or_file: str, device: str) -> ImageNetwork | MaskNetwork:
 
 
 def make_follower(
-    network: ImageNetwork | MaskNetwork | None,
+    network: SecondNetwork | None,
     find: Callable[[FrameState], ProbMap],
     input_side: int,
     *,
@@ -109,7 +113,7 @@ def make_follower(
     """
     if network is None:
         return FrameByFrame(find)
-    if not isinstance(network, MaskNetwork) or not network.can_follow:
+    if not isinstance(network, MaskNetwork):
         return FrameByFrame(find, lambda image, found: network(image, resize(found, (image.shape[0], image.shape[1]))))
     if is_photo:
         return FrameByFrame(find, partial(_refine_photo, network, input_side))

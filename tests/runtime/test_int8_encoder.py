@@ -1,0 +1,39 @@
+"""The encoder of the second network with products in 8 bits."""
+
+import numpy as np
+import pytest
+
+from gsanet import open_clip, sample_clip
+from gsanet.runtime.load import has_int8_dot_product
+from gsanet.runtime.onnx.int8_encoder import multiply_in_int8
+from gsanet.runtime.onnx.session import new_session
+from gsanet.runtime.onnx.weights import find_encoder
+from gsanet.segment.inference.merged_patches import single_patches
+from gsanet.video.resize import resize
+from gsanet.weights.packaged import REFINER, find_refiner
+
+pytestmark = pytest.mark.process
+
+SIZE = (112, 196)
+
+
+@pytest.fixture(scope="module")
+def encoder():
+    return find_encoder(find_refiner(REFINER)).read_bytes()
+
+
+def features(content, threads=1):
+    (frame,) = open_clip(sample_clip()).frames_at([60])
+    inputs = {"rgb": resize(frame.image, SIZE)[None], "merged": single_patches(SIZE)}
+    return new_session(content, "encoder", threads).run(None, inputs)[0][0]
+
+
+def test_features_are_close_to_those_in_float32(encoder):
+    exact, rounded = features(encoder), features(multiply_in_int8(encoder, signed=False))
+    cosines = (exact * rounded).sum(-1) / np.linalg.norm(exact, axis=-1) / np.linalg.norm(rounded, axis=-1)
+    assert 0.99 < cosines.mean() < 0.99999
+
+
+def test_features_depend_on_neither_threads_nor_the_sign_of_the_weights(encoder):
+    fastest = features(multiply_in_int8(encoder, signed=has_int8_dot_product()), threads=2)
+    np.testing.assert_array_equal(fastest, features(multiply_in_int8(encoder, signed=False)))
