@@ -1,6 +1,7 @@
 """Stage 3 on a tiny world: the network that corrects masks, from training to `--refine`."""
 
 from dataclasses import replace
+from pathlib import Path
 
 import numpy as np
 import pytest
@@ -11,14 +12,14 @@ from safetensors.torch import save_file
 from gsanet import Segmenter
 from gsanet.model.mask_refiner import ADDED, MaskRefiner
 from gsanet.runtime.onnx.export import export_weights
-from gsanet.runtime.onnx.metadata import encoder_file
-from gsanet.runtime.torch_refiner import open_refiner
+from gsanet.runtime.torch_refiner import load_refiner, open_refiner
 from gsanet.segment.inference.mask_network import FULL_FRAME, Click, MaskNetwork
 from gsanet.segment.inference.refinement import load_refinement_network
 from gsanet.training.config import load_config
 from gsanet.training.refine_stage import train_refiner
 from gsanet.utils.errors import GsanetError
 from gsanet.weights.checkpoint import load_any, load_model, load_saliency, save_model
+from gsanet.weights.packaged import find_refiner
 from worlds import load_recipe
 
 CHANGES = ("refine.batch=2", "refine.sizes=[[84, 112]]", "refine.warmup=2", "refine.validate_every=100", "log_every=1")
@@ -46,6 +47,22 @@ def test_only_the_encoder_keeps_its_weights(world, pretrained, refiner):
     same = {name for name in before if torch.equal(before[name], after[name])}
     assert {name for name in before if name.startswith("backbone.")} <= same
     assert "project.weight" not in same and "last.weight" not in same
+
+
+def test_training_starts_from_the_packaged_network(world, pretrained, tmp_path):
+    recipe = recipe_for(world, "refine.steps=2", "refine.lr=1e-6", "refine.lr_end=0")
+    continued = train_refiner(recipe, tmp_path / "run", image_model=pretrained, pretrained=Path("lite"), quiet=True)
+    inputs = 2 * torch.rand(1, 4, 84, 84) - 1
+    with torch.inference_mode():
+        before, after = (model(inputs).mask for model in (load_refiner(find_refiner("lite")), load_any(continued)))
+    torch.testing.assert_close(after, before, atol=0.1, rtol=0.02)  # the weights are saved in 16 bits
+
+
+@pytest.mark.parametrize(("content", "message"), [(b"text" * 9, "not an ONNX file"), (b"", "no network for --refine")])
+def test_other_onnx_files_are_no_start(world, pretrained, tmp_path, content, message):
+    (file := tmp_path / "other.onnx").write_bytes(content)
+    with pytest.raises(GsanetError, match=message):
+        train_refiner(recipe_for(world), tmp_path / "run", image_model=pretrained, pretrained=file)
 
 
 def test_sizes_must_suit_the_patches(world, pretrained):
@@ -95,7 +112,7 @@ def test_exported_refiner_predicts_like_pytorch(refiner, tiny_model, tiny_frames
         expected = model(model.normalize(picture)).logits.sigmoid()[0, 0].numpy()
     np.testing.assert_allclose(output, expected, atol=0.02)  # the weights have 8 bits
     # On a GPU, PyTorch reads the weights from the exported file.
-    on_gpu = MaskNetwork(*open_refiner(file, encoder_file(file), "cpu"))
+    on_gpu = MaskNetwork(*open_refiner(file, "cpu"))
     clicks, memory = [Click(90, 60)], [network.remember(crop, mask)]
     np.testing.assert_allclose(
         on_gpu.encode(crop.rgb, FULL_FRAME).features, network.encode(crop.rgb, FULL_FRAME).features, atol=1e-2

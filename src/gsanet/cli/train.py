@@ -151,7 +151,7 @@ def refiner(
 
     Args:
         image_model: Weights of a `gsanet pretrain`. The network learns to correct masks of that model.
-        pretrained: Weights to start from, of another `gsanet refiner`.
+        pretrained: Weights to start from, of another `gsanet refiner`, or lite for those in the package.
     """
     from gsanet.training.refine_stage import train_refiner as run
 

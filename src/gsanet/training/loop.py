@@ -24,7 +24,6 @@ from torch import Tensor, nn
 
 from gsanet.data.cache import digest
 from gsanet.data.sample import Sample
-from gsanet.model.network import SaliencyNet
 from gsanet.runtime.allocator import keep_freed_memory
 from gsanet.runtime.precision import depthwise_in_float32
 from gsanet.training.batches import iterate_batches, learning_rate, make_optimizer, micro_batch_specs, samples_of_step
@@ -37,7 +36,7 @@ from gsanet.training.stage import Stage
 from gsanet.utils.errors import GsanetError, Interrupted
 from gsanet.utils.processes import Progress, handle_interrupts
 from gsanet.utils.startup import StopSignal
-from gsanet.weights.checkpoint import AnyModel, load_any, load_saliency
+from gsanet.weights.checkpoint import AnyModel, load_any
 from gsanet.weights.packaged import BEST
 from gsanet.weights.state_dict import fingerprint
 from gsanet.weights.transfer import init_from_checkpoint, init_from_imagenet
@@ -52,6 +51,7 @@ def run_stage(
     *,
     quiet: bool = False,
     progress: Progress | None = None,
+    load: Callable[[Path], AnyModel] = load_any,
 ) -> Path:
     """Train a *network* to the end of a stage, in the folder *out*. A second call resumes the run from ``out/last.pt``.
 
@@ -62,6 +62,7 @@ def run_stage(
         open_stage: creates the stage from the recipe, a folder for decoded images, and *progress*.
         pretrained: initial weights; None starts the backbones from their own pretrained weights.
         progress: called while images are decoded.
+        load: reads *pretrained*.
 
     Returns:
         The file of the best weights, ``out/best.safetensors``.
@@ -73,7 +74,6 @@ def run_stage(
         Interrupted: SIGINT or SIGTERM. ``out/last.pt`` contains all finished steps.
     """
     # Check the weights before decoding the data, which takes longer.
-    load = load_saliency if network is SaliencyNet else load_any
     weights = None if pretrained is None else load(pretrained)
     recipe = keep_normalization(recipe, out, None if weights is None else weights.config)
     fabric = launch_fabric(recipe)

@@ -23,6 +23,7 @@ from gsanet.training.stage import Stage
 from gsanet.utils.masks import object_mask
 from gsanet.utils.processes import Progress
 from gsanet.utils.types import ImageArray
+from gsanet.weights.checkpoint import load_saliency
 
 log = logging.getLogger("gsanet")
 
@@ -102,7 +103,7 @@ class PretrainStage(ImageStage):
         return total_loss(output, batch.mask.float() / 255, self.config.outline, self.config.loss_stride)
 
 
-pretrain = partial(run_stage, PretrainStage, SaliencyNet)
+pretrain = partial(run_stage, PretrainStage, SaliencyNet, load=load_saliency)
 """Runs stage 1 (:func:`gsanet.training.loop.run_stage`). Without *pretrained* weights, it starts from ImageNet weights.
 
 The best weights are for ``gsanet train --pretrained``.

@@ -1,6 +1,8 @@
 """Stage 3: trains the network that corrects masks and follows objects, on images and videos."""
 
 from collections import defaultdict
+from collections.abc import Callable
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -17,6 +19,8 @@ from gsanet.data.refiner_views import ViewGroup, ViewStore
 from gsanet.data.sample import SampleSpec
 from gsanet.model.input_size import REFINER_MULTIPLE
 from gsanet.model.mask_refiner import MaskRefiner, Memory, last_block, patch_masks
+from gsanet.runtime.precision import choose_precision
+from gsanet.runtime.torch_refiner import load_refiner
 from gsanet.training.config import TrainingConfig
 from gsanet.training.loop import run_stage
 from gsanet.training.losses import mask_loss, outline_importance
@@ -24,8 +28,9 @@ from gsanet.training.pretrain import ImageStage
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.processes import Progress
 from gsanet.video.color.brightness import brighten_shadows
-from gsanet.weights.checkpoint import load_saliency
+from gsanet.weights.checkpoint import AnyModel, load_any, load_saliency
 from gsanet.weights.file_hash import hash_weights
+from gsanet.weights.packaged import REFINER, find_refiner
 from gsanet.weights.transfer import init_from_imagenet
 
 
@@ -58,6 +63,7 @@ class RefineStage(ImageStage):
                 self.data.append(f"{source.path}: {len(videos)} videos")
         self._encoder = MaskRefiner(recipe.model).eval()
         init_from_imagenet(self._encoder, recipe.backbone_weights)
+        self._in_bfloat16 = recipe.precision != "float32" and choose_precision("auto", torch.device("cpu")) != "float32"
         distractors = DistractorSet(self.images, config.distractor, config.motion)
         stamp = (recipe.backbone_weights, recipe.model.backbone, hash_weights(image_model))
         self.views = ViewStore(groups, distractors, config.augmentation, self._encode, cache, stamp, progress)
@@ -106,8 +112,9 @@ class RefineStage(ImageStage):
     def _encode(self, images: NDArray[np.uint8]) -> tuple[NDArray[np.uint8], NDArray[np.float16]]:
         """Predicted masks (V,h,w) and features (V,n,C) of *images* (V,h,w,3), for the stored views."""
         batch = torch.from_numpy(images).permute(0, 3, 1, 2)
-        masks = self._predict_masks(batch)
-        features = self._encoder.encode(self._encoder.normalize(torch.cat([batch, masks], dim=1))[:, :3])
+        with torch.autocast("cpu", enabled=self._in_bfloat16):
+            masks = self._predict_masks(batch)
+            features = self._encoder.encode(self._encoder.normalize(torch.cat([batch, masks], dim=1))[:, :3])
         return masks[:, 0].numpy(), features.half().numpy()
 
 
@@ -133,7 +140,11 @@ def train_refiner(
 
     Args:
         image_model: weights of stage 1.
-        pretrained: weights of another stage 3. None starts from the weights of DINOv2.
+        pretrained: weights of another stage 3, an exported network, or ``lite``. None starts from those of DINOv2.
     """
+    load: Callable[[Path], AnyModel] = load_any
+    if pretrained is not None and (pretrained.suffix == ".onnx" or str(pretrained) == REFINER):
+        # The export has folded the statistics of the batch norms into the convolutions.
+        pretrained, recipe, load = find_refiner(pretrained), replace(recipe, norm="frozen"), load_refiner
     stage = partial(RefineStage, image_model)
-    return run_stage(stage, MaskRefiner, recipe, out, pretrained, quiet=quiet, progress=progress)
+    return run_stage(stage, MaskRefiner, recipe, out, pretrained, quiet=quiet, progress=progress, load=load)
