@@ -1,7 +1,8 @@
 """Objects with exact alpha, backgrounds and gsanet's own masks, to train the network for the edges of cut-outs.
 
-Each scene has an object of an annotated image with a rendered edge. In one of eight, the second network refines a
-blurred copy of the true mask, which gives the typical errors of gsanet.
+Each scene has an object of an annotated image. Its edge is rendered (rendered_edges.py), or its own (natural_edges.py).
+A photo stays as it is, and its alpha is known only at some distance from the outline. In one of eight scenes, the
+second network refines a blurred copy of the true mask, which gives the typical errors of gsanet.
 """
 
 from collections.abc import Iterator
@@ -10,8 +11,9 @@ from typing import cast
 
 import cv2
 import numpy as np
+from natural_edges import cut_out, has_plain_background
 from numpy.typing import NDArray
-from rendered_edges import enlarge_image, render_edge
+from rendered_edges import Layer, enlarge_image, render_edge
 
 from gsanet.data.layout import FrameFiles, image_pairs
 from gsanet.data.mask_rules import read_mask_annotation
@@ -24,8 +26,11 @@ from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import read_rgb
 from gsanet.video.resize import resize
 
-EDGES = ("fur", "hair", "hard", "fur", "hair", "blur", "fur", "hard")
-"""Edges of the scenes, in turn."""
+EDGES = ("fur", "natural", "hair", "photo", "hard", "fur", "natural", "blur", "hair", "photo", "natural")
+"""Edges of the scenes, in turn. Their number shares no factor with :data:`SEGMENTED`, so each gets masks of gsanet."""
+
+ANNOTATION_ERROR = np.ones((5, 5), np.uint8)
+"""Neighborhood of the annotated outline of a photo in which alpha is unknown."""
 
 SIDE = 512
 """Height and width of a scene. Frames of 1280x720 pixels have the same scale."""
@@ -68,14 +73,13 @@ def render_scenes(data: Path, folder: Path, objects: int) -> Iterator[ImageArray
 
 
 def _render_scene(rng: np.random.Generator, files: list[FrameFiles], subject: FrameFiles, number: int) -> ImageArray:
-    assert subject.gt is not None
-    image, annotated = read_rgb(subject.rgb), read_mask_annotation(subject.gt)
-    place = tuple(rng.uniform(0, 1, 2))
-    image, mask = enlarge_image(image, annotated, rng.uniform(0.4, 0.95), place, (SIDE, SIDE))
-    layer = render_edge(rng, _add_detail(rng, image, files), mask, EDGES[number % len(EDGES)], UNIT)
+    edge = EDGES[number % len(EDGES)]
+    layer = _draw_object(rng, files, subject, edge)
     background = _add_detail(rng, _random_image(rng, files, 1, 4), files)
     if rng.random() < 0.35:
         background = np.asarray(cv2.GaussianBlur(background, (0, 0), rng.uniform(1, 12)), np.uint8)
+    if edge == "photo":
+        background = layer.color
     probability = np.zeros((SIDE, SIDE), np.uint8)
     if number % SEGMENTED == 0:
         share = layer.alpha.astype(np.float32) / 255
@@ -85,6 +89,23 @@ def _render_scene(rng: np.random.Generator, files: list[FrameFiles], subject: Fr
         if region_similarity(found > 0.5, truth) > FOUND:
             probability = np.asarray(cv2.convertScaleAbs(resize(found, probability.shape), alpha=255))
     return np.dstack((layer.color, layer.alpha, background, probability))
+
+
+def _draw_object(rng: np.random.Generator, files: list[FrameFiles], subject: FrameFiles, edge: str) -> Layer:
+    """The object of an image in a scene. For a natural edge, other images are tried until one suits."""
+    assert subject.gt is not None
+    image, mask = read_rgb(subject.rgb), read_mask_annotation(subject.gt)
+    if edge == "natural" and not has_plain_background(image, mask):
+        return _draw_object(rng, files, files[rng.integers(len(files))], edge)
+    if edge not in ("natural", "photo"):
+        image, mask = enlarge_image(image, mask, rng.uniform(0.4, 0.95), tuple(rng.uniform(0, 1, 2)), (SIDE, SIDE))
+        return render_edge(rng, _add_detail(rng, image, files), mask, edge, UNIT)
+    layer = cut_out(image, mask) if edge == "natural" else Layer(image, mask.view(np.uint8) * np.uint8(255))
+    scale = rng.uniform(1, 2.6 if edge == "natural" else 1.8)
+    center = np.argwhere(mask).mean(0)[::-1] if mask.any() else np.zeros(2)
+    matrix = np.column_stack((scale * np.eye(2), SIDE / 2 - scale * center))
+    settings = {"dsize": (SIDE, SIDE), "flags": cv2.INTER_CUBIC, "borderMode": cv2.BORDER_REFLECT}
+    return Layer(*(np.asarray(cv2.warpAffine(values, matrix, **settings)) for values in layer))
 
 
 def _random_image(rng: np.random.Generator, files: list[FrameFiles], smallest: float, largest: float) -> ImageArray:
@@ -126,13 +147,18 @@ def _segment(rng: np.random.Generator, frame: ImageArray, truth: NDArray[np.bool
 
 
 def draw_sample(rng: np.random.Generator, scenes: list[ImageArray]) -> tuple[NDArray[np.generic], ...]:
-    """A crop at the outline of a random object: image (H,W,4), probability (h,w), alpha (H,W) and the band (H,W)."""
+    """A crop at the outline of a random object: image (H,W,4), probability (h,w), alpha (H,W) and weights (H,W).
+
+    The weight of a pixel in the loss is highest near the outline, and 0 where its alpha is unknown.
+    """
     number, other = rng.integers(0, len(scenes), 2)
     if rng.random() < 0.35:
         number -= number % SEGMENTED  # has a mask of gsanet
     scene = scenes[number]
     outline = cv2.morphologyEx(scene[::8, ::8, 3].copy(), cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8))
     rows, columns = np.nonzero(outline)
+    if not len(rows):
+        return draw_sample(rng, scenes)
     chosen = rng.integers(len(rows))
     limit = scene.shape[0] - CROP
     place = tuple(
@@ -141,10 +167,12 @@ def draw_sample(rng: np.random.Generator, scenes: list[ImageArray]) -> tuple[NDA
     )
     crop = scene[place]
     color, alpha, background, found = (crop[..., c].copy() for c in (slice(3), 3, slice(4, 7), 7))
-    if rng.random() < 0.8:
+    is_photo = EDGES[number % len(EDGES)] == "photo"
+    if not is_photo and rng.random() < 0.8:
         y, x = rng.integers(0, limit, 2)
         background = scenes[other][y : y + CROP, x : x + CROP, 4:7].copy()
-    frame = cv2.cvtColor(_photograph(rng, color, alpha, background), cv2.COLOR_RGB2RGBA)  # the last channel is 255
+    frame = _photograph(rng, color if is_photo else _composite(rng, color, alpha, background))
+    frame = cv2.cvtColor(frame, cv2.COLOR_RGB2RGBA)  # the last channel is 255
     size = (CROP // CELL, CROP // CELL)
     if found.any() and rng.random() < 0.7:
         probability = cv2.resize(found, size, interpolation=cv2.INTER_AREA).astype(np.float32) / 255
@@ -152,18 +180,29 @@ def draw_sample(rng: np.random.Generator, scenes: list[ImageArray]) -> tuple[NDA
         probability = _imitate_mask(rng, cv2.resize(alpha, size, interpolation=cv2.INTER_AREA).astype(np.float32) / 255)
     if rng.random() < 0.15:  # stored masks have no soft border
         probability = (probability > 0.5).astype(np.float32)
-    near = (cv2.dilate(alpha, BAND) > 127) & (cv2.erode(alpha, BAND) < 128)
+    weights = _near_outline(alpha, BAND) + np.float32(0.1)
+    if is_photo:
+        alpha = np.where(alpha > 127, np.uint8(255), np.uint8(0))
+        weights[_near_outline(alpha, ANNOTATION_ERROR)] = 0
     turns, mirror = rng.integers(4), rng.random() < 0.5
-    return tuple(np.rot90(v[:, ::-1] if mirror else v, turns) for v in (frame, probability, alpha, near))
+    return tuple(np.rot90(v[:, ::-1] if mirror else v, turns) for v in (frame, probability, alpha, weights))
 
 
-def _photograph(rng: np.random.Generator, color: ImageArray, alpha: ImageArray, background: ImageArray) -> ImageArray:
-    """The object before a background, with noise and compression."""
+def _near_outline(alpha: ImageArray, neighborhood: ImageArray) -> NDArray[np.bool_]:
+    return (cv2.dilate(alpha, neighborhood) > 127) & (cv2.erode(alpha, neighborhood) < 128)
+
+
+def _composite(rng: np.random.Generator, color: ImageArray, alpha: ImageArray, background: ImageArray) -> ImageArray:
+    """The object before a background."""
     if rng.random() < 0.4:  # similar colors on both sides
         shift = rng.uniform(0.5, 1) * np.subtract(cv2.mean(color), cv2.mean(background)) + rng.normal(0, 15, 4)
         background = cv2.add(background, shift)
     share = alpha.astype(np.float32) / 255
-    frame = cv2.blendLinear(color, background, share, 1 - share)
+    return np.asarray(cv2.blendLinear(color, background, share, 1 - share))
+
+
+def _photograph(rng: np.random.Generator, frame: ImageArray) -> ImageArray:
+    """The frame with another exposure, noise and compression."""
     if rng.random() < 0.4:
         values = rng.uniform(0.4, 1.1) * 255 * np.linspace(0, 1, 256) ** rng.uniform(0.6, 1.7)
         frame = cv2.LUT(frame, np.clip(values, 0, 255).astype(np.uint8))

@@ -1,5 +1,6 @@
-"""Trains the network for the edges of cut-outs, on objects with rendered edges (matting_scenes.py).
+"""Trains the network for the edges of cut-outs, on objects with known alpha (matting_scenes.py).
 
+    pip install pymatting
     python benchmarks/train_matting.py DATA/DUTS_train -o runs/matting
 
 It writes ``matting.onnx``. The package has this file in ``src/gsanet/weights``. Rendered scenes stay in the folder, and
@@ -12,6 +13,7 @@ from pathlib import Path
 
 import cv2
 import numpy as np
+import onnx
 import torch
 import torch.nn.functional as F
 from matting_scenes import draw_sample, render_scenes
@@ -144,10 +146,10 @@ def _between(foreground: Tensor, background: Tensor) -> Tensor:
 
 
 def draw_batch(rng: np.random.Generator, scenes: list[ImageArray], count: int) -> tuple[Tensor, ...]:
-    """Images (N,H,W,4), probabilities (N,1,h,w), alpha and the band around the outline (N,H,W)."""
+    """Images (N,H,W,4), probabilities (N,1,h,w), alpha and the weights of its pixels (N,H,W)."""
     samples = (draw_sample(rng, scenes) for _ in range(count))
-    images, probabilities, alphas, bands = (torch.from_numpy(np.stack(v)) for v in zip(*samples, strict=True))
-    return images, probabilities[:, None], alphas / 255, bands.float()
+    images, probabilities, alphas, weights = (torch.from_numpy(np.stack(v)) for v in zip(*samples, strict=True))
+    return images, probabilities[:, None], alphas / 255, weights
 
 
 def alpha_of(network: nn.Module, image: Tensor, probability: Tensor) -> Tensor:
@@ -158,21 +160,33 @@ def alpha_of(network: nn.Module, image: Tensor, probability: Tensor) -> Tensor:
 
 
 def loss_of(
-    network: nn.Module, image: Tensor, probability: Tensor, truth: Tensor, near: Tensor
+    network: nn.Module, image: Tensor, probability: Tensor, truth: Tensor, weights: Tensor
 ) -> tuple[Tensor, Tensor]:
     """The loss, and the mean error of alpha near the outline."""
     alpha = alpha_of(network, image, probability)
     clipped = alpha.clamp(0, 1)
     difference = clipped - truth
+    near = weights > 1
     error = (difference.abs() * near).sum() / near.sum()
     # Clipped values have no gradient of their own.
     outside = (alpha - clipped).abs().clamp(max=1)
-    return ((difference.abs() + 0.05 * outside) * (near + 0.1)).sum() / near.sum(), error
+    return ((difference.abs() + 0.05 * outside) * weights).sum() / near.sum(), error
 
 
-def train(network: nn.Module, scenes: list[ImageArray], steps: int, count: int, checkpoint: Path) -> None:
+def load_exported(network: nn.Module, file: Path) -> None:
+    """Copies the weights of an ONNX file into the network. Biases replace its batch norms, as in the file."""
+    for block in network.modules():
+        if isinstance(block, nn.Sequential):
+            block[0].bias, block[1] = block[1].bias, nn.Identity()
+    constants = {t.name.replace("weight_bias", "bias"): t for t in onnx.load(file).graph.initializer}
+    network.load_state_dict(
+        {name: torch.tensor(onnx.numpy_helper.to_array(constants[name])) for name in network.state_dict()}
+    )
+
+
+def train(network: nn.Module, scenes: list[ImageArray], steps: int, peak_lr: float, checkpoint: Path) -> None:
     """Trains the network, and prints the mean error of alpha. The learning rate falls in the last 70 % of the steps."""
-    optimizer = torch.optim.AdamW(network.parameters(), 3e-3, weight_decay=1e-3)
+    optimizer = torch.optim.AdamW(network.parameters(), peak_lr, weight_decay=1e-3)
     first, total, start = 0, 0.0, time.time()
     if checkpoint.is_file():
         state = torch.load(checkpoint)
@@ -181,8 +195,8 @@ def train(network: nn.Module, scenes: list[ImageArray], steps: int, count: int, 
         first = state["step"]
     rng = np.random.default_rng(first)
     for step in range(first + 1, steps + 1):
-        optimizer.param_groups[0]["lr"] = 3e-3 * min(1, step / 200, (steps - step + 1) / (0.7 * steps))
-        loss, error = loss_of(network, *draw_batch(rng, scenes, count))
+        optimizer.param_groups[0]["lr"] = peak_lr * min(1, step / 200, (steps - step + 1) / (0.7 * steps))
+        loss, error = loss_of(network, *draw_batch(rng, scenes, 16))
         optimizer.zero_grad()
         loss.backward()
         nn.utils.clip_grad_norm_(network.parameters(), 1.0)
@@ -217,14 +231,19 @@ def main() -> None:
     parser.add_argument("--out", "-o", type=Path, required=True)
     parser.add_argument("--objects", type=int, default=5000)
     parser.add_argument("--steps", type=int, default=42000)
+    parser.add_argument("--lr", type=float, default=3e-3, help="peak learning rate")
+    parser.add_argument("--pretrained", type=Path, help="ONNX file to start from")
     arguments = parser.parse_args()
     torch.set_num_threads(1)
     torch.set_flush_denormal(True)  # denormal numbers are ten times slower
     cv2.setNumThreads(1)
     torch.manual_seed(0)
     scenes = list(render_scenes(arguments.data, arguments.out / "scenes", arguments.objects))
-    network = MattingNetwork().to(memory_format=torch.channels_last)
-    train(network, scenes, arguments.steps, 16, arguments.out / "checkpoint.pt")
+    network = MattingNetwork()
+    if arguments.pretrained:
+        load_exported(network, arguments.pretrained)
+    network.to(memory_format=torch.channels_last)
+    train(network, scenes, arguments.steps, arguments.lr, arguments.out / "checkpoint.pt")
     export(network, arguments.out / "matting.onnx")
 
 
