@@ -78,7 +78,7 @@ def test_options_reach_the_segmenter(gsanet, short_clip, tiny_weights, tmp_path)
         "keyframe_interval": 4,
         "keyframe_overlap": 0.9,
         "refine": "lite",
-        "refine_size": 504,
+        "refine_size": 532,
         "threshold": 0.6,
     }
     options = ("--overwrite", "--online", "--flow", "none", "--fovea", "off", "--keyframes")

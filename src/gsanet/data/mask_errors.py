@@ -35,11 +35,6 @@ def add_mask_errors(rng: np.random.Generator, image: ImageArray, probability: Ma
     return _blur(rng, _change_outline(rng, soft, side), side)
 
 
-def less_certain(probability: NDArray[np.float32]) -> NDArray[np.float32]:
-    """Maps with half of their certainty. The network then decides by its memory where the two disagree."""
-    return np.float32(0.25) + np.float32(0.5) * probability
-
-
 CLICK_RADIUS = 0.015
 """Radius of a click, as a fraction of the mean side of the crop."""
 

@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 from torch import Tensor
 from torch.utils.data import Dataset
 
-from gsanet.data.mask_errors import add_mask_errors, click_on_errors, draw_clicks, less_certain
+from gsanet.data.mask_errors import add_mask_errors, click_on_errors, draw_clicks
 from gsanet.data.refiner_views import View, ViewStore
 from gsanet.data.sample import SampleSpec
 from gsanet.utils.types import ProbMap
@@ -43,6 +43,9 @@ CONFUSED = 0.7
 CONFUSION_REMEMBERED = 0.5
 """Share of these samples whose earlier masks include it, too."""
 
+MOSTLY_LOST = 0.25
+"""Share of the masks that lack most of the object, if earlier frames show it. A video model loses what stops moving."""
+
 BYSTANDER = 0.2
 """Share of the masks that include another object."""
 
@@ -56,7 +59,7 @@ HELD_WRONG = 0.35
 """Share of the masks that contradict the earlier frames about the held object. The earlier frames are right."""
 
 LESS_CERTAIN = 0.7
-"""Share of the masks that have half of their certainty if there are earlier frames, as in a clip."""
+"""Share of the masks that have half of their certainty if there are earlier frames. Clips have such masks."""
 
 SIMILAR_REMEMBERED = 0.2
 """Share of earlier masks that include an object that looks like the right one."""
@@ -115,7 +118,7 @@ class RefinerDataset(Dataset[RefinerSample]):
         confused = confused and rng.random() < CONFUSION_REMEMBERED
         earlier_masks = [_earlier_mask(rng, view, chosen, confused=confused) for view in earlier]
         if count and rng.random() < LESS_CERTAIN:
-            mask = less_certain(mask)
+            mask = np.float32(0.25) + np.float32(0.5) * mask
         clicks = click_on_errors(rng, mask, truth) if clicked else np.zeros(truth.shape, np.int8)
         mask = draw_clicks(mask, clicks)
         size = truth.shape
@@ -165,7 +168,10 @@ def _mask_to_correct(
         mask[view.masks[(number + 1) % len(view.masks)] > 0] = rng.uniform(0.4, 1)
     if confused:
         mask[view.confusable > 0] = min(1, rng.uniform(0.6, 1.3))
-    return add_mask_errors(rng, view.image, mask)
+    mask = add_mask_errors(rng, view.image, mask)
+    if earlier and not only_mask_tells and rng.random() < MOSTLY_LOST:
+        mask *= resize(rng.uniform(-2.5, 1.5, (5, 5)).astype(np.float32), (mask.shape[0], mask.shape[1])).clip(0, 1)
+    return mask
 
 
 def _earlier_mask(rng: np.random.Generator, view: View, chosen: _Object, *, confused: bool) -> ProbMap:

@@ -296,8 +296,8 @@ QUALITY: dict[Quality, OptionChanges] = {
         "refine": REFINER,
         "refine_size": 224,
     },
-    "balanced": {"scales": (6 / 7,), "keyframe_interval": 8, "keyframe_overlap": 0.7, "refine": REFINER},
-    "best": {"keyframe_overlap": 0.9, "refine": REFINER, "refine_size": 504},
+    "balanced": {"scales": (6 / 7,), "keyframe_interval": 8, "keyframe_overlap": 0.75, "refine": REFINER},
+    "best": {"keyframe_overlap": 0.9, "refine": REFINER, "refine_size": 532},
     "plain": {"fovea": "off", "keyframes": False, "smooth": False, "clean": False},
 }
 """Options of each preset. The README has the speed and the accuracy of the first three.

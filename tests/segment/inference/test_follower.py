@@ -6,10 +6,7 @@ from follow_network import SIZE, Network, overlap
 
 from gsanet.segment.inference.crops import paste_crop
 from gsanet.segment.inference.follower import ObjectFollower, _most_crowded
-from gsanet.segment.inference.frames import FlowLink
-from gsanet.segment.inference.keyframes import total_backward_flow
 from gsanet.segment.inference.mask_network import Click
-from gsanet.segment.inference.still_parts import still_pixels
 
 IMAGE = np.zeros((*SIZE, 3), np.uint8)
 
@@ -60,20 +57,47 @@ def test_lost_parts_come_back_from_the_first_network():
     assert overlap(masks[1], whole[0] > 0) > 0.9
 
 
-def test_a_part_that_lies_still_stays_while_the_first_network_loses_it():
-    class SureNetwork(Network):
-        """Takes everything that is not certainly beside the object."""
+class Stubborn(Network):
+    """Keeps the first mask while it has a memory. Without one, it takes the expected mask with some *certainty*."""
 
-        def segment(self, crop, mask, clicks=(), memory=()):
-            return (mask > 0.4).astype(np.float32)
+    def __init__(self, first, certainty=1.0):
+        super().__init__()
+        self.first, self.certainty, self.memories = first, np.float32(certainty), []
 
-    whole, part = square(20), square(20)
-    part[:, 46:] = 0
-    for still, expected in ((1, whole), (0, part)):
-        follower = ObjectFollower(SureNetwork())
-        first = follower.step(IMAGE, np.zeros_like(whole), whole[0])
-        (mask,) = follower.step(IMAGE, first, part[0], still=np.full((9, 16), still, np.float32))
-        assert overlap(mask > 0.5, expected[0] > 0) > 0.9
+    def segment(self, crop, mask, clicks=(), memory=()):
+        self.memories.append(len(memory))
+        first = crop.take(self.first[0])
+        return first if memory else np.maximum(first, self.certainty * super().segment(crop, mask))
+
+
+@pytest.mark.parametrize(
+    ("place", "certainty", "joins"),
+    [(np.s_[:, 38:54, 28:44], 1, True), (np.s_[:, 38:54, 28:44], 0.6, False), (np.s_[:, 38:54, 52:68], 1, False)],
+    ids=["in front", "a gap", "beside"],
+)
+def test_what_both_networks_find_in_front_of_the_object_joins_it(place, certainty, joins):
+    first, whole = square(20), square(20)
+    first[place], whole[place] = 0, 1
+    network = Stubborn(first, certainty)
+    _, mask = follow(ObjectFollower(network), first, whole)
+    assert overlap(mask, (whole if joins else first)[0] > 0) > 0.95
+
+
+def test_the_memory_forgets_frames_without_the_held_object():
+    first, whole = square(20), square(20)
+    first[:, 38:54, 28:44] = 0
+    network = Stubborn(first)
+    follow(ObjectFollower(network), first, first, whole, first)
+    assert network.memories == [0, 1, 2, 0, 1]
+
+
+def test_a_later_frame_that_has_lost_the_object_leaves_the_first_one_alone():
+    here, there = square(20), square(100)
+    follower = ObjectFollower(Stubborn(here))
+    first = follower.step(IMAGE, np.zeros_like(here), here[0])
+    follower.network.first = there
+    later = follower.step(IMAGE, first, there[0])
+    assert overlap(follower.revise(0, first[0], later[0]) > 0.5, here[0] > 0) > 0.9
 
 
 def test_frames_of_a_shot_without_an_object_stay_empty():
@@ -101,7 +125,7 @@ def test_a_part_of_the_first_frame_that_is_not_found_again_goes(key_frames):
         """Takes what probably belongs to the object."""
 
         def segment(self, crop, mask, clicks=(), memory=()):
-            return (mask > 0.6).astype(np.float32)
+            return (mask > 0.57).astype(np.float32)
 
     here, there, follower = square(20), square(100), ObjectFollower(Likely())
     first = follower.step(IMAGE, np.zeros_like(here), (here + there)[0])
@@ -195,10 +219,3 @@ def test_an_object_that_was_visible_for_longer_may_be_hidden_for_longer(visible,
         last = follower.step(IMAGE, last, square(20)[0])
         seen.append(bool(last.any()))
     assert seen == [True] * visible + [False] * hidden + [True]
-
-
-def test_slow_pixels_lie_still():
-    flow = np.zeros((2, 4, 2), np.float32)
-    flow[:, 1:, 0] = 0.3, 0.75, 5
-    link = FlowLink(flow, np.ones((2, 4), np.float32))
-    assert still_pixels(total_backward_flow([link]), 1)[0] == pytest.approx([1, 1, 0.5, 0])

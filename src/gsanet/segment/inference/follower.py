@@ -6,10 +6,11 @@ from typing import NamedTuple
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
-from gsanet.data.mask_errors import less_certain
 from gsanet.segment.inference.crops import paste_crop, touches_crop_edge
 from gsanet.segment.inference.frames import FrameState
+from gsanet.segment.inference.held_objects import with_held_objects
 from gsanet.segment.inference.mask_network import (
     FULL_FRAME,
     INPUT_SIDE,
@@ -21,7 +22,6 @@ from gsanet.segment.inference.mask_network import (
     MemoryFrame,
     box_around,
 )
-from gsanet.segment.inference.still_parts import keep_still_parts
 from gsanet.utils.masks import iou_at_least, object_mask
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.resize import limited_size, resize
@@ -33,8 +33,7 @@ _REMEMBERED = 5
 """Frames in the memory beside the given ones. They are evenly spread over the shot."""
 
 _SAME_OBJECT = 0.3
-"""Minimum intersection over union of an object that the user has shown with what the first network finds. If it is
-smaller, the first network has found something else."""
+"""Minimum intersection over union of two masks of the same object in one frame."""
 
 _MAX_MISSES = 3
 """After as many frames in a row in which the first network has found something else, that becomes the object."""
@@ -51,6 +50,9 @@ _MIN_CERTAINTY = 0.8
 _HIDDEN = 0.75
 """An object that was certain in earlier frames and is less certain than this is hidden: something else is in its place.
 Of visible objects, the certainty is about 0.9."""
+
+_TRUST = 0.35
+"""Share of its certainty that an expected map keeps. The network decides by its memory where the two disagree."""
 
 _NEAR = 0.02
 """Distance from the object of the last frame up to which a pixel is no new part, relative to the sides of the crop."""
@@ -111,14 +113,7 @@ class ObjectFollower:
         self._others.clear()
         self._last_maps, self._misses = (), 0
 
-    def step(
-        self,
-        image: ImageArray,
-        last: Maps,
-        found: ProbMap | None = None,
-        clicks: Sequence[Click] = (),
-        still: ProbMap | None = None,
-    ) -> Maps:
+    def step(self, image: ImageArray, last: Maps, found: ProbMap | None = None, clicks: Sequence[Click] = ()) -> Maps:
         """Maps (K,h,w) of all objects in the next frame.
 
         Args:
@@ -126,26 +121,25 @@ class ObjectFollower:
             last: maps of the last frame, warped to this one, (K,h,w). Zeros at the start of a shot.
             found: what the first network finds in this frame, (h,w), if it was asked.
             clicks: on the first object, or beside all of them.
-            still: certainty that a pixel lies still (:func:`~gsanet.segment.inference.still_parts.still_pixels`).
         """
         self._number += 1
         if found is None:
-            return self._segment(image, last, clicks)
+            return self._segment_keyframe(image, last, clicks)
         if not self._given and not (object_mask(found).any() or object_mask(last).any()):
             if self._number < self.revised:
                 self._start[self._number] = self.network.encode(image, FULL_FRAME, self.input_side)
             return last
         found = resize(found, (last.shape[1], last.shape[2]))
         others = [np.delete(last, number, 0).max(0, initial=0) > 0.5 for number in range(len(last))]
-        expected = [self._expect(own, found * ~other, still) for own, other in zip(last, others, strict=True)]
-        maps = self._segment(image, np.stack(expected), clicks, last)
+        expected = [self._expect(own, found * ~other) for own, other in zip(last, others, strict=True)]
+        maps = self._segment_keyframe(image, np.stack(expected), clicks, last, found)
         if self._given:
             return maps
         self._misses = self._misses + miss if (miss := self._miss(maps[0], found)) else 0
         if self._misses < _MAX_MISSES:
             return maps
         self._forget()  # the object was not in the first frames, or was wrong there
-        return self._segment(image, found[None])
+        return self._segment_keyframe(image, found[None])
 
     def segment_between(self, frame: FrameState, image: ImageArray, expected: Maps) -> Maps:
         """Maps (K,h,w) of a frame that is no key frame. It is not remembered.
@@ -155,7 +149,7 @@ class ObjectFollower:
         """
         if not (self._given or self._others[0] or object_mask(expected).any()):
             return expected
-        return self._segment(image, less_certain(expected), last=expected, remember=False)
+        return _paste(*self._segment(image, _less_certain(expected), (), expected, is_keyframe=False))
 
     def revise(self, number: int, probability: ProbMap, later: ProbMap) -> ProbMap:
         """Segments one of the first frames of the shot again, with the frames after it in the memory, if there are any.
@@ -174,32 +168,54 @@ class ObjectFollower:
         if not memory or not object_mask(probability + later).any():
             return probability
         crop = self._start[number]
-        expected = crop.take(less_certain(np.float32(0.5) * (probability + later)))
-        in_crop = self.network.segment(crop, expected, memory=memory)
+        expected = crop.take(_less_certain(np.float32(0.5) * (probability + later)))
+        in_crop, before = self.network.segment(crop, expected, memory=memory), object_mask(crop.take(probability))
+        if before.any() and not iou_at_least(before, object_mask(in_crop), _SAME_OBJECT):
+            return probability  # the later frames have lost the object
         if number in frames:
             frames[number] = self.network.remember(crop, in_crop)
         revised = np.zeros_like(probability)
         paste_crop(revised, in_crop, crop.box)
         return revised
 
-    def _segment(
+    def _segment_keyframe(
         self,
         image: ImageArray,
         expected: Maps,
         clicks: Sequence[Click] = (),
         last: Maps | None = None,
-        *,
-        remember: bool = True,
+        found: ProbMap | None = None,
     ) -> Maps:
+        """Maps (K,h,w) of a frame, which is remembered. Arguments as for :meth:`step`."""
+        crop, maps = self._segment(image, expected, clicks, last, is_keyframe=True)
+        if found is not None and not self._given and self._others[0]:
+            whole = with_held_objects(self.network, crop, maps[0], crop.take(found))
+            if whole is not None:
+                self._others.clear()  # these frames lack the new part
+                maps = whole[None]
+        if self._number < self.revised:
+            self._start[self._number] = crop
+        if clicks:
+            self._given.append([self.network.remember(crop, probability) for probability in maps])
+        else:
+            self._remember(crop, maps)
+        in_frame = _paste(crop, maps)
+        self._last_maps = tuple(in_frame)
+        return in_frame
+
+    def _segment(
+        self, image: ImageArray, expected: Maps, clicks: Sequence[Click], last: Maps | None, *, is_keyframe: bool
+    ) -> tuple[EncodedCrop, Maps]:
+        """A crop around the *expected* maps (K,h,w), and the maps of the objects in it."""
         frame_size = (image.shape[0], image.shape[1])
         # Clicks on the first object are beside all others, and those beside it are on what was removed.
         first_or_removed = {0: True, **({len(expected) - 1: False} if self._has_removed else {})}
         lost = [float(object_mask(probability).mean()) < _LOST for probability in expected]
         # A part may be missing since the last frame.
-        known = [*expected, *self._last_maps] if remember else expected
+        known = [*expected, *self._last_maps] if is_keyframe else expected
         for margin in (MARGIN, WIDE_MARGIN) if self._last_maps and not clicks else (WIDE_MARGIN,):
             box = FULL_FRAME if any(lost) else box_around(known, clicks, frame_size, margin)
-            crop = self.network.encode(image, box, self.input_side, None if remember or any(lost) else last)
+            crop = self.network.encode(image, box, self.input_side, None if is_keyframe or any(lost) else last)
             unknown = np.full(crop.rgb.shape[:2], 0.5, np.float32)
             in_crop = []
             for number, (probability, is_lost) in enumerate(zip(expected, lost, strict=True)):
@@ -209,43 +225,25 @@ class ObjectFollower:
                 in_crop.append(self.network.segment(crop, mask, own, memory))
             if not any(touches_crop_edge(probability, box) for probability in in_crop):
                 break
-        separate = separate_objects(np.stack(in_crop))
+        maps = separate_objects(np.stack(in_crop))
         if last is not None and not clicks:
-            separate = np.stack(
-                [_without_doubtful_parts(*pair) for pair in zip(separate, map(crop.take, last), strict=True)]
-            )
+            maps = np.stack([_without_doubtful_parts(*pair) for pair in zip(maps, map(crop.take, last), strict=True)])
         required = _MIN_CERTAINTY if lost[0] else _HIDDEN
-        if not self._given and self._others[0] and _certainty(separate[0]) < required:
-            separate = np.zeros_like(separate)
-        maps = np.zeros((len(separate), *limited_size(frame_size, _MAX_SIDE)), np.float32)
-        for full_frame, probability in zip(maps, separate, strict=True):
-            paste_crop(full_frame, probability, crop.box)
-        if remember:
-            if self._number < self.revised:
-                self._start[self._number] = crop
-            self._last_maps = tuple(maps)
-            if clicks:
-                self._given.append([self.network.remember(crop, probability) for probability in separate])
-            else:
-                self._remember(crop, separate)
-        return maps
+        is_hidden = not self._given and self._others[0] and _certainty(maps[0]) < required
+        return crop, np.zeros_like(maps) if is_hidden else maps
 
-    def _expect(self, last: ProbMap, found: ProbMap, still: ProbMap | None) -> ProbMap:
+    def _expect(self, last: ProbMap, found: ProbMap) -> ProbMap:
         """What to expect in a frame, from the map of the last one and that of the first network, both (h,w)."""
         if not object_mask(last).any():
             return last if self._given or self._others[0] else found
         if not self._given:
-            if not object_mask(found).any():
-                return less_certain(last)
-            if still is not None:
-                found = keep_still_parts(found, last, still)
-            return less_certain(found)
+            return _less_certain(found if object_mask(found).any() else last)
         if not iou_at_least(object_mask(found), object_mask(last), _SAME_OBJECT):
             return last
         # The first network may also find neighbors of the object that the user has shown.
         _, parts = cv2.connectedComponents(object_mask(found).view(np.uint8))
         is_neighbor = (parts > 0) & ~np.isin(parts, parts[object_mask(last)])
-        return less_certain(np.float32(0.5) * (np.where(is_neighbor, last, found) + last))
+        return _less_certain(np.float32(0.5) * (np.where(is_neighbor, last, found) + last))
 
     def _miss(self, probability: ProbMap, found: ProbMap) -> float:
         """1 if the object is hardly a part of what the first network has found, otherwise 0.
@@ -265,6 +263,14 @@ class ObjectFollower:
                 frames[self._number] = self.network.remember(crop, probability)
                 if len(frames) > _REMEMBERED:
                     del frames[_most_crowded(list(frames))]
+
+
+def _paste(crop: EncodedCrop, maps: Maps) -> Maps:
+    """The *maps* (K,h,w) of a crop as maps of the full frame."""
+    in_frame = np.zeros((len(maps), *limited_size(crop.frame_size, _MAX_SIDE)), np.float32)
+    for full_frame, probability in zip(in_frame, maps, strict=True):
+        paste_crop(full_frame, probability, crop.box)
+    return in_frame
 
 
 def _certainty(probability: ProbMap) -> float:
@@ -288,6 +294,11 @@ def _without_doubtful_parts(probability: ProbMap, last: ProbMap) -> ProbMap:
     is_doubtful = certainty < _MIN_CERTAINTY
     is_doubtful[0] = False  # all other pixels
     return np.where(is_doubtful[parts], np.minimum(probability, 1 - probability), probability)
+
+
+def _less_certain(probability: NDArray[np.float32]) -> NDArray[np.float32]:
+    """Maps with :data:`_TRUST` of their certainty."""
+    return np.float32(0.5) + np.float32(_TRUST) * (probability - np.float32(0.5))
 
 
 def _most_crowded(times: Sequence[int]) -> int:

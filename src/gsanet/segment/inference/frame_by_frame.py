@@ -26,14 +26,7 @@ class FrameByFrame(ObjectFollower):
     def start_shot(self) -> None:
         """There is nothing to forget."""
 
-    def step(
-        self,
-        image: ImageArray,
-        last: Maps,
-        found: ProbMap | None = None,
-        clicks: Sequence[Click] = (),
-        still: ProbMap | None = None,
-    ) -> Maps:
+    def step(self, image: ImageArray, last: Maps, found: ProbMap | None = None, clicks: Sequence[Click] = ()) -> Maps:
         """The map (1,h,w) of a key frame."""
         assert found is not None
         return (found if self._correct is None else self._correct(image, found))[None]

@@ -32,7 +32,6 @@ from gsanet.segment.inference.keyframes import (
 )
 from gsanet.segment.inference.mask_network import Click
 from gsanet.segment.inference.neighbors import with_neighbors
-from gsanet.segment.inference.still_parts import still_pixels
 from gsanet.segment.inference.warping import FlowLinker, warp
 from gsanet.utils.masks import THRESHOLD
 from gsanet.utils.types import ImageArray, Maps, ProbMap
@@ -195,7 +194,7 @@ def follow(
         expected = np.stack([total.warp(probability)[0] for probability in last])
         if frame.found is None and not (frame.is_keyframe or clicks):  # the last frame of a shot
             return follower.segment_between(frame, image, expected)
-        return follower.step(image, expected, frame.found, clicks, still_pixels(total, len(links)))
+        return follower.step(image, expected, frame.found, clicks)
     follower.start_shot()
     size = last.shape if frame.found is None else (max(1, len(last)), *frame.found.shape)
     return follower.step(image, np.zeros(size, np.float32), frame.found, clicks)
