@@ -3,9 +3,9 @@
 import cv2
 import numpy as np
 import pytest
-from follow_network import SIZE, ClickNetwork, moving_square
+from follow_network import SIZE, ClickNetwork, Network, moving_square
 
-from gsanet.segment.clicks import correct_mask
+from gsanet.segment.clicks import correct_mask, segment_at_clicks
 from gsanet.segment.inference.mask_network import Click
 
 
@@ -77,3 +77,19 @@ def test_an_excluded_object_leaves_no_border():
     mask[30:60, 20:50] = mask[35:55, 100:130] = True
     corrected = correct_mask(WideNetwork(), np.zeros((*SIZE, 3), np.uint8), mask, [Click(110, 45, on_object=False)])
     assert corrected[30:60, 20:50].all() and not corrected[:, 90:].any()
+
+
+@pytest.mark.parametrize(("left", "is_kept"), [(70, False), (50, True)])
+def test_a_clicked_object_leaves_out_another_one_that_it_only_touches(left, is_kept):
+    """If it covers most of the other one, that is a part of it, like the hands of a person."""
+
+    class Spilling(Network):
+        """Finds too much where nothing is known."""
+
+        def segment(self, crop, mask, clicks=(), memory=()):
+            return crop.take(found) if (mask == 0.5).mean() > 0.5 else super().segment(crop, mask)
+
+    found, known = np.zeros(SIZE, np.float32), np.full(SIZE, 0.5, np.float32)
+    found[30:60, 20:80], known[30:60, left : left + 40] = 1, 0
+    mask = segment_at_clicks(Spilling(), np.zeros((*SIZE, 3), np.uint8), [Click(30, 45)], known) > 0.5
+    assert mask[45, 30] and mask[45, 75] == is_kept

@@ -66,12 +66,15 @@ def segment_at_clicks(
     """Probability map (H,W) of the object at *clicks* in *image* (H,W,3). The second pass is a crop around it.
 
     Args:
-        known: where the object may be, (H,W); 0.5 if nothing is known.
+        known: where the object may be, (H,W); 0.5 if nothing is known, and 0 for other objects.
         box: the part of the image for the first pass.
     """
     if known is None:
         known = np.full(image.shape[:2], 0.5, np.float32)
     probability = network(image, known, clicks, box=box)
+    other = known == 0
+    if 2 * np.count_nonzero(object_mask(probability) & other) < np.count_nonzero(other):  # it only touches them
+        probability[other] = 0
     clicked = _components_at_clicks(object_mask(probability), clicks)  # without other prominent objects
     return network(image, np.where(clicked, probability, np.float32(0)) if clicked.any() else probability, clicks)
 
