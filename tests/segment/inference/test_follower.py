@@ -72,8 +72,13 @@ class Stubborn(Network):
 
 @pytest.mark.parametrize(
     ("place", "certainty", "joins"),
-    [(np.s_[:, 38:54, 28:44], 1, True), (np.s_[:, 38:54, 28:44], 0.6, False), (np.s_[:, 38:54, 52:68], 1, False)],
-    ids=["in front", "a gap", "beside"],
+    [
+        (np.s_[:, 40:52, 30:42], 1, True),
+        (np.s_[:, 40:52, 30:42], 0.6, False),
+        (np.s_[:, 40:52, 52:64], 1, False),
+        (np.s_[:, 10:90, 30:42], 1, False),
+    ],
+    ids=["held", "a gap", "beside", "passing"],
 )
 def test_what_both_networks_find_in_front_of_the_object_joins_it(place, certainty, joins):
     first, whole = square(20), square(20)
@@ -85,7 +90,7 @@ def test_what_both_networks_find_in_front_of_the_object_joins_it(place, certaint
 
 def test_the_memory_forgets_frames_without_the_held_object():
     first, whole = square(20), square(20)
-    first[:, 38:54, 28:44] = 0
+    first[:, 40:52, 30:42] = 0
     network = Stubborn(first)
     follow(ObjectFollower(network), first, first, whole, first)
     assert network.memories == [0, 1, 2, 0, 1]

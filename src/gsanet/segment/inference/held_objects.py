@@ -19,8 +19,8 @@ _CONFIRMED = 0.9
 _MIN_WIDTH = 0.1
 """Of a held thing, relative to the side of a square with the area of the object."""
 
-_MIN_AREA = 0.03
-"""Of a held thing, relative to the object."""
+_MIN_AREA, _MAX_AREA = 0.03, 0.5
+"""Of a held thing, relative to the object. A larger one passes in front of the object, and hides it."""
 
 
 def with_held_objects(network: MaskNetwork, crop: EncodedCrop, probability: ProbMap, found: ProbMap) -> ProbMap | None:
@@ -39,4 +39,5 @@ def with_held_objects(network: MaskNetwork, crop: EncodedCrop, probability: Prob
     if np.count_nonzero(held) < _MIN_AREA * area:
         return None
     whole = network.segment(crop, np.maximum(probability, found))
-    return whole if whole[held].mean() >= _CONFIRMED else None
+    is_small = np.count_nonzero(object_mask(whole) & ~mask) <= _MAX_AREA * area
+    return whole if is_small and whole[held].mean() >= _CONFIRMED else None
