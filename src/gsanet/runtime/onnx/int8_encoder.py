@@ -35,12 +35,9 @@ def multiply_in_int8(encoder: bytes, *, signed: bool) -> bytes:
         if number in _IN_FLOAT32:
             continue
         weights, scales = constants[cast.input[0]], constants[scaling.input[1]]
-        del scales.dims[0]
-        node.op_type, node.domain, node.input[1:] = (
-            "DynamicQuantizeMatMul",
-            "com.microsoft",
-            [weights.name, scales.name],
-        )
+        del scales.dims[0]  # (1,N) -> (N,)
+        node.op_type, node.domain = "DynamicQuantizeMatMul", "com.microsoft"
+        node.input[1:] = [weights.name, scales.name]
         if not signed:
             weights.data_type, weights.raw_data = UINT8, (np.frombuffer(weights.raw_data, np.uint8) ^ 128).tobytes()
             node.input.append("zero_point")
