@@ -52,12 +52,15 @@ def test_colors_match_on_one_side_of_the_outline(disk):
 
 
 def test_masks_include_the_shadow_and_the_truth_does_not(disk, monkeypatch):
-    monkeypatch.setattr(refiner_dataset, "SHADOW_INCLUDED", 1)
-    monkeypatch.setattr(refiner_dataset, "SHADOW_REMEMBERED", 1)
-    monkeypatch.setattr(refiner_dataset, "HIDDEN", 0)
+    monkeypatch.setattr(refiner_dataset, "CONFUSED", 1)
+    monkeypatch.setattr(refiner_dataset, "CONFUSION_REMEMBERED", 1)
+    for other_error in ("HIDDEN", "UNKNOWN", "PREDICTED", "MOSTLY_LOST"):
+        monkeypatch.setattr(refiner_dataset, other_error, 0)
+    monkeypatch.setattr(refiner_dataset, "add_mask_errors", lambda rng, image, mask: mask.astype(np.float32))
     image, shadow = add_shadow(np.random.default_rng(0), np.full((*SIZE, 3), 200, np.uint8), disk)
     masks = np.uint8(255) * np.stack([disk, shadow])
-    view = View(image, masks[:1], masks[0], masks[1], np.zeros(1, np.uint8), np.zeros((48, 2), np.float16))
+    held, features = np.zeros_like(masks[0]), np.zeros((48, 2), np.float16)
+    view = View(image, masks[:1], masks[0], held, masks[1], np.zeros(1, np.uint8), features)
     dataset = RefinerDataset([[view, view]])
     for index in range(10):
         sample = dataset[SampleSpec((0, 2, index), (0, 0), SIZE)]  # the third step has three earlier frames
