@@ -59,7 +59,7 @@ HELD_WRONG = 0.35
 """Share of the masks that contradict the earlier frames about the held object. The earlier frames are right."""
 
 LESS_CERTAIN = 0.7
-"""Share of the masks that have half of their certainty if there are earlier frames. Clips have such masks."""
+"""Share of the masks that have half of their certainty if there are earlier frames. In clips, they have less."""
 
 SIMILAR_REMEMBERED = 0.2
 """Share of earlier masks that include an object that looks like the right one."""
