@@ -1,5 +1,8 @@
 """Samples that train the network that corrects masks."""
 
+from collections import Counter
+from itertools import count, islice
+
 import numpy as np
 import pytest
 
@@ -17,14 +20,14 @@ def box(left, right):
     return mask
 
 
-def samples(masks, *, step, held=NOTHING, confusable=NOTHING, has_copy=False):
+def samples(masks, *, step, held=NOTHING, confusable=NOTHING, has_copy=False, clicked=False):
     """Yields the true mask, the mask to correct and the earlier masks. Step 0 has no earlier frames, step 1 has one."""
     masks = np.stack(masks)
     image = np.where(masks.any(0)[..., None], np.uint8(200), np.uint8(50)).repeat(3, -1)
     view = View(image, masks, masks.max(0), held, confusable, np.uint8([has_copy]), np.zeros((48, 2), np.float16))
     dataset = RefinerDataset([[view, view]])
-    for index in range(100):
-        sample = dataset[SampleSpec((0, step, index), (0, 0), SIZE)]
+    everything = (dataset[SampleSpec((0, step, index), (0, 0), SIZE)] for index in count())
+    for sample in islice((sample for sample in everything if sample.clicks.any() == clicked), 100):
         truth = sample.mask[0, 0].numpy().repeat(2, 0).repeat(2, 1)
         yield truth, sample.image[0, 3].numpy(), sample.memory_masks[0].numpy()
 
@@ -59,3 +62,21 @@ def test_wrong_parts_of_a_mask_have_no_sharp_outline():
     masks = [mask for _, mask, _ in samples([box(10, 50)], step=0, confusable=shadow) if np.ptp(mask)]
     steps = [np.median(np.abs(np.diff(mask[20:60, 89:91].astype(int)))) for mask in masks if covers(mask, shadow)]
     assert len(steps) > 20 and max(steps) < 128
+
+
+def test_clicks_remove_a_segment_of_the_object_or_add_one_beside_it():
+    part, beside = box(10, 25), box(50, 80)
+    found = [pair for *pair, _ in samples([box(10, 50), part, beside], step=0, clicked=True)]
+    changes = Counter(
+        (covers(mask, part), covers(truth, part), covers(truth, beside))
+        for truth, mask in found
+        if np.ptp(mask) == 255 and covers(truth, box(30, 50))
+    )
+    assert changes[True, False, False] > 5 and changes[True, True, True] > 5
+
+
+def test_one_click_shows_the_whole_object_or_a_thing_beside_it_but_no_part():
+    whole, part, beside = box(10, 50), box(10, 25), box(50, 80)
+    found = samples([whole, part, beside], step=0, clicked=True)
+    shown = {truth.tobytes() for truth, mask, _ in found if np.median(mask) == 128}
+    assert shown == {whole.tobytes(), beside.tobytes()}

@@ -10,14 +10,17 @@ from safetensors import safe_open
 from safetensors.torch import save_file
 
 from gsanet import Segmenter
+from gsanet.data.layout import image_pairs
 from gsanet.model.mask_refiner import ADDED, MaskRefiner
 from gsanet.runtime.onnx.export import export_weights
 from gsanet.runtime.torch_refiner import load_refiner, open_refiner
 from gsanet.segment.inference.mask_network import FULL_FRAME, Click, MaskNetwork
 from gsanet.segment.inference.refinement import load_refinement_network
+from gsanet.training.batches import samples_of_step
 from gsanet.training.config import load_config
-from gsanet.training.refine_stage import train_refiner
+from gsanet.training.refine_stage import RefineStage, train_refiner
 from gsanet.utils.errors import GsanetError
+from gsanet.video.images.io import read_mask, write_ids
 from gsanet.weights.checkpoint import load_any, load_model, load_saliency, save_model
 from gsanet.weights.packaged import find_refiner
 from worlds import load_recipe
@@ -47,6 +50,28 @@ def test_only_the_encoder_keeps_its_weights(world, pretrained, refiner):
     same = {name for name in before if torch.equal(before[name], after[name])}
     assert {name for name in before if name.startswith("backbone.")} <= same
     assert "project.weight" not in same and "last.weight" not in same
+
+
+def test_segments_of_images_become_objects(world, pretrained, tmp_path):
+    pair = image_pairs(world / "DUTS_train")[-1]
+    prominent = read_mask(pair.gt)
+    write_ids(tmp_path / f"{pair.name}.png", (1 + prominent).astype(np.uint16))
+    recipe = recipe_for(world, "refine.images=2", f"refine.segments={tmp_path}")
+    views = RefineStage(pretrained, recipe, tmp_path / "cache").views
+    assert [group.segments for group in views.groups] == [tmp_path / f"{pair.name}.png", None]
+    for view in views[0]:
+        np.testing.assert_array_equal(view.masks[2], view.masks[0])
+        assert view.masks[1].any() and view.is_part(2) and not view.is_part(1)
+
+
+def test_a_step_without_earlier_frames_uses_all_weights(world, pretrained, tmp_path):
+    """Training with several processes fails otherwise."""
+    stage = RefineStage(pretrained, recipe_for(world, "refine.images=2"), tmp_path)
+    sample = stage.dataset[samples_of_step(stage, 0)[0]]
+    model = MaskRefiner(stage.recipe.model)
+    stage.loss(model, sample)[0].backward()
+    assert not sample.memory.numel()
+    assert all(weights.grad is not None for weights in model.parameters() if weights.requires_grad)
 
 
 def test_training_starts_from_the_packaged_network(world, pretrained, tmp_path):

@@ -8,8 +8,10 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet.flow.warping import warp
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import Mask
+from gsanet.video.resize import resize
 
 
 def add_mask_errors(rng: np.random.Generator, image: ImageArray, probability: Mask | ProbMap) -> ProbMap:
@@ -33,44 +35,6 @@ def add_mask_errors(rng: np.random.Generator, image: ImageArray, probability: Ma
                 added &= _same_color(rng, colors, center)
             soft[added & ~mask] = rng.uniform(0.5, 1)
     return _blur(rng, _change_outline(rng, soft, side), side)
-
-
-CLICK_RADIUS = 0.015
-"""Radius of a click, as a fraction of the mean side of the crop."""
-
-
-def click_on_errors(rng: np.random.Generator, mask: ProbMap, truth: Mask) -> NDArray[np.int8]:
-    """Up to three clicks like those of a user: in the middle of the largest errors of *mask* (h,w).
-
-    Returns:
-        (h,w): 1 at clicks on the object, -1 at clicks beside it, and 0 elsewhere.
-    """
-    clicks = np.zeros(truth.shape, np.int8)
-    missing, added = truth & (mask <= 0.5), ~truth & (mask > 0.5)
-    for _ in range(int(rng.integers(1, 4))):
-        distances = [
-            cv2.distanceTransform(np.pad(error, 1).view(np.uint8), cv2.DIST_L2, cv2.DIST_MASK_5)[1:-1, 1:-1]
-            for error in (missing, added)
-        ]
-        error = int(distances[1].max() > distances[0].max())
-        distance = distances[error]
-        if distance.max() < 2:
-            break
-        row, column = random_pixel(rng, distance > 0.7 * distance.max())
-        add_click(clicks, row, column, on_object=not error)
-        (missing, added)[error][distance > 0] = False
-    return clicks
-
-
-def add_click(clicks: NDArray[np.int8], row: int, column: int, *, on_object: bool) -> None:
-    """Draws a click into a map of clicks (h,w), in place."""
-    radius = max(2, round(CLICK_RADIUS * sum(clicks.shape) / 2))
-    cv2.circle(clicks.view(np.uint8), (column, row), radius, 1 if on_object else 255, cv2.FILLED)
-
-
-def draw_clicks(mask: ProbMap, clicks: NDArray[np.int8]) -> ProbMap:
-    """The *mask* (h,w) with 1 at clicks on the object, and 0 at clicks beside it."""
-    return np.where(clicks == 0, mask, (clicks > 0).astype(np.float32))
 
 
 def _part_of_object(rng: np.random.Generator, colors: NDArray[np.float32], mask: Mask, side: float) -> Mask:
@@ -132,8 +96,7 @@ def _change_outline(rng: np.random.Generator, soft: ProbMap, side: float) -> Pro
     if radius:
         soft = (cv2.dilate if radius > 0 else cv2.erode)(soft, _disk(abs(radius)))
     moves = rng.normal(0, side * rng.uniform(0, 0.025), (7, 7, 2)).astype(np.float32)
-    pixels = np.indices(soft.shape[::-1], np.float32).T + cv2.resize(moves, soft.shape[::-1])
-    return np.asarray(cv2.remap(soft, pixels, None, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE), np.float32)
+    return warp(soft, resize(moves, (soft.shape[0], soft.shape[1])))
 
 
 def _disk(radius: int) -> NDArray[np.uint8]:

@@ -9,18 +9,19 @@ from numpy.typing import NDArray
 from torch import Tensor
 from torch.utils.data import Dataset
 
-from gsanet.data.mask_errors import add_mask_errors, click_on_errors, draw_clicks
+from gsanet.data.mask_errors import add_mask_errors
+from gsanet.data.prompts import click_on_errors, draw_box, draw_clicks, less_certain, random_box
 from gsanet.data.refiner_views import View, ViewStore
 from gsanet.data.sample import SampleSpec
 from gsanet.utils.types import ProbMap
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize
 
-MEMORY = (0, 1, 3, 3)
+MEMORY = (0, 1, 3, 0, 2)
 """Earlier frames that the samples of a step have, in turn. All samples of a step have the same number."""
 
-OTHER_OBJECT = 0.4
-"""Probability that a distractor is the object, if earlier frames or clicks can show it."""
+OTHER_OBJECT = 0.3
+"""Probability that a distractor or a segment is the object, if earlier frames or clicks can show it."""
 
 PREDICTED = 0.25
 """Share of the masks that the image model has predicted. The others are true masks with random errors."""
@@ -31,8 +32,11 @@ UNKNOWN = 0.2
 HIDDEN = 0.08
 """Probability that the object of the earlier frames is not in the image."""
 
-CLICKED = 0.2
-"""Probability of clicks on the errors of the mask."""
+CLICKED = (0.55, 0.08)
+"""Probability of a user's clicks or box, without earlier frames and with them."""
+
+NEW_OBJECT, BOX = 0.45, 0.25
+"""Share of the clicks without earlier frames that show an object without a mask, and share of boxes among these."""
 
 EXACT = 0.7
 """Share of earlier frames whose mask is the true one. The others have random errors."""
@@ -46,20 +50,21 @@ CONFUSION_REMEMBERED = 0.5
 MOSTLY_LOST = 0.25
 """Share of the masks that lack most of the object, if earlier frames show it. A video model loses what stops moving."""
 
-BYSTANDER = 0.2
-"""Share of the masks that include another object."""
+BYSTANDER = 0.3
+"""Share of the masks that include another object, or lack a segment of their own."""
 
 WITH_HELD = 0.7
 """Probability that :attr:`~gsanet.data.refiner_views.View.held` is a part of the prominent object."""
 
-WITH_OTHER = 0.15
-"""Probability that a distractor is a part of the prominent object, if earlier frames show it."""
+CHANGED = (0.6, 0.2)
+"""Probability that a distractor or a segment is added to the prominent object or removed from it, if clicks correct
+the mask and if earlier frames show it."""
 
 HELD_WRONG = 0.35
 """Share of the masks that contradict the earlier frames about the held object. The earlier frames are right."""
 
 LESS_CERTAIN = 0.7
-"""Share of the masks that have half of their certainty if there are earlier frames. In clips, they have less."""
+"""Share of the masks that are less certain if there are earlier frames, as in clips."""
 
 SIMILAR_REMEMBERED = 0.2
 """Share of earlier masks that include an object that looks like the right one."""
@@ -85,13 +90,15 @@ class RefinerSample(NamedTuple):
 class _Object(NamedTuple):
     """The object of a sample, which may have several parts."""
 
-    numbers: list[int]
-    """Of its masks in a view. The first one is the main part."""
+    number: int = 0
+    """Of its mask in a view."""
     with_held: bool = False
+    changed: tuple[int, ...] = ()
+    """Numbers of masks that are added to it, or removed if it covers them."""
 
     def mask(self, view: View) -> Mask:
         """Its pixels in a view, (h,w)."""
-        mask: Mask = view.masks[self.numbers].max(0) > 0
+        mask: Mask = np.logical_xor.reduce(view.masks[[self.number, *self.changed]] > 0)
         return mask | (view.held > 0) if self.with_held else mask
 
 
@@ -110,15 +117,22 @@ class RefinerDataset(Dataset[RefinerSample]):
         if hidden:  # these frames are of another video
             others = self.views[spec.items[1]]
         earlier = [others[i % len(others)] for i in range(count)]
-        clicked = not hidden and rng.random() < CLICKED
-        chosen = _Object([0], True) if hidden else _choose_object(rng, target, bool(count), clicked)
+        clicked = not hidden and rng.random() < CLICKED[bool(count)]
+        is_new = clicked and not count and rng.random() < NEW_OBJECT
+        chosen = _Object(0, True) if hidden else _choose_object(rng, [target, *earlier], clicked=clicked, is_new=is_new)
         truth = chosen.mask(target) & (not hidden)
-        confused = chosen.numbers[0] == 0 and not hidden and rng.random() < CONFUSED
-        mask = _mask_to_correct(rng, target, chosen, earlier, hidden=hidden, confused=confused)
+        confused = chosen.number == 0 and not hidden and rng.random() < CONFUSED
+        if is_new:
+            clicked = not (target.is_part(chosen.number) or rng.random() < BOX)  # a click on a part means the whole
+            mask = np.full(truth.shape, 0.5, np.float32) if clicked else draw_box(random_box(rng, truth), truth.shape)
+        elif clicked and not count:
+            mask = _mask_to_click_on(rng, target, chosen)
+        else:
+            mask = _mask_to_correct(rng, target, chosen, earlier, hidden=hidden, confused=confused)
         confused = confused and rng.random() < CONFUSION_REMEMBERED
         earlier_masks = [_earlier_mask(rng, view, chosen, confused=confused) for view in earlier]
         if count and rng.random() < LESS_CERTAIN:
-            mask = np.float32(0.25) + np.float32(0.5) * mask
+            mask = less_certain(mask)
         clicks = click_on_errors(rng, mask, truth) if clicked else np.zeros(truth.shape, np.int8)
         mask = draw_clicks(mask, clicks)
         size = truth.shape
@@ -132,16 +146,40 @@ class RefinerDataset(Dataset[RefinerSample]):
         )
 
 
-def _choose_object(rng: np.random.Generator, view: View, has_memory: bool, clicked: bool) -> _Object:
-    """The prominent object. Earlier frames and clicks can show another one, and earlier frames also two."""
-    with_held = rng.random() < WITH_HELD
-    if len(view.masks) > 1:
-        other = int(rng.integers(1, len(view.masks)))
-        if (has_memory or clicked) and rng.random() < OTHER_OBJECT:
-            return _Object([other])
-        if has_memory and not view.has_copy.any() and rng.random() < WITH_OTHER:
-            return _Object([0, other], with_held)
-    return _Object([0], with_held)
+def _choose_object(rng: np.random.Generator, views: Sequence[View], *, clicked: bool, is_new: bool) -> _Object:
+    """The prominent object. Earlier frames and clicks can show another one, add one to it, or remove a part of it.
+
+    Args:
+        views: that of the sample, and the earlier ones.
+        is_new: the clicks show an object, and correct no mask.
+    """
+    with_held, has_memory = rng.random() < WITH_HELD, len(views) > 1
+    visible = np.flatnonzero(np.min([view.masks[1:].mean((1, 2)) for view in views], axis=0) > 1)
+    if len(visible) and (has_memory or clicked):
+        other = 1 + int(rng.choice(visible))
+        if rng.random() < (2 * OTHER_OBJECT if is_new else OTHER_OBJECT):
+            return _Object(other)
+        if not is_new and other != views[0].copy[0] and rng.random() < CHANGED[has_memory]:
+            return _Object(0, with_held, (other,))
+    return _Object(0, with_held or is_new)
+
+
+def _with_bystander(rng: np.random.Generator, view: View, chosen: _Object) -> Mask:
+    """The object with another one, or without one of its segments, (h,w)."""
+    mask, other = chosen.mask(view), view.masks[rng.integers(len(view.masks))] > 0
+    wrong = mask | other if (other & ~mask).any() else mask & ~other
+    return wrong if wrong.any() else mask
+
+
+def _mask_to_click_on(rng: np.random.Generator, view: View, chosen: _Object) -> ProbMap:
+    """A mask (h,w) as a user sees it: 0 and 1, and mostly with an exact outline."""
+    if view.held.any() and not chosen.number and not chosen.changed:
+        mask = chosen._replace(with_held=not chosen.with_held).mask(view)
+    else:
+        mask = chosen._replace(changed=()).mask(view) if chosen.changed else _with_bystander(rng, view, chosen)
+    if np.array_equal(mask, chosen.mask(view)):
+        mask = add_mask_errors(rng, view.image, mask) > 0.5
+    return mask.astype(np.float32)
 
 
 def _mask_to_correct(
@@ -151,7 +189,7 @@ def _mask_to_correct(
 
     Wrong parts are blurred together with the right ones. A sharp outline would tell the network which ones are wrong.
     """
-    number, remembers_held = chosen.numbers[0], any(other.held.any() for other in earlier)
+    number, remembers_held = chosen.number, any(other.held.any() for other in earlier)
     similar = None if hidden else view.similar_object(number)
     only_mask_tells = similar is not None or (view.held.any() and not (chosen.with_held or remembers_held or number))
     if not only_mask_tells:
@@ -164,8 +202,8 @@ def _mask_to_correct(
     mask = chosen.mask(view).astype(np.float32)
     if similar is not None:
         mask[similar] = max(0, rng.uniform(-0.2, 0.5))
-    elif len(view.masks) > 1 and rng.random() < BYSTANDER:
-        mask[view.masks[(number + 1) % len(view.masks)] > 0] = rng.uniform(0.4, 1)
+    elif rng.random() < BYSTANDER:
+        mask += np.float32(rng.uniform(0.4, 1)) * (_with_bystander(rng, view, chosen) - mask)
     if confused:
         mask[view.confusable > 0] = min(1, rng.uniform(0.6, 1.3))
     mask = add_mask_errors(rng, view.image, mask)
@@ -176,7 +214,7 @@ def _mask_to_correct(
 
 def _earlier_mask(rng: np.random.Generator, view: View, chosen: _Object, *, confused: bool) -> ProbMap:
     mask = chosen.mask(view) | (confused & (view.confusable > 0))
-    similar = view.similar_object(chosen.numbers[0])
+    similar = view.similar_object(chosen.number)
     if similar is not None and rng.random() < SIMILAR_REMEMBERED:
         mask |= similar
     return mask.astype(np.float32) if rng.random() < EXACT else add_mask_errors(rng, view.image, mask)

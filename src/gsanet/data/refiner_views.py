@@ -17,13 +17,17 @@ from gsanet.data.augment import Augmentation, color_jitter, random_warp, warp_im
 from gsanet.data.cache import Arrays, open_cache
 from gsanet.data.datasets import DistractorSet
 from gsanet.data.layout import Video
+from gsanet.data.mask_file import read_raw
+from gsanet.data.mask_rules import to_object_ids
 from gsanet.data.sample import decode_frame
 from gsanet.data.shadows import add_shadow, match_colors
 from gsanet.data.synthetic import Distractor, Scene
+from gsanet.utils.masks import distance_to, wide_parts
 from gsanet.utils.processes import Progress
 from gsanet.utils.types import ImageArray
 from gsanet.video.color.brightness import brighten_shadows
 from gsanet.video.images.io import Mask
+from gsanet.video.resize import resize_mask
 
 IMAGE_VIEWS = 2
 """Views of each image. Each is a different crop, with other colors."""
@@ -31,7 +35,7 @@ IMAGE_VIEWS = 2
 VIDEO_VIEWS = 12
 """Frames of each video, evenly spaced."""
 
-_VERSION = "views 7"
+_VERSION = "views 8"
 
 SHADOWS = 0.35
 """Share of the groups with a dark place beside the object."""
@@ -51,8 +55,11 @@ HELD_VISIBLE = 0.85
 BARS = 0.15
 """Share of the groups with poles or a fence in front of the object."""
 
-_MIN_AREA = 0.01
-"""Smallest distractor that counts as an object of its own, as a fraction of the view."""
+_MIN_AREA = 0.007
+"""Smallest distractor or segment that counts as an object of its own, as a fraction of the view."""
+
+_GAP = 0.0125
+"""Distance by which the outlines of segments and of the prominent object may differ, relative to the image."""
 
 
 class View(NamedTuple):
@@ -61,21 +68,27 @@ class View(NamedTuple):
     image: ImageArray
     """(h,w,3)"""
     masks: NDArray[np.uint8]
-    """(K,h,w), 0 and 255: the prominent object first, then large distractors. Their order is the same in a group."""
+    """(K,h,w), 0 and 255: the prominent object first, then large segments and distractors, in the same order in all
+    views of a group. A segment may be a part of the prominent object."""
     predicted: NDArray[np.uint8]
     """Mask that the image model predicts, (h,w), 0 to 255."""
     held: NDArray[np.uint8]
     """Small object in front of the prominent one, (h,w), 0 and 255. It is none of the *masks*."""
     confusable: NDArray[np.uint8]
     """Pixels that a video model often takes for the prominent object: its shadow, and bars in front of it, (h,w)."""
-    has_copy: NDArray[np.uint8]
-    """(1,): 1 if the first distractor is a copy of the prominent object."""
+    copy: NDArray[np.uint8]
+    """(1,): number of the mask of a copy of the prominent object; 0 without one."""
     features: NDArray[np.float16]
     """Features of the patches, (n,C)"""
 
     def similar_object(self, number: int) -> Mask | None:
         """Mask (h,w) of the object that looks like object *number*, if there is one."""
-        return self.masks[1 - number] > 0 if self.has_copy.any() and number < 2 else None
+        copy = int(self.copy[0])
+        return self.masks[copy - number] > 0 if copy and number in (0, copy) else None
+
+    def is_part(self, number: int) -> bool:
+        """Whether mask *number* is a part of the prominent object."""
+        return bool(number and (self.masks[number] & self.masks[0]).any())
 
 
 class ViewGroup(NamedTuple):
@@ -85,6 +98,8 @@ class ViewGroup(NamedTuple):
     """Number of an image, or a video."""
     size: tuple[int, int]
     """(h,w) of the views"""
+    segments: Path | None = None
+    """Label image of further things in the image."""
 
 
 Encoder = Callable[[NDArray[np.uint8]], tuple[NDArray[np.uint8], NDArray[np.float16]]]
@@ -111,7 +126,7 @@ class ViewStore:
     ) -> None:
         self.groups = groups
         images = distractors.images.item_names
-        names = [(g.source.name if isinstance(g.source, Video) else images[g.source], g.size) for g in groups]
+        names = [(g.source.name if isinstance(g.source, Video) else images[g.source], *g[1:]) for g in groups]
         load = partial(_store, encode, distractors, augmentation)
         key = (_VERSION, augmentation, distractors.probability, distractors.motion, names)
         self._arrays = open_cache(cache, list(enumerate(groups)), load, key, stamp, progress)
@@ -129,36 +144,56 @@ def _store(
     rng = np.random.default_rng(number)
     if isinstance(group.source, Video):
         augmentation = replace(augmentation, flip=0.0)  # videos do not flip from frame to frame
+    arrays, segments = _read(group, distractors)
     has_copy = rng.random() < COPIES
-    scenes = _scenes(rng, group.source, distractors, augmentation if has_copy else None)
+    scenes = _scenes(rng, arrays, segments, distractors, augmentation if has_copy else None)
     rendered = [_render(rng, scene, confusable, group.size, augmentation) for scene, confusable in scenes]
     # All views have the same objects, also where a distractor is hidden.
     large = np.max([[mask.mean() / 255 for mask in masks[1:-2]] for _, masks in rendered], axis=0) >= _MIN_AREA
     kept = [0, *(1 + np.flatnonzero(large))]
-    copy_is_large = np.array([has_copy and large[:1].any()], np.uint8)
+    pasted = 1 + len(segments)  # the copy is the first distractor
+    copy = np.array([kept.index(pasted) if has_copy and pasted in kept else 0], np.uint8)
     predicted, features = encode(np.stack([image for image, _ in rendered]))
-    arrays: list[NDArray[np.uint8]] = []
+    stored: list[NDArray[np.uint8]] = []
     for (image, masks), prediction, tokens in zip(rendered, predicted, np.ascontiguousarray(features), strict=True):
-        arrays += [image, masks[kept], prediction, *masks[-2:], copy_is_large, tokens.view(np.uint8)]
-    return tuple(arrays)
+        stored += [image, masks[kept], prediction, *masks[-2:], copy, tokens.view(np.uint8)]
+    return tuple(stored)
+
+
+def _read(group: ViewGroup, distractors: DistractorSet) -> tuple[list[Arrays], list[Mask]]:
+    """Image and mask for each view, and the masks of the segments in an image."""
+    if isinstance(group.source, Video):
+        frames = [frame for frame in group.source.frames if frame.gt]
+        chosen = np.linspace(0, len(frames) - 1, min(VIDEO_VIEWS, len(frames))).round().astype(int)
+        return [decode_frame((frames[i].rgb, frames[i].gt), 640) for i in chosen], []
+    image, mask = distractors.images.arrays(group.source)
+    labels = to_object_ids(read_raw(group.segments), group.segments) if group.segments else np.zeros_like(mask)
+    labels = resize_mask(labels, (mask.shape[0], mask.shape[1]))
+    return [(image, mask)] * IMAGE_VIEWS, [_align(labels == label, mask > 0) for label in np.unique(labels) if label]
+
+
+def _align(segment: Mask, mask: Mask) -> Mask:
+    """A segment (h,w) that lies inside the *mask* of the object or outside it, without a narrow gap at its outline."""
+    side = mask if mask[segment].mean() > 0.5 else ~mask
+    rest = side & ~segment
+    return side & (segment | ~wide_parts(rest, _GAP) & (distance_to(segment) < _GAP * mask.shape[1]))
 
 
 def _scenes(
-    rng: np.random.Generator, source: int | Video, distractors: DistractorSet, copy_colors: Augmentation | None
+    rng: np.random.Generator,
+    arrays: Sequence[Arrays],
+    segments: Sequence[Mask],
+    distractors: DistractorSet,
+    copy_colors: Augmentation | None,
 ) -> list[tuple[Scene, Mask]]:
-    """Scenes with the same objects: an image several times, or frames of a video, with the same distractors.
+    """Scenes with the same objects, one for each image and mask in *arrays*.
 
-    The last distractor of each is :attr:`View.held`. Each comes with :attr:`View.confusable`. Both are often empty.
+    Their distractors are the *segments*, pasted objects, and :attr:`View.held`. Each scene comes with
+    :attr:`View.confusable`. These two are often empty.
 
     Args:
-        copy_colors: changes the colors of a copy of the object, which is the first distractor. None: there is no copy.
+        copy_colors: changes the colors of a copy of the object, which is pasted first. None: there is no copy.
     """
-    if isinstance(source, Video):
-        frames = [frame for frame in source.frames if frame.gt]
-        chosen = np.linspace(0, len(frames) - 1, min(VIDEO_VIEWS, len(frames))).round().astype(int)
-        arrays = [decode_frame((frames[i].rgb, frames[i].gt), 640) for i in chosen]
-    else:
-        arrays = [distractors.images.arrays(source)] * IMAGE_VIEWS
     numbers = distractors.draw(rng)
     has_shadow, is_holding, has_bars = rng.random(3) < (SHADOWS, HOLDING, BARS)
     other_image, other_mask = distractors.images.arrays(int(rng.integers(len(distractors.images))))
@@ -166,7 +201,7 @@ def _scenes(
     visible = [(image, mask) for image, mask in arrays if mask.any()]
     scenes = []
     for image, mask in arrays:
-        scene = Scene(image, mask > 0)
+        scene = Scene(image, mask > 0, tuple(Distractor(segment, False) for segment in segments))
         if copy_colors is not None and visible:
             copy, copy_mask = visible[int(rng.integers(len(visible)))]
             recolored = color_jitter(np.random.default_rng(seed), copy, copy_colors)

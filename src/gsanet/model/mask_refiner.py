@@ -20,11 +20,14 @@ from gsanet.model.network import normalize
 PATCH = REFINER_MULTIPLE // 2
 """Side of DINOv2's patches in pixels."""
 
-ADDED = ("key.", "sharpness", "recall.", "clicks.", "blocks.2.")
-"""Beginnings of the names of all tensors that networks of revision ed6623d lack. Initial values change no mask."""
+ADDED = ("key.", "sharpness", "recall.", "clicks.", "blocks.2.", "around_clicks.")
+"""Beginnings of the names of all tensors that networks of earlier releases lack. Initial values change no mask."""
 
 _SHARPNESS = (10.0, 20.0, 40.0)
 """Initial factors of the cosine similarity before the softmax. Each gives one reading of the memory."""
+
+_CLICK_GAIN = 8.0
+"""Factor of :func:`_relate`. Its four values have to count beside hundreds of features."""
 
 
 class Memory(NamedTuple):
@@ -70,6 +73,7 @@ class MaskRefiner(nn.Module):
         self.recall = nn.Linear(5 * len(_SHARPNESS), width, bias=False)
         self.mask = nn.Conv2d(1, width, PATCH, PATCH)
         self.clicks = nn.Conv2d(1, width, PATCH, PATCH, bias=False)
+        self.around_clicks = nn.Linear(4, width, bias=False)
         self.blocks = nn.Sequential(*(Block(width, config.heads, mlp_ratio=2, qkv_bias=True) for _ in range(3)))
         self.norm = nn.LayerNorm(width)
         self.patches = nn.Linear(width, 1)
@@ -82,8 +86,8 @@ class MaskRefiner(nn.Module):
         self.last = nn.Conv2d(fine, 1, 3, padding=1)
         nn.init.eye_(self.key.weight)  # features of DINOv2 can be compared as they are
         # Without training, these layers change nothing, so networks without them can be loaded (:data:`ADDED`).
-        last = self.blocks[-1]
-        for layer in (self.recall, self.clicks, last.get_submodule("attn.proj"), last.get_submodule("mlp.fc2")):
+        of_last_block = map(self.blocks[-1].get_submodule, ("attn.proj", "mlp.fc2"))
+        for layer in (self.recall, self.clicks, self.around_clicks, *of_last_block):
             for parameter in layer.parameters():
                 nn.init.zeros_(parameter)
 
@@ -139,7 +143,7 @@ class MaskRefiner(nn.Module):
         size = (mask.shape[-2], mask.shape[-1])
         tokens = self.project(features) + _tokens(mask)
         if clicks is not None:
-            tokens = tokens + _tokens(self.clicks(clicks))
+            tokens = tokens + _tokens(self.clicks(clicks)) + self.around_clicks(_relate(last_block(features), clicks))
         if memory is not None:
             tokens = tokens + self.recall(self._read(memory, last_block(features)))
         tokens = self.norm(self.blocks(tokens))
@@ -175,6 +179,18 @@ def last_block(features: Tensor) -> Tensor:
 def patch_masks(mask: Tensor) -> Tensor:
     """The object's share of each quarter of a patch. A mask from 0 to 1, (B,1,H,W) -> (B,h*w,4)."""
     return _tokens(F.pixel_unshuffle(F.avg_pool2d(mask, PATCH // 2), 2))
+
+
+def _relate(features: Tensor, clicks: Tensor) -> Tensor:
+    """How similar and how near each patch is to the clicks of both kinds. (B,h*w,C) and (B,1,H,W) -> (B,h*w,4).
+
+    A click marks one patch only, but changes the mask of a whole object.
+    """
+    clicked = F.max_pool2d(torch.cat([clicks, -clicks], dim=1).relu(), PATCH)
+    keys = F.normalize(features, dim=-1)
+    similar = keys @ F.normalize(clicked.flatten(2) @ keys, dim=-1).transpose(1, 2)
+    near = F.avg_pool2d(F.pad(F.max_pool2d(clicked, 5, 1, 2), (2, 2, 2, 2)), 5, 1)
+    return _CLICK_GAIN * torch.cat([similar, _tokens(near)], dim=-1)
 
 
 def _convolutions(inputs: int, outputs: int, stride: int = 1) -> nn.Sequential:

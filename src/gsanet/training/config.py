@@ -102,6 +102,9 @@ class StageConfig:
     dataset once per epoch. From each other dataset, an epoch has a new random subset of the same size."""
     images: NonNegativeInt = 0
     """Stage 3: number of DUTS images; 0: all."""
+    segments: str = ""
+    """Stage 3: folder with label images of further things in DUTS images, below ``data`` or absolute. The network then
+    learns to segment any thing, and not only prominent ones. These images come first in ``images``."""
     video_share: Probability = 0.0
     """Stage 3: share of the samples that are from ``videos``."""
     held_out: tuple[Name, ...] = ()

@@ -14,11 +14,13 @@ from torch import Tensor
 
 from gsanet.data.datasets import DistractorSet
 from gsanet.data.layout import Video, sequences
+from gsanet.data.mask_file import list_masks
+from gsanet.data.prompts import click_on_errors, draw_clicks
 from gsanet.data.refiner_dataset import RefinerDataset, RefinerSample
 from gsanet.data.refiner_views import ViewGroup, ViewStore
 from gsanet.data.sample import SampleSpec
 from gsanet.model.input_size import REFINER_MULTIPLE
-from gsanet.model.mask_refiner import MaskRefiner, Memory, last_block, patch_masks
+from gsanet.model.mask_refiner import MaskRefiner, Memory, RefinerOutput, last_block, patch_masks
 from gsanet.runtime.precision import choose_precision
 from gsanet.runtime.torch_refiner import load_refiner
 from gsanet.training.config import TrainingConfig
@@ -32,6 +34,9 @@ from gsanet.weights.checkpoint import AnyModel, load_any, load_saliency
 from gsanet.weights.file_hash import hash_weights
 from gsanet.weights.packaged import REFINER, find_refiner
 from gsanet.weights.transfer import init_from_imagenet
+
+_OWN_ERRORS = 4
+"""Every fourth sample without earlier frames has the model's own errors (:func:`_click_on_predictions`)."""
 
 
 class RefineStage(ImageStage):
@@ -54,8 +59,13 @@ class RefineStage(ImageStage):
         super().__init__(recipe, cache, progress)
         self._image_model = load_saliency(image_model)
         config = self.config
-        order = np.random.default_rng(recipe.seed).permutation(len(self.images))[: config.images or None]
-        groups = [ViewGroup(int(number), config.sizes[i % len(config.sizes)]) for i, number in enumerate(order)]
+        segments = list_masks(recipe.data_set(config.segments)) if config.segments else {}
+        files = [segments.get(name) for name in self.images.item_names]
+        order = sorted(np.random.default_rng(recipe.seed).permutation(len(files)), key=lambda number: not files[number])
+        groups = [
+            ViewGroup(int(number), config.sizes[i % len(config.sizes)], files[number])
+            for i, number in enumerate(order[: config.images or None])
+        ]
         if config.video_share:
             for source in config.videos:
                 videos = [v for v in sequences(recipe.data_set(source.path)) if v.name not in config.held_out]
@@ -83,8 +93,9 @@ class RefineStage(ImageStage):
 
     def loss(self, model: MaskRefiner, batch: RefinerSample) -> tuple[Tensor, dict[str, Tensor]]:
         """Loss of the mask, plus half of the loss of its patches."""
-        inputs = model.normalize(batch.image).contiguous(memory_format=torch.channels_last)
-        output = model.segment(inputs, batch.features.float(), batch.clicks.float(), _memory(batch))
+        if not batch.memory_masks.shape[1]:
+            _click_on_predictions(model, RefinerSample(*(tensor[::_OWN_ERRORS] for tensor in batch)))
+        output = _segment(model, batch)
         truth = batch.mask.float() / 255
 
         def loss_of(logits: Tensor) -> Tensor:
@@ -118,13 +129,33 @@ class RefineStage(ImageStage):
         return masks[:, 0].numpy(), features.half().numpy()
 
 
-def _memory(batch: RefinerSample) -> Memory | None:
-    """The earlier frames of the samples."""
-    samples, count, *size = batch.memory_masks.shape
-    if not count:
-        return None
-    masks = patch_masks(batch.memory_masks.reshape(samples * count, 1, *size).float() / 255)
-    return Memory(last_block(batch.memory.float()), masks.reshape(samples, -1, masks.shape[-1]))
+def _segment(model: MaskRefiner, batch: RefinerSample) -> RefinerOutput:
+    inputs = model.normalize(batch.image).contiguous(memory_format=torch.channels_last)
+    return model.segment(inputs, batch.features.float(), batch.clicks.float(), _memory(batch))
+
+
+@torch.no_grad()
+def _click_on_predictions(model: MaskRefiner, batch: RefinerSample) -> None:
+    """Replaces the masks of *batch* by the model's predictions, and adds clicks on their errors, in place.
+
+    Users click where the network is certain and wrong. Random errors do not teach it to give way there (Sofiiuk et al.,
+    "Reviving Iterative Training with Mask Guidance for Interactive Segmentation", 2021).
+    """
+    rng = np.random.default_rng(int(torch.randint(2**31, ())))
+    predicted = (_segment(model, batch).logits > 0).float().cpu().numpy()
+    torch.clear_autocast_cache()  # it has converted weights without gradient
+    truths = (F.interpolate(batch.mask.float(), scale_factor=2.0, mode="bilinear") > 127).cpu().numpy()
+    for image, (clicks,), (mask,), (truth,) in zip(batch.image, batch.clicks, predicted, truths, strict=True):
+        added = click_on_errors(rng, mask, truth)
+        drawn = np.where(added == 0, clicks.cpu().numpy(), added)
+        clicks.copy_(torch.from_numpy(drawn))
+        image[3].copy_(torch.from_numpy(255 * draw_clicks(mask, drawn)))
+
+
+def _memory(batch: RefinerSample) -> Memory:
+    """The earlier frames of the samples. It may be empty: with several processes, each step must use all weights."""
+    masks = patch_masks(batch.memory_masks.flatten(0, 1)[:, None].float() / 255)
+    return Memory(last_block(batch.memory.float()), masks.reshape(*batch.memory.shape[:2], 4))
 
 
 def train_refiner(

@@ -6,8 +6,8 @@ from typing import NamedTuple
 
 import cv2
 import numpy as np
-from numpy.typing import NDArray
 
+from gsanet.data.prompts import less_certain
 from gsanet.segment.inference.crops import paste_crop, touches_crop_edge
 from gsanet.segment.inference.frames import FrameState
 from gsanet.segment.inference.held_objects import with_held_objects
@@ -50,9 +50,6 @@ _MIN_CERTAINTY = 0.8
 _HIDDEN = 0.75
 """An object that was certain in earlier frames and is less certain than this is hidden: something else is in its place.
 Of visible objects, the certainty is about 0.9."""
-
-_TRUST = 0.35
-"""Share of its certainty that an expected map keeps. The network decides by its memory where the two disagree."""
 
 _NEAR = 0.02
 """Distance from the object of the last frame up to which a pixel is no new part, relative to the sides of the crop."""
@@ -149,7 +146,7 @@ class ObjectFollower:
         """
         if not (self._given or self._others[0] or object_mask(expected).any()):
             return expected
-        return _paste(*self._segment(image, _less_certain(expected), (), expected, is_keyframe=False))
+        return _paste(*self._segment(image, less_certain(expected), (), expected, is_keyframe=False))
 
     def revise(self, number: int, probability: ProbMap, later: ProbMap) -> ProbMap:
         """Segments one of the first frames of the shot again, with the frames after it in the memory, if there are any.
@@ -168,7 +165,7 @@ class ObjectFollower:
         if not memory or not object_mask(probability + later).any():
             return probability
         crop = self._start[number]
-        expected = crop.take(_less_certain(np.float32(0.5) * (probability + later)))
+        expected = crop.take(less_certain(np.float32(0.5) * (probability + later)))
         in_crop, before = self.network.segment(crop, expected, memory=memory), object_mask(crop.take(probability))
         if before.any() and not iou_at_least(before, object_mask(in_crop), _SAME_OBJECT):
             return probability  # the later frames have lost the object
@@ -237,13 +234,13 @@ class ObjectFollower:
         if not object_mask(last).any():
             return last if self._given or self._others[0] else found
         if not self._given:
-            return _less_certain(found if object_mask(found).any() else last)
+            return less_certain(found if object_mask(found).any() else last)
         if not iou_at_least(object_mask(found), object_mask(last), _SAME_OBJECT):
             return last
         # The first network may also find neighbors of the object that the user has shown.
         _, parts = cv2.connectedComponents(object_mask(found).view(np.uint8))
         is_neighbor = (parts > 0) & ~np.isin(parts, parts[object_mask(last)])
-        return _less_certain(np.float32(0.5) * (np.where(is_neighbor, last, found) + last))
+        return less_certain(np.float32(0.5) * (np.where(is_neighbor, last, found) + last))
 
     def _miss(self, probability: ProbMap, found: ProbMap) -> float:
         """1 if the object is hardly a part of what the first network has found, otherwise 0.
@@ -294,11 +291,6 @@ def _without_doubtful_parts(probability: ProbMap, last: ProbMap) -> ProbMap:
     is_doubtful = certainty < _MIN_CERTAINTY
     is_doubtful[0] = False  # all other pixels
     return np.where(is_doubtful[parts], np.minimum(probability, 1 - probability), probability)
-
-
-def _less_certain(probability: NDArray[np.float32]) -> NDArray[np.float32]:
-    """Maps with :data:`_TRUST` of their certainty."""
-    return np.float32(0.5) + np.float32(_TRUST) * (probability - np.float32(0.5))
 
 
 def _most_crowded(times: Sequence[int]) -> int:

@@ -10,7 +10,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.data.mask_errors import add_click, draw_clicks
+from gsanet.data.prompts import add_click, draw_clicks
 from gsanet.model.input_size import REFINER_MULTIPLE
 from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS
 from gsanet.runtime.onnx.providers import device_of
@@ -41,11 +41,18 @@ Features = NDArray[np.float32]
 
 
 class Click(NamedTuple):
-    """Pixel of a frame that belongs to the object, or does not."""
+    """Pixel of a frame that belongs to the object, or does not. It may be the middle of a box around a thing."""
 
     x: float
     y: float
     on_object: bool = True
+    width: float = 0
+    """Of the box; 0 for a point."""
+    height: float = 0
+
+    def pixel(self, size: tuple[int, ...]) -> tuple[int, int]:
+        """Row and column in a frame of *size* (H,W). The click may lie on its lower or right border."""
+        return min(int(self.y), size[0] - 1), min(int(self.x), size[1] - 1)
 
 
 class EncodedCrop(NamedTuple):

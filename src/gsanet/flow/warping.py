@@ -1,0 +1,99 @@
+"""Warps images and maps along optical flow, and measures how reliable the flow is."""
+
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple, TypeVar
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from gsanet.flow.color_wheel import Flow
+from gsanet.flow.resize import resize_flow
+from gsanet.utils.types import ImageArray, ProbMap
+from gsanet.video.resize import resize
+
+Array = TypeVar("Array", NDArray[np.float32], NDArray[np.uint8])
+
+_COLOR_DIFFERENCE = 15.0
+"""Standard deviation of the color difference, of 255, averaged over the channels and a window of 5 x 5."""
+
+_INVERSION_STEPS = 2
+"""More steps change no score, fewer cost half a point."""
+
+_MIN_WEIGHT = 1e-3
+"""Minimum weight of each warped map. If both have zero confidence, the result is their mean."""
+
+
+def invert_flow(flow: Flow) -> Flow:
+    """Approximates the flow (h,w,2) in the opposite direction by fixed-point iteration.
+
+    This saves 12 ms per frame compared with a second flow computation, and costs 0.3 points of J&F. Where no pixel maps
+    to, the result is wrong, and :func:`photometric_similarity` gives it a low confidence.
+    """
+    inverse = -flow
+    for _ in range(_INVERSION_STEPS):
+        inverse = -warp(flow, inverse)
+    return inverse
+
+
+def warp(values: Array, flow: Flow) -> Array:
+    """Warps *values* (h,w) or (h,w,K) of another frame to this frame. *flow* (h,w,2) leads from here to there."""
+    x, y = _pixel_grid(flow)
+    warped: Array = cv2.remap(
+        values, x + flow[..., 0], y + flow[..., 1], cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE
+    )
+    return warped
+
+
+def warp_labels(labels: NDArray[np.uint16], flow: Flow) -> NDArray[np.uint16]:
+    """Warps a label image (h,w) like :func:`warp`, without interpolation. Pixels from outside the image are 0."""
+    x, y = _pixel_grid(flow)
+    warped: NDArray[np.uint16] = cv2.remap(
+        labels, x + flow[..., 0], y + flow[..., 1], cv2.INTER_NEAREST, borderMode=cv2.BORDER_CONSTANT
+    )
+    return warped
+
+
+def photometric_similarity(image: ImageArray, other: ImageArray, flow: Flow) -> ProbMap:
+    """Compares *image* (h,w,3) with *other* warped by *flow*. Returns a value from 0 to 1 for each pixel, (h,w)."""
+    difference = cv2.transform(cv2.absdiff(image, warp(other, flow)), np.full((1, 3), 1 / 3, np.float32))
+    squared = np.square(cv2.blur(difference, (5, 5)), dtype=np.float32)
+    similarity: ProbMap = cv2.exp(np.float32(-0.5 / _COLOR_DIFFERENCE**2) * squared)
+    return similarity
+
+
+class AccumulatedFlow(NamedTuple):
+    """Flow from a frame to another one several frames away."""
+
+    flow: Flow
+    """(h,w,2)"""
+    confidence: ProbMap
+    """(h,w)"""
+
+    def warp(self, probability: ProbMap) -> tuple[ProbMap, ProbMap]:
+        """Warps the map (h',w') of the other frame to this one. Returns it with its weight for each pixel."""
+        size = (probability.shape[0], probability.shape[1])
+        return warp(probability, resize_flow(self.flow, size)), resize(self.confidence, size) + np.float32(_MIN_WEIGHT)
+
+
+def accumulate_flow(steps: Iterable[tuple[Flow | None, ProbMap | None]]) -> Iterator[AccumulatedFlow]:
+    """Flow from each frame to a common start frame.
+
+    A map is then warped only once, however far it is. Each warp would blur it.
+
+    Args:
+        steps: flow and confidence from each frame to the one before it, beginning next to the start frame.
+    """
+    total: AccumulatedFlow | None = None
+    for flow, confidence in steps:
+        assert flow is not None and confidence is not None
+        if total is not None:
+            flow, confidence = flow + warp(total.flow, flow), confidence * warp(total.confidence, flow)
+        total = AccumulatedFlow(flow, confidence)
+        yield total
+
+
+def _pixel_grid(flow: Flow) -> tuple[ProbMap, ProbMap]:
+    """x and y of each pixel, each (h,w)."""
+    h, w = flow.shape[:2]
+    return np.arange(w, dtype=np.float32)[None].repeat(h, 0), np.arange(h, dtype=np.float32)[:, None].repeat(w, 1)
