@@ -7,8 +7,8 @@ import numpy as np
 
 from gsanet import open_clip, sample_clip
 from gsanet.segment.inference.frames import FrameInfo
+from gsanet.segment.inference.links import FlowLinker
 from gsanet.segment.inference.neighbors import FrameNeighbors
-from gsanet.segment.inference.warping import FlowLinker
 from gsanet.segment.result import FrameResult
 from gsanet.video.resize import limit_size
 

@@ -26,6 +26,9 @@ from gsanet.video.resize import resize
 
 Value = TypeVar("Value")
 
+Ids = NDArray[np.uint16]
+"""Label image: the ID of the object at each pixel, 0 for none."""
+
 _TRANSPARENT_FORMATS = frozenset(("PNG", "WEBP", "TIFF", "AVIF", "JPEG2000"))
 """Image formats, by PIL's names, that store transparency."""
 

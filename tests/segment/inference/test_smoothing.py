@@ -7,12 +7,13 @@ import numpy as np
 import pytest
 from states import frame_state
 
+from gsanet.flow.warping import invert_flow, photometric_similarity, warp
 from gsanet.segment import Segmenter
 from gsanet.segment.inference.flow_source import compute_flow, open_flow_source
 from gsanet.segment.inference.frames import FlowLink, FrameInfo
+from gsanet.segment.inference.links import FlowLinker
 from gsanet.segment.inference.neighbors import FrameNeighbors
 from gsanet.segment.inference.smoothing import LOOKAHEAD, smooth_over_time
-from gsanet.segment.inference.warping import FlowLinker, invert_flow, photometric_similarity, warp
 from gsanet.segment.options import Options
 from gsanet.segment.result import FrameResult
 from gsanet.video.clip import Frame

@@ -4,7 +4,8 @@ from collections.abc import Iterable, Sequence
 
 import numpy as np
 
-from gsanet.segment.inference.keyframes import AccumulatedFlow, KeyframeInterval, total_backward_flow
+from gsanet.flow.warping import AccumulatedFlow
+from gsanet.segment.inference.keyframes import KeyframeInterval, total_backward_flow
 from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ProbMap
 

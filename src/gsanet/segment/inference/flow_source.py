@@ -18,8 +18,8 @@ from gsanet.runtime.interface import Timer, untimed
 from gsanet.segment.inference import exposure
 from gsanet.segment.inference.frames import FrameState
 from gsanet.segment.inference.inputs import FrameInputs
+from gsanet.segment.inference.links import FlowLinker
 from gsanet.segment.inference.neighbors import FrameNeighbors, with_neighbors
-from gsanet.segment.inference.warping import FlowLinker
 from gsanet.segment.options import FlowKey, InputView, Options
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip, Frame

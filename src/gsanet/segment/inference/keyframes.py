@@ -1,24 +1,17 @@
 """Intervals between key frames, and the maps of the frames in them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from operator import attrgetter
 from typing import NamedTuple
 
 import numpy as np
 
-from gsanet.flow.color_wheel import Flow
-from gsanet.flow.resize import resize_flow
+from gsanet.flow.warping import AccumulatedFlow, accumulate_flow, warp
 from gsanet.segment.inference.frames import FlowLink, FrameState
-from gsanet.segment.inference.warping import warp
 from gsanet.utils.masks import THRESHOLD, iou_at_least, object_mask
 from gsanet.utils.threads import DeferredErrors
 from gsanet.utils.types import Maps, ProbMap
 from gsanet.video.resize import resize
-
-_MIN_WEIGHT = 1e-3
-"""Minimum weight of each warped map. If both have zero confidence, the result is their mean."""
 
 
 class KeyframeInterval(NamedTuple):
@@ -120,37 +113,6 @@ def interpolate_maps(
     pairs = [[resize(probability, (height, width)) for probability in pair] for pair in zip(first, last, strict=True)]
     for to_first, to_last in flows:
         yield np.stack([_weighted_mean(to_first.warp(past), to_last.warp(future)) for past, future in pairs])
-
-
-class AccumulatedFlow(NamedTuple):
-    """Flow from a frame to another one several frames away."""
-
-    flow: Flow
-    """(h,w,2)"""
-    confidence: ProbMap
-    """(h,w)"""
-
-    def warp(self, probability: ProbMap) -> tuple[ProbMap, ProbMap]:
-        """Warps the map (h',w') of the other frame to this one. Returns it with its weight for each pixel."""
-        size = (probability.shape[0], probability.shape[1])
-        return warp(probability, resize_flow(self.flow, size)), resize(self.confidence, size) + np.float32(_MIN_WEIGHT)
-
-
-def accumulate_flow(steps: Iterable[tuple[Flow | None, ProbMap | None]]) -> Iterator[AccumulatedFlow]:
-    """Flow from each frame to a common start frame.
-
-    A map is then warped only once, however far it is. Each warp would blur it.
-
-    Args:
-        steps: flow and confidence from each frame to the one before it, beginning next to the start frame.
-    """
-    total: AccumulatedFlow | None = None
-    for flow, confidence in steps:
-        assert flow is not None and confidence is not None
-        if total is not None:
-            flow, confidence = flow + warp(total.flow, flow), confidence * warp(total.confidence, flow)
-        total = AccumulatedFlow(flow, confidence)
-        yield total
 
 
 def total_backward_flow(links: Sequence[FlowLink]) -> AccumulatedFlow:

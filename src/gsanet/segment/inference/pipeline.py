@@ -16,12 +16,12 @@ from gsanet.segment.inference.cleaning import remove_specks
 from gsanet.segment.inference.flow_source import compute_flow, open_flow_source
 from gsanet.segment.inference.frames import FlowLink, FrameInfo, FrameState
 from gsanet.segment.inference.large_frames import queue_size, reread_images
+from gsanet.segment.inference.links import FlowLinker
 from gsanet.segment.inference.predictor import FramePredictor
 from gsanet.segment.inference.propagation import propagate, propagate_without_delay
 from gsanet.segment.inference.references import ReferenceBank, assign_references, build_reference_bank
 from gsanet.segment.inference.refinement import load_refinement_network, make_follower
 from gsanet.segment.inference.smoothing import LOOKAHEAD, smooth_over_time
-from gsanet.segment.inference.warping import FlowLinker
 from gsanet.segment.options import Options
 from gsanet.segment.result import FrameResult, no_image
 from gsanet.utils.limits import MAX_REFINE_SIDE

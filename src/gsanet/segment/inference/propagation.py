@@ -16,6 +16,7 @@ from types import MappingProxyType
 import numpy as np
 
 from gsanet.flow.resize import resize_flow
+from gsanet.flow.warping import warp
 from gsanet.runtime.interface import Timer, untimed
 from gsanet.segment.inference.agreement import agree_on_object
 from gsanet.segment.inference.follower import ObjectFollower
@@ -30,9 +31,9 @@ from gsanet.segment.inference.keyframes import (
     total_backward_flow,
     total_forward_flow,
 )
+from gsanet.segment.inference.links import FlowLinker
 from gsanet.segment.inference.mask_network import Click
 from gsanet.segment.inference.neighbors import with_neighbors
-from gsanet.segment.inference.warping import FlowLinker, warp
 from gsanet.utils.masks import THRESHOLD
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.clip import Frame

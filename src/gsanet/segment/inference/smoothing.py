@@ -12,9 +12,9 @@ from itertools import pairwise
 
 import numpy as np
 
+from gsanet.flow.warping import warp
 from gsanet.runtime.interface import Timer, untimed
 from gsanet.segment.inference.frames import FrameState
-from gsanet.segment.inference.warping import warp
 from gsanet.utils.threads import DeferredErrors
 from gsanet.utils.types import ProbMap
 from gsanet.video.resize import resize

@@ -11,21 +11,17 @@ from functools import cached_property
 
 import cv2
 import numpy as np
-from numpy.typing import NDArray
 
+from gsanet.flow.warping import warp_labels
 from gsanet.segment.inference.crops import paste_crop
 from gsanet.segment.inference.follower import separate_objects
 from gsanet.segment.inference.frames import FlowLink
 from gsanet.segment.inference.mask_network import MARGIN, EncodedCrop, MaskNetwork, box_around
-from gsanet.segment.inference.warping import warp_labels
-from gsanet.segment.result import nearest_label
+from gsanet.segment.result import Ids, nearest_label
 from gsanet.utils.masks import THRESHOLD
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import limit_size, limited_size, resize, resize_mask
-
-Ids = NDArray[np.uint16]
-"""Label image: the ID of the object at each pixel, 0 for none."""
 
 _LOST_SECONDS = 1.5
 """Time for which a lost object keeps its ID."""
