@@ -1,12 +1,14 @@
-"""Segments objects at clicks, and corrects masks by clicks."""
+"""Turns clicks into changes of a mask. The command line, the REST service and its page call :func:`apply_clicks`."""
 
 from collections.abc import Sequence
 
 import cv2
 import numpy as np
 
+from gsanet.data.prompts import draw_box
 from gsanet.segment.inference.inputs import CropBox
 from gsanet.segment.inference.mask_network import FULL_FRAME, Click, MaskNetwork, box_around
+from gsanet.segment.result import Ids, nearest_label
 from gsanet.segment.splitting import part_at_click
 from gsanet.utils.masks import iou_at_least, object_mask
 from gsanet.utils.types import ImageArray, ProbMap
@@ -17,6 +19,44 @@ _LARGE_CHANGE = 0.7
 
 _MAX_REMOVED = 0.7
 """A click beside the object removes at most this part of its mask. It never removes the object itself."""
+
+
+def apply_clicks(
+    network: MaskNetwork, image: ImageArray, ids: Ids, clicks: Sequence[Click], *, replace: bool = False
+) -> Ids:
+    """The object IDs (H,W) of an *image* (H,W,3) after clicks.
+
+    A click on the object adds what is there. A click beside it removes a part, or one of several objects.
+
+    Args:
+        replace: the clicks choose another object, which gets ID 1. The result is empty if there is none.
+    """
+    if not ids.any() or (replace and any(click.on_object for click in clicks)):
+        return _object_at(network, image, ids, clicks).astype(np.uint16)
+    corrections = []
+    for click in clicks:
+        clicked = (ids > 0) & (ids == ids[click.pixel(ids.shape)])
+        if not click.on_object and clicked.any() and ids[~clicked].any():
+            found = _object_at(network, image, ids, [click._replace(on_object=True)])
+            if found[clicked].mean() > 0.5:  # it means all of the object
+                ids = np.where(clicked, np.uint16(0), ids)
+                continue
+        corrections.append(click)
+    return np.where(correct_mask(network, image, ids > 0, corrections), nearest_label(ids), np.uint16(0))
+
+
+def _object_at(network: MaskNetwork, image: ImageArray, ids: Ids, clicks: Sequence[Click]) -> Mask:
+    """Mask (H,W) of the object at *clicks*, without the other objects in *ids* (H,W)."""
+    shown = [click for click in clicks if click.on_object]
+    pixels = [click.pixel(ids.shape) for click in shown if not click.width]
+    known = np.full(ids.shape, 0 if shown and not pixels else 0.5, np.float32)
+    for x, y, on_object, width, height in clicks:
+        box = draw_box((x - width / 2, y - height / 2, width, height), ids.shape) if width else np.float32(0)
+        known = np.where(box > 0, box * on_object, known)
+    known[(ids > 0) & ~np.isin(ids, [ids[click.pixel(ids.shape)] for click in shown])] = 0
+    points = [click for click in clicks if not (click.on_object and click.width)]
+    mask = object_mask(segment_at_clicks(network, image, points, known))
+    return mask & (not pixels or any(mask[pixel] for pixel in pixels))
 
 
 def correct_mask(network: MaskNetwork, image: ImageArray, mask: Mask, clicks: Sequence[Click]) -> Mask:

@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 
 from gsanet.runtime.load import resolve_device
 from gsanet.segment.clicks import segment_at_clicks
+from gsanet.segment.inference.cleaning import remove_specks
 from gsanet.segment.inference.follower import KnownFrame, ObjectFollower
 from gsanet.segment.inference.frames import FrameInfo, FrameState
 from gsanet.segment.inference.mask_network import INPUT_SIDE, Click, MaskNetwork
@@ -81,6 +82,7 @@ def follow_objects(
     link: Callable[[Iterable[Frame]], Iterator[FrameState]] = link_frames,
     overlap: float = 0,
     input_side: int = INPUT_SIDE,
+    clean: bool = False,
 ) -> Iterator[FrameResult]:
     """Yields a result for each frame of *clip* from number *start* on, in order.
 
@@ -91,6 +93,7 @@ def follow_objects(
             first network.
         overlap: as for :func:`propagate`.
         input_side: of the network's input (:meth:`MaskNetwork.encode`).
+        clean: whether to remove specks from the masks that were not given.
 
     Raises:
         GsanetError: the clip has no random access or lacks a frame.
@@ -109,6 +112,9 @@ def follow_objects(
         given = (KnownFrame(frame.image, maps_of(frame.index)) for frame in clip.frames_at(nearest))
         return ObjectFollower(network, given, input_side, has_removed=OTHER in ids[1:])
 
+    def result(info: FrameInfo, maps: Maps) -> FrameResult:
+        return _result(info, maps, ids, threshold, clean=clean and info.index not in masks)
+
     first = min(masks)
     if first > start:
         frames: Iterator[Frame] = _backwards(clip, start, first)
@@ -118,7 +124,7 @@ def follow_objects(
             backwards = propagate(link(frames), remember(first), given, earlier_clicks, overlap=overlap)
             for info, maps in _with_duplicates(backwards):
                 if info.index != -first:
-                    earlier.put(_result(replace(info, index=-info.index), maps, ids, threshold))
+                    earlier.put(result(replace(info, index=-info.index), maps))
             yield from earlier.pop_all()
     for begin, end in pairwise([*sorted(masks), clip.length or 0]):
         frames = clip.frames_at(range(begin, end)) if masks.keys() != {0} else iter(clip)
@@ -129,11 +135,11 @@ def follow_objects(
         followed = propagate(linked, follower, {begin: maps_of(begin)}, clicks, overlap=overlap)
         for info, maps in _with_duplicates(followed):
             if info.index >= start:
-                yield _result(info, maps, ids, threshold)
+                yield result(info, maps)
 
 
 def follow_live(
-    clip: Clip, masks: Masks, network: MaskNetwork, clicks: Clicks, threshold: float
+    clip: Clip, masks: Masks, network: MaskNetwork, clicks: Clicks, threshold: float, clean: bool = False
 ) -> Iterator[FrameResult]:
     """Like :func:`follow_objects`, for a clip that can be read only once.
 
@@ -151,7 +157,7 @@ def follow_live(
         given = {index: _to_maps(mask, ids) for index, mask in masks.items()}
         follower = ObjectFollower(network, [KnownFrame(frame.image, given[first])], has_removed=OTHER in ids[1:])
         for info, maps in _with_duplicates(propagate(link_frames(chain([frame], frames)), follower, given, clicks)):
-            yield _result(info, maps, ids, threshold)
+            yield _result(info, maps, ids, threshold, clean=clean and info.index not in masks)
 
 
 def object_ids(masks: Masks) -> list[int]:
@@ -184,10 +190,10 @@ def _backwards(clip: Clip, start: int, last: int) -> Generator[Frame, None, None
             yield replace(frame, index=-frame.index)
 
 
-def _result(info: FrameInfo, maps: Maps, ids: Sequence[int], threshold: float) -> FrameResult:
+def _result(info: FrameInfo, maps: Maps, ids: Sequence[int], threshold: float, *, clean: bool) -> FrameResult:
     assert info.image is not None
     own = ids[:-1] if OTHER in ids[1:] else ids
-    maps = maps[: len(own)]
+    maps = np.stack([remove_specks(own_map, threshold) if clean else own_map for own_map in maps[: len(own)]])
     nearest = np.stack([resize(probability, info.size) for probability in maps]).argmax(0)
     frame = Frame(info.index, info.time, info.name, info.image)
     return result_from_masks(frame, maps.sum(0).clip(0, 1), np.array(own, np.uint16)[nearest], threshold)

@@ -3,12 +3,13 @@
 from collections.abc import Callable, Generator, Sequence
 from contextlib import closing
 from functools import partial
-from typing import NamedTuple, TypeAlias
+from itertools import starmap
+from typing import TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.segment.clicks import correct_mask, segment_at_clicks
+from gsanet.segment.clicks import apply_clicks
 from gsanet.segment.follow import Masks, follow_live, follow_objects, load_mask_network, object_ids, with_removed
 from gsanet.segment.inference.mask_network import Click, MaskNetwork
 from gsanet.segment.inference.pipeline import Pipeline
@@ -18,25 +19,14 @@ from gsanet.segment.options import Options
 from gsanet.segment.result import FrameResult
 from gsanet.segment.tracking.selection import NothingAtHintError, objects_at, select_objects
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip
 from gsanet.video.trim import TimeRange, TrimmedClip
 
 Results: TypeAlias = Generator[FrameResult, None, None]
 
-_IN_BOX = 0.6
-"""Probability of the pixels in a box, before the network finds the object in it."""
-
-
-class _Point(NamedTuple):
-    place: PointOrBox
-    on_object: bool
-
-    @property
-    def click(self) -> Click:
-        """The point, or the middle of the box."""
-        return Click(self.place.x + self.place.width / 2, self.place.y + self.place.height / 2, self.on_object)
+Points: TypeAlias = dict[int, list[tuple[PointOrBox, bool]]]
+"""By index of the frame: each point or box, and whether it is on the object."""
 
 
 def run_pipeline(pipeline: Pipeline) -> Results:
@@ -105,14 +95,14 @@ def _follow(
     options: Options,
     open_pipeline: Callable[[Clip, Options], Pipeline],
     masks: Masks,
-    points: dict[int, list[_Point]],
+    points: Points,
     start: int = 0,
 ) -> Results:
     without_points = options.change({"hint": None, "exclude": None, "masks": (), "object": ALL})
     pipeline = open_pipeline(clip, without_points)
     network = load_mask_network(options.refine, pipeline.device, options.refine_size)
     if not masks and not clip.live:
-        with_hint = [index for index, shown in points.items() if any(point.on_object for point in shown)]
+        with_hint = [index for index, shown in points.items() if any(on_object for _, on_object in shown)]
         first = min(with_hint or points)
         (frame,) = clip.frames_at([first])
         window = TrimmedClip(clip, TimeRange(frame.time, frame.time + 1))
@@ -125,9 +115,9 @@ def _follow(
                 "320,180@1.5, or show the object by a mask"
             )
         masks = {first: with_removed(mask.astype(np.uint16), found.mask)}
-    clicks = {index: [point.click for point in shown] for index, shown in points.items()}
+    clicks = {index: [*starmap(_click, shown)] for index, shown in points.items()}
     if clip.live:
-        yield from follow_live(clip, masks, network, clicks, options.threshold)
+        yield from follow_live(clip, masks, network, clicks, options.threshold, options.clean)
     else:
         yield from follow_objects(
             clip,
@@ -139,22 +129,27 @@ def _follow(
             link=pipeline.find,
             overlap=options.keyframe_overlap,
             input_side=pipeline.refiner_side,
+            clean=options.clean,
         )
 
 
-def _points_by_frame(clip: Clip, options: Options) -> dict[int, list[_Point]]:
+def _points_by_frame(clip: Clip, options: Options) -> Points:
     hints = options.choice.hints if options.choice else ()
     excluded = parse_points(options.exclude) if options.exclude else ()
-    points: dict[int, list[_Point]] = {}
+    points: Points = {}
     for place in (*hints, *excluded):
         if place.x > clip.width or place.y > clip.height:
             raise GsanetError(f"{place} is outside the frame, which has {clip.width}x{clip.height} pixels")
-        points.setdefault(frame_index(clip, place.time), []).append(_Point(place, place in hints))
+        points.setdefault(frame_index(clip, place.time), []).append((place, place in hints))
     return points
 
 
+def _click(place: PointOrBox, on_object: bool) -> Click:
+    return Click(place.x + place.width / 2, place.y + place.height / 2, on_object, place.width, place.height)
+
+
 def _segment_points(
-    network: MaskNetwork, image: ImageArray, points: Sequence[_Point], found: FrameResult
+    network: MaskNetwork, image: ImageArray, points: Sequence[tuple[PointOrBox, bool]], found: FrameResult
 ) -> NDArray[np.bool_]:
     """Mask (H,W) of the object at *points*.
 
@@ -162,16 +157,8 @@ def _segment_points(
         found: all objects of the frame that were found without the points.
     """
     assert found.ids is not None
-    clicks = [point.click for point in points]
-    hints = [point.place for point in points if point.on_object]
-    ids = [objects_at(hint, found) for hint in hints]
-    chosen = np.isin(found.ids, list(set().union(*ids))) if hints else found.mask
-    if all(ids) and found.mask.any():
-        return correct_mask(network, image, chosen, clicks)
-    known = np.full(image.shape[:2], 0.0 if hints and all(hint.width for hint in hints) else 0.5, np.float32)
-    known[found.mask & ~chosen] = 0  # other objects
-    for place, on_object in points:
-        if place.width:
-            rows = slice(int(place.y), round(place.y + place.height))
-            known[rows, int(place.x) : round(place.x + place.width)] = _IN_BOX if on_object else 0
-    return object_mask(segment_at_clicks(network, image, clicks, known))
+    at_hints = [objects_at(place, found) for place, on_object in points if on_object]
+    ids = found.ids
+    if at_hints and all(at_hints):
+        ids = ids * np.isin(ids, [*set().union(*at_hints)])
+    return apply_clicks(network, image, ids, [*starmap(_click, points)], replace=not all(at_hints)) > 0

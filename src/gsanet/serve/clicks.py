@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from functools import lru_cache
 from multiprocessing.connection import Connection
 from pathlib import Path
-from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.segment.clicks import correct_mask, segment_at_clicks
+from gsanet.segment.clicks import apply_clicks
 from gsanet.segment.follow import load_mask_network
 from gsanet.segment.inference.inputs import CropBox
 from gsanet.segment.inference.mask_network import (
@@ -23,13 +21,12 @@ from gsanet.segment.inference.mask_network import (
     MaskNetwork,
     box_around,
 )
-from gsanet.segment.result import nearest_label, result_from_masks
+from gsanet.segment.result import result_from_masks
 from gsanet.serve.answers import AnsweringProcess
 from gsanet.serve.job import ServedJob
 from gsanet.serve.preview_options import Correction
 from gsanet.serve.previews import PreviewFrame, encode_mask, read_ids
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ImageArray, Maps
 from gsanet.video.clip import Frame
 from gsanet.video.open_clip import open_clip
@@ -137,34 +134,5 @@ def corrected_ids(
     if correction.objects is not None:
         ids = np.where(np.isin(ids, correction.objects), ids, np.uint16(0))
     clicks = [Click(*point) for point in correction.hint]
-    if correction.replace and clicks:
-        return _object_at(network, image, ids, clicks)
-    for click in [Click(*point, on_object=False) for point in correction.exclude]:
-        id = ids[_pixel(click, ids)]
-        clicked = ids == id
-        if id and ids[~clicked].any():
-            found = _object_at(network, image, ids, [click._replace(on_object=True)])
-            if np.count_nonzero(found[clicked]) > 0.5 * np.count_nonzero(clicked):  # it means all of the object
-                ids = np.where(clicked, np.uint16(0), ids)
-                continue
-        clicks.append(click)
-    if not clicks:
-        return ids
-    nearest = nearest_label(ids) if ids.any() else np.ones_like(ids)
-    return np.where(correct_mask(network, image, ids > 0, clicks), nearest, np.uint16(0))
-
-
-def _object_at(
-    network: MaskNetwork, image: ImageArray, ids: NDArray[np.uint16], clicks: Sequence[Click]
-) -> NDArray[np.uint16]:
-    """Object IDs (H,W) of the object at *clicks* alone; empty if the network finds none there."""
-    pixels = [_pixel(click, ids) for click in clicks]
-    others = (ids > 0) & ~np.isin(ids, [ids[pixel] for pixel in pixels])
-    known = np.where(others, np.float32(0), np.float32(0.5))  # otherwise it finds the most prominent object again
-    mask = object_mask(segment_at_clicks(network, image, clicks, known)) & ~others
-    return (mask & any(mask[pixel] for pixel in pixels)).astype(np.uint16)
-
-
-def _pixel(click: Click, image: NDArray[Any]) -> tuple[int, int]:
-    """Row and column of a click. It may lie on the lower or right border."""
-    return min(int(click.y), image.shape[0] - 1), min(int(click.x), image.shape[1] - 1)
+    clicks += [Click(*point, on_object=False) for point in correction.exclude]
+    return apply_clicks(network, image, ids, clicks, replace=correction.replace)
