@@ -54,8 +54,7 @@ def _object_at(network: MaskNetwork, image: ImageArray, ids: Ids, clicks: Sequen
         box = draw_box((x - width / 2, y - height / 2, width, height), ids.shape) if width else np.float32(0)
         known = np.where(box > 0, box * on_object, known)
     known[(ids > 0) & ~np.isin(ids, [ids[click.pixel(ids.shape)] for click in shown])] = 0
-    points = [click for click in clicks if not (click.on_object and click.width)]
-    mask = object_mask(segment_at_clicks(network, image, points, known))
+    mask = object_mask(segment_at_clicks(network, image, clicks, known))
     return mask & (not pixels or any(mask[pixel] for pixel in pixels))
 
 
