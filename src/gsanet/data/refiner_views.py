@@ -167,8 +167,8 @@ def _read(group: ViewGroup, distractors: DistractorSet) -> tuple[list[Arrays], l
         chosen = np.linspace(0, len(frames) - 1, min(VIDEO_VIEWS, len(frames))).round().astype(int)
         return [decode_frame((frames[i].rgb, frames[i].gt), 640) for i in chosen], []
     image, mask = distractors.images.arrays(group.source)
-    labels = to_object_ids(read_raw(group.segments), group.segments) if group.segments else np.zeros_like(mask)
-    labels = resize_mask(labels, (mask.shape[0], mask.shape[1]))
+    ids = to_object_ids(read_raw(group.segments), group.segments) if group.segments else np.zeros((1, 1), np.uint16)
+    labels = resize_mask(ids.astype(np.uint8), (mask.shape[0], mask.shape[1]))
     return [(image, mask)] * IMAGE_VIEWS, [_align(labels == label, mask > 0) for label in np.unique(labels) if label]
 
 
