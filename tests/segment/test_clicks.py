@@ -5,7 +5,7 @@ import numpy as np
 import pytest
 from follow_network import SIZE, ClickNetwork, Network, moving_square
 
-from gsanet.segment.clicks import correct_mask, segment_at_clicks
+from gsanet.segment.clicks import apply_clicks, correct_mask, segment_at_clicks
 from gsanet.segment.inference.mask_network import Click
 
 
@@ -24,7 +24,7 @@ def test_clicks_add_and_remove_parts_of_a_mask(frames):
 
 
 def test_a_click_finds_an_object_without_a_mask(frames):
-    mask = correct_mask(ClickNetwork(), frames[0], np.zeros(SIZE, bool), [Click(20, 70)])
+    mask = apply_clicks(ClickNetwork(), frames[0], np.zeros(SIZE, np.uint16), [Click(20, 70)])
     assert mask[70, 20] and not mask[10, 150]
 
 
@@ -34,6 +34,12 @@ class BrightNetwork(ClickNetwork):
     def segment(self, crop, mask, clicks=(), memory=()):
         known = np.where(mask == 0.5, crop.rgb[..., 0] > 127, mask)
         return super().segment(crop, known.astype(np.float32), clicks)
+
+
+def test_no_object_is_found_without_a_click():
+    """A correction may only remove objects by their IDs."""
+    image = np.full((*SIZE, 3), 255, np.uint8)
+    assert not apply_clicks(BrightNetwork(), image, np.zeros(SIZE, np.uint16), []).any()
 
 
 def test_a_click_on_a_separate_object_adds_all_of_it():

@@ -31,6 +31,8 @@ def apply_clicks(
     Args:
         replace: the clicks choose another object, which gets ID 1. The result is empty if there is none.
     """
+    if not clicks:
+        return ids
     if not ids.any() or (replace and any(click.on_object for click in clicks)):
         return _object_at(network, image, ids, clicks).astype(np.uint16)
     corrections = []
@@ -59,9 +61,7 @@ def _object_at(network: MaskNetwork, image: ImageArray, ids: Ids, clicks: Sequen
 
 
 def correct_mask(network: MaskNetwork, image: ImageArray, mask: Mask, clicks: Sequence[Click]) -> Mask:
-    """Corrects the *mask* (H,W) of an object in *image* (H,W,3) by clicks. It may be empty."""
-    if not mask.any():
-        return object_mask(segment_at_clicks(network, image, clicks))
+    """Corrects the *mask* (H,W) of an object in *image* (H,W,3) by clicks."""
     beside = [click for click in clicks if not click.on_object]
     removed = np.zeros_like(mask)
     corrections = [click for click in clicks if click.on_object]
@@ -121,6 +121,5 @@ def segment_at_clicks(
 def _components_at_clicks(mask: Mask, clicks: Sequence[Click]) -> Mask:
     """The connected components of *mask* (H,W) that have a click on the object; empty if none has."""
     _, labels = cv2.connectedComponents(mask.view(np.uint8))
-    height, width = mask.shape
-    clicked = {labels[min(int(c.y), height - 1), min(int(c.x), width - 1)] for c in clicks if c.on_object} - {0}
+    clicked = {labels[click.pixel(mask.shape)] for click in clicks if click.on_object} - {0}
     return np.isin(labels, list(clicked))
