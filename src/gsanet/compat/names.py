@@ -75,6 +75,8 @@ MOVED = {
     "gsanet.segment.inference.mask_network.CorrectionNetwork": "gsanet.compat.segment_refiner.CorrectionNetwork",
     "gsanet.segment.inference.threads": "gsanet.utils.threads",
     "gsanet.segment.inference.warping": "gsanet.segment.inference.links",
+    "gsanet.segment.inference.warping.warp": "gsanet.flow.warping.warp",
+    "gsanet.segment.inference.warping.warp_labels": "gsanet.flow.warping.warp_labels",
     "gsanet.segment.keep_finished": "gsanet.segment.skip_finished",
     "gsanet.segment.kept": "gsanet.segment.inference.frames",
     "gsanet.segment.keyframes": "gsanet.segment.inference.keyframes",
