@@ -175,8 +175,10 @@ def _mask_to_click_on(rng: np.random.Generator, view: View, chosen: _Object) -> 
     """A mask (h,w) as a user sees it: 0 and 1, and mostly with an exact outline."""
     if view.held.any() and not chosen.number and not chosen.changed:
         mask = chosen._replace(with_held=not chosen.with_held).mask(view)
+    elif chosen.changed:
+        mask = chosen._replace(changed=()).mask(view)
     else:
-        mask = chosen._replace(changed=()).mask(view) if chosen.changed else _with_bystander(rng, view, chosen)
+        mask = _with_bystander(rng, view, chosen)
     if np.array_equal(mask, chosen.mask(view)):
         mask = add_mask_errors(rng, view.image, mask) > 0.5
     return mask.astype(np.float32)

@@ -144,7 +144,7 @@ def _store(
     rng = np.random.default_rng(number)
     if isinstance(group.source, Video):
         augmentation = replace(augmentation, flip=0.0)  # videos do not flip from frame to frame
-    arrays, segments = _read(group, distractors)
+    arrays, segments = _read_group(group, distractors)
     has_copy = rng.random() < COPIES
     scenes = _scenes(rng, arrays, segments, distractors, augmentation if has_copy else None)
     rendered = [_render(rng, scene, confusable, group.size, augmentation) for scene, confusable in scenes]
@@ -160,7 +160,7 @@ def _store(
     return tuple(stored)
 
 
-def _read(group: ViewGroup, distractors: DistractorSet) -> tuple[list[Arrays], list[Mask]]:
+def _read_group(group: ViewGroup, distractors: DistractorSet) -> tuple[list[Arrays], list[Mask]]:
     """Image and mask for each view, and the masks of the segments in an image."""
     if isinstance(group.source, Video):
         frames = [frame for frame in group.source.frames if frame.gt]
@@ -169,10 +169,11 @@ def _read(group: ViewGroup, distractors: DistractorSet) -> tuple[list[Arrays], l
     image, mask = distractors.images.arrays(group.source)
     ids = to_object_ids(read_raw(group.segments), group.segments) if group.segments else np.zeros((1, 1), np.uint16)
     labels = resize_mask(ids.astype(np.uint8), (mask.shape[0], mask.shape[1]))
-    return [(image, mask)] * IMAGE_VIEWS, [_align(labels == label, mask > 0) for label in np.unique(labels) if label]
+    segments = [_snap_to_outline(labels == label, mask > 0) for label in np.unique(labels) if label]
+    return [(image, mask)] * IMAGE_VIEWS, segments
 
 
-def _align(segment: Mask, mask: Mask) -> Mask:
+def _snap_to_outline(segment: Mask, mask: Mask) -> Mask:
     """A segment (h,w) that lies inside the *mask* of the object or outside it, without a narrow gap at its outline."""
     side = mask if mask[segment].mean() > 0.5 else ~mask
     rest = side & ~segment

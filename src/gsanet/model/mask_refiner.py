@@ -27,7 +27,7 @@ _SHARPNESS = (10.0, 20.0, 40.0)
 """Initial factors of the cosine similarity before the softmax. Each gives one reading of the memory."""
 
 _CLICK_GAIN = 8.0
-"""Factor of :func:`_relate`. Its four values have to count beside hundreds of features."""
+"""Factor of :func:`_click_features`. Its four values have to count beside hundreds of features."""
 
 
 class Memory(NamedTuple):
@@ -143,7 +143,8 @@ class MaskRefiner(nn.Module):
         size = (mask.shape[-2], mask.shape[-1])
         tokens = self.project(features) + _tokens(mask)
         if clicks is not None:
-            tokens = tokens + _tokens(self.clicks(clicks)) + self.around_clicks(_relate(last_block(features), clicks))
+            tokens = tokens + _tokens(self.clicks(clicks))
+            tokens = tokens + self.around_clicks(_click_features(last_block(features), clicks))
         if memory is not None:
             tokens = tokens + self.recall(self._read(memory, last_block(features)))
         tokens = self.norm(self.blocks(tokens))
@@ -181,7 +182,7 @@ def patch_masks(mask: Tensor) -> Tensor:
     return _tokens(F.pixel_unshuffle(F.avg_pool2d(mask, PATCH // 2), 2))
 
 
-def _relate(features: Tensor, clicks: Tensor) -> Tensor:
+def _click_features(features: Tensor, clicks: Tensor) -> Tensor:
     """How similar and how near each patch is to the clicks of both kinds. (B,h*w,C) and (B,1,H,W) -> (B,h*w,4).
 
     A click marks one patch only, but changes the mask of a whole object.

@@ -115,7 +115,7 @@ def _follow(
                 "320,180@1.5, or show the object by a mask"
             )
         masks = {first: with_removed(mask.astype(np.uint16), found.mask)}
-    clicks = {index: [*starmap(_click, shown)] for index, shown in points.items()}
+    clicks = {index: [*starmap(_to_click, shown)] for index, shown in points.items()}
     if clip.live:
         yield from follow_live(clip, masks, network, clicks, options.threshold, options.clean)
     else:
@@ -144,7 +144,7 @@ def _points_by_frame(clip: Clip, options: Options) -> Points:
     return points
 
 
-def _click(place: PointOrBox, on_object: bool) -> Click:
+def _to_click(place: PointOrBox, on_object: bool) -> Click:
     return Click(place.x + place.width / 2, place.y + place.height / 2, on_object, place.width, place.height)
 
 
@@ -161,4 +161,4 @@ def _segment_points(
     ids = found.ids
     if at_hints and all(at_hints):
         ids = ids * np.isin(ids, [*set().union(*at_hints)])
-    return apply_clicks(network, image, ids, [*starmap(_click, points)], replace=not all(at_hints)) > 0
+    return apply_clicks(network, image, ids, [*starmap(_to_click, points)], replace=not all(at_hints)) > 0
