@@ -85,6 +85,28 @@ def test_an_excluded_object_leaves_no_border():
     assert corrected[30:60, 20:50].all() and not corrected[:, 90:].any()
 
 
+def test_a_click_changes_only_the_region_that_it_is_in():
+    class Filling(Network):
+        def segment(self, crop, mask, clicks=(), memory=()):
+            return crop.take(whole.astype(np.float32))
+
+    whole = np.zeros(SIZE, bool)
+    whole[20:76, 20:140] = True
+    mask = whole.copy()
+    mask[40:56, 30:46] = mask[40:56, 100:116] = False
+    corrected = correct_mask(Filling(), np.zeros((*SIZE, 3), np.uint8), mask, [Click(38, 48)])
+    assert corrected[40:56, 30:46].all()
+    assert np.array_equal(corrected[:, 50:], mask[:, 50:])
+
+
+def test_a_click_at_the_outline_removes_no_whole_part():
+    image = np.zeros((*SIZE, 3), np.uint8)
+    second = np.s_[20:76, 80:120]
+    image[20:76, 20:80], image[second] = (255, 0, 0), (0, 0, 255)
+    corrected = correct_mask(ColorNetwork(), image, image.any(2), [Click(118, 45, on_object=False)])
+    assert not corrected[45, 118] and corrected[second].mean() > 0.9
+
+
 @pytest.mark.parametrize(("left", "is_kept"), [(70, False), (50, True)])
 def test_a_clicked_object_leaves_out_another_one_that_it_only_touches(left, is_kept):
     """If it covers most of the other one, that is a part of it, like the hands of a person."""
@@ -95,7 +117,7 @@ def test_a_clicked_object_leaves_out_another_one_that_it_only_touches(left, is_k
         def segment(self, crop, mask, clicks=(), memory=()):
             return crop.take(found) if (mask == 0.5).mean() > 0.5 else super().segment(crop, mask)
 
-    found, known = np.zeros(SIZE, np.float32), np.full(SIZE, 0.5, np.float32)
-    found[30:60, 20:80], known[30:60, left : left + 40] = 1, 0
-    mask = segment_at_clicks(Spilling(), np.zeros((*SIZE, 3), np.uint8), [Click(30, 45)], known) > 0.5
+    found, other = np.zeros(SIZE, np.float32), np.zeros(SIZE, bool)
+    found[30:60, 20:80], other[30:60, left : left + 40] = 1, True
+    mask = segment_at_clicks(Spilling(), np.zeros((*SIZE, 3), np.uint8), [Click(30, 45)], other) > 0.5
     assert mask[45, 30] and mask[45, 75] == is_kept

@@ -10,7 +10,7 @@ from gsanet.segment.inference.inputs import CropBox
 from gsanet.segment.inference.mask_network import FULL_FRAME, Click, MaskNetwork, box_around
 from gsanet.segment.result import Ids, nearest_label
 from gsanet.segment.splitting import part_at_click
-from gsanet.utils.masks import iou_at_least, object_mask
+from gsanet.utils.masks import distance_to, iou_at_least, object_mask
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import Mask
 
@@ -19,6 +19,9 @@ _LARGE_CHANGE = 0.7
 
 _MAX_REMOVED = 0.7
 """A click beside the object removes at most this part of its mask. It never removes the object itself."""
+
+_AT_OUTLINE = 0.08
+"""A click this near to the outline only corrects it. Relative to the side of a square with the area of the mask."""
 
 
 def apply_clicks(
@@ -50,76 +53,86 @@ def apply_clicks(
 def _object_at(network: MaskNetwork, image: ImageArray, ids: Ids, clicks: Sequence[Click]) -> Mask:
     """Mask (H,W) of the object at *clicks*, without the other objects in *ids* (H,W)."""
     shown = [click for click in clicks if click.on_object]
+    other = (ids > 0) & ~np.isin(ids, [ids[click.pixel(ids.shape)] for click in shown])
+    mask = object_mask(segment_at_clicks(network, image, clicks, other))
     pixels = [click.pixel(ids.shape) for click in shown if not click.width]
-    known = np.full(ids.shape, 0 if shown and not pixels else 0.5, np.float32)
-    for x, y, on_object, width, height in clicks:
-        box = draw_box((x - width / 2, y - height / 2, width, height), ids.shape) if width else np.float32(0)
-        known = np.where(box > 0, box * on_object, known)
-    known[(ids > 0) & ~np.isin(ids, [ids[click.pixel(ids.shape)] for click in shown])] = 0
-    mask = object_mask(segment_at_clicks(network, image, clicks, known))
     return mask & (not pixels or any(mask[pixel] for pixel in pixels))
 
 
 def correct_mask(network: MaskNetwork, image: ImageArray, mask: Mask, clicks: Sequence[Click]) -> Mask:
-    """Corrects the *mask* (H,W) of an object in *image* (H,W,3) by clicks."""
-    beside = [click for click in clicks if not click.on_object]
-    removed = np.zeros_like(mask)
-    corrections = [click for click in clicks if click.on_object]
-    for click in beside:
-        part = _removed_part(network, image, mask & ~removed, click, clicks)
-        removed |= part
-        if not part.any():
-            corrections.append(click)
-    corrected = mask & ~removed
-    if not corrections:
-        return corrected
-    probability = network(image, corrected.astype(np.float32), clicks)
-    if not iou_at_least(corrected, object_mask(probability), _LARGE_CHANGE):  # the object continues outside the mask
+    """Corrects the *mask* (H,W) of an object in *image* (H,W,3) by clicks.
+
+    Each click changes one connected region, and keeps what earlier clicks have done elsewhere (Chen et al.,
+    "FocalClick", CVPR 2022).
+    """
+    for count, click in enumerate(clicks, start=1):
+        if mask[click.pixel(mask.shape)] != click.on_object:
+            mask = mask ^ (_added_part if click.on_object else _removed_part)(network, image, mask, clicks[:count])
+    return mask
+
+
+def _added_part(network: MaskNetwork, image: ImageArray, mask: Mask, clicks: Sequence[Click]) -> Mask:
+    """What the last of the *clicks* adds to the *mask* (H,W): a part of the object, or a separate object."""
+    click, part = clicks[-1], _changed_region(network, image, mask, clicks)
+    if (_components_at(mask | part, [click]) & mask).any():
+        return part
+    beside = [other for other in clicks if not other.on_object]
+    box = box_around([], [click], (image.shape[0], image.shape[1]))
+    whole = object_mask(segment_at_clicks(network, image, [click, *beside], box=box))
+    return part | _components_at(whole & ~mask, [click])
+
+
+def _removed_part(network: MaskNetwork, image: ImageArray, mask: Mask, clicks: Sequence[Click]) -> Mask:
+    """What the last of the *clicks* removes from the *mask* (H,W): what is there, unless it is most of the mask."""
+    click, kept = clicks[-1], [other for other in clicks if other.on_object and mask[other.pixel(mask.shape)]]
+    part = _components_at(mask, [click])
+    if not iou_at_least(part, mask, _MAX_REMOVED) and not _components_at(part, kept).any():
+        return part
+    if distance_to(~mask)[click.pixel(mask.shape)] > _AT_OUTLINE * np.count_nonzero(mask) ** 0.5:
+        part = part_at_click(network, image, mask, click._replace(on_object=True), kept)
+        if part.any() and not iou_at_least(part, mask, _MAX_REMOVED):
+            return part
+    return _changed_region(network, image, mask, clicks)
+
+
+def _changed_region(network: MaskNetwork, image: ImageArray, mask: Mask, clicks: Sequence[Click]) -> Mask:
+    """The region at the last of the *clicks* in which the network changes the *mask* (H,W)."""
+    probability = network(image, mask.astype(np.float32), clicks)
+    if not iou_at_least(mask, object_mask(probability), _LARGE_CHANGE):  # the object continues outside the crop
         probability = network(image, probability, clicks)
-    corrected = object_mask(probability) & ~removed
-    for click in corrections:
-        if click.on_object and not (_components_at_clicks(corrected, [click]) & mask).any():  # a separate object
-            box = box_around([], [click], (image.shape[0], image.shape[1]))
-            added = object_mask(segment_at_clicks(network, image, [click, *beside], box=box))
-            corrected = corrected | _components_at_clicks(added, [click])
-    return corrected
-
-
-def _removed_part(network: MaskNetwork, image: ImageArray, mask: Mask, click: Click, clicks: Sequence[Click]) -> Mask:
-    """What a click beside the object removes from the *mask* (H,W): what is there, unless it is most of the mask."""
-    here = click._replace(on_object=True)
-    part = _components_at_clicks(mask, [here])
-    if part.any() and iou_at_least(part, mask, _MAX_REMOVED):  # it touches the object
-        kept = [other for other in clicks if _components_at_clicks(mask, [other]).any()]
-        part = part_at_click(network, image, mask, here, kept)
-    return np.zeros_like(mask) if iou_at_least(part, mask, _MAX_REMOVED) else part
+    on_object = clicks[-1].on_object
+    return _components_at((object_mask(probability) == on_object) & (mask != on_object), clicks[-1:])
 
 
 def segment_at_clicks(
     network: MaskNetwork,
     image: ImageArray,
     clicks: Sequence[Click],
-    known: ProbMap | None = None,
+    other: Mask | None = None,
     box: CropBox = FULL_FRAME,
 ) -> ProbMap:
     """Probability map (H,W) of the object at *clicks* in *image* (H,W,3). The second pass is a crop around it.
 
     Args:
-        known: where the object may be, (H,W); 0.5 if nothing is known, and 0 for other objects.
-        box: the part of the image for the first pass.
+        other: (H,W), objects that are known. The result leaves them out, unless it covers most of them.
+        box: the part of the image for the first pass. If only boxes show the object, it is a crop around them.
     """
-    if known is None:
-        known = np.full(image.shape[:2], 0.5, np.float32)
-    probability = network(image, known, clicks, box=box)
-    other = known == 0
-    if 2 * np.count_nonzero(object_mask(probability) & other) < np.count_nonzero(other):  # it only touches them
+    size = (image.shape[0], image.shape[1])
+    shown = [click for click in clicks if click.on_object]
+    in_boxes = bool(shown) and all(click.width for click in shown)
+    known = np.full(size, 0 if in_boxes else 0.5, np.float32)
+    for x, y, on_object, width, height in clicks:
+        drawn = draw_box((x - width / 2, y - height / 2, width, height), size) if width else np.float32(0)
+        known = np.where(drawn > 0, drawn * on_object, known)
+    probability = network(image, known, clicks, box=None if in_boxes else box)
+    if other is not None and 2 * np.count_nonzero(object_mask(probability) & other) < np.count_nonzero(other):
         probability[other] = 0
-    clicked = _components_at_clicks(object_mask(probability), clicks)  # without other prominent objects
+    clicked = _components_at(object_mask(probability), shown)  # without other prominent objects
     return network(image, np.where(clicked, probability, np.float32(0)) if clicked.any() else probability, clicks)
 
 
-def _components_at_clicks(mask: Mask, clicks: Sequence[Click]) -> Mask:
-    """The connected components of *mask* (H,W) that have a click on the object; empty if none has."""
+def _components_at(mask: Mask, clicks: Sequence[Click]) -> Mask:
+    """The connected components of *mask* (H,W) that have a click; empty if none has."""
     _, labels = cv2.connectedComponents(mask.view(np.uint8))
-    clicked = {labels[click.pixel(mask.shape)] for click in clicks if click.on_object} - {0}
+    clicked = {labels[click.pixel(mask.shape)] for click in clicks} - {0}
     return np.isin(labels, list(clicked))

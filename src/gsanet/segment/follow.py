@@ -10,7 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.runtime.load import resolve_device
-from gsanet.segment.clicks import segment_at_clicks
+from gsanet.segment.clicks import apply_clicks
 from gsanet.segment.inference.cleaning import remove_specks
 from gsanet.segment.inference.follower import KnownFrame, ObjectFollower
 from gsanet.segment.inference.frames import FrameInfo, FrameState
@@ -21,7 +21,7 @@ from gsanet.segment.options import Options
 from gsanet.segment.result import FrameResult, result_from_masks
 from gsanet.segment.tracking.result_buffer import ResultBuffer
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.masks import THRESHOLD, object_mask, wide_parts
+from gsanet.utils.masks import THRESHOLD, wide_parts
 from gsanet.utils.types import Maps
 from gsanet.video.clip import Clip, Frame
 from gsanet.video.resize import resize
@@ -148,11 +148,11 @@ def follow_live(
     first = min(masks or clicks)
     frames = iter(clip)
     for frame in frames:
+        nothing = np.zeros(frame.image.shape[:2], np.uint16)
         if frame.index < first:
-            nothing = np.zeros(frame.image.shape[:2], np.float32)
-            yield result_from_masks(frame, nothing, nothing.astype(np.uint16), threshold)
+            yield result_from_masks(frame, nothing.astype(np.float32), nothing, threshold)
             continue
-        masks = masks or {first: object_mask(segment_at_clicks(network, frame.image, clicks[first])).astype(np.uint16)}
+        masks = masks or {first: apply_clicks(network, frame.image, nothing, clicks[first])}
         ids = object_ids(masks)
         given = {index: _to_maps(mask, ids) for index, mask in masks.items()}
         follower = ObjectFollower(network, [KnownFrame(frame.image, given[first])], has_removed=OTHER in ids[1:])
