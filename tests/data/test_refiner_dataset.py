@@ -57,6 +57,16 @@ def test_earlier_frames_decide_whether_a_held_object_belongs_to_the_object():
     assert (earlier == truth).mean() > 0.9 and (mask == truth).mean() < 0.8
 
 
+@pytest.mark.parametrize("only_clicks", [True, False])
+def test_weights_for_clicks_learn_from_clicks_and_boxes_only(only_clicks):
+    masks = np.stack([box(10, 40), box(70, 100)])
+    view = View(masks[0, ..., None].repeat(3, -1), masks, masks[0], NOTHING, NOTHING, np.uint8([0]), np.zeros((48, 2)))
+    dataset = RefinerDataset([[view, view]], only_clicks=only_clicks)
+    found = [dataset[SampleSpec((0, step, 0), (0, 0), SIZE)] for step in range(100)]
+    shown = sum(bool(sample.clicks.any()) or sample.image[0, 3].unique().tolist() == [0, 153] for sample in found)
+    assert shown > 85 if only_clicks else shown < 45
+
+
 def test_wrong_parts_of_a_mask_have_no_sharp_outline():
     shadow = box(50, 90)
     masks = [mask for _, mask, _ in samples([box(10, 50)], step=0, confusable=shadow) if np.ptp(mask)]

@@ -20,6 +20,9 @@ from gsanet.video.resize import resize
 MEMORY = (0, 1, 3, 0, 2)
 """Earlier frames that the samples of a step have, in turn. All samples of a step have the same number."""
 
+MEMORY_WITH_CLICKS = (0, 0, 0, 0, 2)
+"""The same if all samples have clicks."""
+
 OTHER_OBJECT = 0.3
 """Probability that a distractor or a segment is the object, if earlier frames or clicks can show it."""
 
@@ -103,21 +106,25 @@ class _Object(NamedTuple):
 
 
 class RefinerDataset(Dataset[RefinerSample]):
-    """Masks with errors, the true masks, and earlier frames."""
+    """Masks with errors, the true masks, and earlier frames.
 
-    def __init__(self, views: ViewStore) -> None:
-        self.views = views
+    Args:
+        only_clicks: all samples have clicks or a box.
+    """
+
+    def __init__(self, views: ViewStore, *, only_clicks: bool = False) -> None:
+        self.views, self._only_clicks = views, only_clicks
 
     def __getitem__(self, spec: SampleSpec) -> RefinerSample:
         rng = np.random.default_rng(spec.seed)
-        count = MEMORY[spec.seed[1] % len(MEMORY)]
+        count = (MEMORY_WITH_CLICKS if self._only_clicks else MEMORY)[spec.seed[1] % len(MEMORY)]
         views = self.views[spec.items[0]]
         target, *others = (views[i] for i in rng.permutation(len(views)))
-        hidden = bool(count) and rng.random() < HIDDEN
+        hidden = bool(count) and not self._only_clicks and rng.random() < HIDDEN
         if hidden:  # these frames are of another video
             others = self.views[spec.items[1]]
         earlier = [others[i % len(others)] for i in range(count)]
-        clicked = not hidden and rng.random() < CLICKED[bool(count)]
+        clicked = self._only_clicks or (not hidden and rng.random() < CLICKED[bool(count)])
         is_new = clicked and not count and rng.random() < NEW_OBJECT
         chosen = _Object(0, True) if hidden else _choose_object(rng, [target, *earlier], clicked=clicked, is_new=is_new)
         truth = chosen.mask(target) & (not hidden)

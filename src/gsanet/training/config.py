@@ -105,6 +105,8 @@ class StageConfig:
     segments: str = ""
     """Stage 3: folder with label images of further things in DUTS images, below ``data`` or absolute. The network then
     learns to segment any thing, and not only prominent ones. These images come first in ``images``."""
+    only_clicks: bool = False
+    """Stage 3: all samples have clicks or a box. This trains the weights for clicks."""
     video_share: Probability = 0.0
     """Stage 3: share of the samples that are from ``videos``."""
     held_out: tuple[Name, ...] = ()

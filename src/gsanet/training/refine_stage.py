@@ -77,7 +77,7 @@ class RefineStage(ImageStage):
         distractors = DistractorSet(self.images, config.distractor, config.motion)
         stamp = (recipe.backbone_weights, recipe.model.backbone, hash_weights(image_model))
         self.views = ViewStore(groups, distractors, config.augmentation, self._encode, cache, stamp, progress)
-        self.dataset = RefinerDataset(self.views)
+        self.dataset = RefinerDataset(self.views, only_clicks=config.only_clicks)
         self._numbers: dict[tuple[tuple[int, int], bool], list[int]] = defaultdict(list)
         for number, group in enumerate(groups):
             self._numbers[group.size, isinstance(group.source, Video)].append(number)
