@@ -49,6 +49,19 @@ def test_the_packaged_network_follows_an_object():
     assert all(overlap(result.mask, mask) > 0.85 for result, mask in zip(results, masks, strict=True))
 
 
+@pytest.mark.parametrize("clean", [True, False])
+def test_specks_are_removed_from_followed_masks_but_not_from_given_ones(frames, clean):
+    class Speckled(Network):
+        def segment(self, crop, mask, clicks=(), memory=()):
+            return crop.take(given.astype(np.float32))
+
+    given = np.zeros(SIZE, np.uint16)
+    given[20:76, 20:100] = given[40:44, 104:108] = 1
+    results = list(follow_objects(open_clip(frames), {0: given}, Speckled(), clean=clean))
+    assert results[0].mask[42, 106]
+    assert results[4].mask[42, 60] and results[4].mask[42, 106] != clean
+
+
 def test_only_wide_removed_parts_are_followed():
     ids = square_at(0).astype(np.uint16)
     outline, part = np.roll(square_at(0), 2, 1), np.roll(square_at(0), 8, 1)
