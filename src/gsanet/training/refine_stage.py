@@ -75,7 +75,8 @@ class RefineStage(ImageStage):
         init_from_imagenet(self._encoder, recipe.backbone_weights)
         self._in_bfloat16 = recipe.precision != "float32" and choose_precision("auto", torch.device("cpu")) != "float32"
         distractors = DistractorSet(self.images, config.distractor, config.motion)
-        stamp = (recipe.backbone_weights, recipe.model.backbone, hash_weights(image_model))
+        stamp: tuple[object, ...] = (recipe.backbone_weights, recipe.model.backbone, hash_weights(image_model))
+        stamp += tuple(file.stat().st_mtime_ns for file in files if file)
         self.views = ViewStore(groups, distractors, config.augmentation, self._encode, cache, stamp, progress)
         self.dataset = RefinerDataset(self.views, only_clicks=config.only_clicks)
         self._numbers: dict[tuple[tuple[int, int], bool], list[int]] = defaultdict(list)
