@@ -173,6 +173,18 @@ def test_excluded_parts_are_removed_from_all_frames(frames, monkeypatch):
     assert all(overlap(mask, square_at(index)) > 0.7 for index, mask in enumerate(masks))
 
 
+@pytest.mark.parametrize(("box", "is_part"), [("40,30,32,32", True), ("20,20,130,60", False)])
+def test_a_box_around_a_small_part_shows_only_this_if_a_point_is_excluded(frames, monkeypatch, box, is_part):
+    def find_all(clip):
+        for frame in clip:
+            ids = np.pad(np.ones((60, 130), np.uint16), ((20, 16), (20, 10)))
+            yield FrameResult(frame.index, frame.time, frame.name, frame.image, np.float32(ids), None, {}, ids=ids)
+
+    monkeypatch.setattr(guidance, "run_pipeline", lambda pipeline: find_all(pipeline.clip))
+    mask = masks_of(frames, hint=box, exclude="149,50")[0]
+    assert mask[46, 56] and mask[70, 100] != is_part
+
+
 def test_an_excluded_object_does_not_return_where_it_touches_the_other_one(frames, monkeypatch):
     def both(index):
         return square_at(index) | np.roll(square_at(index), 32, 1)

@@ -157,7 +157,7 @@ def _segment_points(
         found: all objects of the frame that were found without the points.
     """
     assert found.ids is not None
-    at_hints = [objects_at(place, found) for place, on_object in points if on_object]
+    at_hints = [objects_at(place, found, by_part=False) for place, on_object in points if on_object]
     ids = found.ids
     if at_hints and all(at_hints):
         ids = ids * np.isin(ids, [*set().union(*at_hints)])

@@ -199,8 +199,12 @@ class _ObjectSelector:
             raise GsanetError(f"{self._clip.path or self._clip.name}: {message}")
 
 
-def objects_at(hint: PointOrBox, result: FrameResult) -> set[int]:
-    """The objects at a hint: the nearest one to a point, or those mostly inside a box."""
+def objects_at(hint: PointOrBox, result: FrameResult, *, by_part: bool = True) -> set[int]:
+    """The objects at a hint: the nearest one to a point, or those mostly inside a box.
+
+    Args:
+        by_part: a box without such an object means the one with the largest part in it.
+    """
     assert result.ids is not None
     if not hint.width:
         return _object_near(hint, result.ids)
@@ -208,7 +212,7 @@ def objects_at(hint: PointOrBox, result: FrameResult) -> set[int]:
     pixels = {tracked.id: int(np.count_nonzero(box == tracked.id)) for tracked in result.objects}
     inside = {tracked.id for tracked in result.objects if 2 * pixels[tracked.id] > tracked.area}
     largest = max(pixels, key=lambda id: pixels[id], default=0)
-    return inside or ({largest} if pixels.get(largest) else set())
+    return inside or ({largest} if by_part and pixels.get(largest) else set())
 
 
 def _object_near(point: PointOrBox, ids: NDArray[np.uint16]) -> set[int]:
