@@ -53,22 +53,19 @@ def test_a_click_on_a_separate_object_adds_all_of_it():
     assert corrected[first].all() and corrected[second].mean() > 0.9 and not corrected[third].any()
 
 
-class ColorNetwork(ClickNetwork):
-    """Its features are the colors of the patches."""
+@pytest.mark.parametrize("kept", [[], [Click(125, 45)]])
+def test_a_removed_part_takes_with_it_what_it_cuts_off(kept):
+    class Removing(Network):
+        def segment(self, crop, mask, clicks=(), memory=()):
+            return crop.take(rest.astype(np.float32))
 
-    def _features(self, rgb, merged):
-        height, width = rgb.shape[0] // 14, rgb.shape[1] // 14
-        colors = cv2.resize(rgb, (width, height), interpolation=cv2.INTER_AREA).astype(np.float32)
-        return np.concatenate([colors, colors], axis=2)
-
-
-@pytest.mark.parametrize("kept", [[], [Click(30, 45)]])
-def test_a_click_beside_the_object_removes_what_touches_it(kept):
-    image = np.zeros((*SIZE, 3), np.uint8)
-    first, second = np.s_[20:76, 20:80], np.s_[20:76, 80:120]
-    image[first], image[second] = (255, 0, 0), (0, 0, 255)
-    corrected = correct_mask(ColorNetwork(), image, image.any(2), [*kept, Click(100, 45, on_object=False)])
-    assert corrected[first].mean() > 0.9 and corrected[second].mean() < 0.1
+    mask = np.zeros(SIZE, bool)
+    mask[20:76, 20:120] = mask[40:50, 120:130] = True
+    rest = mask.copy()
+    rest[:, 80:120] = False
+    corrected = correct_mask(Removing(), np.zeros((*SIZE, 3), np.uint8), mask, [*kept, Click(100, 45, on_object=False)])
+    assert corrected[20:76, 20:79].all() and not corrected[:, 81:119].any()
+    assert corrected[45, 125] == bool(kept)
 
 
 class WideNetwork(ClickNetwork):
@@ -99,12 +96,16 @@ def test_a_click_changes_only_the_region_that_it_is_in():
     assert np.array_equal(corrected[:, 50:], mask[:, 50:])
 
 
-def test_a_click_at_the_outline_removes_no_whole_part():
-    image = np.zeros((*SIZE, 3), np.uint8)
-    second = np.s_[20:76, 80:120]
-    image[20:76, 20:80], image[second] = (255, 0, 0), (0, 0, 255)
-    corrected = correct_mask(ColorNetwork(), image, image.any(2), [Click(118, 45, on_object=False)])
-    assert not corrected[45, 118] and corrected[second].mean() > 0.9
+def test_a_click_on_the_object_holds_if_another_one_removes_its_place():
+    class Removing(ClickNetwork):
+        def segment(self, crop, mask, clicks=(), memory=()):
+            return super().segment(crop, mask, clicks) if clicks[-1].on_object else crop.take(left)
+
+    mask, left = np.zeros(SIZE, bool), np.zeros(SIZE, np.float32)
+    mask[20:76, 20:120] = left[20:76, 20:80] = 1
+    clicks = [Click(100, 45), Click(118, 45, on_object=False)]
+    corrected = correct_mask(Removing(), np.zeros((*SIZE, 3), np.uint8), mask, clicks)
+    assert corrected[45, 100] and not corrected[70, 100]
 
 
 @pytest.mark.parametrize(("left", "is_kept"), [(70, False), (50, True)])

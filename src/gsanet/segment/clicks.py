@@ -9,19 +9,15 @@ from gsanet.data.prompts import draw_box
 from gsanet.segment.inference.inputs import CropBox
 from gsanet.segment.inference.mask_network import FULL_FRAME, Click, MaskNetwork, box_around
 from gsanet.segment.result import Ids, nearest_label
-from gsanet.segment.splitting import part_at_click
-from gsanet.utils.masks import distance_to, iou_at_least, object_mask
+from gsanet.utils.masks import iou_at_least, object_mask
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import Mask
 
-_LARGE_CHANGE = 0.7
-"""A correction is large if the masks before and after it have a smaller intersection over union."""
-
 _MAX_REMOVED = 0.7
-"""A click beside the object removes at most this part of its mask. It never removes the object itself."""
+"""A connected component with a larger part of the mask is the object itself. A click removes only a part of it."""
 
-_AT_OUTLINE = 0.08
-"""A click this near to the outline only corrects it. Relative to the side of a square with the area of the mask."""
+_LEFTOVER = 0.3
+"""Maximum area of a piece that a removed part cuts off and takes with it, relative to this part."""
 
 
 def apply_clicks(
@@ -39,7 +35,7 @@ def apply_clicks(
     if not ids.any() or (replace and any(click.on_object for click in clicks)):
         return _object_at(network, image, ids, clicks).astype(np.uint16)
     corrections = []
-    for click in clicks:
+    for click in map(Click.middle, clicks):
         clicked = (ids > 0) & (ids == ids[click.pixel(ids.shape)])
         if not click.on_object and clicked.any() and ids[~clicked].any():
             found = _object_at(network, image, ids, [click._replace(on_object=True)])
@@ -65,6 +61,8 @@ def correct_mask(network: MaskNetwork, image: ImageArray, mask: Mask, clicks: Se
     Each click changes one connected region, and keeps what earlier clicks have done elsewhere (Chen et al.,
     "FocalClick", CVPR 2022).
     """
+    # Requests list the clicks on the object first, also those that take back a part of what others remove.
+    clicks = [*clicks, *(click for click in clicks if click.on_object and mask[click.pixel(mask.shape)])]
     for count, click in enumerate(clicks, start=1):
         if mask[click.pixel(mask.shape)] != click.on_object:
             mask = mask ^ (_added_part if click.on_object else _removed_part)(network, image, mask, clicks[:count])
@@ -83,23 +81,26 @@ def _added_part(network: MaskNetwork, image: ImageArray, mask: Mask, clicks: Seq
 
 
 def _removed_part(network: MaskNetwork, image: ImageArray, mask: Mask, clicks: Sequence[Click]) -> Mask:
-    """What the last of the *clicks* removes from the *mask* (H,W): what is there, unless it is most of the mask."""
+    """What the last of the *clicks* removes from the *mask* (H,W): a separate object, or a part of the object."""
     click, kept = clicks[-1], [other for other in clicks if other.on_object and mask[other.pixel(mask.shape)]]
-    part = _components_at(mask, [click])
-    if not iou_at_least(part, mask, _MAX_REMOVED) and not _components_at(part, kept).any():
-        return part
-    if distance_to(~mask)[click.pixel(mask.shape)] > _AT_OUTLINE * np.count_nonzero(mask) ** 0.5:
-        part = part_at_click(network, image, mask, click._replace(on_object=True), kept)
-        if part.any() and not iou_at_least(part, mask, _MAX_REMOVED):
-            return part
-    return _changed_region(network, image, mask, clicks)
+    component = _components_at(mask, [click])
+    if not iou_at_least(component, mask, _MAX_REMOVED) and not _components_at(component, kept).any():
+        return component
+    part = _changed_region(network, image, mask, clicks)
+    _, pieces = cv2.connectedComponents((component & ~part).view(np.uint8))
+    areas = np.bincount(pieces[pieces > 0], minlength=1)
+    is_leftover = areas < min(_LEFTOVER * np.count_nonzero(part), areas.max())
+    is_leftover[[0, *(pieces[other.pixel(mask.shape)] for other in kept)]] = False
+    removed: Mask = part | is_leftover[pieces]
+    return removed
 
 
 def _changed_region(network: MaskNetwork, image: ImageArray, mask: Mask, clicks: Sequence[Click]) -> Mask:
-    """The region at the last of the *clicks* in which the network changes the *mask* (H,W)."""
-    probability = network(image, mask.astype(np.float32), clicks)
-    if not iou_at_least(mask, object_mask(probability), _LARGE_CHANGE):  # the object continues outside the crop
-        probability = network(image, probability, clicks)
+    """The region at the last of the *clicks* in which the network changes the *mask* (H,W).
+
+    The second pass completes a change that the first one has begun, also outside its crop.
+    """
+    probability = network(image, network(image, mask.astype(np.float32), clicks), clicks)
     on_object = clicks[-1].on_object
     return _components_at((object_mask(probability) == on_object) & (mask != on_object), clicks[-1:])
 

@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, get_args
 
 from gsanet.compat.segment_summaries import release_of, settings_in_this_release
+from gsanet.runtime.onnx.metadata import clicks_file
 from gsanet.segment.inference.flow_source import flow_files
 from gsanet.segment.mask_sources import hash_masks
 from gsanet.segment.output.background import DEFAULT_BACKGROUND, background_hash
@@ -249,7 +250,8 @@ def mask_settings(segmenter: Segmenter, clip: ClipSpec) -> dict[str, Any]:
         with suppress(GsanetError):  # segmentation reports missing files
             settings["flow_hash"] = hash_files([*flow_files(Path(options.flow), clip.name)[0].values()])
     if options.refine not in (None, REFINER) and not find_sam2(options.refine):
-        settings["refine_hash"] = hash_files([Path(options.refine)])
+        file = Path(options.refine)
+        settings["refine_hash"] = hash_files([file, *filter(Path.is_file, [clicks_file(file)])])
     if options.masks:
         settings["masks_hash"] = hash_masks(options.masks)
     return settings

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import shutil
 from types import SimpleNamespace
 
 import numpy as np
 import pytest
 
 from gsanet.segment.inference import refinement
-from gsanet.segment.inference.mask_network import MaskNetwork
+from gsanet.segment.inference.mask_network import Click, MaskNetwork
 from gsanet.segment.inference.refinement import make_follower
+from gsanet.weights.packaged import REFINER, find_refiner
 
 
 @pytest.mark.parametrize("is_photo", [True, False])
@@ -29,6 +31,18 @@ def test_photos_show_objects_that_the_first_network_misses(monkeypatch, is_photo
     refined = follower.step(image, nothing, nothing[0])[0]
     expected = (image[..., 0] > 0) & is_photo
     assert ((refined > 0.5) == expected).mean() > 0.97
+
+
+@pytest.mark.process
+def test_weights_for_clicks_replace_the_others_only_where_there_are_clicks(tmp_path):
+    alone = shutil.copy(find_refiner(REFINER), tmp_path / "alone.onnx")
+    image, mask = np.full((84, 112, 3), 40, np.uint8), np.full((84, 112), 0.5, np.float32)
+    image[30:60, 40:80] = 200
+    packaged, without = (refinement.load_refinement_network(name) for name in (REFINER, str(alone)))
+    assert np.array_equal(packaged(image, mask), without(image, mask))
+    clicked = [network(image, mask, [Click(60, 45)], box=refinement.FULL_FRAME) for network in (packaged, without)]
+    assert not np.array_equal(*clicked)
+    assert clicked[0][40, 50] > 0.5 > clicked[0][10, 10]
 
 
 @pytest.mark.parametrize(("device", "used"), [("cpu", "cpu"), ("cuda:1", "cuda:1"), ("coreml", "cpu"), ("mps", "mps")])

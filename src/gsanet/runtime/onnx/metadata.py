@@ -47,6 +47,11 @@ def encoder_file(refiner: Path) -> Path:
     return refiner.with_suffix(".encoder.onnx")
 
 
+def clicks_file(refiner: Path) -> Path:
+    """File of the weights that replace those in *refiner* where there are clicks. It need not exist."""
+    return refiner.with_suffix(".clicks.onnx")
+
+
 PROBABILITY = "probability"
 """First output, (1,H,W); between it and :data:`OWN` are slot maps by name, (1,H/16,W/16) each."""
 

@@ -8,7 +8,7 @@ from gsanet.segment.inference.mask_network import Click
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 
 
-class FrameByFrame(ObjectFollower):
+class FrameByFrame:
     """Takes what the first network finds in each frame.
 
     Args:
@@ -34,3 +34,10 @@ class FrameByFrame(ObjectFollower):
     def segment_between(self, frame: FrameState, image: ImageArray, expected: Maps) -> Maps:
         """The map (1,h,w) of a frame that is no key frame."""
         return self.step(image, expected, self._find(frame))
+
+    def revise(self, number: int, probability: ProbMap, later: ProbMap) -> ProbMap:
+        """Later frames change nothing."""
+        return probability
+
+
+Follower = ObjectFollower | FrameByFrame

@@ -4,6 +4,8 @@
 """
 
 from collections.abc import Iterable, Sequence
+from functools import cached_property
+from pathlib import Path
 from typing import Any, NamedTuple
 
 import cv2
@@ -14,9 +16,11 @@ from gsanet.data.prompts import add_click, draw_clicks
 from gsanet.model.input_size import REFINER_MULTIPLE
 from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS
 from gsanet.runtime.onnx.providers import device_of
+from gsanet.runtime.onnx.session import new_session
 from gsanet.segment.inference.crops import crop_around, crop_input_size, object_box, paste_crop
 from gsanet.segment.inference.inputs import CropBox
 from gsanet.segment.inference.merged_patches import MergedPatches, merge_patches, single_patches
+from gsanet.utils.processes import thread_count
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.color.brightness import brighten_shadows
 from gsanet.video.resize import limit_size, resize
@@ -50,6 +54,10 @@ class Click(NamedTuple):
     """Of the box; 0 for a point."""
     height: float = 0
 
+    def middle(self) -> "Click":
+        """The click without its box."""
+        return Click(self.x, self.y, self.on_object)
+
     def pixel(self, size: tuple[int, ...]) -> tuple[int, int]:
         """Row and column in a frame of *size* (H,W). The click may lie on its lower or right border."""
         return min(int(self.y), size[0] - 1), min(int(self.x), size[1] - 1)
@@ -66,6 +74,12 @@ class EncodedCrop(NamedTuple):
     features: Any
     """(h/14,w/14,2C). Those of SAM 2 are in a session of ``transformers``."""
 
+    @property
+    def patches(self) -> Features:
+        """Features of the patches, (h/14,w/14,C): those of the last block of the encoder."""
+        features: Features = self.features[..., self.features.shape[-1] // 2 :]
+        return features
+
     def take(self, full_frame: ProbMap) -> ProbMap:
         """The crop (h,w) of a map of the full frame, of any size."""
         rows, columns = self.box.pixels((full_frame.shape[0], full_frame.shape[1]))
@@ -79,10 +93,13 @@ class EncodedCrop(NamedTuple):
         return Click(x, y, click.on_object)
 
     def draw(self, clicks: Sequence[Click]) -> NDArray[np.int8]:
-        """Map of the crop (h,w): 1 at clicks on the object, -1 at clicks beside it, and 0 elsewhere."""
+        """Map of the crop (h,w): 1 at clicks on the object, -1 at clicks beside it, and 0 elsewhere.
+
+        Boxes are left out: their middle may be beside the object. The soft mask shows them.
+        """
         height, width = self.rgb.shape[0], self.rgb.shape[1]
         drawn = np.zeros((height, width), np.int8)
-        for click in map(self.move, clicks):
+        for click in (self.move(click) for click in clicks if not click.width):
             row, column = int(click.y), int(click.x)
             if 0 <= row < height and 0 <= column < width:
                 add_click(drawn, row, column, on_object=click.on_object)
@@ -105,10 +122,17 @@ class MaskNetwork:
         session: of ONNX Runtime.
         encoder: session of the encoder.
         can_merge: whether patches can share a token. In files of earlier releases, they cannot.
+        for_clicks: file of a network with the same encoder. If it exists, it runs where there are clicks, on the CPU.
     """
 
-    def __init__(self, session: Any, encoder: Any, *, can_merge: bool = True) -> None:
+    def __init__(self, session: Any, encoder: Any, *, can_merge: bool = True, for_clicks: Path | None = None) -> None:
         self._session, self._encoder, self._can_merge = session, encoder, can_merge
+        self._for_clicks = for_clicks
+
+    @cached_property
+    def _click_session(self) -> Any:
+        file = self._for_clicks
+        return new_session(str(file), str(file), thread_count()) if file and file.is_file() else self._session
 
     @property
     def device(self) -> str:
@@ -173,12 +197,12 @@ class MaskNetwork:
         """
         drawn = crop.draw(clicks)
         earlier = MemoryFrame(
-            np.concatenate([self.patches(crop)[0, :0], *(frame.features for frame in memory)]),
+            np.concatenate([crop.patches[0, :0], *(frame.features for frame in memory)]),
             np.concatenate([np.zeros((0, 4), np.float32), *(frame.masks for frame in memory)]),
         )
         known = draw_clicks(mask, drawn)
         inputs: tuple[NDArray[Any], ...] = (crop.rgb, known, drawn.astype(np.float32), crop.features, *earlier)
-        output: ProbMap = self._session.run(
+        output: ProbMap = (self._click_session if clicks else self._session).run(
             None, {name: value[None] for name, value in zip(REFINER_INPUTS, inputs, strict=True)}
         )[0][0]
         return output
@@ -188,13 +212,8 @@ class MaskNetwork:
         height, width = mask.shape[0] // _QUARTER, mask.shape[1] // _QUARTER
         quarters = cv2.resize(mask, (width, height), interpolation=cv2.INTER_AREA)
         patches = quarters.reshape(height // 2, 2, width // 2, 2).transpose(0, 2, 1, 3)
-        features = self.patches(crop)
+        features = crop.patches
         return MemoryFrame(features.reshape(-1, features.shape[-1]), patches.reshape(-1, 4))
-
-    def patches(self, crop: EncodedCrop) -> Features:
-        """Features of the patches of a crop, (h/14,w/14,C): those of the last block of the encoder."""
-        features: Features = crop.features[..., crop.features.shape[-1] // 2 :]
-        return features
 
 
 def box_around(

@@ -19,7 +19,7 @@ from gsanet.flow.resize import resize_flow
 from gsanet.flow.warping import warp
 from gsanet.runtime.interface import Timer, untimed
 from gsanet.segment.inference.agreement import agree_on_object
-from gsanet.segment.inference.follower import ObjectFollower
+from gsanet.segment.inference.frame_by_frame import Follower
 from gsanet.segment.inference.frames import FlowLink, FrameInfo, FrameState
 from gsanet.segment.inference.keyframes import (
     KeyframeInterval,
@@ -69,7 +69,7 @@ def link_frames(
 
 def propagate(
     frames: Iterable[FrameState],
-    follower: ObjectFollower,
+    follower: Follower,
     given: Mapping[int, Maps] = MappingProxyType({}),
     clicks: Mapping[int, Sequence[Click]] = MappingProxyType({}),
     *,
@@ -124,7 +124,7 @@ def propagate(
 
 def _segment_keyframes(
     group: Sequence[KeyframeInterval],
-    follower: ObjectFollower,
+    follower: Follower,
     maps: Maps,
     given: Mapping[int, Maps],
     clicks: Mapping[int, Sequence[Click]],
@@ -152,7 +152,7 @@ def _segment_keyframes(
 
 
 def propagate_without_delay(
-    frames: Iterable[FrameState], follower: ObjectFollower, image_of: ImageOf, timer: Timer
+    frames: Iterable[FrameState], follower: Follower, image_of: ImageOf, timer: Timer
 ) -> Iterator[tuple[FrameState, Maps]]:
     """Like :func:`propagate`, but no frame waits, and the first network has run on all of them.
 
@@ -177,7 +177,7 @@ def propagate_without_delay(
 
 
 def follow(
-    follower: ObjectFollower,
+    follower: Follower,
     frame: FrameState,
     image: ImageArray,
     last: Maps,

@@ -11,12 +11,12 @@ import numpy as np
 from gsanet.compat.segment_refiner import CorrectionNetwork
 from gsanet.runtime.load import has_int8_dot_product, has_torch
 from gsanet.runtime.onnx.int8_encoder import multiply_in_int8
-from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS
+from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS, clicks_file
 from gsanet.runtime.onnx.providers import CPU, has_provider
 from gsanet.runtime.onnx.session import new_session
 from gsanet.runtime.onnx.weights import find_encoder
 from gsanet.segment.inference.follower import ObjectFollower
-from gsanet.segment.inference.frame_by_frame import FrameByFrame
+from gsanet.segment.inference.frame_by_frame import Follower, FrameByFrame
 from gsanet.segment.inference.frames import FrameState
 from gsanet.segment.inference.image_network import ImageNetwork
 from gsanet.segment.inference.mask_network import FULL_FRAME, MaskNetwork
@@ -84,14 +84,15 @@ def _open_network(name_or_file: str, device: str) -> SecondNetwork:
             from gsanet.runtime.torch_refiner import open_refiner
 
             try:
-                return MaskNetwork(*open_refiner(file, device))
+                return MaskNetwork(*open_refiner(file, device), for_clicks=clicks_file(file))
             except GsanetError as error:
                 log.warning("%s: running the second network on the CPU", error)
         encoder, content = find_encoder(file), None
         if session.get_providers() == [CPU] and encoder == find_encoder(find_refiner(REFINER)):
             content = multiply_in_int8(encoder.read_bytes(), signed=has_int8_dot_product())
         opened = open_session(encoder, content)
-        return MaskNetwork(session, opened, can_merge=len(opened.get_inputs()) == len(ENCODER_INPUTS))
+        can_merge = len(opened.get_inputs()) == len(ENCODER_INPUTS)
+        return MaskNetwork(session, opened, can_merge=can_merge, for_clicks=clicks_file(file))
     if inputs == REFINER_INPUTS[:2]:
         return CorrectionNetwork(session)
     return ImageNetwork(file, session)
@@ -103,7 +104,7 @@ def make_follower(
     input_side: int,
     *,
     is_photo: bool,
-) -> ObjectFollower:
+) -> Follower:
     """Follows the prominent object of a clip with the second network, if there is one.
 
     Args:

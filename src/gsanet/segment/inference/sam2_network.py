@@ -15,7 +15,7 @@ from transformers import AutoConfig, Sam2VideoConfig, Sam2VideoInferenceSession,
 
 from gsanet.segment.inference.image_network import normalized_input
 from gsanet.segment.inference.inputs import CropBox
-from gsanet.segment.inference.mask_network import FULL_FRAME, INPUT_SIDE, Click, EncodedCrop, Features, MaskNetwork
+from gsanet.segment.inference.mask_network import FULL_FRAME, INPUT_SIDE, Click, EncodedCrop, MaskNetwork
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ImageArray, Maps, ProbMap
@@ -98,9 +98,6 @@ class Sam2Network(MaskNetwork):
                 return mask
         first = self._first.encode(crop.rgb, FULL_FRAME, self._side)
         return resize(self._first.segment(first, first.take(mask), [crop.move(click) for click in clicks]), mask.shape)
-
-    def patches(self, crop: EncodedCrop) -> Features:
-        return self._first.patches(self._first.encode(crop.rgb, FULL_FRAME))
 
     def remember(self, crop: EncodedCrop, mask: ProbMap) -> Any:
         """The crop as an earlier frame of others, with the *mask* (h,w) of the object."""
