@@ -168,6 +168,7 @@ def files(template, short_clip, tiny_weights, tmp_path, monkeypatch):
     def train_refiner(recipe, out, *, image_model, **_):
         assert image_model.is_file() and recipe.refine.steps
         save_model(MaskRefiner(recipe.model), out / "best.safetensors")
+        shutil.copy(out / "best.safetensors", out / "last.safetensors")
         return out / "best.safetensors"
 
     monkeypatch.setattr("gsanet.training.pretrain.pretrain", train)
