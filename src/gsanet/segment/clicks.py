@@ -35,7 +35,7 @@ def apply_clicks(
     if not ids.any() or (replace and any(click.on_object for click in clicks)):
         return _object_at(network, image, ids, clicks).astype(np.uint16)
     corrections = []
-    for click in map(Click.middle, clicks):
+    for click in map(Click.without_box, clicks):
         clicked = (ids > 0) & (ids == ids[click.pixel(ids.shape)])
         if not click.on_object and clicked.any() and ids[~clicked].any():
             found = _object_at(network, image, ids, [click._replace(on_object=True)])

@@ -205,7 +205,7 @@ class ObjectFollower:
     ) -> tuple[EncodedCrop, Maps]:
         """A crop around the *expected* maps (K,h,w), and the maps of the objects in it."""
         frame_size = (image.shape[0], image.shape[1])
-        clicks = [click.middle() for click in clicks]
+        clicks = [click.without_box() for click in clicks]
         # Clicks on the first object are beside all others, and those beside it are on what was removed.
         first_or_removed = {0: True, **({len(expected) - 1: False} if self._has_removed else {})}
         lost = [float(object_mask(probability).mean()) < _LOST for probability in expected]

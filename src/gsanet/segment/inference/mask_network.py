@@ -54,8 +54,8 @@ class Click(NamedTuple):
     """Of the box; 0 for a point."""
     height: float = 0
 
-    def middle(self) -> "Click":
-        """The click without its box."""
+    def without_box(self) -> "Click":
+        """The point in the middle of the box."""
         return Click(self.x, self.y, self.on_object)
 
     def pixel(self, size: tuple[int, ...]) -> tuple[int, int]:
@@ -75,7 +75,7 @@ class EncodedCrop(NamedTuple):
     """(h/14,w/14,2C). Those of SAM 2 are in a session of ``transformers``."""
 
     @property
-    def patches(self) -> Features:
+    def patch_features(self) -> Features:
         """Features of the patches, (h/14,w/14,C): those of the last block of the encoder."""
         features: Features = self.features[..., self.features.shape[-1] // 2 :]
         return features
@@ -122,16 +122,18 @@ class MaskNetwork:
         session: of ONNX Runtime.
         encoder: session of the encoder.
         can_merge: whether patches can share a token. In files of earlier releases, they cannot.
-        for_clicks: file of a network with the same encoder. If it exists, it runs where there are clicks, on the CPU.
+        click_weights: file of a network with the same encoder. If it exists, it segments at clicks, on the CPU.
     """
 
-    def __init__(self, session: Any, encoder: Any, *, can_merge: bool = True, for_clicks: Path | None = None) -> None:
+    def __init__(
+        self, session: Any, encoder: Any, *, can_merge: bool = True, click_weights: Path | None = None
+    ) -> None:
         self._session, self._encoder, self._can_merge = session, encoder, can_merge
-        self._for_clicks = for_clicks
+        self._click_weights = click_weights
 
     @cached_property
     def _click_session(self) -> Any:
-        file = self._for_clicks
+        file = self._click_weights
         return new_session(str(file), str(file), thread_count()) if file and file.is_file() else self._session
 
     @property
@@ -197,7 +199,7 @@ class MaskNetwork:
         """
         drawn = crop.draw(clicks)
         earlier = MemoryFrame(
-            np.concatenate([crop.patches[0, :0], *(frame.features for frame in memory)]),
+            np.concatenate([crop.patch_features[0, :0], *(frame.features for frame in memory)]),
             np.concatenate([np.zeros((0, 4), np.float32), *(frame.masks for frame in memory)]),
         )
         known = draw_clicks(mask, drawn)
@@ -212,7 +214,7 @@ class MaskNetwork:
         height, width = mask.shape[0] // _QUARTER, mask.shape[1] // _QUARTER
         quarters = cv2.resize(mask, (width, height), interpolation=cv2.INTER_AREA)
         patches = quarters.reshape(height // 2, 2, width // 2, 2).transpose(0, 2, 1, 3)
-        features = crop.patches
+        features = crop.patch_features
         return MemoryFrame(features.reshape(-1, features.shape[-1]), patches.reshape(-1, 4))
 
 

@@ -84,7 +84,7 @@ def _open_network(name_or_file: str, device: str) -> SecondNetwork:
             from gsanet.runtime.torch_refiner import open_refiner
 
             try:
-                return MaskNetwork(*open_refiner(file, device), for_clicks=clicks_file(file))
+                return MaskNetwork(*open_refiner(file, device), click_weights=clicks_file(file))
             except GsanetError as error:
                 log.warning("%s: running the second network on the CPU", error)
         encoder, content = find_encoder(file), None
@@ -92,7 +92,7 @@ def _open_network(name_or_file: str, device: str) -> SecondNetwork:
             content = multiply_in_int8(encoder.read_bytes(), signed=has_int8_dot_product())
         opened = open_session(encoder, content)
         can_merge = len(opened.get_inputs()) == len(ENCODER_INPUTS)
-        return MaskNetwork(session, opened, can_merge=can_merge, for_clicks=clicks_file(file))
+        return MaskNetwork(session, opened, can_merge=can_merge, click_weights=clicks_file(file))
     if inputs == REFINER_INPUTS[:2]:
         return CorrectionNetwork(session)
     return ImageNetwork(file, session)
