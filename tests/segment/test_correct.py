@@ -175,7 +175,7 @@ def test_the_command_names_the_edited_frames(results, monkeypatch, capsys):
 def test_a_failure_changes_nothing(results, monkeypatch):
     paint(results, 4)
     before = {file: file.read_bytes() for file in results.rglob("*") if file.is_file()}
-    monkeypatch.setattr(Network, "segment", lambda *_: 1 / 0)
+    monkeypatch.setattr(Network, "segment", lambda *_, **__: 1 / 0)
     with pytest.raises(ZeroDivisionError):
         correct_results(results)
     assert {file: file.read_bytes() for file in results.parent.rglob("*") if file.is_file()} == before

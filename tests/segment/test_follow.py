@@ -5,11 +5,12 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from follow_network import SIZE, Network, moving_square, overlap, square_at
+from follow_network import SIZE, ClickNetwork, Network, moving_square, overlap, square_at
 
 import gsanet
 from gsanet import open_clip
 from gsanet.segment.follow import OTHER, follow_objects, load_mask_network, with_removed
+from gsanet.segment.inference.mask_network import Click
 from gsanet.segment.inference.propagation import link_frames
 from gsanet.utils.errors import GsanetError
 
@@ -107,3 +108,40 @@ def test_earlier_masks_do_not_bring_back_an_erased_part(frames):
     link = partial(link_frames, known=known)
     results = follow_objects(open_clip(frames), {0: square_at(0).astype(np.uint16)}, Network(), link=link)
     assert min(overlap(result.mask, square_at(result.index)) for result in results) > 0.9
+
+
+@pytest.mark.parametrize("first", [0, 8])
+def test_a_click_removes_one_of_several_objects_from_its_frame_on(frames, first):
+    given = square_at(first) * np.uint16(3)
+    given[70:90, 120:150] = 5
+    clicks = {3: [Click(135, 80, on_object=False)]}
+    results = list(follow_objects(open_clip(frames), {first: given}, ClickNetwork(), clicks=clicks))
+    ids = [[item.id for item in result.objects] for result in results]
+    assert ids[first] == [3, 5] and ids[3] == ids[8 - first] == [3]
+
+
+def test_a_click_brings_back_a_lost_object_with_its_id(frames):
+    class Losing(Network):
+        def segment(self, crop, mask, clicks=(), memory=()):
+            return crop.take(np.float32(square_at(5))) if clicks else np.zeros_like(mask)
+
+    given, clicks = {0: square_at(0) * np.uint16(7)}, {5: [Click(66, 46)]}
+    results = list(follow_objects(open_clip(frames), given, Losing(), clicks=clicks))
+    assert not results[2].mask.any() and overlap(results[5].ids == 7, square_at(5)) > 0.9
+
+
+def test_the_first_mask_does_not_bring_back_what_a_click_has_removed(frames):
+    class Remembering(ClickNetwork):
+        """Finds the corner if a frame of the memory has it."""
+
+        def remember(self, crop, mask):
+            return (mask * crop.take(corner)).max() > 0.5
+
+        def segment(self, crop, mask, clicks=(), memory=()):
+            return np.maximum(super().segment(crop, mask, clicks), any(memory) * crop.take(corner))
+
+    corner = np.zeros(SIZE, np.float32)
+    corner[74:90, 130:150] = 1
+    given, clicks = {0: np.uint16(square_at(0) + corner)}, {3: [Click(140, 82, on_object=False)]}
+    results = follow_objects(open_clip(frames), given, Remembering(), clicks=clicks)
+    assert [result.mask[82, 140] for result in results] == [True] * 3 + [False] * 6

@@ -220,6 +220,13 @@ def test_an_object_is_followed_in_a_stream(frames, shown):
     assert all(overlap(mask, square_at(index)) > 0.6 for index, mask in enumerate(masks) if index > 1)
 
 
+def test_a_later_mask_holds_in_a_stream_also_in_a_repeated_frame(frames):
+    other = np.roll(square_at(0), 60, 1)
+    masks = masks_of(iter(frames[[0, 1, 2, 2, 2, 3]]), masks={0: square_at(0), 3: other})
+    assert len(masks) == 6 and overlap(masks[2], square_at(2)) > 0.7
+    assert (masks[3] == other).all() and overlap(masks[5], other) > 0.8
+
+
 def test_a_trimmed_clip_keeps_the_names_of_its_frames(frames):
     clip = open_clip(frames, start=2 / 24, every=2)
     assert [clip.index_of(name) for name in ("00002", "4", "00005", "x")] == [0, 1, None, None]

@@ -2,9 +2,10 @@
 
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing
-from dataclasses import replace
-from itertools import chain, pairwise
+from dataclasses import dataclass, replace
+from itertools import chain, islice, pairwise
 from types import MappingProxyType
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -13,7 +14,7 @@ from gsanet.runtime.load import resolve_device
 from gsanet.segment.clicks import apply_clicks
 from gsanet.segment.inference.cleaning import remove_specks
 from gsanet.segment.inference.follower import KnownFrame, ObjectFollower
-from gsanet.segment.inference.frames import FrameInfo, FrameState
+from gsanet.segment.inference.frames import FrameState
 from gsanet.segment.inference.mask_network import INPUT_SIDE, Click, MaskNetwork
 from gsanet.segment.inference.propagation import link_frames, propagate
 from gsanet.segment.inference.refinement import load_refinement_network
@@ -21,7 +22,7 @@ from gsanet.segment.options import Options
 from gsanet.segment.result import FrameResult, result_from_masks
 from gsanet.segment.tracking.result_buffer import ResultBuffer
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.masks import THRESHOLD, wide_parts
+from gsanet.utils.masks import THRESHOLD, object_mask, wide_parts
 from gsanet.utils.types import Maps
 from gsanet.video.clip import Clip, Frame
 from gsanet.video.resize import resize
@@ -39,7 +40,9 @@ _WIDE = 0.02
 """Minimum width of a removed part that is followed, relative to the frame. Others only correct the outline."""
 
 Clicks = Mapping[int, Sequence[Click]]
-"""Clicks by index of the frame. They also correct the frames after it."""
+"""Clicks by index of the frame. The corrected objects are followed from there on."""
+
+Link = Callable[[Iterable[Frame]], Iterator[FrameState]]
 
 _REMEMBERED = 4
 """Masks in the memory at once: the nearest ones. A clip may have hundreds of masks."""
@@ -79,7 +82,7 @@ def follow_objects(
     clicks: Clicks = MappingProxyType({}),
     threshold: float = THRESHOLD,
     start: int = 0,
-    link: Callable[[Iterable[Frame]], Iterator[FrameState]] = link_frames,
+    link: Link = link_frames,
     overlap: float = 0,
     input_side: int = INPUT_SIDE,
     clean: bool = False,
@@ -101,41 +104,30 @@ def follow_objects(
     indices = {*masks, *clicks}
     if missing := indices - {frame.index for frame in clip.frames_at(indices)}:
         raise GsanetError(f"{clip.path or clip.name} has no frame {min(missing)} to follow an object from")
-    ids = object_ids(masks)
+    follow = _Following(network, threshold, clean, link, overlap, input_side)
 
-    def maps_of(index: int) -> Maps:
-        return _to_maps(masks[index], ids)
-
-    def remember(*places: int) -> ObjectFollower:
-        """Memory with the masks that are nearest to the frames *places*."""
-        nearest = sorted(masks, key=lambda index: min(abs(index - place) for place in places))[:_REMEMBERED]
-        given = (KnownFrame(frame.image, maps_of(frame.index)) for frame in clip.frames_at(nearest))
-        return ObjectFollower(network, given, input_side, has_removed=OTHER in ids[1:])
-
-    def result(info: FrameInfo, maps: Maps) -> FrameResult:
-        return _result(info, maps, ids, threshold, clean=clean and info.index not in masks)
+    def others_near(begin: int, end: int) -> list[_MaskedFrame]:
+        nearest = sorted(masks, key=lambda index: min(abs(index - begin), abs(index - end)))[:_REMEMBERED]
+        return [_MaskedFrame(frame, masks[frame.index]) for frame in clip.frames_at({*nearest} - {begin})]
 
     first = min(masks)
     if first > start:
         frames: Iterator[Frame] = _backwards(clip, start, first)
-        earlier_clicks = {-index: points for index, points in clicks.items()}
+        known = [_MaskedFrame(next(frames), masks[first]), *others_near(first, first)]
         with closing(ResultBuffer(clip)) as earlier:
-            given = {-first: maps_of(first)}
-            backwards = propagate(link(frames), remember(first), given, earlier_clicks, overlap=overlap)
-            for info, maps in _with_duplicates(backwards):
-                if info.index != -first:
-                    earlier.put(result(replace(info, index=-info.index), maps))
+            for result in islice(follow(known, frames, {-index: points for index, points in clicks.items()}), 1, None):
+                result.index = -result.index
+                earlier.put(result)
             yield from earlier.pop_all()
     for begin, end in pairwise([*sorted(masks), clip.length or 0]):
         frames = clip.frames_at(range(begin, end)) if masks.keys() != {0} else iter(clip)
-        if end - begin > 1:
-            linked, follower = link(frames), remember(begin, end)
-        else:  # no frame lies between two masks
-            linked, follower = link_frames(frames), ObjectFollower(network)
-        followed = propagate(linked, follower, {begin: maps_of(begin)}, clicks, overlap=overlap)
-        for info, maps in _with_duplicates(followed):
-            if info.index >= start:
-                yield result(info, maps)
+        known = [_MaskedFrame(next(frames), masks[begin])]
+        if end == begin + 1:  # no frame lies between two masks
+            ids = object_ids({begin: masks[begin]})
+            results: Iterable[FrameResult] = [_result(known[0].frame, _to_maps(masks[begin], ids), ids, threshold)]
+        else:
+            results = follow([*known, *others_near(begin, end)], frames, clicks)
+        yield from (result for result in results if result.index >= start)
 
 
 def follow_live(
@@ -151,13 +143,64 @@ def follow_live(
         nothing = np.zeros(frame.image.shape[:2], np.uint16)
         if frame.index < first:
             yield result_from_masks(frame, nothing.astype(np.float32), nothing, threshold)
-            continue
-        masks = masks or {first: apply_clicks(network, frame.image, nothing, clicks[first])}
-        ids = object_ids(masks)
-        given = {index: _to_maps(mask, ids) for index, mask in masks.items()}
-        follower = ObjectFollower(network, [KnownFrame(frame.image, given[first])], has_removed=OTHER in ids[1:])
-        for info, maps in _with_duplicates(propagate(link_frames(chain([frame], frames)), follower, given, clicks)):
-            yield _result(info, maps, ids, threshold, clean=clean and info.index not in masks)
+        else:
+            mask = masks[first] if masks else apply_clicks(network, frame.image, nothing, clicks[first])
+            yield from _Following(network, threshold, clean)([_MaskedFrame(frame, mask)], frames, clicks, masks)
+
+
+class _MaskedFrame(NamedTuple):
+    frame: Frame
+    mask: NDArray[np.integer]
+    """Object IDs (H,W)"""
+
+
+@dataclass(frozen=True)
+class _Following:
+    """Follows objects in one direction. The fields are those of :func:`follow_objects`."""
+
+    network: MaskNetwork
+    threshold: float
+    clean: bool
+    link: Link = link_frames
+    overlap: float = 0
+    input_side: int = INPUT_SIDE
+
+    def __call__(
+        self, known: list[_MaskedFrame], frames: Iterator[Frame], clicks: Clicks, masks: Masks = MappingProxyType({})
+    ) -> Iterator[FrameResult]:
+        """Results of the first *known* frame and the *frames* after it. It starts anew at each click and mask."""
+        while True:
+            first, ids = known[0].frame, object_ids(dict(enumerate(mask for _, mask in known)))
+            stop = min((index for index in (*clicks, *masks) if index > first.index), default=None)
+            for frame, maps in self._propagate(known, ids, chain([first], _up_to(frames, stop))):
+                if frame.index != stop:
+                    yield _result(frame, maps, ids, self.threshold, clean=self.clean and frame.index != first.index)
+            if frame.index != stop:
+                return
+            if stop in masks:
+                known = [_MaskedFrame(frame, masks[stop]), *known][:_REMEMBERED]
+                continue
+            before = _result(frame, maps, ids, self.threshold).ids
+            assert before is not None
+            after = apply_clicks(self.network, frame.image, before, clicks[stop])
+            if not before.any():  # the clicks show where the first object is
+                after = after * np.uint16(ids[0])
+            # Earlier masks would undo the correction. They stay only for an object that this frame does not show.
+            is_complete = after.any() and np.isin(_without_other(ids), [before, after]).all()
+            after = with_removed(after, object_mask(resize(maps.sum(0), frame.image.shape[:2])))
+            known = [_MaskedFrame(frame, after), *([] if is_complete else known)][:_REMEMBERED]
+
+    def _propagate(
+        self, known: list[_MaskedFrame], ids: list[int], frames: Iterator[Frame]
+    ) -> Iterator[tuple[Frame, Maps]]:
+        """The *frames*, of which the first is the first *known* one, with the maps (K,h,w) of the objects *ids*."""
+        given = (KnownFrame(frame.image, _to_maps(mask, ids)) for frame, mask in known)
+        follower = ObjectFollower(self.network, given, self.input_side)
+        first = {known[0].frame.index: _to_maps(known[0].mask, ids)}
+        for state, maps in propagate(self.link(frames), follower, first, overlap=self.overlap):
+            for info in (state.info, *state.duplicates):
+                assert info.image is not None
+                yield Frame(info.index, info.time, info.name, info.image), maps
 
 
 def object_ids(masks: Masks) -> list[int]:
@@ -172,15 +215,21 @@ def with_removed(ids: NDArray[np.uint16], before: NDArray[np.bool_]) -> NDArray[
     return np.where(wide_parts(before & (ids == 0), _WIDE), np.uint16(OTHER), ids)
 
 
+def _without_other(ids: Sequence[int]) -> Sequence[int]:
+    return ids[:-1] if OTHER in ids[1:] else ids
+
+
 def _to_maps(mask: NDArray[np.integer], ids: Sequence[int]) -> Maps:
     """One map for each object, (K,H,W)."""
     return np.stack([mask == id for id in ids]).astype(np.float32)
 
 
-def _with_duplicates(frames: Iterable[tuple[FrameState, Maps]]) -> Iterator[tuple[FrameInfo, Maps]]:
-    """Each frame and its duplicates, with the same maps."""
-    for frame, maps in frames:
-        yield from ((info, maps) for info in (frame.info, *frame.duplicates))
+def _up_to(frames: Iterator[Frame], last: int | None) -> Iterator[Frame]:
+    """The *frames* up to number *last*. The others stay in the iterator."""
+    for frame in frames:
+        yield frame
+        if frame.index == last:
+            return
 
 
 def _backwards(clip: Clip, start: int, last: int) -> Generator[Frame, None, None]:
@@ -190,10 +239,8 @@ def _backwards(clip: Clip, start: int, last: int) -> Generator[Frame, None, None
             yield replace(frame, index=-frame.index)
 
 
-def _result(info: FrameInfo, maps: Maps, ids: Sequence[int], threshold: float, *, clean: bool) -> FrameResult:
-    assert info.image is not None
-    own = ids[:-1] if OTHER in ids[1:] else ids
+def _result(frame: Frame, maps: Maps, ids: Sequence[int], threshold: float, *, clean: bool = False) -> FrameResult:
+    own = _without_other(ids)
     maps = np.stack([remove_specks(own_map, threshold) if clean else own_map for own_map in maps[: len(own)]])
-    nearest = np.stack([resize(probability, info.size) for probability in maps]).argmax(0)
-    frame = Frame(info.index, info.time, info.name, info.image)
+    nearest = np.stack([resize(probability, frame.image.shape[:2]) for probability in maps]).argmax(0)
     return result_from_masks(frame, maps.sum(0).clip(0, 1), np.array(own, np.uint16)[nearest], threshold)

@@ -5,8 +5,7 @@ import pytest
 from follow_network import SIZE, Network, overlap
 
 from gsanet.segment.inference.crops import paste_crop
-from gsanet.segment.inference.follower import ObjectFollower, _most_crowded
-from gsanet.segment.inference.mask_network import Click
+from gsanet.segment.inference.follower import KnownFrame, ObjectFollower, _most_crowded
 
 IMAGE = np.zeros((*SIZE, 3), np.uint8)
 
@@ -154,18 +153,17 @@ def test_a_new_part_must_be_certain():
         assert overlap(mask, (here + is_kept * there)[0] > 0) > 0.9
 
 
-def test_clicks_of_several_objects():
-    class Recording(Network):
+@pytest.mark.parametrize(("certainty", "is_back"), [(0.7, False), (0.9, True)])
+def test_a_given_object_that_was_lost_must_be_certain_to_come_back(certainty, is_back):
+    class Finding(Network):
         def segment(self, crop, mask, clicks=(), memory=()):
-            self.clicked.append([click.on_object for click in clicks])
-            return super().segment(crop, mask)
+            return crop.take(here[0]) * np.float32(self.certainty)
 
-    network, maps = Recording(), np.concatenate([square(20), square(60), square(100)])
-    for has_removed in (False, True):
-        network.clicked = []
-        follower = ObjectFollower(network, has_removed=has_removed)
-        follower.step(IMAGE, maps, clicks=[Click(30, 40), Click(110, 40, on_object=False)])
-        assert network.clicked == [[True, False], [False, False], [False, has_removed]]
+    here, network = square(20), Finding()
+    follower = ObjectFollower(network, [KnownFrame(IMAGE, here)])
+    network.certainty = certainty
+    assert follower.step(IMAGE, here).any()
+    assert follower.step(IMAGE, np.zeros_like(here)).any() == is_back
 
 
 def test_the_memory_is_spread_over_the_shot():

@@ -32,7 +32,7 @@ class WholeSquare(ObjectFollower):
     def start_shot(self):
         self.changes.append("shot")
 
-    def step(self, image, last, found=None, clicks=(), still=None):
+    def step(self, image, last, found=None):
         self.frames.append(image)
         return square(4 + SPEED * image, self.size)[None]
 

@@ -16,7 +16,6 @@ from gsanet.segment.inference.mask_network import (
     INPUT_SIDE,
     MARGIN,
     WIDE_MARGIN,
-    Click,
     EncodedCrop,
     MaskNetwork,
     MemoryFrame,
@@ -49,7 +48,7 @@ _MIN_CERTAINTY = 0.8
 
 _HIDDEN = 0.75
 """An object that was certain in earlier frames and is less certain than this is hidden: something else is in its place.
-Of visible objects, the certainty is about 0.9."""
+Visible objects have about 0.9. Those that a user shows may have less, so this does not apply to them."""
 
 _NEAR = 0.02
 """Distance from the object of the last frame up to which a pixel is no new part, relative to the sides of the crop."""
@@ -69,21 +68,13 @@ class ObjectFollower:
     Args:
         given: frames with masks of the same K objects. Without them, there is one object: what the first network finds.
         input_side: of the network's input (:meth:`MaskNetwork.encode`).
-        has_removed: the last object is what the user has removed from the others.
     """
 
     revised = 4
     """Key frames at the start of a shot whose maps wait for :meth:`revise`."""
 
-    def __init__(
-        self,
-        network: MaskNetwork,
-        given: Iterable[KnownFrame] = (),
-        input_side: int = INPUT_SIDE,
-        *,
-        has_removed: bool = False,
-    ) -> None:
-        self.network, self.input_side, self._has_removed = network, input_side, has_removed
+    def __init__(self, network: MaskNetwork, given: Iterable[KnownFrame] = (), input_side: int = INPUT_SIDE) -> None:
+        self.network, self.input_side = network, input_side
         self._given: list[list[MemoryFrame]] = []
         for frame in given:
             frame_size = (frame.image.shape[0], frame.image.shape[1])
@@ -110,18 +101,17 @@ class ObjectFollower:
         self._others.clear()
         self._last_maps, self._misses = (), 0
 
-    def step(self, image: ImageArray, last: Maps, found: ProbMap | None = None, clicks: Sequence[Click] = ()) -> Maps:
+    def step(self, image: ImageArray, last: Maps, found: ProbMap | None = None) -> Maps:
         """Maps (K,h,w) of all objects in the next frame.
 
         Args:
             image: (H,W,3)
             last: maps of the last frame, warped to this one, (K,h,w). Zeros at the start of a shot.
             found: what the first network finds in this frame, (h,w), if it was asked.
-            clicks: on the first object, or beside all of them.
         """
         self._number += 1
         if found is None:
-            return self._segment_keyframe(image, last, clicks)
+            return self._segment_keyframe(image, last)
         if not self._given and not (object_mask(found).any() or object_mask(last).any()):
             if self._number < self.revised:
                 self._start[self._number] = self.network.encode(image, FULL_FRAME, self.input_side)
@@ -129,7 +119,7 @@ class ObjectFollower:
         found = resize(found, (last.shape[1], last.shape[2]))
         others = [np.delete(last, number, 0).max(0, initial=0) > 0.5 for number in range(len(last))]
         expected = [self._expect(own, found * ~other) for own, other in zip(last, others, strict=True)]
-        maps = self._segment_keyframe(image, np.stack(expected), clicks, last, found)
+        maps = self._segment_keyframe(image, np.stack(expected), last, found)
         if self._given:
             return maps
         self._misses = self._misses + miss if (miss := self._miss(maps[0], found)) else 0
@@ -146,7 +136,7 @@ class ObjectFollower:
         """
         if not (self._given or self._others[0] or object_mask(expected).any()):
             return expected
-        return _paste(*self._segment(image, less_certain(expected), (), expected, is_keyframe=False))
+        return _paste(*self._segment(image, less_certain(expected), expected, is_keyframe=False))
 
     def revise(self, number: int, probability: ProbMap, later: ProbMap) -> ProbMap:
         """Segments one of the first frames of the shot again, with the frames after it in the memory, if there are any.
@@ -176,15 +166,10 @@ class ObjectFollower:
         return revised
 
     def _segment_keyframe(
-        self,
-        image: ImageArray,
-        expected: Maps,
-        clicks: Sequence[Click] = (),
-        last: Maps | None = None,
-        found: ProbMap | None = None,
+        self, image: ImageArray, expected: Maps, last: Maps | None = None, found: ProbMap | None = None
     ) -> Maps:
         """Maps (K,h,w) of a frame, which is remembered. Arguments as for :meth:`step`."""
-        crop, maps = self._segment(image, expected, clicks, last, is_keyframe=True)
+        crop, maps = self._segment(image, expected, last, is_keyframe=True)
         if found is not None and not self._given and self._others[0]:
             whole = with_held_objects(self.network, crop, maps[0], crop.take(found))
             if whole is not None:
@@ -192,43 +177,38 @@ class ObjectFollower:
                 maps = whole[None]
         if self._number < self.revised:
             self._start[self._number] = crop
-        if clicks:
-            self._given.append([self.network.remember(crop, probability) for probability in maps])
-        else:
-            self._remember(crop, maps)
+        self._remember(crop, maps)
         in_frame = _paste(crop, maps)
         self._last_maps = tuple(in_frame)
         return in_frame
 
     def _segment(
-        self, image: ImageArray, expected: Maps, clicks: Sequence[Click], last: Maps | None, *, is_keyframe: bool
+        self, image: ImageArray, expected: Maps, last: Maps | None, *, is_keyframe: bool
     ) -> tuple[EncodedCrop, Maps]:
         """A crop around the *expected* maps (K,h,w), and the maps of the objects in it."""
         frame_size = (image.shape[0], image.shape[1])
-        clicks = [click.without_box() for click in clicks]
-        # Clicks on the first object are beside all others, and those beside it are on what was removed.
-        first_or_removed = {0: True, **({len(expected) - 1: False} if self._has_removed else {})}
         lost = [float(object_mask(probability).mean()) < _LOST for probability in expected]
         # A part may be missing since the last frame.
         known = [*expected, *self._last_maps] if is_keyframe else expected
-        for margin in (MARGIN, WIDE_MARGIN) if self._last_maps and not clicks else (WIDE_MARGIN,):
-            box = FULL_FRAME if any(lost) else box_around(known, clicks, frame_size, margin)
+        for margin in (MARGIN, WIDE_MARGIN) if self._last_maps else (WIDE_MARGIN,):
+            box = FULL_FRAME if any(lost) else box_around(known, (), frame_size, margin)
             crop = self.network.encode(image, box, self.input_side, None if is_keyframe or any(lost) else last)
             unknown = np.full(crop.rgb.shape[:2], 0.5, np.float32)
             in_crop = []
             for number, (probability, is_lost) in enumerate(zip(expected, lost, strict=True)):
                 memory = [frames[number] for frames in self._given] + [*self._others[number].values()]
                 mask = unknown if is_lost else crop.take(probability)
-                own = [click._replace(on_object=click.on_object == first_or_removed.get(number)) for click in clicks]
-                in_crop.append(self.network.segment(crop, mask, own, memory))
+                in_crop.append(self.network.segment(crop, mask, memory=memory))
             if not any(touches_crop_edge(probability, box) for probability in in_crop):
                 break
         maps = separate_objects(np.stack(in_crop))
-        if last is not None and not clicks:
+        if last is not None:
             maps = np.stack([_without_doubtful_parts(*pair) for pair in zip(maps, map(crop.take, last), strict=True)])
-        required = _MIN_CERTAINTY if lost[0] else _HIDDEN
-        is_hidden = not self._given and self._others[0] and _certainty(maps[0]) < required
-        return crop, np.zeros_like(maps) if is_hidden else maps
+        for number, is_lost in enumerate(lost):
+            required = _MIN_CERTAINTY if is_lost else 0 if self._given else _HIDDEN
+            if (self._given or self._others[number]) and _certainty(maps[number]) < required:
+                maps[number] = 0
+        return crop, maps
 
     def _expect(self, last: ProbMap, found: ProbMap) -> ProbMap:
         """What to expect in a frame, from the map of the last one and that of the first network, both (h,w)."""
@@ -237,7 +217,7 @@ class ObjectFollower:
         if not self._given:
             return less_certain(found if object_mask(found).any() else last)
         if not iou_at_least(object_mask(found), object_mask(last), _SAME_OBJECT):
-            return last
+            return less_certain(last)
         # The first network may also find neighbors of the object that the user has shown.
         _, parts = cv2.connectedComponents(object_mask(found).view(np.uint8))
         is_neighbor = (parts > 0) & ~np.isin(parts, parts[object_mask(last)])

@@ -1,10 +1,9 @@
 """Masks of a clip without a network that can follow objects."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 
 from gsanet.segment.inference.follower import ObjectFollower
 from gsanet.segment.inference.frames import FrameState
-from gsanet.segment.inference.mask_network import Click
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 
 
@@ -26,7 +25,7 @@ class FrameByFrame:
     def start_shot(self) -> None:
         """There is nothing to forget."""
 
-    def step(self, image: ImageArray, last: Maps, found: ProbMap | None = None, clicks: Sequence[Click] = ()) -> Maps:
+    def step(self, image: ImageArray, last: Maps, found: ProbMap | None = None) -> Maps:
         """The map (1,h,w) of a key frame."""
         assert found is not None
         return (found if self._correct is None else self._correct(image, found))[None]

@@ -32,7 +32,6 @@ from gsanet.segment.inference.keyframes import (
     total_forward_flow,
 )
 from gsanet.segment.inference.links import FlowLinker
-from gsanet.segment.inference.mask_network import Click
 from gsanet.segment.inference.neighbors import with_neighbors
 from gsanet.utils.masks import THRESHOLD
 from gsanet.utils.types import ImageArray, Maps, ProbMap
@@ -71,7 +70,6 @@ def propagate(
     frames: Iterable[FrameState],
     follower: Follower,
     given: Mapping[int, Maps] = MappingProxyType({}),
-    clicks: Mapping[int, Sequence[Click]] = MappingProxyType({}),
     *,
     overlap: float = 0,
     threshold: float = THRESHOLD,
@@ -84,7 +82,6 @@ def propagate(
         frames: in order, with forward flow in their links.
         given: maps (K,H,W) by index of the frame. They hold exactly. Without them, there is one object: what the first
             network finds.
-        clicks: corrections of other frames, by index. They also apply to the frames after them.
         overlap: minimum intersection over union of the masks that follow from two key frames. If it is smaller, the
             network runs on a frame between them.
         threshold: minimum probability of a pixel in these masks.
@@ -109,12 +106,11 @@ def propagate(
         yield in_middle
         yield from fill(between[middle + 1 :], links[middle + 1 :], in_middle, end)
 
-    prompted = {*given, *clicks}
-    intervals = split_at_keyframes(frames, lambda frame: frame.is_keyframe or frame.info.index in prompted)
+    intervals = split_at_keyframes(frames, lambda frame: frame.is_keyframe or frame.info.index in given)
     start = np.zeros((0, 0, 0), np.float32)
-    for group in group_start_of_shots(intervals, 1 if prompted else follower.revised):
+    for group in group_start_of_shots(intervals, 1 if given else follower.revised):
         with timer("refine"):
-            segmented = _segment_keyframes(group, follower, start, given, clicks, image_of)
+            segmented = _segment_keyframes(group, follower, start, given, image_of)
         while group:  # frees each interval as soon as possible
             interval, end = group.pop(0), segmented.pop(0)
             yield from zip(interval.between, fill(interval.between, interval.links, start, end), strict=True)
@@ -123,12 +119,7 @@ def propagate(
 
 
 def _segment_keyframes(
-    group: Sequence[KeyframeInterval],
-    follower: Follower,
-    maps: Maps,
-    given: Mapping[int, Maps],
-    clicks: Mapping[int, Sequence[Click]],
-    image_of: ImageOf,
+    group: Sequence[KeyframeInterval], follower: Follower, maps: Maps, given: Mapping[int, Maps], image_of: ImageOf
 ) -> list[Maps]:
     """Maps (K,h,w) of consecutive key frames. Several are the start of a shot, and are revised from last to first.
 
@@ -143,7 +134,7 @@ def _segment_keyframes(
         if info.index in given:
             maps = given[info.index]
         else:
-            maps = follow(follower, interval.keyframe, image_of(info), maps, interval.links, clicks.get(info.index, ()))
+            maps = follow(follower, interval.keyframe, image_of(info), maps, interval.links)
         segmented.append(maps)
     for number in reversed(range(len(forward))):
         later, _ = forward[number].warp(segmented[number + 1][0])
@@ -176,14 +167,7 @@ def propagate_without_delay(
             yield frame, np.clip(resize(found, size) + correction, 0, 1)[None]
 
 
-def follow(
-    follower: Follower,
-    frame: FrameState,
-    image: ImageArray,
-    last: Maps,
-    links: Sequence[FlowLink],
-    clicks: Sequence[Click] = (),
-) -> Maps:
+def follow(follower: Follower, frame: FrameState, image: ImageArray, last: Maps, links: Sequence[FlowLink]) -> Maps:
     """Maps (K,h,w) of a key frame.
 
     Args:
@@ -193,9 +177,9 @@ def follow(
     if links:
         total = total_backward_flow(links)
         expected = np.stack([total.warp(probability)[0] for probability in last])
-        if frame.found is None and not (frame.is_keyframe or clicks):  # the last frame of a shot
+        if frame.found is None and not frame.is_keyframe:  # the last frame of a shot
             return follower.segment_between(frame, image, expected)
-        return follower.step(image, expected, frame.found, clicks)
+        return follower.step(image, expected, frame.found)
     follower.start_shot()
     size = last.shape if frame.found is None else (max(1, len(last)), *frame.found.shape)
-    return follower.step(image, np.zeros(size, np.float32), frame.found, clicks)
+    return follower.step(image, np.zeros(size, np.float32), frame.found)

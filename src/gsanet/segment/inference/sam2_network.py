@@ -90,12 +90,10 @@ class Sam2Network(MaskNetwork):
     def segment(
         self, crop: EncodedCrop, mask: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[Any] = ()
     ) -> ProbMap:
-        """Arguments as for :meth:`MaskNetwork.segment`. The *mask* only counts without *memory*."""
+        """Arguments as for :meth:`MaskNetwork.segment`. The *mask* and *clicks* only count without *memory*."""
         if memory:
             output, _ = self._run(crop, memory)
-            mask = resize(output.pred_masks[0, 0].float().sigmoid().cpu().numpy(), mask.shape)
-            if not clicks:
-                return mask
+            return resize(output.pred_masks[0, 0].float().sigmoid().cpu().numpy(), mask.shape)
         first = self._first.encode(crop.rgb, FULL_FRAME, self._side)
         return resize(self._first.segment(first, first.take(mask), [crop.move(click) for click in clicks]), mask.shape)
 
