@@ -140,6 +140,13 @@ def test_memory(tmp_path):
     assert (clip.width, clip.height, clip.length) == (96, 64, 3)
 
 
+@pytest.mark.process
+def test_cutouts(monkeypatch, tiny_clip):
+    monkeypatch.setattr("cv2.setNumThreads", lambda count: None)
+    (row,) = table(run("cutouts.py", tiny_clip, "--repeats", 1))
+    assert row[0] == tiny_clip.stem and all(re.fullmatch(r"\d+ ms", cell) for cell in row[2:])
+
+
 def test_matte(monkeypatch, tmp_path):
     image, mask = np.full((90, 120, 3), (200, 120, 40), np.uint8), np.zeros((90, 120), bool)
     mask[20:70, 40:80] = True

@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 
 from gsanet.segment.output.matting_network import CELL, MULTIPLE, estimate
 from gsanet.utils.masks import distance_to
-from gsanet.utils.types import ImageArray, ProbMap
+from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.resize import resize
 
 LONG_SIDE = 1280
@@ -41,15 +41,15 @@ _WIDE, _NARROW = 12, 3
 
 
 class _Region(NamedTuple):
-    """Part of a frame around the object. Beyond the frame, its last pixels are repeated."""
+    """Part of a frame around the object. It may reach beyond the frame."""
 
     place: tuple[slice, slice]
     image: ImageArray
     """(H,W,3)"""
     alpha: ProbMap
     """(H,W)"""
-    cells: ProbMap
-    """Colors of the cells (h,w,3), 0 to 1."""
+    cells: ImageArray
+    """Colors of the cells (h,w,3)."""
 
     def copy_to(self, frame: NDArray[Any], values: NDArray[Any]) -> None:
         """Copies *values* of the region into a frame."""
@@ -65,8 +65,8 @@ def cutout(image: ImageArray, mask: NDArray[np.bool_], probability: ProbMap, thr
     rgba = np.zeros((*mask.shape, 4), np.uint8)
     region = _estimate_alpha(image, mask, probability, threshold)
     if region is not None:
-        colors = cv2.cvtColor(_object_colors(region), cv2.COLOR_RGB2RGBA)
-        region.copy_to(rgba, cv2.insertChannel(cv2.convertScaleAbs(region.alpha, alpha=255), colors, 3))
+        alpha = cv2.convertScaleAbs(region.alpha, alpha=255)
+        region.copy_to(rgba, cv2.insertChannel(alpha, _object_colors(region), 3))
     return rgba
 
 
@@ -93,24 +93,19 @@ def _estimate_alpha(
     rows, row_cells = _whole_tiles(top, top + height, mask.shape[0], scale)
     columns, column_cells = _whole_tiles(left, left + width, mask.shape[1], scale)
     place, size = (rows, columns), (row_cells, column_cells)
-    missing = [max(0, part.stop - side) for part, side in zip(place, mask.shape, strict=True)]
-    image, mask, probability = (
-        np.asarray(cv2.copyMakeBorder(values[place], 0, missing[0], 0, missing[1], cv2.BORDER_REPLICATE))
-        for values in (image, mask.view(np.uint8), probability)
-    )
+    image, mask, probability = (_crop(values, place) for values in (image, mask.view(np.uint8), probability))
     method = cv2.INTER_AREA if scale > 2 else cv2.INTER_LINEAR  # which is faster, and as good down to half the size
     pixels = cv2.resize(image, (CELL * column_cells, CELL * row_cells), interpolation=method)
-    cells = resize(pixels, size).astype(np.float32) / np.float32(255)
+    cells = resize(pixels, size)
     # The border is at 0.5 for every threshold.
     centered = np.interp(resize(probability, size), (0, threshold, 1), (0, 0.5, 1)).astype(np.float32)
     if centered.max() <= 0.5:  # the object is smaller than a cell
         return _Region(place, image, mask.astype(np.float32), cells)
     coefficients, corrections = estimate(pixels, centered)
-    rgba = cv2.cvtColor(image, cv2.COLOR_RGB2RGBA)  # its fourth channel is 255
-    products = resize(coefficients / np.float32(255), mask.shape)
-    cv2.multiply(products, rgba, products, dtype=cv2.CV_32F)
-    alpha = products @ np.ones(4, np.float32)
-    alpha += resize(corrections, mask.shape)
+    *slopes, intercepts = cv2.split(coefficients)
+    alpha = resize(corrections, mask.shape) + resize(intercepts, mask.shape)
+    for slope, channel in zip(slopes, cv2.split(image), strict=True):
+        cv2.accumulateProduct(resize(slope / 255, mask.shape), channel.astype(np.float32), alpha)
     # Far from the border, alpha is that of the mask.
     reach = max(2.0, BAND * long_side / (CELL * scale) - 1)
     inside = centered > 0.5
@@ -120,14 +115,22 @@ def _estimate_alpha(
     return _Region(place, image, alpha, cells)
 
 
+def _crop(frame: NDArray[Any], place: tuple[slice, slice]) -> NDArray[Any]:
+    """Part of a *frame*. Beyond the frame, its last pixels are repeated."""
+    rows, columns = (max(0, part.stop - side) for part, side in zip(place, frame.shape, strict=False))
+    if not (rows or columns):
+        return frame[place]
+    return cv2.copyMakeBorder(frame[place], 0, rows, 0, columns, cv2.BORDER_REPLICATE)
+
+
 def _remove_specks(alpha: ProbMap, mask: NDArray[Any]) -> None:
     """Clears faint spots beside the object. They are noise of dark places, where small differences decide on alpha."""
     visible = alpha > 0.03
     _, labels = cv2.connectedComponents(visible.view(np.uint8))
     soft = np.flatnonzero(visible & (alpha < 1))
     parts, pixels = labels.reshape(-1)[soft], alpha.reshape(-1)
-    solid = (pixels[soft] > 0.5) | (mask.reshape(-1)[soft] > 0)
-    pixels[soft[~np.isin(parts, parts[solid])]] = 0
+    solid = (pixels[soft] > 0.5) | (mask.take(soft) > 0)
+    pixels[soft[np.bincount(parts, solid)[parts] == 0]] = 0
 
 
 def _whole_tiles(start: int, end: int, side: int, scale: float) -> tuple[slice, int]:
@@ -142,35 +145,44 @@ def _whole_tiles(start: int, end: int, side: int, scale: float) -> tuple[slice, 
 
 
 def _object_colors(region: _Region) -> ImageArray:
-    """Colors of the object (H,W,3). Black far from it."""
-    pixels, alpha = region.image, region.alpha
-    small_alpha = resize(alpha, region.cells.shape[:2])
-    foreground, background = _mean_colors(small_alpha, region.cells, region.cells, _WIDE)
-    foreground = _without_background(region.cells, small_alpha[..., None], foreground, background)
+    """Colors of the object (H,W,4). Black far from it. The fourth channel is free for alpha."""
+    alpha, cells = region.alpha, np.moveaxis(region.cells, 2, 0).astype(np.float32, order="C")
+    small_alpha = resize(alpha, cells.shape[1:])
+    foreground, background = _mean_colors(small_alpha, cells, cells, _WIDE)
+    foreground = _without_background(cells, small_alpha, foreground, background)
     foreground, background = _mean_colors(small_alpha, foreground, background, _NARROW)
-    foreground[cv2.dilate(small_alpha, np.ones((2 * _COLORED + 1,) * 2, np.uint8)) == 0] = 0
-    colors, behind = (resize(cv2.convertScaleAbs(c, alpha=255), alpha.shape[:2]) for c in (foreground, background))
-    cv2.copyTo(pixels, (alpha == 1).view(np.uint8), colors)
+    foreground *= cv2.dilate(small_alpha, np.ones((2 * _COLORED + 1,) * 2, np.uint8)) > 0
+    pixels = cv2.cvtColor(region.image, cv2.COLOR_RGB2RGBA)
+    colors, behind = (resize(_to_rgba(planes), alpha.shape[:2]) for planes in (foreground, background))
     soft = np.flatnonzero((alpha > 0) & (alpha < 1))  # faster than a mask as the index
-    own, *sides = (
-        np.take(values.reshape(-1, 3), soft, axis=0).astype(np.float32) / np.float32(255)  # faster than an index
-        for values in (pixels, colors, behind)
-    )
-    colors.reshape(-1, 3)[soft] = np.rint(_without_background(own, alpha.reshape(-1, 1)[soft], *sides) * 255)
-    return colors
+    if len(soft):
+        own, *sides = (_take(image, soft) for image in (pixels, colors, behind))
+        unmixed = _without_background(own, alpha.take(soft), *sides)
+        colors.view(np.uint32).put(soft, _to_rgba(unmixed).view(np.uint32))
+    return np.asarray(cv2.copyTo(pixels, (alpha == 1).view(np.uint8), colors))
 
 
-def _mean_colors(alpha: ProbMap, foreground: ProbMap, background: ProbMap, radius: int) -> tuple[ProbMap, ProbMap]:
-    """Averages the colors of object and background around each cell."""
-    side = (2 * radius + 1, 2 * radius + 1)
-    weight = alpha[..., None]
-    mean_alpha = cv2.blur(alpha, side)[..., None]
-    return (
-        cv2.blur(foreground * weight, side) / (mean_alpha + np.float32(1e-5)),
-        cv2.blur(background * (1 - weight), side) / (1 - mean_alpha + np.float32(1e-5)),
-    )
+def _to_rgba(planes: Maps) -> ImageArray:
+    """Pixels (...,4) of three color *planes* (3,...). OpenCV and NumPy are faster with four bytes for a pixel."""
+    red, green, blue = map(cv2.convertScaleAbs, planes)
+    return np.asarray(cv2.merge([red, green, blue, blue]))
 
 
-def _without_background(image: ProbMap, alpha: ProbMap, foreground: ProbMap, background: ProbMap) -> ProbMap:
+def _take(rgba: ImageArray, indices: NDArray[np.intp]) -> Maps:
+    """Colors (3,n) of the pixels of an image (H,W,4) at flat *indices*."""
+    return rgba.view(np.uint32).take(indices).view(np.uint8).reshape(-1, 4).T[:3].astype(np.float32, order="C")
+
+
+def _mean_colors(alpha: ProbMap, foreground: Maps, background: Maps, radius: int) -> tuple[Maps, Maps]:
+    """Averages the colors (3,h,w) of object and background around each cell."""
+
+    def mean(planes: Maps, weight: ProbMap) -> Maps:
+        total, *sums = (cv2.blur(plane, (2 * radius + 1,) * 2) for plane in (weight, *(planes * weight)))
+        return np.stack(sums) / (total + np.float32(1e-5))
+
+    return mean(foreground, alpha), mean(background, 1 - alpha)
+
+
+def _without_background(image: Maps, alpha: ProbMap, foreground: Maps, background: Maps) -> Maps:
     """Corrects the mean color of the object by the color of each pixel, which also has some of the background."""
-    return np.clip(foreground + alpha * (image - alpha * foreground - (1 - alpha) * background), 0, 1)
+    return np.clip(foreground + alpha * (image - alpha * foreground - (1 - alpha) * background), 0, 255)
