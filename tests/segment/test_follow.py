@@ -130,7 +130,8 @@ def test_a_click_brings_back_a_lost_object_with_its_id(frames):
     assert not results[2].mask.any() and overlap(results[5].ids == 7, square_at(5)) > 0.9
 
 
-def test_the_first_mask_does_not_bring_back_what_a_click_has_removed(frames):
+@pytest.mark.parametrize("by_click", [True, False])
+def test_the_first_mask_does_not_bring_back_what_was_removed_later(frames, by_click):
     class Remembering(ClickNetwork):
         """Finds the corner if a frame of the memory has it."""
 
@@ -143,5 +144,20 @@ def test_the_first_mask_does_not_bring_back_what_a_click_has_removed(frames):
     corner = np.zeros(SIZE, np.float32)
     corner[74:90, 130:150] = 1
     given, clicks = {0: np.uint16(square_at(0) + corner)}, {3: [Click(140, 82, on_object=False)]}
+    if not by_click:
+        given[3], clicks = np.uint16(square_at(3)), {}
     results = follow_objects(open_clip(frames), given, Remembering(), clicks=clicks)
     assert [result.mask[82, 140] for result in results] == [True] * 3 + [False] * 6
+
+
+def test_a_hidden_object_is_found_again_by_an_earlier_mask(frames):
+    class Remembering(Network):
+        def remember(self, crop, mask):
+            return mask.any()
+
+        def segment(self, crop, mask, clicks=(), memory=()):
+            return any(memory) * crop.take(np.float32(square_at(0)))
+
+    given = {0: np.uint16(square_at(0)), 3: np.zeros(SIZE, np.uint16)}
+    results = list(follow_objects(open_clip(frames), given, Remembering()))
+    assert not results[3].mask.any() and results[6].mask.any()

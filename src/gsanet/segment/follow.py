@@ -45,7 +45,7 @@ Clicks = Mapping[int, Sequence[Click]]
 Link = Callable[[Iterable[Frame]], Iterator[FrameState]]
 
 _REMEMBERED = 4
-"""Masks in the memory at once: the nearest ones. A clip may have hundreds of masks."""
+"""Most masks in the memory at once. A clip may have hundreds."""
 
 _CHUNK = 32
 """Frames that are decoded at once to follow an object backwards."""
@@ -105,10 +105,13 @@ def follow_objects(
     if missing := indices - {frame.index for frame in clip.frames_at(indices)}:
         raise GsanetError(f"{clip.path or clip.name} has no frame {min(missing)} to follow an object from")
     follow = _Following(network, threshold, clean, link, overlap, input_side)
+    ids = object_ids(masks)
 
     def others_near(begin: int, end: int) -> list[_MaskedFrame]:
+        """The masks in the memory beside that of frame *begin*. Earlier ones would undo its changes."""
         nearest = sorted(masks, key=lambda index: min(abs(index - begin), abs(index - end)))[:_REMEMBERED]
-        return [_MaskedFrame(frame, masks[frame.index]) for frame in clip.frames_at({*nearest} - {begin})]
+        others = masks.keys() & {end} if _shows_all(masks[begin], ids) else {*nearest}
+        return [_MaskedFrame(frame, masks[frame.index]) for frame in clip.frames_at(others - {begin})]
 
     first = min(masks)
     if first > start:
@@ -123,7 +126,6 @@ def follow_objects(
         frames = clip.frames_at(range(begin, end)) if masks.keys() != {0} else iter(clip)
         known = [_MaskedFrame(next(frames), masks[begin])]
         if end == begin + 1:  # no frame lies between two masks
-            ids = object_ids({begin: masks[begin]})
             results: Iterable[FrameResult] = [_result(known[0].frame, _to_maps(masks[begin], ids), ids, threshold)]
         else:
             results = follow([*known, *others_near(begin, end)], frames, clicks)
@@ -178,17 +180,22 @@ class _Following:
             if frame.index != stop:
                 return
             if stop in masks:
-                known = [_MaskedFrame(frame, masks[stop]), *known][:_REMEMBERED]
-                continue
-            before = _result(frame, maps, ids, self.threshold).ids
-            assert before is not None
-            after = apply_clicks(self.network, frame.image, before, clicks[stop])
-            if not before.any():  # the clicks show where the first object is
-                after = after * np.uint16(ids[0])
-            # Earlier masks would undo the correction. They stay only for an object that this frame does not show.
-            is_complete = after.any() and np.isin(_without_other(ids), [before, after]).all()
-            after = with_removed(after, object_mask(resize(maps.sum(0), frame.image.shape[:2])))
-            known = [_MaskedFrame(frame, after), *([] if is_complete else known)][:_REMEMBERED]
+                mask, replaces = masks[stop], _shows_all(masks[stop], ids)
+            else:
+                mask, replaces = self._click(frame, maps, ids, clicks[stop])
+            known = [_MaskedFrame(frame, mask), *([] if replaces else known)][:_REMEMBERED]
+
+    def _click(
+        self, frame: Frame, maps: Maps, ids: list[int], clicks: Sequence[Click]
+    ) -> tuple[NDArray[np.integer], bool]:
+        """The mask (H,W) of a frame after *clicks*, and whether it replaces earlier masks, which would undo them."""
+        before = _result(frame, maps, ids, self.threshold).ids
+        assert before is not None
+        after = apply_clicks(self.network, frame.image, before, clicks)
+        if not before.any():  # the clicks show where the first object is
+            after = after * np.uint16(ids[0])
+        replaces = after.any() and (after != before).any() and _shows_all(before, _without_other(ids))
+        return with_removed(after, object_mask(resize(maps.sum(0), frame.image.shape[:2]))), bool(replaces)
 
     def _propagate(
         self, known: list[_MaskedFrame], ids: list[int], frames: Iterator[Frame]
@@ -213,6 +220,11 @@ def with_removed(ids: NDArray[np.uint16], before: NDArray[np.bool_]) -> NDArray[
     if not ids.any():
         return ids
     return np.where(wide_parts(before & (ids == 0), _WIDE), np.uint16(OTHER), ids)
+
+
+def _shows_all(mask: NDArray[np.integer], ids: Sequence[int]) -> bool:
+    """Whether a *mask* (H,W) has all objects. A hidden one needs other masks to be found again."""
+    return all((mask == id).any() for id in ids)
 
 
 def _without_other(ids: Sequence[int]) -> Sequence[int]:

@@ -243,6 +243,16 @@ def test_hint_between_distant_frames():
         np.testing.assert_array_equal(result.mask, labels == 1)
 
 
+def test_a_hint_does_not_choose_an_object_that_only_comes_near_it():
+    frames, label_maps = draw(20, [RIGHT])
+    links = list(linked(frames, [labels > 0 for labels in label_maps]))
+    top = np.nonzero(label_maps[0])[0].min()
+    assert choose(links, hint=f"30,{top - 4}")[0].mask.any()
+    assert choose(links, hint="80,40")[0].mask.any()
+    with pytest.raises(GsanetError, match="no object found at the hint"):
+        choose(links, hint=f"80,{top - 4}")
+
+
 def test_several_hints_choose_several_objects():
     links, label_maps = scene(6)
     for result, labels in zip(choose(links, hint="30,40 165,70@0.1"), label_maps, strict=True):

@@ -143,7 +143,7 @@ class _ObjectSelector:
                 continue
             # The first frame after the hint always counts, even if it is more than HINT_SECONDS later.
             expired = result.time > hint_time + HINT_SECONDS and (is_start or hint in self._misses)
-            ids = set() if expired else objects_at(hint, result)
+            ids = set() if expired else objects_at(hint, result, near=hint not in self._misses)
             self._selected_ids |= ids
             if not ids and hint not in self._misses:
                 objects = ", ".join(f"{tracked.id} at {','.join(map(str, tracked.box))}" for tracked in result.objects)
@@ -199,15 +199,16 @@ class _ObjectSelector:
             raise GsanetError(f"{self._clip.path or self._clip.name}: {message}")
 
 
-def objects_at(hint: PointOrBox, result: FrameResult, *, by_part: bool = True) -> set[int]:
+def objects_at(hint: PointOrBox, result: FrameResult, *, by_part: bool = True, near: bool = True) -> set[int]:
     """The objects at a hint: the nearest one to a point, or those mostly inside a box.
 
     Args:
         by_part: a box without such an object means the one with the largest part in it.
+        near: a point may lie beside its object, up to :data:`_POINT_RADIUS`.
     """
     assert result.ids is not None
     if not hint.width:
-        return _object_near(hint, result.ids)
+        return _object_near(hint, result.ids, _POINT_RADIUS if near else 0)
     box = result.ids[int(hint.y) : ceil(hint.y + hint.height), int(hint.x) : ceil(hint.x + hint.width)]
     pixels = {tracked.id: int(np.count_nonzero(box == tracked.id)) for tracked in result.objects}
     inside = {tracked.id for tracked in result.objects if 2 * pixels[tracked.id] > tracked.area}
@@ -215,11 +216,11 @@ def objects_at(hint: PointOrBox, result: FrameResult, *, by_part: bool = True) -
     return inside or ({largest} if by_part and pixels.get(largest) else set())
 
 
-def _object_near(point: PointOrBox, ids: NDArray[np.uint16]) -> set[int]:
-    """The object at a point, or the nearest one within :data:`_POINT_RADIUS`."""
+def _object_near(point: PointOrBox, ids: NDArray[np.uint16], radius: float) -> set[int]:
+    """The object at a point, or the nearest one within *radius*, a fraction of the long side."""
     rows, columns = np.nonzero(ids)
     distances = np.hypot(rows - int(point.y), columns - int(point.x))
-    if distances.min(initial=np.inf) > max(1, round(_POINT_RADIUS * max(ids.shape))):
+    if distances.min(initial=np.inf) > max(1, round(radius * max(ids.shape))):
         return set()
     nearest = distances.argmin()
     return {int(ids[rows[nearest], columns[nearest]])}
