@@ -16,7 +16,7 @@ from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.files import TempFolder
 from gsanet.utils.limits import MAX_ANNOTATION_BYTES, MAX_IMAGE_BYTES
 from gsanet.video.images.io import SUFFIXES
-from gsanet.video.inputs.find_clips import SYSTEM_FOLDERS
+from gsanet.video.inputs.file_kinds import SYSTEM_FOLDERS
 
 if sys.version_info >= (3, 12):
     import tarfile

@@ -15,7 +15,7 @@ from gsanet.data.layout import by_sequence
 from gsanet.prepare.archive import Archive, Entry
 from gsanet.prepare.plan import DatasetFormat, Part, Plan, PrepareOptions, images, with_void
 from gsanet.utils.errors import GsanetError
-from gsanet.video.inputs.find_clips import SUMMARY
+from gsanet.video.inputs.file_kinds import SUMMARY
 from gsanet.video.inputs.frame_names import in_frame_order, natural_key
 from gsanet.video.inputs.image_sequence import find_originals, shorten_list
 

@@ -31,7 +31,7 @@ from gsanet.video.color.alpha import composite_on_white
 from gsanet.video.images.display import orientation_of_image, rgb_or_rgba
 from gsanet.video.images.io import SUFFIXES, open_bytes
 from gsanet.video.inputs.clip_spec import ClipSpec
-from gsanet.video.inputs.find_clips import VIDEOS as VIDEO_SUFFIXES
+from gsanet.video.inputs.file_kinds import VIDEOS as VIDEO_SUFFIXES
 from gsanet.video.open_clip import open_clip
 from gsanet.video.writers.output_file import CLIP_FORMATS, IMAGE_FORMATS, OutputFile, is_transparent
 

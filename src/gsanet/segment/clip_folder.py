@@ -37,7 +37,7 @@ from gsanet.utils.threads import BackgroundWriter, parallel_map
 from gsanet.utils.version import __version__
 from gsanet.video.clip import Clip
 from gsanet.video.inputs.clip_spec import parse_clip
-from gsanet.video.inputs.find_clips import SUMMARY
+from gsanet.video.inputs.file_kinds import SUMMARY
 from gsanet.video.inputs.fingerprint import source_fingerprint
 from gsanet.video.open_clip import open_clip
 from gsanet.video.trim import TimeRange, parse_time

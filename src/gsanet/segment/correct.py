@@ -33,7 +33,7 @@ from gsanet.utils.masks import THRESHOLD
 from gsanet.utils.types import ProbMap
 from gsanet.video.clip import Clip
 from gsanet.video.inputs.clip_spec import ClipSpec, parse_clip
-from gsanet.video.inputs.find_clips import folders_in
+from gsanet.video.inputs.file_kinds import folders_in
 from gsanet.video.inputs.fingerprint import source_fingerprint
 from gsanet.video.inputs.image_sequence import shorten_list
 from gsanet.video.open_clip import open_clip

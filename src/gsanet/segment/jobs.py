@@ -28,7 +28,7 @@ from gsanet.utils.errors import GsanetError
 from gsanet.utils.input_files import check_not_input, protect_inputs
 from gsanet.video.images.io import SUFFIXES
 from gsanet.video.inputs.clip_spec import STDIN, ClipSpec, is_folder, parse_clip
-from gsanet.video.inputs.find_clips import SUMMARY
+from gsanet.video.inputs.file_kinds import SUMMARY
 from gsanet.video.inputs.fingerprint import hash_files, same_source, source_fingerprint
 from gsanet.video.inputs.image_sequence import RGB, image_files, shorten_list
 from gsanet.video.trim import TimeRange

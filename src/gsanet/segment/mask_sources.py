@@ -22,7 +22,7 @@ from gsanet.segment.mask_frames import frame_index, frames_of_masks, mask_name, 
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import iou_at_least
 from gsanet.video.clip import Clip
-from gsanet.video.inputs.find_clips import VIDEOS
+from gsanet.video.inputs.file_kinds import VIDEOS
 from gsanet.video.inputs.fingerprint import hash_files
 from gsanet.video.inputs.image_sequence import shorten_list
 from gsanet.video.open_clip import may_be_image

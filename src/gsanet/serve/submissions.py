@@ -14,7 +14,7 @@ from gsanet.serve.preview_options import ONE_FRAME, Correction, export_options
 from gsanet.serve.uploads import EXAMPLE, UploadForm
 from gsanet.utils.config import parse_config
 from gsanet.video.images.io import SUFFIXES
-from gsanet.video.inputs.find_clips import check_not_raw
+from gsanet.video.inputs.file_kinds import check_not_raw
 
 _MAX_NAME_LENGTH = 120
 """Maximum length of the display name of an upload."""

@@ -18,7 +18,7 @@ from gsanet.segment.output.annotations import CocoWriter, CvatWriter
 from gsanet.serve.job import RESULTS, ServedJob
 from gsanet.serve.previews import PreviewWriter, read_ids, write_sound
 from gsanet.utils.errors import GsanetError
-from gsanet.video.inputs.find_clips import SUMMARY
+from gsanet.video.inputs.file_kinds import SUMMARY
 from gsanet.video.open_clip import open_clip
 
 _NICENESS = 5

@@ -21,7 +21,7 @@ from gsanet.video.images.exr_dpx import FILM
 from gsanet.video.images.io import SUFFIXES, image_type, open_image
 from gsanet.video.images.tiff import list_pages
 from gsanet.video.inputs.clip_spec import ClipSpec, camera, is_folder, parse_clip
-from gsanet.video.inputs.find_clips import VIDEOS, check_not_raw, files_in, folders_in
+from gsanet.video.inputs.file_kinds import VIDEOS, check_not_raw, files_in, folders_in
 from gsanet.video.inputs.image_sequence import RGB, shorten_list
 from gsanet.video.readers.animation import Animation
 from gsanet.video.readers.image_folder import ImageFolder

@@ -14,7 +14,7 @@ from typing import Any, TypeVar
 from gsanet.segment.jobs import parse_summary
 from gsanet.segment.output.writer import is_output
 from gsanet.utils.errors import GsanetError, RetryableError, error_reason
-from gsanet.video.inputs.find_clips import SUMMARY
+from gsanet.video.inputs.file_kinds import SUMMARY
 
 MARK = ".gsanet-upload"
 """Marker file in a remote folder during an upload. It remains if the writer is killed."""

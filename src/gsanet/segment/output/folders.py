@@ -17,7 +17,7 @@ from gsanet.utils.errors import GsanetError, RetryableError
 from gsanet.utils.files import make_folder, move, open_error, try_lock
 from gsanet.utils.input_files import check_not_input
 from gsanet.video.inputs.clip_spec import ClipSpec
-from gsanet.video.inputs.find_clips import SUMMARY
+from gsanet.video.inputs.file_kinds import SUMMARY
 
 if sys.platform != "win32":
     import fcntl

@@ -2,51 +2,34 @@
 
 import os
 import re
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from gsanet.utils.errors import GsanetError
-from gsanet.video.images.io import SUFFIXES, image_type, open_image
+from gsanet.video.images.io import SUFFIXES, open_image
 from gsanet.video.inputs.clip_spec import ClipSpec, is_folder, is_pattern, matches, parse_clip, whole_path
-from gsanet.video.inputs.frame_names import natural_key
+from gsanet.video.inputs.file_kinds import (
+    RAW_SUFFIXES,
+    SYSTEM_FOLDERS,
+    VIDEOS,
+    files_in,
+    folders_below,
+    has_summary,
+    is_proxy,
+    may_be_clip,
+    why_no_clips,
+)
 from gsanet.video.inputs.image_sequence import RGB, expand_pattern, group_sequences, shorten_list, split_series
 from gsanet.video.inputs.name_patterns import CAMERA, DATE, FRAME, MASK_FOLDER, VIDEO_COPIES
 from gsanet.video.inputs.photographs import are_similar, may_be_photograph, why_photographs
-
-_VIDEOS = (
-    "mp4 m4v mov qt mkv webm avi mpg mpeg mpe m2v ts mts m2ts wmv asf flv f4v 3gp 3g2 ogv vob mxf dv y4m h264 h265 "
-    "hevc ivf rm rmvb divx mp mod tod 264 265 mjpeg mjpg m1v m2p insv 360 osv"
-)
-_RAW_ENDINGS = "dng cr2 cr3 nef nrw arw sr2 raf rw2 orf pef srw 3fr iiq x3f braw r3d crm"
-VIDEOS = frozenset(f".{ending}" for ending in _VIDEOS.split())
-"""Extensions of videos in lower case, for the search in folders. A file that is named directly may have any
-extension."""
-
-_NOT_CLIPS = "thm txt nfo asc diz vt bin part crdownload opdownload download tmp bak"
-"""Extensions of thumbnails, text and unfinished downloads, which FFmpeg would read as videos."""
-
-RAW_SUFFIXES = frozenset(f".{ending}" for ending in _RAW_ENDINGS.split())
-"""Extensions of raw photographs and videos. FFmpeg decodes these as dark sensor data, as a thumbnail, or not at all."""
-
-_PROXIES = frozenset((".lrv", ".lrf"))
-"""Extensions of the low-resolution copies that GoPro and DJI cameras write for each video. A copy without its video is
-a clip."""
 
 _COPIES = {
     "sub": "clip", "thmbnl": "clip",  # Sony
     "proxy": "video", "icon": "video", "audio": "video", "voice": "video",  # Panasonic
 }  # fmt: skip
 """Folder of proxies, thumbnails or sound on a memory card -> folder of the videos beside it, in lower case."""
-
-SYSTEM_FOLDERS = frozenset(
-    ("@eaDir", "#recycle", "$RECYCLE.BIN", "__MACOSX", "System Volume Information", "lost+found")
-)
-"""Folders that network storage and operating systems add."""
-
-SUMMARY = "summary.json"
-"""File that marks a result folder."""
 
 
 @dataclass
@@ -91,7 +74,7 @@ class ClipSearch:
             return [ClipSpec.of_path(image) for image in clip.images]
         if clip.kind != "file" or folder is None or not is_folder(folder):
             return [clip]
-        if folder.name in SYSTEM_FOLDERS or _has_summary(folder):
+        if folder.name in SYSTEM_FOLDERS or has_summary(folder):
             return [clip]
         videos = files_in(folder, VIDEOS)
         images = self._skip_thumbnails(files_in(folder, SUFFIXES), videos)
@@ -117,7 +100,7 @@ class ClipSearch:
     def _expand_tree(self, folder: Path) -> list[ClipSpec]:
         """Clips in all folders below *folder*, except images in folders with the names of masks."""
         clips, skipped = [], []
-        for inside in _folders_below(folder):
+        for inside in folders_below(folder):
             inner = (path for path in (inside, *inside.parents) if folder in path.parents)
             masks = [path for path in inner if MASK_FOLDER.search(path.name)]
             images = files_in(inside, SUFFIXES)
@@ -133,7 +116,7 @@ class ClipSearch:
     def _skip_folders(self, folder: Path, clips: Sequence[ClipSpec]) -> None:
         """Reports the folders of videos inside *folder* without any of its *clips*."""
         used = {path for clip in clips if clip.path for path in (clip.path, clip.path.parent)}
-        others = [inside for inside in _folders_below(folder) if inside not in used and files_in(inside, VIDEOS)]
+        others = [inside for inside in folders_below(folder) if inside not in used and files_in(inside, VIDEOS)]
         if names := [str(inside) for inside in others if not VIDEO_COPIES.search(inside.name)]:
             self.skipped.append(f"skipped the videos in {shorten_list(names, 3)}: name these folders, too")
 
@@ -156,7 +139,7 @@ class ClipSearch:
         """Clips without the copies and thumbnails of videos, and without folders of other files."""
         paths = [path for clip in clips if (path := clip.path)]
         folders = {(folder.parent, folder.name.lower()) for path in paths for folder in (path, *path.parents)}
-        videos = [path for path in paths if path.suffix.lower() in VIDEOS and not _is_proxy(path)]
+        videos = [path for path in paths if path.suffix.lower() in VIDEOS and not is_proxy(path)]
         video_folders = {path.parent for path in videos}
         images = {*self._skip_thumbnails([clip.path for clip in clips if clip.path and clip.is_image], videos)}
         clips = [clip for clip in clips if not clip.is_image or clip.path in images]
@@ -176,11 +159,11 @@ class ClipSearch:
             ]
             if copies:
                 reason = f"{copies[0]}: it belongs to the videos beside it"
-            elif path.parent in video_folders and _is_proxy(path):
+            elif path.parent in video_folders and is_proxy(path):
                 reason = f"{clip.display_name}: a low-resolution copy of a video beside it"
             elif path.suffix.lower() in RAW_SUFFIXES and path.with_suffix("") in developed:
                 reason = f"{clip.display_name}: the raw photograph of an image beside it"
-            elif clip.kind == "file" and (why_not := _why_no_clips(path)):
+            elif clip.kind == "file" and (why_not := why_no_clips(path)):
                 reason = f"{clip.display_name}: {why_not}"
             else:
                 kept.append(clip)
@@ -227,7 +210,7 @@ class ClipSearch:
         return why_photographs(images)
 
     def _has_results(self, name: str) -> bool:
-        return self.results is not None and _has_summary(self.results / name)
+        return self.results is not None and has_summary(self.results / name)
 
 
 def find_clips(
@@ -249,7 +232,7 @@ def find_clips(
         for clip in search.expand_argument(os.fspath(word)):
             if message := clip.missing_message:
                 search.missing.append(message)
-            elif clip.kind == "file" and clip.path and not _may_be_clip(clip.path):
+            elif clip.kind == "file" and clip.path and not may_be_clip(clip.path):
                 search.skipped.append(f"skipped {clip.display_name}: not a video ({clip.suffix or 'unknown format'})")
             elif clip.path and clip.path.name in SYSTEM_FOLDERS:
                 search.skipped.append(f"skipped {clip.display_name}: a folder of the system")
@@ -258,27 +241,6 @@ def find_clips(
     found = search.skip_copies(list(clips.values()))
     search.clips = found if each else search.join_images(found)
     return search
-
-
-def _may_be_clip(path: Path) -> bool:
-    """Whether a path is a folder or has images or video. Files with an unknown extension are opened."""
-    suffix = path.suffix.lower()
-    if suffix in VIDEOS | SUFFIXES | RAW_SUFFIXES | _PROXIES or not os.access(path, os.R_OK) or is_folder(path):
-        return True  # opening a file without access reports it
-    source = re.match(r"(.+\.[^\W_]+)[\W_]", path.name)  # clip.mp4_original, clip.mp4:Zone.Identifier
-    if suffix[1:] in _NOT_CLIPS.split() or (source and path.with_name(source[1]).exists()):
-        return False
-    import av  # takes time
-    from av.stream import Disposition
-
-    with suppress(av.FFmpegError, OSError, UnicodeError), av.open(f"file:{path}") as container:
-        if not re.search("_pipe$|^mjpeg|^ico", container.format.name):  # images, also inside a PDF file
-            return any(not stream.disposition & Disposition.attached_pic for stream in container.streams.video)
-    return image_type(path) is not None
-
-
-def _is_proxy(file: Path) -> bool:
-    return file.suffix.lower() in _PROXIES or file.name.startswith("LRV_")  # the latter of Insta360
 
 
 def _joined_line(name: str, count: int) -> str:
@@ -292,57 +254,6 @@ def _separate_line(name: str, count: int, reason: str) -> str:
 def _shot_name(file: Path) -> str:
     """Name that the image and the video of a Live Photo share. iPhones mark edited files with an E: ``IMG_E0042``."""
     return re.sub(r"^img_e(?=\d)", "img_", file.stem.casefold())
-
-
-def check_not_raw(file: Path) -> None:
-    """Raises a GsanetError for a raw photograph or video, by its name."""
-    if file.suffix.lower() in RAW_SUFFIXES:
-        raise GsanetError(f"{file} is a raw photograph or video: develop it first, to JPEG, PNG, TIFF or MP4")
-
-
-def files_in(folder: Path, suffixes: Collection[str]) -> list[Path]:
-    """Files with these *suffixes* directly in a folder, in natural order and without hidden ones. Empty if the folder
-    does not exist."""
-    try:
-        files = [file for file in folder.glob("[!.]*") if file.suffix.lower() in suffixes and file.is_file()]
-    except OSError:
-        return []
-    return sorted(files, key=lambda file: natural_key(file.name))
-
-
-def folders_in(folder: Path) -> list[Path]:
-    """Folders directly in a folder, in natural order."""
-    folders = [child for child in folder.glob("[!.]*") if child.is_dir() and child.name not in SYSTEM_FOLDERS]
-    return sorted(folders, key=lambda child: natural_key(child.name))
-
-
-def _folders_below(folder: Path) -> Iterator[Path]:
-    """Folders below a folder, in natural order, without those of the system, results of gsanet, and folders inside the
-    sequences of a dataset."""
-    for path, children, files in os.walk(folder):
-        shown = [name for name in children if not name.startswith(".") and name not in SYSTEM_FOLDERS]
-        children[:] = [] if RGB in children or SUMMARY in files else sorted(shown, key=natural_key)
-        if SUMMARY not in files and path != str(folder):
-            yield Path(path)
-
-
-def _has_summary(folder: Path) -> bool:
-    return os.path.isfile(folder / SUMMARY)  # noqa: PTH113 - Path.is_file() raises an error without access
-
-
-def _why_no_clips(folder: Path) -> str | None:
-    """Reason why there is no clip in a folder; None if it has images or videos, or is empty. Cameras write folders of
-    other files beside their recordings."""
-    found: set[str] = set()
-    has_results = False
-    for _, children, names in os.walk(folder):
-        suffixes = {Path(name).suffix.lower() for name in names if name[0] != "."}
-        if SUMMARY in names and suffixes.isdisjoint(SUFFIXES):
-            has_results, suffixes, children[:] = True, set(), []
-        found |= suffixes
-    if not found.isdisjoint(VIDEOS | SUFFIXES | RAW_SUFFIXES):
-        return None
-    return "it has results of gsanet" if has_results else "it has no images or videos" if found else None
 
 
 def _most_alike(images: list[Path]) -> list[Path]:

@@ -8,7 +8,7 @@ from typing import Any
 
 from gsanet.video.images.io import SUFFIXES
 from gsanet.video.inputs.clip_spec import ClipSpec, whole_path
-from gsanet.video.inputs.find_clips import files_in
+from gsanet.video.inputs.file_kinds import files_in
 from gsanet.video.inputs.image_sequence import RGB
 
 _BLOCK = 1 << 16
