@@ -12,15 +12,7 @@ from numpy.typing import NDArray
 from gsanet.segment.clicks import apply_clicks
 from gsanet.segment.follow import load_mask_network
 from gsanet.segment.inference.inputs import CropBox
-from gsanet.segment.inference.mask_network import (
-    FULL_FRAME,
-    MARGIN,
-    WIDE_MARGIN,
-    Click,
-    EncodedCrop,
-    MaskNetwork,
-    box_around,
-)
+from gsanet.segment.inference.mask_network import FULL_FRAME, Click, EncodedCrop, MaskNetwork, box_around
 from gsanet.segment.result import result_from_masks
 from gsanet.serve.answers import AnsweringProcess
 from gsanet.serve.job import ServedJob
@@ -72,13 +64,12 @@ def answer_clicks(pipe: Connection, device: str) -> None:
         try:
             frame, frame_network = open_frame(folder / clip, view.time)
             ids = read_ids(folder, view, frame.image.shape[:2])
-            frame_network.prepare(ids > 0, MARGIN)
             corrected = corrected_ids(frame_network, frame.image, ids, correction)
             if correction.replace and not corrected.any():
                 pipe.send("no object was found there: choose a point in its middle")
                 continue
             pipe.send(encode_mask(result_from_masks(frame, (corrected > 0).astype(np.float32), corrected)))
-            frame_network.prepare(ids > 0, WIDE_MARGIN)
+            frame_network.prepare(ids > 0)  # for the next click
         except (GsanetError, OSError):
             pipe.send("this frame cannot be read any more: open the file again")
 
@@ -92,9 +83,9 @@ class FrameNetwork(MaskNetwork):
         self._network, self._image = network, image
         self._crops = {FULL_FRAME: network.encode(image, FULL_FRAME)}
 
-    def prepare(self, mask: NDArray[np.bool_], margin: float) -> None:
-        """Encode the object (H,W) in more detail than the full frame. *margin* as in :func:`box_around`."""
-        box = box_around([mask.astype(np.float32)], [], (mask.shape[0], mask.shape[1]), margin)
+    def prepare(self, mask: NDArray[np.bool_]) -> None:
+        """Encode the object (H,W) in more detail than the full frame."""
+        box = box_around([mask.astype(np.float32)], [], (mask.shape[0], mask.shape[1]))
         if box not in self._crops:
             self._crops[box] = self._network.encode(self._image, box)
 
