@@ -15,6 +15,7 @@ from gsanet.runtime.onnx.metadata import (
     REFINER_INPUTS,
     REFINER_KEY,
     REFINER_WEIGHTS_KEY,
+    clicks_file,
     encoder_file,
 )
 from gsanet.runtime.onnx.trace import MOST, export_module, require_exporter
@@ -27,7 +28,8 @@ from gsanet.weights.checkpoint import load_any
 def export_refiner(weights: Path, file: Path) -> Path:
     """Exports the model in *weights* to *file*, and its encoder to a file beside it.
 
-    Weights are stored in 8 bits. All computations are in float32.
+    Weights are stored in 8 bits. All computations are in float32. Weights for clicks (:func:`clicks_file`) get no
+    encoder: they use that of the other weights.
     """
     require_exporter()
     import onnx_ir as ir
@@ -63,7 +65,8 @@ def export_refiner(weights: Path, file: Path) -> Path:
             names[name] = name
     decoder.metadata_props[REFINER_KEY] = json.dumps(model.config.to_dict())
     decoder.metadata_props[REFINER_WEIGHTS_KEY] = json.dumps(names)
-    for traced, path in ((encoder, encoder_file(file)), (decoder, file)):
+    for_clicks = file == clicks_file(file.with_suffix(""))
+    for traced, path in [(decoder, file)] if for_clicks else [(encoder, encoder_file(file)), (decoder, file)]:
         with atomic_write(path, parents=True) as temp_path:
             ir.save(traced, temp_path)
     return file
