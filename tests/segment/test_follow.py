@@ -161,3 +161,13 @@ def test_a_hidden_object_is_found_again_by_an_earlier_mask(frames):
     given = {0: np.uint16(square_at(0)), 3: np.zeros(SIZE, np.uint16)}
     results = list(follow_objects(open_clip(frames), given, Remembering()))
     assert not results[3].mask.any() and results[6].mask.any()
+
+
+def test_earlier_masks_do_not_erase_an_added_part(frames):
+    def known(info):
+        return np.float32(square_at(info.index))
+
+    given = np.uint16(square_at(0))
+    given[70:86, 120:136] = 1
+    results = follow_objects(open_clip(frames), {0: given}, Network(), link=partial(link_frames, known=known))
+    assert all(result.mask[78, 128] for result in results)

@@ -17,9 +17,11 @@ from numpy.typing import NDArray
 from gsanet.segment.clip_folder import write_results, write_summary
 from gsanet.segment.follow import follow_objects, load_mask_network, with_removed
 from gsanet.segment.inference.frames import FrameInfo
+from gsanet.segment.inference.mask_network import INPUT_SIDE
 from gsanet.segment.inference.propagation import link_frames
 from gsanet.segment.jobs import input_files, read_summary
 from gsanet.segment.mask_frames import frame_index
+from gsanet.segment.options import Options
 from gsanet.segment.output.background import DEFAULT_BACKGROUND, background_hash, check_background
 from gsanet.segment.output.folders import atomic_folder, copy_tree, lock_folders
 from gsanet.segment.output.ground_truth import PANELS
@@ -239,7 +241,13 @@ def _follow_shots(
         if any(mask.any() for mask in masks.values()):
             network = load_mask_network(refine, device, options.get("refine_size"))
             results = follow_objects(
-                shot, masks, network, threshold=threshold, link=partial(link_frames, known=last_mask)
+                shot,
+                masks,
+                network,
+                threshold=threshold,
+                link=partial(link_frames, known=last_mask),
+                overlap=options.get("keyframe_overlap", Options().keyframe_overlap),
+                input_side=max(INPUT_SIDE, options.get("refine_size") or 0),
             )
         else:  # a mask without an object shows nothing to follow
             results = read_results(shot, out, threshold)

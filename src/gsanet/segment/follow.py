@@ -105,15 +105,15 @@ def follow_objects(
     if missing := indices - {frame.index for frame in clip.frames_at(indices)}:
         raise GsanetError(f"{clip.path or clip.name} has no frame {min(missing)} to follow an object from")
     follow = _Following(network, threshold, clean, link, overlap, input_side)
-    ids = object_ids(masks)
+    ids, first = object_ids(masks), min(masks)
 
     def others_near(begin: int, end: int) -> list[_MaskedFrame]:
         """The masks in the memory beside that of frame *begin*. Earlier ones would undo its changes."""
         nearest = sorted(masks, key=lambda index: min(abs(index - begin), abs(index - end)))[:_REMEMBERED]
-        others = masks.keys() & {end} if _shows_all(masks[begin], ids) else {*nearest}
+        is_enough = _shows_all(masks[begin], _without_other(ids) if begin == first else ids)
+        others = masks.keys() & {end} if is_enough else {*nearest}
         return [_MaskedFrame(frame, masks[frame.index]) for frame in clip.frames_at(others - {begin})]
 
-    first = min(masks)
     if first > start:
         frames: Iterator[Frame] = _backwards(clip, start, first)
         known = [_MaskedFrame(next(frames), masks[first]), *others_near(first, first)]
@@ -133,21 +133,23 @@ def follow_objects(
 
 
 def follow_live(
-    clip: Clip, masks: Masks, network: MaskNetwork, clicks: Clicks, threshold: float, clean: bool = False
+    clip: Clip, masks: Masks, network: MaskNetwork, clicks: Clicks, options: Options
 ) -> Iterator[FrameResult]:
     """Like :func:`follow_objects`, for a clip that can be read only once.
 
     Frames before the first one with a mask or a click have empty masks.
     """
+    side = options.refine_size or INPUT_SIDE
+    follow = _Following(network, options.threshold, options.clean, link_frames, options.keyframe_overlap, side)
     first = min(masks or clicks)
     frames = iter(clip)
     for frame in frames:
         nothing = np.zeros(frame.image.shape[:2], np.uint16)
         if frame.index < first:
-            yield result_from_masks(frame, nothing.astype(np.float32), nothing, threshold)
+            yield result_from_masks(frame, nothing.astype(np.float32), nothing, options.threshold)
         else:
             mask = masks[first] if masks else apply_clicks(network, frame.image, nothing, clicks[first])
-            yield from _Following(network, threshold, clean)([_MaskedFrame(frame, mask)], frames, clicks, masks)
+            yield from follow([_MaskedFrame(frame, mask)], frames, clicks, masks)
 
 
 class _MaskedFrame(NamedTuple):
@@ -163,9 +165,9 @@ class _Following:
     network: MaskNetwork
     threshold: float
     clean: bool
-    link: Link = link_frames
-    overlap: float = 0
-    input_side: int = INPUT_SIDE
+    link: Link
+    overlap: float
+    input_side: int
 
     def __call__(
         self, known: list[_MaskedFrame], frames: Iterator[Frame], clicks: Clicks, masks: Masks = MappingProxyType({})

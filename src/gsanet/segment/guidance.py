@@ -117,7 +117,7 @@ def _follow(
         masks = {first: with_removed(mask.astype(np.uint16), found.mask)}
     clicks = {index: [*starmap(_to_click, shown)] for index, shown in points.items()}
     if clip.live:
-        yield from follow_live(clip, masks, network, clicks, options.threshold, options.clean)
+        yield from follow_live(clip, masks, network, clicks, options)
     else:
         yield from follow_objects(
             clip,

@@ -21,7 +21,7 @@ from gsanet.segment.inference.mask_network import (
     MemoryFrame,
     box_around,
 )
-from gsanet.utils.masks import iou_at_least, object_mask
+from gsanet.utils.masks import iou_at_least, object_mask, wide_parts
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.resize import limited_size, resize
 
@@ -52,6 +52,9 @@ Visible objects have about 0.9. Those that a user shows may have less, so this d
 
 _NEAR = 0.02
 """Distance from the object of the last frame up to which a pixel is no new part, relative to the sides of the crop."""
+
+_WIDE = 0.03
+"""Minimum width of a part that the first network lacks, relative to the frame. Others only correct the outline."""
 
 
 class KnownFrame(NamedTuple):
@@ -221,7 +224,8 @@ class ObjectFollower:
         # The first network may also find neighbors of the object that the user has shown.
         _, parts = cv2.connectedComponents(object_mask(found).view(np.uint8))
         is_neighbor = (parts > 0) & ~np.isin(parts, parts[object_mask(last)])
-        return less_certain(np.float32(0.5) * (np.where(is_neighbor, last, found) + last))
+        is_unknown = wide_parts(object_mask(last) & ~object_mask(found), _WIDE)  # the user may have added it
+        return less_certain(np.float32(0.5) * (np.where(is_neighbor | is_unknown, last, found) + last))
 
     def _miss(self, probability: ProbMap, found: ProbMap) -> float:
         """1 if the object is hardly a part of what the first network has found, otherwise 0.
