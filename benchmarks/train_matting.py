@@ -22,6 +22,9 @@ from torch import Tensor, nn
 from gsanet.segment.output.matting_network import CELL, INPUTS, MULTIPLE, OUTPUTS
 from gsanet.utils.types import ImageArray
 
+GRAINS = 0.7
+"""Weight of the error of the gradient of alpha in the loss."""
+
 
 class MattingNetwork(nn.Module):
     """U-Net that weights simple estimates of alpha in each cell, and corrects the result at each pixel."""
@@ -59,10 +62,10 @@ class MattingNetwork(nn.Module):
         for up, decode, level in zip(self.up, self.decode, levels[-2:0:-1], strict=True):
             x = level + F.interpolate(up(x), size=level.shape[2:], mode="nearest")
             x = x + decode(x)
-        x = torch.relu(levels[0] + F.pixel_shuffle(self.split(x), 2))
+        x = torch.relu(levels[0] + _pixel_shuffle(self.split(x), 2))
         weights, change, corrections = self.last(x).split([3, 4, CELL**2], 1)
-        coefficients = (weights[:, :, None] * estimates).sum(1) + change
-        return coefficients.permute(0, 2, 3, 1), F.pixel_shuffle(corrections, CELL)[:, 0]
+        coefficients = change + sum(weights[:, i : i + 1] * estimate for i, estimate in enumerate(estimates))
+        return coefficients.permute(0, 2, 3, 1), _pixel_shuffle(corrections, CELL)[:, 0]
 
 
 def _to_cells(image: Tensor) -> Tensor:
@@ -73,8 +76,15 @@ def _to_cells(image: Tensor) -> Tensor:
     return rows.reshape(count, CELL, height * width, CELL * 3).transpose(2, 3).reshape(count, -1, height, width)
 
 
-def _estimate(pixels: Tensor, probability: Tensor) -> tuple[Tensor, Tensor]:
-    """Features of the cells (N,C,h,w), and the coefficients of three estimates of alpha (N,3,4,h,w).
+def _pixel_shuffle(values: Tensor, factor: int) -> Tensor:
+    """Like :func:`torch.nn.functional.pixel_shuffle`. In ONNX Runtime, two transpositions are faster."""
+    count, _, height, width = values.shape
+    rows = values.reshape(-1, factor, height * width).transpose(1, 2).reshape(-1, factor, height, width * factor)
+    return rows.transpose(1, 2).reshape(count, -1, height * factor, width * factor)
+
+
+def _estimate(pixels: Tensor, probability: Tensor) -> tuple[Tensor, list[Tensor]]:
+    """Features of the cells (N,C,h,w), and the coefficients of three estimates of alpha (N,4,h,w).
 
     These are the place of a color between those of object and background, the guided filter, and the probability.
     """
@@ -84,14 +94,15 @@ def _estimate(pixels: Tensor, probability: Tensor) -> tuple[Tensor, Tensor]:
     start = ((probability - 0.5) * 4 + 0.5).clamp(0, 1)
     red, green, blue = cells.split(1, 1)
     moments = torch.cat([cells, cells * red, cells[:, 1:] * green, blue * blue, start, start * cells], 1)
-    filtered = F.interpolate(_local_fit(F.avg_pool2d(moments, 2)), scale_factor=2, mode="bilinear")
+    pooled = F.avg_pool2d(torch.cat([moments, cells], 1), 2)[:, :-3]  # ONNX Runtime is faster with 16 channels
+    filtered = F.interpolate(_local_fit(pooled), scale_factor=2, mode="bilinear")
     fine = (between[:, None, :3] * pixels.unflatten(1, (-1, 3))).sum(2) + between[:, 3:]
     rough = [(m[:, :3] * cells).sum(1, keepdim=True) + m[:, 3:] for m in (between, filtered)]
     contrast = (foreground - background).square().sum(1, keepdim=True).sqrt()
     alphas = torch.cat([fine, *rough], 1).clamp(-1, 2)
     unused = torch.zeros_like(cells[:, :2])  # ONNX Runtime is faster with a multiple of four channels
     features = torch.cat([alphas, foreground, background, contrast, probability, unused], 1)
-    return features, torch.stack([between, filtered, torch.cat([torch.zeros_like(cells), probability], 1)], 1)
+    return features, [between, filtered, torch.cat([torch.zeros_like(cells), probability], 1)]
 
 
 def _local_fit(moments: Tensor, epsilon: float = 1e-3) -> Tensor:
@@ -170,7 +181,11 @@ def loss_of(
     error = (difference.abs() * near).sum() / near.sum()
     # Clipped values have no gradient of their own.
     outside = (alpha - clipped).abs().clamp(max=1)
-    return ((difference.abs() + 0.05 * outside) * weights).sum() / near.sum(), error
+    # Errors that differ between neighbors show as grains.
+    grains = sum(
+        (difference.diff(dim=axis).abs() * weights.narrow(axis, 1, weights.shape[axis] - 1)).sum() for axis in (1, 2)
+    )
+    return (((difference.abs() + 0.05 * outside) * weights).sum() + GRAINS * grains) / near.sum(), error
 
 
 def load_exported(network: nn.Module, file: Path) -> None:

@@ -23,7 +23,7 @@ from gsanet.video.resize import resize
 LONG_SIDE = 1280
 """Long side of frames whose cells have :data:`CELL` pixels. Cells grow with the frame."""
 
-_MOST_CELLS = 16000
+_MOST_CELLS = 10000
 """Most cells in the bounding box of an object. Cells grow with larger objects, which limits the time."""
 
 BAND = 0.02
