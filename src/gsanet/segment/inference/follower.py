@@ -224,8 +224,8 @@ class ObjectFollower:
         # The first network may also find neighbors of the object that the user has shown.
         _, parts = cv2.connectedComponents(object_mask(found).view(np.uint8))
         is_neighbor = (parts > 0) & ~np.isin(parts, parts[object_mask(last)])
-        is_unknown = wide_parts(object_mask(last) & ~object_mask(found), _WIDE)  # the user may have added it
-        return less_certain(np.float32(0.5) * (np.where(is_neighbor | is_unknown, last, found) + last))
+        is_missing = wide_parts(object_mask(last) & ~object_mask(found), _WIDE)  # the user may have added it
+        return less_certain(np.float32(0.5) * (np.where(is_neighbor | is_missing, last, found) + last))
 
     def _miss(self, probability: ProbMap, found: ProbMap) -> float:
         """1 if the object is hardly a part of what the first network has found, otherwise 0.
