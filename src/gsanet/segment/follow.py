@@ -42,7 +42,7 @@ _WIDE = 0.02
 Clicks = Mapping[int, Sequence[Click]]
 """Clicks by index of the frame. The corrected objects are followed from there on."""
 
-Link = Callable[[Iterable[Frame]], Iterator[FrameState]]
+LinkFrames = Callable[[Iterable[Frame]], Iterator[FrameState]]
 
 _REMEMBERED = 4
 """Most masks in the memory at once. A clip may have hundreds."""
@@ -82,7 +82,7 @@ def follow_objects(
     clicks: Clicks = MappingProxyType({}),
     threshold: float = THRESHOLD,
     start: int = 0,
-    link: Link = link_frames,
+    link: LinkFrames = link_frames,
     overlap: float = 0,
     input_side: int = INPUT_SIDE,
     clean: bool = False,
@@ -104,19 +104,19 @@ def follow_objects(
     indices = {*masks, *clicks}
     if missing := indices - {frame.index for frame in clip.frames_at(indices)}:
         raise GsanetError(f"{clip.path or clip.name} has no frame {min(missing)} to follow an object from")
-    follow = _Following(network, threshold, clean, link, overlap, input_side)
-    ids, first = object_ids(masks), min(masks)
+    follow = _MaskPropagator(network, threshold, clean, link, overlap, input_side)
+    ids, first = object_ids(masks.values()), min(masks)
 
-    def others_near(begin: int, end: int) -> list[_MaskedFrame]:
+    def other_memory_frames(begin: int, end: int) -> list[_MaskedFrame]:
         """The masks in the memory beside that of frame *begin*. Earlier ones would undo its changes."""
         nearest = sorted(masks, key=lambda index: min(abs(index - begin), abs(index - end)))[:_REMEMBERED]
-        is_enough = _shows_all(masks[begin], _without_other(ids) if begin == first else ids)
+        is_enough = _has_all_ids(masks[begin], _kept_ids(ids) if begin == first else ids)
         others = masks.keys() & {end} if is_enough else {*nearest}
         return [_MaskedFrame(frame, masks[frame.index]) for frame in clip.frames_at(others - {begin})]
 
     if first > start:
         frames: Iterator[Frame] = _backwards(clip, start, first)
-        known = [_MaskedFrame(next(frames), masks[first]), *others_near(first, first)]
+        known = [_MaskedFrame(next(frames), masks[first]), *other_memory_frames(first, first)]
         with closing(ResultBuffer(clip)) as earlier:
             for result in islice(follow(known, frames, {-index: points for index, points in clicks.items()}), 1, None):
                 result.index = -result.index
@@ -128,7 +128,7 @@ def follow_objects(
         if end == begin + 1:  # no frame lies between two masks
             results: Iterable[FrameResult] = [_result(known[0].frame, _to_maps(masks[begin], ids), ids, threshold)]
         else:
-            results = follow([*known, *others_near(begin, end)], frames, clicks)
+            results = follow([*known, *other_memory_frames(begin, end)], frames, clicks)
         yield from (result for result in results if result.index >= start)
 
 
@@ -140,7 +140,7 @@ def follow_live(
     Frames before the first one with a mask or a click have empty masks.
     """
     side = options.refine_size or INPUT_SIDE
-    follow = _Following(network, options.threshold, options.clean, link_frames, options.keyframe_overlap, side)
+    follow = _MaskPropagator(network, options.threshold, options.clean, link_frames, options.keyframe_overlap, side)
     first = min(masks or clicks)
     frames = iter(clip)
     for frame in frames:
@@ -159,13 +159,13 @@ class _MaskedFrame(NamedTuple):
 
 
 @dataclass(frozen=True)
-class _Following:
+class _MaskPropagator:
     """Follows objects in one direction. The fields are those of :func:`follow_objects`."""
 
     network: MaskNetwork
     threshold: float
     clean: bool
-    link: Link
+    link: LinkFrames
     overlap: float
     input_side: int
 
@@ -174,20 +174,20 @@ class _Following:
     ) -> Iterator[FrameResult]:
         """Results of the first *known* frame and the *frames* after it. It starts anew at each click and mask."""
         while True:
-            first, ids = known[0].frame, object_ids(dict(enumerate(mask for _, mask in known)))
+            first, ids = known[0].frame, object_ids(mask for _, mask in known)
             stop = min((index for index in (*clicks, *masks) if index > first.index), default=None)
-            for frame, maps in self._propagate(known, ids, chain([first], _up_to(frames, stop))):
+            for frame, maps in self._propagate(known, ids, chain([first], _frames_until(frames, stop))):
                 if frame.index != stop:
                     yield _result(frame, maps, ids, self.threshold, clean=self.clean and frame.index != first.index)
             if frame.index != stop:
                 return
             if stop in masks:
-                mask, replaces = masks[stop], _shows_all(masks[stop], ids)
+                mask, replaces = masks[stop], _has_all_ids(masks[stop], ids)
             else:
-                mask, replaces = self._click(frame, maps, ids, clicks[stop])
+                mask, replaces = self._apply_clicks(frame, maps, ids, clicks[stop])
             known = [_MaskedFrame(frame, mask), *([] if replaces else known)][:_REMEMBERED]
 
-    def _click(
+    def _apply_clicks(
         self, frame: Frame, maps: Maps, ids: list[int], clicks: Sequence[Click]
     ) -> tuple[NDArray[np.integer], bool]:
         """The mask (H,W) of a frame after *clicks*, and whether it replaces earlier masks, which would undo them."""
@@ -196,7 +196,7 @@ class _Following:
         after = apply_clicks(self.network, frame.image, before, clicks)
         if not before.any():  # the clicks show where the first object is
             after = after * np.uint16(ids[0])
-        replaces = after.any() and (after != before).any() and _shows_all(before, _without_other(ids))
+        replaces = after.any() and (after != before).any() and _has_all_ids(before, _kept_ids(ids))
         return with_removed(after, object_mask(resize(maps.sum(0), frame.image.shape[:2]))), bool(replaces)
 
     def _propagate(
@@ -212,9 +212,9 @@ class _Following:
                 yield Frame(info.index, info.time, info.name, info.image), maps
 
 
-def object_ids(masks: Masks) -> list[int]:
+def object_ids(masks: Iterable[NDArray[np.integer]]) -> list[int]:
     """IDs of all objects in *masks*; 1 if they are empty."""
-    return sorted({int(id) for mask in masks.values() for id in np.unique(mask) if id}) or [1]
+    return sorted({int(id) for mask in masks for id in np.unique(mask) if id}) or [1]
 
 
 def with_removed(ids: NDArray[np.uint16], before: NDArray[np.bool_]) -> NDArray[np.uint16]:
@@ -224,12 +224,12 @@ def with_removed(ids: NDArray[np.uint16], before: NDArray[np.bool_]) -> NDArray[
     return np.where(wide_parts(before & (ids == 0), _WIDE), np.uint16(OTHER), ids)
 
 
-def _shows_all(mask: NDArray[np.integer], ids: Sequence[int]) -> bool:
+def _has_all_ids(mask: NDArray[np.integer], ids: Sequence[int]) -> bool:
     """Whether a *mask* (H,W) has all objects. A hidden one needs other masks to be found again."""
     return all((mask == id).any() for id in ids)
 
 
-def _without_other(ids: Sequence[int]) -> Sequence[int]:
+def _kept_ids(ids: Sequence[int]) -> Sequence[int]:
     return ids[:-1] if OTHER in ids[1:] else ids
 
 
@@ -238,7 +238,7 @@ def _to_maps(mask: NDArray[np.integer], ids: Sequence[int]) -> Maps:
     return np.stack([mask == id for id in ids]).astype(np.float32)
 
 
-def _up_to(frames: Iterator[Frame], last: int | None) -> Iterator[Frame]:
+def _frames_until(frames: Iterator[Frame], last: int | None) -> Iterator[Frame]:
     """The *frames* up to number *last*. The others stay in the iterator."""
     for frame in frames:
         yield frame
@@ -254,7 +254,7 @@ def _backwards(clip: Clip, start: int, last: int) -> Generator[Frame, None, None
 
 
 def _result(frame: Frame, maps: Maps, ids: Sequence[int], threshold: float, *, clean: bool = False) -> FrameResult:
-    own = _without_other(ids)
+    own = _kept_ids(ids)
     maps = np.stack([remove_specks(own_map, threshold) if clean else own_map for own_map in maps[: len(own)]])
     nearest = np.stack([resize(probability, frame.image.shape[:2]) for probability in maps]).argmax(0)
     return result_from_masks(frame, maps.sum(0).clip(0, 1), np.array(own, np.uint16)[nearest], threshold)

@@ -64,7 +64,7 @@ def follow_prompts(
     masks, points = read_masks(clip, options.masks), _points_by_frame(clip, options)
     if both := masks.keys() & points.keys():
         raise GsanetError(f"frame {min(both)} has a mask, which holds exactly: give the hints for it another time")
-    if options.hint and len(object_ids(masks)) > 1:
+    if options.hint and len(object_ids(masks.values())) > 1:
         raise GsanetError("--hint works only with masks of one object: show new objects by a mask, too")
     if clip.live and not masks and not options.hint:
         raise GsanetError(f"{clip.name} can be read only once: show the object by a mask or a hint, too")

@@ -69,7 +69,7 @@ def answer_clicks(pipe: Connection, device: str) -> None:
                 pipe.send("no object was found there: choose a point in its middle")
                 continue
             pipe.send(encode_mask(result_from_masks(frame, (corrected > 0).astype(np.float32), corrected)))
-            frame_network.prepare(ids > 0)  # for the next click
+            frame_network.encode_object(ids > 0)  # for the next click
         except (GsanetError, OSError):
             pipe.send("this frame cannot be read any more: open the file again")
 
@@ -83,7 +83,7 @@ class FrameNetwork(MaskNetwork):
         self._network, self._image = network, image
         self._crops = {FULL_FRAME: network.encode(image, FULL_FRAME)}
 
-    def prepare(self, mask: NDArray[np.bool_]) -> None:
+    def encode_object(self, mask: NDArray[np.bool_]) -> None:
         """Encode the object (H,W) in more detail than the full frame."""
         box = box_around([mask.astype(np.float32)], [], (mask.shape[0], mask.shape[1]))
         if box not in self._crops:

@@ -53,7 +53,7 @@ Visible objects have about 0.9. Those that a user shows may have less, so this d
 _NEAR = 0.02
 """Distance from the object of the last frame up to which a pixel is no new part, relative to the sides of the crop."""
 
-_WIDE = 0.03
+_MIN_ADDED_WIDTH = 0.03
 """Minimum width of a part that the first network lacks, relative to the frame. Others only correct the outline."""
 
 
@@ -224,7 +224,7 @@ class ObjectFollower:
         # The first network may also find neighbors of the object that the user has shown.
         _, parts = cv2.connectedComponents(object_mask(found).view(np.uint8))
         is_neighbor = (parts > 0) & ~np.isin(parts, parts[object_mask(last)])
-        is_missing = wide_parts(object_mask(last) & ~object_mask(found), _WIDE)  # the user may have added it
+        is_missing = wide_parts(object_mask(last) & ~object_mask(found), _MIN_ADDED_WIDTH)  # the user may have added it
         return less_certain(np.float32(0.5) * (np.where(is_neighbor | is_missing, last, found) + last))
 
     def _miss(self, probability: ProbMap, found: ProbMap) -> float:

@@ -93,7 +93,9 @@ def _estimate_alpha(
     rows, row_cells = _whole_tiles(top, top + height, mask.shape[0], scale)
     columns, column_cells = _whole_tiles(left, left + width, mask.shape[1], scale)
     place, size = (rows, columns), (row_cells, column_cells)
-    image, mask, probability = (_crop(values, place) for values in (image, mask.view(np.uint8), probability))
+    image, mask, probability = (
+        _crop_with_padding(values, place) for values in (image, mask.view(np.uint8), probability)
+    )
     method = cv2.INTER_AREA if scale > 2 else cv2.INTER_LINEAR  # which is faster, and as good down to half the size
     pixels = cv2.resize(image, (CELL * column_cells, CELL * row_cells), interpolation=method)
     cells = resize(pixels, size)
@@ -115,7 +117,7 @@ def _estimate_alpha(
     return _Region(place, image, alpha, cells)
 
 
-def _crop(frame: NDArray[Any], place: tuple[slice, slice]) -> NDArray[Any]:
+def _crop_with_padding(frame: NDArray[Any], place: tuple[slice, slice]) -> NDArray[Any]:
     """Part of a *frame*. Beyond the frame, its last pixels are repeated."""
     rows, columns = (max(0, part.stop - side) for part, side in zip(place, frame.shape, strict=False))
     if not (rows or columns):
@@ -156,7 +158,7 @@ def _object_colors(region: _Region) -> ImageArray:
     colors, behind = (resize(_to_rgba(planes), alpha.shape[:2]) for planes in (foreground, background))
     soft = np.flatnonzero((alpha > 0) & (alpha < 1))  # faster than a mask as the index
     if len(soft):
-        own, *sides = (_take(image, soft) for image in (pixels, colors, behind))
+        own, *sides = (_gather_colors(image, soft) for image in (pixels, colors, behind))
         unmixed = _without_background(own, alpha.take(soft), *sides)
         colors.view(np.uint32).put(soft, _to_rgba(unmixed).view(np.uint32))
     return np.asarray(cv2.copyTo(pixels, (alpha == 1).view(np.uint8), colors))
@@ -168,7 +170,7 @@ def _to_rgba(planes: Maps) -> ImageArray:
     return np.asarray(cv2.merge([red, green, blue, blue]))
 
 
-def _take(rgba: ImageArray, indices: NDArray[np.intp]) -> Maps:
+def _gather_colors(rgba: ImageArray, indices: NDArray[np.intp]) -> Maps:
     """Colors (3,n) of the pixels of an image (H,W,4) at flat *indices*."""
     return rgba.view(np.uint32).take(indices).view(np.uint8).reshape(-1, 4).T[:3].astype(np.float32, order="C")
 
