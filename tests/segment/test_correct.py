@@ -74,7 +74,7 @@ def test_a_removed_object_does_not_return_in_other_frames(results, monkeypatch):
     class Greedy(Network):
         """Returns everything that may belong to the object."""
 
-        def segment(self, crop, mask, clicks=(), memory=()):
+        def segment(self, crop, mask, clicks=(), memory=(), steady=False):
             return super().segment(crop, mask + np.float32(0.1))
 
     monkeypatch.setattr(correct, "load_mask_network", lambda *_: Greedy())

@@ -53,7 +53,7 @@ def test_the_packaged_network_follows_an_object():
 @pytest.mark.parametrize("clean", [True, False])
 def test_specks_are_removed_from_followed_masks_but_not_from_given_ones(frames, clean):
     class Speckled(Network):
-        def segment(self, crop, mask, clicks=(), memory=()):
+        def segment(self, crop, mask, clicks=(), memory=(), steady=False):
             return crop.take(given.astype(np.float32))
 
     given = np.zeros(SIZE, np.uint16)
@@ -122,7 +122,7 @@ def test_a_click_removes_one_of_several_objects_from_its_frame_on(frames, first)
 
 def test_a_click_brings_back_a_lost_object_with_its_id(frames):
     class Losing(Network):
-        def segment(self, crop, mask, clicks=(), memory=()):
+        def segment(self, crop, mask, clicks=(), memory=(), steady=False):
             return crop.take(np.float32(square_at(5))) if clicks else np.zeros_like(mask)
 
     given, clicks = {0: square_at(0) * np.uint16(7)}, {5: [Click(66, 46)]}
@@ -138,7 +138,7 @@ def test_the_first_mask_does_not_bring_back_what_was_removed_later(frames, by_cl
         def remember(self, crop, mask):
             return (mask * crop.take(corner)).max() > 0.5
 
-        def segment(self, crop, mask, clicks=(), memory=()):
+        def segment(self, crop, mask, clicks=(), memory=(), steady=False):
             return np.maximum(super().segment(crop, mask, clicks), any(memory) * crop.take(corner))
 
     corner = np.zeros(SIZE, np.float32)
@@ -155,7 +155,7 @@ def test_a_hidden_object_is_found_again_by_an_earlier_mask(frames):
         def remember(self, crop, mask):
             return mask.any()
 
-        def segment(self, crop, mask, clicks=(), memory=()):
+        def segment(self, crop, mask, clicks=(), memory=(), steady=False):
             return any(memory) * crop.take(np.float32(square_at(0)))
 
     given = {0: np.uint16(square_at(0)), 3: np.zeros(SIZE, np.uint16)}

@@ -23,7 +23,7 @@ NO_IDS = np.zeros(SIZE, np.uint16)
 class ClickNetwork(Network):
     """Returns the expected mask. Where nothing is expected, it finds the square at a click."""
 
-    def segment(self, crop, mask, clicks=(), memory=()):
+    def segment(self, crop, mask, clicks=(), memory=(), steady=False):
         found = mask > 0.5
         for click in clicks:
             x, y = int(click.x) - 16, int(click.y) - 16
@@ -198,7 +198,7 @@ def test_an_excluded_object_does_not_return_where_it_touches_the_other_one(frame
     class Greedy(ClickNetwork):
         """Returns everything that may belong to the object."""
 
-        def segment(self, crop, mask, clicks=(), memory=()):
+        def segment(self, crop, mask, clicks=(), memory=(), steady=False):
             return super().segment(crop, mask + np.float32(0.1), clicks)
 
     class Finding(FakePipeline):

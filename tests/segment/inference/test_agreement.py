@@ -3,17 +3,15 @@
 from __future__ import annotations
 
 import numpy as np
-from states import frame_state, moving, square
+from states import moving, square
 
 from gsanet.segment.inference.agreement import agree_on_object
-from gsanet.segment.inference.keyframes import KeyframeInterval, total_forward_flow
+from gsanet.segment.inference.keyframes import total_backward_flow, total_forward_flow
 
 
 def agreed(*found):
     """What counts as found in each frame. Everything moves 3 pixels to the right between them."""
-    shot = [KeyframeInterval([], frame_state(t, moving(3) if t else None, found=f)) for t, f in enumerate(found)]
-    agree_on_object(shot, [total_forward_flow(interval.links) for interval in shot[1:]])
-    return [interval.keyframe.found for interval in shot]
+    return agree_on_object(found, [total_backward_flow([moving(3)])] * 3, [total_forward_flow([moving(3)])] * 3)
 
 
 def test_what_most_frames_show_is_the_object():
@@ -37,10 +35,9 @@ def test_first_frame_keeps_what_others_show_too():
     np.testing.assert_allclose(first, 0.9 * square(5), atol=1e-6)
 
 
-def test_last_frame_of_a_short_shot():
-    first, _, last = agreed(square(5), square(8), None)
+def test_fewer_maps_than_frames():
+    first, _ = agreed(square(5), square(8))
     np.testing.assert_array_equal(first, square(5))
-    assert last is None
 
 
 def test_nothing_stays_nothing():

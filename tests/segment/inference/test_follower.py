@@ -13,7 +13,7 @@ IMAGE = np.zeros((*SIZE, 3), np.uint8)
 class RememberingNetwork(Network):
     """Returns the expected mask. If it has a memory and is not sure, it returns the object in the memory."""
 
-    def segment(self, crop, mask, clicks=(), memory=()):
+    def segment(self, crop, mask, clicks=(), memory=(), steady=False):
         if memory and mask.max() < 0.8:
             return crop.take(self.kept)
         found = super().segment(crop, mask)
@@ -63,7 +63,7 @@ class Stubborn(Network):
         super().__init__()
         self.first, self.certainty, self.memories = first, np.float32(certainty), []
 
-    def segment(self, crop, mask, clicks=(), memory=()):
+    def segment(self, crop, mask, clicks=(), memory=(), steady=False):
         self.memories.append(len(memory))
         first = crop.take(self.first[0])
         return first if memory else np.maximum(first, self.certainty * super().segment(crop, mask))
@@ -108,7 +108,7 @@ def test_frames_of_a_shot_without_an_object_stay_empty():
     class Finding(Network):
         """Finds an object by itself where nothing is known."""
 
-        def segment(self, crop, mask, clicks=(), memory=()):
+        def segment(self, crop, mask, clicks=(), memory=(), steady=False):
             return (mask > 0.4).astype(np.float32)
 
     follower, nothing = ObjectFollower(Finding()), np.zeros((1, 48, 80), np.float32)
@@ -128,7 +128,7 @@ def test_a_part_of_the_first_frame_that_is_not_found_again_goes(key_frames):
     class Likely(Network):
         """Takes what probably belongs to the object."""
 
-        def segment(self, crop, mask, clicks=(), memory=()):
+        def segment(self, crop, mask, clicks=(), memory=(), steady=False):
             return (mask > 0.57).astype(np.float32)
 
     here, there, follower = square(20), square(100), ObjectFollower(Likely())
@@ -142,7 +142,7 @@ def test_a_new_part_must_be_certain():
     class Finding(Network):
         """Finds a second object, too."""
 
-        def segment(self, crop, mask, clicks=(), memory=()):
+        def segment(self, crop, mask, clicks=(), memory=(), steady=False):
             return np.maximum(crop.take(here[0]), crop.take(there[0]) * np.float32(self.certainty))
 
     here, there, network = square(20), square(100), Finding()
@@ -156,7 +156,7 @@ def test_a_new_part_must_be_certain():
 @pytest.mark.parametrize(("certainty", "is_back"), [(0.7, False), (0.9, True)])
 def test_a_given_object_that_was_lost_must_be_certain_to_come_back(certainty, is_back):
     class Finding(Network):
-        def segment(self, crop, mask, clicks=(), memory=()):
+        def segment(self, crop, mask, clicks=(), memory=(), steady=False):
             return crop.take(here[0]) * np.float32(self.certainty)
 
     here, network = square(20), Finding()
@@ -196,7 +196,7 @@ def test_an_object_that_becomes_uncertain_is_hidden():
     class Doubtful(RememberingNetwork):
         """Is less certain in some frames."""
 
-        def segment(self, crop, mask, clicks=(), memory=()):
+        def segment(self, crop, mask, clicks=(), memory=(), steady=False):
             return super().segment(crop, mask, clicks, memory) * np.float32(self.certainty)
 
     network, here = Doubtful(), square(20)
@@ -212,7 +212,7 @@ def test_an_object_that_was_visible_for_longer_may_be_hidden_for_longer(visible,
     class Hiding(Network):
         """Finds a hidden object only without a memory."""
 
-        def segment(self, crop, mask, clicks=(), memory=()):
+        def segment(self, crop, mask, clicks=(), memory=(), steady=False):
             return super().segment(crop, mask) * np.float32(not (memory and self.is_hidden))
 
     network = Hiding()

@@ -21,20 +21,20 @@ def clip(count, cuts=(0,), interval=4):
 
 
 class WholeSquare(ObjectFollower):
-    """Finds the whole square. The image is the index of its frame."""
+    """Finds the whole square. The only pixel of an image is the index of its frame."""
 
     size = SHAPE
-    revised = 3
 
     def __init__(self):
-        self.frames, self.changes = [], []
+        self.frames, self.changes, self.quiet = [], [], []
 
     def start_shot(self):
         self.changes.append("shot")
 
-    def step(self, image, last, found=None):
-        self.frames.append(image)
-        return square(4 + SPEED * image, self.size)[None]
+    def step(self, image, last, found=None, is_quiet=False):
+        self.frames.append(image.item())
+        self.quiet.append(is_quiet)
+        return square(4 + SPEED * image.item(), self.size)[None]
 
     def segment_between(self, frame, image, expected):
         return self.step(image, expected)
@@ -44,10 +44,12 @@ class WholeSquare(ObjectFollower):
         return probability
 
 
+def image_of(info):
+    return np.array([[info.index]])
+
+
 def run(frames, follower, **options):
-    return [
-        (frame, maps[0]) for frame, maps in propagate(frames, follower, image_of=lambda info: info.index, **options)
-    ]
+    return [(frame, maps[0]) for frame, maps in propagate(frames, follower, image_of=image_of, **options)]
 
 
 def test_frames_between_follow_from_key_frames():
@@ -72,12 +74,19 @@ def test_first_key_frames_of_a_shot_are_revised():
             return np.zeros(SHAPE, np.float32) if number == 0 else probability
 
     follower = Revising()
-    frames = run(clip(22, cuts=(0, 14)), follower)
-    revised = ["shot", (1, 0), (0, 0)]
+    frames = run(clip(30, cuts=(0, 18)), follower)
+    revised = ["shot", (2, 0), (1, 0), (0, 0)]
     assert follower.changes == 2 * revised, "the later map is warped to the earlier frame"
     assert [probability.any() for _, probability in frames[:13:4]] == [False, True, True, True]
-    assert not frames[14][1].any()
+    assert not frames[18][1].any()
     assert 0 < frames[2][1][9, 8] < 1
+
+
+def test_a_scene_is_quiet_where_the_flow_explains_it():
+    frames, follower = [*clip(9)], WholeSquare()
+    frames[6].link.backward_confidence[:] = 0.7
+    run(frames, follower)
+    assert follower.quiet == [False, True, False]
 
 
 def test_maps_may_be_finer_than_the_flow():
@@ -93,7 +102,7 @@ def test_frames_before_an_error_are_kept():
         yield from clip(3)
         raise OSError("the disk")
 
-    frames = propagate(broken(), WholeSquare(), image_of=lambda info: info.index)
+    frames = propagate(broken(), WholeSquare(), image_of=image_of)
     assert [next(frames)[1].sum() for _ in range(3)] == [square(4).sum()] * 3
     with pytest.raises(OSError, match="the disk"):
         next(frames)
@@ -101,7 +110,7 @@ def test_frames_before_an_error_are_kept():
 
 def test_corrections_of_past_key_frames_when_no_frame_may_wait():
     def run_live(frames):
-        return propagate_without_delay(frames, follower, lambda info: info.index, untimed)
+        return propagate_without_delay(frames, follower, image_of, untimed)
 
     follower, read = WholeSquare(), []
     frames = run_live(read.append(frame) or frame for frame in clip(9, cuts=(0, 6)))

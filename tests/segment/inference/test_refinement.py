@@ -19,7 +19,7 @@ def test_photos_show_objects_that_the_first_network_misses(monkeypatch, is_photo
     image = np.zeros((84, 112, 3), np.uint8)
     image[30:60, 40:80] = 255
 
-    def segment(self, crop, mask, clicks=(), memory=()):
+    def segment(self, crop, mask, clicks=(), memory=(), steady=False):
         return ((crop.rgb[..., 0] > 127) & (mask > 0.4)).astype(np.float32)
 
     monkeypatch.setattr(MaskNetwork, "segment", segment)

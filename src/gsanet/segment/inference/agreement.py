@@ -5,7 +5,6 @@ from collections.abc import Iterable, Sequence
 import numpy as np
 
 from gsanet.flow.warping import AccumulatedFlow
-from gsanet.segment.inference.keyframes import KeyframeInterval, total_backward_flow
 from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ProbMap
 
@@ -22,21 +21,21 @@ _NOTHING = 1e-6
 """Weight of pixels without an object, so that an empty map has a mean."""
 
 
-def agree_on_object(shot: Sequence[KeyframeInterval], forward: Sequence[AccumulatedFlow]) -> None:
-    """Changes what the first network has found in the first key frames of a shot towards what it finds in all of them.
+def agree_on_object(
+    found: Sequence[ProbMap], backward: Sequence[AccumulatedFlow], forward: Sequence[AccumulatedFlow]
+) -> list[ProbMap]:
+    """Moves each map (h,w) of the first network towards what it finds in all of the first key frames of a shot.
 
     In single frames it may find something else: before the object moves or enters the frame, or where a part of
     something else moves. What it finds before the first frame that shows the object clearly does not count.
 
     Args:
+        backward: flow from each key frame but the first to the one before it.
         forward: flow from each key frame to the next one.
     """
-    # The first network does not run on the last frame of a short shot.
-    keyframes = [interval.keyframe for interval in shot if interval.keyframe.found is not None]
-    found = [frame.found for frame in keyframes if frame.found is not None]
     if len(found) < 2:
-        return
-    earlier = _cumulative_sums(found, (total_backward_flow(interval.links) for interval in shot[1 : len(found)]))
+        return [*found]
+    earlier = _cumulative_sums(found, backward[: len(found) - 1])
     later = _cumulative_sums(found[::-1], forward[len(found) - 2 :: -1])[::-1]
     agreed = [
         _binarize((past + future - own) / (past_weight + future_weight - 1))
@@ -50,13 +49,8 @@ def agree_on_object(shot: Sequence[KeyframeInterval], forward: Sequence[Accumula
     # No memory helps in the first clear frame, so it keeps only what the others also show.
     common = np.minimum(found[first], agreed[first])
     is_same = np.count_nonzero(object_mask(common)) > _SAME_OBJECT * np.count_nonzero(agreed[first])
-    for number, frame in enumerate(keyframes):
-        if number < first:
-            frame.found = np.zeros_like(found[number])
-        elif number > first:
-            frame.found = np.float32(0.5) * (agreed[number] + found[number])
-        else:
-            frame.found = common if is_same else agreed[first]
+    means = [np.float32(0.5) * (own + all_frames) for own, all_frames in zip(found, agreed, strict=True)]
+    return [*map(np.zeros_like, found[:first]), common if is_same else agreed[first], *means[first + 1 :]]
 
 
 def _binarize(mean: ProbMap) -> ProbMap:

@@ -25,6 +25,9 @@ from gsanet.utils.masks import iou_at_least, object_mask, wide_parts
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.resize import limited_size, resize
 
+START_KEYFRAMES = 4
+"""Key frames at the start of a shot whose maps wait for :meth:`ObjectFollower.revise`."""
+
 _MAX_SIDE = 1024
 """Maximum side of the maps."""
 
@@ -73,9 +76,6 @@ class ObjectFollower:
         input_side: of the network's input (:meth:`MaskNetwork.encode`).
     """
 
-    revised = 4
-    """Key frames at the start of a shot whose maps wait for :meth:`revise`."""
-
     def __init__(self, network: MaskNetwork, given: Iterable[KnownFrame] = (), input_side: int = INPUT_SIDE) -> None:
         self.network, self.input_side = network, input_side
         self._given: list[list[MemoryFrame]] = []
@@ -91,6 +91,8 @@ class ObjectFollower:
         """Crops of the first key frames of the shot, by number."""
         self._last_maps: Sequence[ProbMap] = ()
         """Maps of the last frame of the same shot."""
+        self._is_quiet = False
+        """Of the last key frame (:meth:`step`)."""
         self._misses = 0.0
         """Frames in a row in which the first network has found something else (:meth:`_miss`)."""
 
@@ -100,23 +102,33 @@ class ObjectFollower:
         self._start.clear()
         self._forget()
 
+    def start_with(self, image: ImageArray, probability: ProbMap) -> Maps:
+        """Starts a shot with a frame (H,W,3) whose map (h,w) is known. Returns it like :meth:`step`."""
+        self.start_shot()
+        self._number = 0
+        box = box_around([probability], (), (image.shape[0], image.shape[1]))
+        crop = self.network.encode(image, box, self.input_side)
+        return self._remember(crop, crop.take(probability)[None])
+
     def _forget(self) -> None:
         self._others.clear()
         self._last_maps, self._misses = (), 0
 
-    def step(self, image: ImageArray, last: Maps, found: ProbMap | None = None) -> Maps:
+    def step(self, image: ImageArray, last: Maps, found: ProbMap | None = None, *, is_quiet: bool = False) -> Maps:
         """Maps (K,h,w) of all objects in the next frame.
 
         Args:
             image: (H,W,3)
             last: maps of the last frame, warped to this one, (K,h,w). Zeros at the start of a shot.
             found: what the first network finds in this frame, (h,w), if it was asked.
+            is_quiet: little has changed since the last frame, so the memory counts more.
         """
         self._number += 1
+        self._is_quiet = is_quiet
         if found is None:
             return self._segment_keyframe(image, last)
         if not self._given and not (object_mask(found).any() or object_mask(last).any()):
-            if self._number < self.revised:
+            if self._number < START_KEYFRAMES:
                 self._start[self._number] = self.network.encode(image, FULL_FRAME, self.input_side)
             return last
         found = resize(found, (last.shape[1], last.shape[2]))
@@ -159,7 +171,8 @@ class ObjectFollower:
             return probability
         crop = self._start[number]
         expected = crop.take(less_certain(np.float32(0.5) * (probability + later)))
-        in_crop, before = self.network.segment(crop, expected, memory=memory), object_mask(crop.take(probability))
+        in_crop = self.network.segment(crop, expected, memory=memory, steady=self._is_quiet)
+        before = object_mask(crop.take(probability))
         if before.any() and not iou_at_least(before, object_mask(in_crop), _SAME_OBJECT):
             return probability  # the later frames have lost the object
         if number in frames:
@@ -178,12 +191,7 @@ class ObjectFollower:
             if whole is not None:
                 self._others.clear()  # these frames lack the new part
                 maps = whole[None]
-        if self._number < self.revised:
-            self._start[self._number] = crop
-        self._remember(crop, maps)
-        in_frame = _paste(crop, maps)
-        self._last_maps = tuple(in_frame)
-        return in_frame
+        return self._remember(crop, maps)
 
     def _segment(
         self, image: ImageArray, expected: Maps, last: Maps | None, *, is_keyframe: bool
@@ -201,7 +209,7 @@ class ObjectFollower:
             for number, (probability, is_lost) in enumerate(zip(expected, lost, strict=True)):
                 memory = [frames[number] for frames in self._given] + [*self._others[number].values()]
                 mask = unknown if is_lost else crop.take(probability)
-                in_crop.append(self.network.segment(crop, mask, memory=memory))
+                in_crop.append(self.network.segment(crop, mask, memory=memory, steady=is_keyframe and self._is_quiet))
             if not any(touches_crop_edge(probability, box) for probability in in_crop):
                 break
         maps = separate_objects(np.stack(in_crop))
@@ -237,14 +245,19 @@ class ObjectFollower:
             return float(other.any()) / max(1, len(self._others[0]))
         return float(np.count_nonzero(mask & other) < _MIN_SHARE * np.count_nonzero(other))
 
-    def _remember(self, crop: EncodedCrop, maps: Maps) -> None:
-        """Adds a frame to the memory of each object that is certain in it."""
+    def _remember(self, crop: EncodedCrop, maps: Maps) -> Maps:
+        """Adds a key frame to the memory of each object that is certain in it. Returns the maps of the full frame."""
+        if self._number < START_KEYFRAMES:
+            self._start[self._number] = crop
         for number, probability in enumerate(maps):
             if _certainty(probability) >= _MIN_CERTAINTY:
                 frames = self._others[number]
                 frames[self._number] = self.network.remember(crop, probability)
                 if len(frames) > _REMEMBERED:
                     del frames[_most_crowded(list(frames))]
+        in_frame = _paste(crop, maps)
+        self._last_maps = tuple(in_frame)
+        return in_frame
 
 
 def _paste(crop: EncodedCrop, maps: Maps) -> Maps:

@@ -15,8 +15,6 @@ class FrameByFrame:
         correct: changes the map of an image, by a network that cannot follow objects.
     """
 
-    revised = 1
-
     def __init__(
         self, find: Callable[[FrameState], ProbMap], correct: Callable[[ImageArray, ProbMap], ProbMap] | None = None
     ) -> None:
@@ -25,7 +23,7 @@ class FrameByFrame:
     def start_shot(self) -> None:
         """There is nothing to forget."""
 
-    def step(self, image: ImageArray, last: Maps, found: ProbMap | None = None) -> Maps:
+    def step(self, image: ImageArray, last: Maps, found: ProbMap | None = None, *, is_quiet: bool = False) -> Maps:
         """The map (1,h,w) of a key frame."""
         assert found is not None
         return (found if self._correct is None else self._correct(image, found))[None]
@@ -33,10 +31,6 @@ class FrameByFrame:
     def segment_between(self, frame: FrameState, image: ImageArray, expected: Maps) -> Maps:
         """The map (1,h,w) of a frame that is no key frame."""
         return self.step(image, expected, self._find(frame))
-
-    def revise(self, number: int, probability: ProbMap, later: ProbMap) -> ProbMap:
-        """Later frames change nothing."""
-        return probability
 
 
 Follower = ObjectFollower | FrameByFrame

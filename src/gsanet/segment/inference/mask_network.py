@@ -137,6 +137,11 @@ class MaskNetwork:
         return new_session(str(file), str(file), thread_count()) if file and file.is_file() else self._session
 
     @property
+    def for_clicks(self) -> "MaskNetwork":
+        """The network that segments without a memory."""
+        return self
+
+    @property
     def device(self) -> str:
         """Device that it runs on, such as ``cpu`` or ``cuda``."""
         return device_of(self._session)
@@ -189,6 +194,8 @@ class MaskNetwork:
         mask: ProbMap,
         clicks: Sequence[Click] = (),
         memory: Sequence[MemoryFrame] = (),
+        *,
+        steady: bool = False,
     ) -> ProbMap:
         """Probability that a pixel of *crop* belongs to the object, (h,w).
 
@@ -196,6 +203,7 @@ class MaskNetwork:
             mask: what is known about the object, (h,w); 0.5 where nothing is known.
             clicks: in pixels of the frame.
             memory: earlier frames with the object.
+            steady: the weights for clicks decide, too. They keep more of what the memory shows, also by mistake.
         """
         drawn = crop.draw(clicks)
         earlier = MemoryFrame(
@@ -204,9 +212,10 @@ class MaskNetwork:
         )
         known = draw_clicks(mask, drawn)
         inputs: tuple[NDArray[Any], ...] = (crop.rgb, known, drawn.astype(np.float32), crop.features, *earlier)
-        output: ProbMap = (self._click_session if clicks else self._session).run(
-            None, {name: value[None] for name, value in zip(REFINER_INPUTS, inputs, strict=True)}
-        )[0][0]
+        named = {name: value[None] for name, value in zip(REFINER_INPUTS, inputs, strict=True)}
+        output: ProbMap = (self._click_session if clicks else self._session).run(None, named)[0][0]
+        if steady and memory and self._click_session is not self._session:
+            return _mean_of_logits(output, self._click_session.run(None, named)[0][0])
         return output
 
     def remember(self, crop: EncodedCrop, mask: ProbMap) -> MemoryFrame:
@@ -216,6 +225,13 @@ class MaskNetwork:
         patches = quarters.reshape(height // 2, 2, width // 2, 2).transpose(0, 2, 1, 3)
         features = crop.patch_features
         return MemoryFrame(features.reshape(-1, features.shape[-1]), patches.reshape(-1, 4))
+
+
+def _mean_of_logits(first: ProbMap, second: ProbMap) -> ProbMap:
+    """Mean of two maps (h,w), in which the more certain one counts more."""
+    inside, outside = np.sqrt(first * second + 1e-10), np.sqrt((1 - first) * (1 - second) + 1e-10)
+    mean: ProbMap = inside / (inside + outside)
+    return mean
 
 
 def box_around(

@@ -19,6 +19,7 @@ from gsanet.flow.resize import resize_flow
 from gsanet.flow.warping import warp
 from gsanet.runtime.interface import Timer, untimed
 from gsanet.segment.inference.agreement import agree_on_object
+from gsanet.segment.inference.follower import START_KEYFRAMES, ObjectFollower
 from gsanet.segment.inference.frame_by_frame import Follower
 from gsanet.segment.inference.frames import FlowLink, FrameInfo, FrameState
 from gsanet.segment.inference.keyframes import (
@@ -33,16 +34,23 @@ from gsanet.segment.inference.keyframes import (
 )
 from gsanet.segment.inference.links import FlowLinker
 from gsanet.segment.inference.neighbors import with_neighbors
+from gsanet.segment.inference.whole_objects import is_uncertain, whole_objects
 from gsanet.utils.masks import THRESHOLD
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.clip import Frame
-from gsanet.video.resize import resize
+from gsanet.video.resize import limit_size, resize
 
 INTERVAL = 2
 """Distance of the key frames without the first network."""
 
 FLOW_SIZE = 448
 """Long side of the frames between which flow is computed."""
+
+_QUIET = 0.965
+"""Minimum mean confidence of the flow in a quiet scene. Videos of fast sports have up to 0.95."""
+
+_MAX_IMAGE_SIDE = 2560
+"""Of the images of the first key frames, which are in memory together. No crop of the network needs more."""
 
 ImageOf = Callable[[FrameInfo], ImageArray]
 """Returns the image (H,W,3) of a frame. It is called in frame order, except for frames between key frames."""
@@ -108,9 +116,16 @@ def propagate(
 
     intervals = split_at_keyframes(frames, lambda frame: frame.is_keyframe or frame.info.index in given)
     start = np.zeros((0, 0, 0), np.float32)
-    for group in group_start_of_shots(intervals, 1 if given else follower.revised):
+    count = START_KEYFRAMES if isinstance(follower, ObjectFollower) and not given else 1
+    for group in group_start_of_shots(intervals, count):
         with timer("refine"):
-            segmented = _segment_keyframes(group, follower, start, given, image_of)
+            keyframe = group[0].keyframe
+            if keyframe.info.index in given:
+                segmented = [given[keyframe.info.index]]
+            elif isinstance(follower, ObjectFollower) and len(group) > 1:
+                segmented = _segment_start(group, follower, image_of)
+            else:
+                segmented = [follow(follower, keyframe, image_of(keyframe.info), start, group[0].links)]
         while group:  # frees each interval as soon as possible
             interval, end = group.pop(0), segmented.pop(0)
             yield from zip(interval.between, fill(interval.between, interval.links, start, end), strict=True)
@@ -118,24 +133,23 @@ def propagate(
             start = end
 
 
-def _segment_keyframes(
-    group: Sequence[KeyframeInterval], follower: Follower, maps: Maps, given: Mapping[int, Maps], image_of: ImageOf
-) -> list[Maps]:
-    """Maps (K,h,w) of consecutive key frames. Several are the start of a shot, and are revised from last to first.
-
-    Args:
-        maps: of the key frame before them.
-    """
+def _segment_start(group: Sequence[KeyframeInterval], follower: ObjectFollower, image_of: ImageOf) -> list[Maps]:
+    """Maps (1,h,w) of the first key frames of a shot. They decide together what the object is."""
+    keyframes = [interval.keyframe for interval in group]
+    images = [limit_size(image_of(frame.info), _MAX_IMAGE_SIDE) for frame in keyframes]
     forward = [total_forward_flow(interval.links) for interval in group[1:]]
-    agree_on_object(group, forward)
-    segmented = []
-    for interval in group:
-        info = interval.keyframe.info
-        if info.index in given:
-            maps = given[info.index]
-        else:
-            maps = follow(follower, interval.keyframe, image_of(info), maps, interval.links)
-        segmented.append(maps)
+    found = [frame.found for frame in keyframes if frame.found is not None]  # the last frame of a shot may have none
+    if 2 * sum(map(is_uncertain, found)) > len(found):
+        found = [*whole_objects(follower.network.for_clicks, images[: len(found)], found)]
+        segmented = [follower.start_with(images[0], found[0])]
+    else:
+        found = agree_on_object(found, [total_backward_flow(interval.links) for interval in group[1:]], forward)
+        follower.start_shot()
+        segmented = [follower.step(images[0], np.zeros_like(found[0])[None], found[0])]
+    for frame, probability in zip(keyframes, found, strict=False):
+        frame.found = probability
+    for interval, image in zip(group[1:], images[1:], strict=True):
+        segmented.append(follow(follower, interval.keyframe, image, segmented[-1], interval.links))
     for number in reversed(range(len(forward))):
         later, _ = forward[number].warp(segmented[number + 1][0])
         segmented[number] = follower.revise(number, segmented[number][0], later)[None]
@@ -179,7 +193,8 @@ def follow(follower: Follower, frame: FrameState, image: ImageArray, last: Maps,
         expected = np.stack([total.warp(probability)[0] for probability in last])
         if frame.found is None and not frame.is_keyframe:  # the last frame of a shot
             return follower.segment_between(frame, image, expected)
-        return follower.step(image, expected, frame.found)
+        is_quiet = np.mean([link.backward_confidence.mean() for link in links]) > _QUIET
+        return follower.step(image, expected, frame.found, is_quiet=bool(is_quiet))
     follower.start_shot()
     size = last.shape if frame.found is None else (max(1, len(last)), *frame.found.shape)
     return follower.step(image, np.zeros(size, np.float32), frame.found)

@@ -67,6 +67,10 @@ class Sam2Network(MaskNetwork):
             ) from None
 
     @property
+    def for_clicks(self) -> MaskNetwork:
+        return self._first
+
+    @property
     def device(self) -> str:
         return self._device
 
@@ -88,7 +92,13 @@ class Sam2Network(MaskNetwork):
         return EncodedCrop(box, frame_size, rgb, session)
 
     def segment(
-        self, crop: EncodedCrop, mask: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[Any] = ()
+        self,
+        crop: EncodedCrop,
+        mask: ProbMap,
+        clicks: Sequence[Click] = (),
+        memory: Sequence[Any] = (),
+        *,
+        steady: bool = False,
     ) -> ProbMap:
         """Arguments as for :meth:`MaskNetwork.segment`. The *mask* and *clicks* only count without *memory*."""
         if memory:
