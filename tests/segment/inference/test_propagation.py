@@ -6,7 +6,8 @@ from states import SHAPE, frame_state, moving, square
 
 from gsanet.runtime.interface import untimed
 from gsanet.segment.inference.follower import ObjectFollower
-from gsanet.segment.inference.propagation import propagate, propagate_without_delay
+from gsanet.segment.inference.online import propagate_online
+from gsanet.segment.inference.propagation import propagate
 
 SPEED = 1
 
@@ -110,7 +111,7 @@ def test_frames_before_an_error_are_kept():
 
 def test_corrections_of_past_key_frames_when_no_frame_may_wait():
     def run_live(frames):
-        return propagate_without_delay(frames, follower, image_of, untimed)
+        return propagate_online(frames, follower, image_of, untimed)
 
     follower, read = WholeSquare(), []
     frames = run_live(read.append(frame) or frame for frame in clip(9, cuts=(0, 6)))
@@ -118,5 +119,6 @@ def test_corrections_of_past_key_frames_when_no_frame_may_wait():
         assert len(read) == index + 1
         np.testing.assert_array_equal(maps[0] > 0.5, square(4 + SPEED * index) > 0.5)
     assert follower.frames == [0, 4, 6, 8]
+    assert follower.changes == 4 * ["shot"], "the first key frame with motion starts anew"
     assert len(list(run_live(clip(9, interval=1)))) == 9
     assert follower.frames[4:] == [*range(9)]

@@ -4,12 +4,19 @@ import cv2
 import numpy as np
 import pytest
 from follow_network import Network, overlap
+from states import frame_state
 
 from gsanet import Segmenter, open_clip
+from gsanet.runtime.interface import untimed
+from gsanet.segment.inference.follower import ObjectFollower
+from gsanet.segment.inference.frames import FlowLink
+from gsanet.segment.inference.online import propagate_online
+from gsanet.segment.inference.propagation import propagate
 from gsanet.segment.inference.whole_objects import is_uncertain, whole_objects
+from gsanet.video.resize import resize
 
 SIZE = (240, 400)
-OBJECT, OTHER = np.s_[60:140, 220:300], np.s_[60:140, 300:340]
+OBJECT, OTHER = np.s_[60:140, 220:300], np.s_[60:140, 330:370]
 
 
 def filled(place, probability=1.0):
@@ -26,6 +33,8 @@ class Colors(Network):
         return np.dstack([colors, colors])
 
     def segment(self, crop, mask, clicks=(), memory=(), steady=False):
+        if not clicks:
+            return super().segment(crop, mask)
         channel = crop.rgb.argmax(2)
         colors = {(channel[crop.move(click).pixel(mask.shape)], click.on_object) for click in clicks}
         assert colors == {(1, True), (0, False)} or colors == {(1, True), (0, False), (2, False)}
@@ -37,15 +46,20 @@ def scene(*, with_object=True):
 
 
 def test_outlines_and_thin_parts_are_no_uncertain_regions():
-    assert not is_uncertain(cv2.blur(filled(OBJECT) + filled(np.s_[140:240, 250:256], 0.5), (5, 5)))
-    assert not is_uncertain(filled(OBJECT, 0))
-    assert is_uncertain(filled(OBJECT) + filled(OTHER, 0.5))
+    assert not is_uncertain([cv2.blur(filled(OBJECT) + filled(np.s_[140:240, 250:256], 0.5), (5, 5))])
+    assert not is_uncertain([filled(OBJECT, 0)])
+
+
+def test_most_frames_must_be_uncertain():
+    clear, uncertain = filled(OBJECT), filled(OBJECT) + filled(OTHER, 0.5)
+    assert is_uncertain([clear, uncertain, uncertain])
+    assert not is_uncertain([clear, uncertain])
 
 
 def test_parts_in_several_frames_add_up_and_a_mistake_in_one_does_not():
     parts = [np.s_[60:100, 220:300], np.s_[100:140, 220:300], np.s_[60:140, 220:260], np.s_[60:140, 260:300]]
     found = [filled(part, 0.8) for part in parts]
-    found[1][OTHER] = 0.6
+    found[1][OTHER] = 0.4
     maps = whole_objects(Colors(), [scene()] * 4, found)
     assert min(overlap(probability > 0.5, filled(OBJECT) > 0) for probability in maps) > 0.95
 
@@ -54,6 +68,19 @@ def test_a_frame_without_the_object_stays_empty():
     found = [filled(OTHER, 0.3), *[filled(OBJECT, 0.7)] * 3]
     maps = whole_objects(Colors(), [scene(with_object=False), *[scene()] * 3], found)
     assert [probability.any() for probability in maps] == [False, True, True, True]
+
+
+@pytest.mark.parametrize("online", [False, True])
+def test_a_shot_starts_with_the_whole_object(online):
+    link = FlowLink(*[np.zeros((*SIZE, 2), np.float32), np.ones(SIZE, np.float32)] * 2)
+    frames = [frame_state(t, link if t else None, found=filled(np.s_[70:130, 220:280], 0.8)) for t in range(4)]
+    follower = ObjectFollower(Colors())
+    if online:
+        results = propagate_online(frames, follower, lambda info: scene(), untimed)
+    else:
+        results = propagate(frames, follower, image_of=lambda info: scene())
+    _, *overlaps = (overlap(resize(maps[0], SIZE) > 0.5, filled(OBJECT) > 0) for _, maps in results)
+    assert min(overlaps) > 0.9
 
 
 @pytest.mark.process

@@ -17,8 +17,9 @@ from gsanet.segment.inference.flow_source import compute_flow, open_flow_source
 from gsanet.segment.inference.frames import FlowLink, FrameInfo, FrameState
 from gsanet.segment.inference.large_frames import queue_size, reread_images
 from gsanet.segment.inference.links import FlowLinker
+from gsanet.segment.inference.online import propagate_online
 from gsanet.segment.inference.predictor import FramePredictor
-from gsanet.segment.inference.propagation import propagate, propagate_without_delay
+from gsanet.segment.inference.propagation import propagate
 from gsanet.segment.inference.references import ReferenceBank, assign_references, build_reference_bank
 from gsanet.segment.inference.refinement import load_refinement_network, make_follower
 from gsanet.segment.inference.smoothing import LOOKAHEAD, smooth_over_time
@@ -210,7 +211,7 @@ class Pipeline:
                 return np.zeros((0, 0, 3), np.uint8) if image is None else image
 
             if options.online:
-                followed = propagate_without_delay(frames, follower, image_of, timer)
+                followed = propagate_online(frames, follower, image_of, timer)
             else:
                 # Large images are read in frame order, so no frame between key frames can be looked at again.
                 overlap = 0 if refiner is not None and self._reread_images else options.keyframe_overlap

@@ -15,8 +15,6 @@ from types import MappingProxyType
 
 import numpy as np
 
-from gsanet.flow.resize import resize_flow
-from gsanet.flow.warping import warp
 from gsanet.runtime.interface import Timer, untimed
 from gsanet.segment.inference.agreement import agree_on_object
 from gsanet.segment.inference.follower import START_KEYFRAMES, ObjectFollower
@@ -38,7 +36,7 @@ from gsanet.segment.inference.whole_objects import is_uncertain, whole_objects
 from gsanet.utils.masks import THRESHOLD
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.clip import Frame
-from gsanet.video.resize import limit_size, resize
+from gsanet.video.resize import limit_size
 
 INTERVAL = 2
 """Distance of the key frames without the first network."""
@@ -49,7 +47,7 @@ FLOW_SIZE = 448
 _QUIET = 0.965
 """Minimum mean confidence of the flow in a quiet scene. Videos of fast sports have up to 0.95."""
 
-_MAX_IMAGE_SIDE = 2560
+MAX_IMAGE_SIDE = 2560
 """Of the images of the first key frames, which are in memory together. No crop of the network needs more."""
 
 ImageOf = Callable[[FrameInfo], ImageArray]
@@ -136,11 +134,11 @@ def propagate(
 def _segment_start(group: Sequence[KeyframeInterval], follower: ObjectFollower, image_of: ImageOf) -> list[Maps]:
     """Maps (1,h,w) of the first key frames of a shot. They decide together what the object is."""
     keyframes = [interval.keyframe for interval in group]
-    images = [limit_size(image_of(frame.info), _MAX_IMAGE_SIDE) for frame in keyframes]
+    images = [limit_size(image_of(frame.info), MAX_IMAGE_SIDE) for frame in keyframes]
     forward = [total_forward_flow(interval.links) for interval in group[1:]]
     found = [frame.found for frame in keyframes if frame.found is not None]  # the last frame of a shot may have none
-    if 2 * sum(map(is_uncertain, found)) > len(found):
-        found = [*whole_objects(follower.network.for_clicks, images[: len(found)], found)]
+    if is_uncertain(found):
+        found = [*whole_objects(follower.network, images[: len(found)], found)]
         segmented = [follower.start_with(images[0], found[0])]
     else:
         found = agree_on_object(found, [total_backward_flow(interval.links) for interval in group[1:]], forward)
@@ -154,31 +152,6 @@ def _segment_start(group: Sequence[KeyframeInterval], follower: ObjectFollower, 
         later, _ = forward[number].warp(segmented[number + 1][0])
         segmented[number] = follower.revise(number, segmented[number][0], later)[None]
     return segmented
-
-
-def propagate_without_delay(
-    frames: Iterable[FrameState], follower: Follower, image_of: ImageOf, timer: Timer
-) -> Iterator[tuple[FrameState, Maps]]:
-    """Like :func:`propagate`, but no frame waits, and the first network has run on all of them.
-
-    The correction of a key frame, the difference between both networks, moves with the object to the frames after it.
-    """
-    maps = correction = np.zeros((0, 0, 0), np.float32)
-    links: list[FlowLink] = []
-    for frame in frames:
-        links = [] if frame.link is None else [*links, frame.link]
-        assert frame.found is not None
-        found = frame.found
-        if frame.is_keyframe or not links:
-            with timer("refine"):
-                maps = follow(follower, frame, image_of(frame.info), maps, links)
-            correction, links = maps[0] - resize(found, (maps.shape[1], maps.shape[2])), []
-            yield frame, maps
-        else:
-            size = (correction.shape[0], correction.shape[1])
-            correction = warp(correction, resize_flow(links[-1].backward_flow, size))
-            correction *= resize(links[-1].backward_confidence, size)
-            yield frame, np.clip(resize(found, size) + correction, 0, 1)[None]
 
 
 def follow(follower: Follower, frame: FrameState, image: ImageArray, last: Maps, links: Sequence[FlowLink]) -> Maps:

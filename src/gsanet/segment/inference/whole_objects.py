@@ -13,7 +13,7 @@ import numpy as np
 from gsanet.data.prompts import less_certain
 from gsanet.segment.inference.crops import paste_crop
 from gsanet.segment.inference.mask_network import Click, EncodedCrop, MaskNetwork, box_around
-from gsanet.utils.masks import distance_to, object_mask, wide_parts
+from gsanet.utils.masks import THRESHOLD, distance_to, object_mask, wide_parts
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize
@@ -46,16 +46,17 @@ _CLICKS = 16, 4
 """Number of clicks on the object, and beside it."""
 
 
-def is_uncertain(found: ProbMap) -> bool:
-    """Whether wide regions of the first network's map (h,w) are neither object nor background."""
-    possible = found > _CERTAIN
-    uncertain = wide_parts(possible & (found < 1 - _CERTAIN), _MIN_WIDTH)
-    return bool(uncertain.sum() > _MAX_UNCERTAIN * possible.sum())
+def is_uncertain(found: Sequence[ProbMap]) -> bool:
+    """Whether most maps (h,w) of the first network have wide regions that are neither object nor background."""
+    areas = [wide_parts((own > _CERTAIN) & (own < 1 - _CERTAIN), _MIN_WIDTH).sum() for own in found]
+    uncertain = [area > _MAX_UNCERTAIN * (own > _CERTAIN).sum() for area, own in zip(areas, found, strict=True)]
+    return 2 * sum(map(bool, uncertain)) > len(found)
 
 
 def whole_objects(network: MaskNetwork, images: Sequence[ImageArray], found: Sequence[ProbMap]) -> Maps:
     """Maps (T,h,w) of the object of which the first network has *found* parts (h,w) in T *images* (H,W,3)."""
-    box = box_around(found, (), (images[0].shape[0], images[0].shape[1]))
+    network, possible = network.for_clicks, [(own > _CERTAIN).astype(np.float32) for own in found]
+    box = box_around(possible, (), (images[0].shape[0], images[0].shape[1]))
     crops = [network.encode(image, box, _SIDE) for image in images]
     maps = np.stack(found)
     for _ in range(_ROUNDS):
@@ -82,7 +83,7 @@ def _share_between_similar_patches(crops: Sequence[EncodedCrop], found: Maps) ->
     keys = (features / np.linalg.norm(features, axis=-1, keepdims=True)).reshape(-1, channels)
     weights = np.exp(_SHARPNESS * (keys @ keys.T - 1))
     values = np.stack([resize(crop.take(own), (height, width)) for crop, own in zip(crops, found, strict=True)])
-    mean = weights @ values.ravel() / weights.sum(1)
+    mean = weights @ np.minimum(values.ravel(), THRESHOLD) / weights.sum(1)  # or one certain part would be the object
     level = max(float(np.median(mean[mean >= mean.max() / 2])), _CERTAIN)
     shared: Maps = np.minimum(mean / level, 1).reshape(count, height, width)
     return shared
