@@ -18,7 +18,7 @@ import numpy as np
 import pytest
 import torch
 
-from gsanet import open_clip
+from gsanet import open_clip, sample_clip
 from gsanet.data.layout import sequences
 from gsanet.model import VARIANTS, GSANet
 from gsanet.runtime.onnx.session import new_session
@@ -288,6 +288,16 @@ def test_scores_of_changed_videos(tmp_path, tiny_weights, script, summary):
     name = next(video.name for video in sequences(videos))
     lines = run(script, videos, "--sequences", name, "--model", tiny_weights, "--refine", "none")
     assert lines[0].startswith(name) and lines[1].startswith(summary) and len(lines) == 2
+
+
+@pytest.mark.process
+def test_scores_of_parts_of_clips(tmp_path):
+    clip = Path(shutil.copy(sample_clip(), tmp_path))
+    (labels := tmp_path / clip.stem).mkdir()
+    for index in range(4):
+        write_mask(labels / f"{index:05d}.png", np.ones((9, 16), bool))
+    row, total = run("starts.py", tmp_path, tmp_path, "--quality", "fast")
+    assert len(row.split()) == 3 and total.startswith("2 parts: mean J")
 
 
 def test_scores_of_images(tmp_path, tiny_weights):

@@ -50,8 +50,13 @@ def test_outlines_and_thin_parts_are_no_uncertain_regions():
     assert not is_uncertain([filled(OBJECT, 0)])
 
 
+def test_small_uncertain_regions_do_not_count():
+    assert not is_uncertain([filled(OTHER, 0.5)])
+    assert not is_uncertain([filled(OBJECT, 0.5) + filled(np.s_[:, :200])])
+
+
 def test_most_frames_must_be_uncertain():
-    clear, uncertain = filled(OBJECT), filled(OBJECT) + filled(OTHER, 0.5)
+    clear, uncertain = filled(OBJECT), filled(OBJECT, 0.5)
     assert is_uncertain([clear, uncertain, uncertain])
     assert not is_uncertain([clear, uncertain])
 
@@ -73,7 +78,7 @@ def test_a_frame_without_the_object_stays_empty():
 @pytest.mark.parametrize("online", [False, True])
 def test_a_shot_starts_with_the_whole_object(online):
     link = FlowLink(*[np.zeros((*SIZE, 2), np.float32), np.ones(SIZE, np.float32)] * 2)
-    frames = [frame_state(t, link if t else None, found=filled(np.s_[70:130, 220:280], 0.8)) for t in range(4)]
+    frames = [frame_state(t, link if t else None, found=filled(np.s_[60:140, 220:286], 0.8)) for t in range(4)]
     follower = ObjectFollower(Colors())
     if online:
         results = propagate_online(frames, follower, lambda info: scene(), untimed)

@@ -138,7 +138,7 @@ def _segment_start(group: Sequence[KeyframeInterval], follower: ObjectFollower, 
     forward = [total_forward_flow(interval.links) for interval in group[1:]]
     found = [frame.found for frame in keyframes if frame.found is not None]  # the last frame of a shot may have none
     if is_uncertain(found):
-        found = [*whole_objects(follower.network, images[: len(found)], found)]
+        found = whole_objects(follower.network, images[: len(found)], found)
         segmented = [follower.start_with(images[0], found[0])]
     else:
         found = agree_on_object(found, [total_backward_flow(interval.links) for interval in group[1:]], forward)
