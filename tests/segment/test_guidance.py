@@ -230,3 +230,11 @@ def test_a_later_mask_holds_in_a_stream_also_in_a_repeated_frame(frames):
 def test_a_trimmed_clip_keeps_the_names_of_its_frames(frames):
     clip = open_clip(frames, start=2 / 24, every=2)
     assert [clip.index_of(name) for name in ("00002", "4", "00005", "x")] == [0, 1, None, None]
+
+
+@pytest.mark.parametrize(("time", "length"), [("", 45), ("@0.25", 39)])
+def test_a_point_corrects_what_all_later_frames_show(frames, monkeypatch, time, length):
+    lengths = []
+    monkeypatch.setattr(guidance, "run_pipeline", lambda p: lengths.append(p.clip.length) or find_too_much(p.clip))
+    masks_of(np.tile(frames, (5, 1, 1, 1)), exclude=f"135,80{time}")
+    assert lengths == [length]

@@ -105,8 +105,8 @@ def _follow(
         with_hint = [index for index, shown in points.items() if any(on_object for _, on_object in shown)]
         first = min(with_hint or points)
         (frame,) = clip.frames_at([first])
-        window = TrimmedClip(clip, TimeRange(frame.time, frame.time + 1))
-        with closing(run_pipeline(open_pipeline(window, without_points))) as results:
+        rest = TrimmedClip(clip, TimeRange(frame.time)) if first else clip
+        with closing(run_pipeline(open_pipeline(rest, without_points))) as results:
             found = next(results)
         mask = _segment_points(network, frame.image, points.pop(first), found)
         if not mask.any():
