@@ -110,7 +110,7 @@ class Options:
     """Skip the networks for frames whose masks follow from those around them: up to three times as fast where little
     happens.
 
-    With ``online``, only the second network skips frames (:mod:`gsanet.segment.inference.propagation`)."""
+    With ``online``, only the second network skips frames (:mod:`gsanet.segment.inference.online`)."""
     keyframe_interval: Annotated[int, Field(ge=2, le=32)] = 4
     """Every N-th frame is a key frame: the networks always run on it.
 
