@@ -87,6 +87,13 @@ def test_what_both_networks_find_in_front_of_the_object_joins_it(place, certaint
     assert overlap(mask, (whole if joins else first)[0] > 0) > 0.95
 
 
+def test_a_speck_beside_the_object_holds_nothing():
+    first, whole = square(20), square(20)
+    first[:, 46, 70], whole[:, 38:54, 52:68] = 1, 1
+    _, mask = follow(ObjectFollower(Stubborn(first)), first, whole)
+    assert overlap(mask, square(20)[0] > 0) > 0.95
+
+
 def test_the_memory_forgets_frames_without_the_held_object():
     first, whole = square(20), square(20)
     first[:, 40:52, 30:42] = 0

@@ -6,8 +6,9 @@ If they lie still in the first frame, the memory takes them for background. They
 import cv2
 import numpy as np
 
+from gsanet.segment.inference.cleaning import remove_specks
 from gsanet.segment.inference.mask_network import EncodedCrop, MaskNetwork
-from gsanet.utils.masks import object_mask, wide_parts
+from gsanet.utils.masks import THRESHOLD, object_mask, wide_parts
 from gsanet.utils.types import ProbMap
 
 _FOUND = 0.7
@@ -26,11 +27,13 @@ _MIN_AREA, _MAX_AREA = 0.03, 0.5
 def with_held_objects(network: MaskNetwork, crop: EncodedCrop, probability: ProbMap, found: ProbMap) -> ProbMap | None:
     """Map (h,w) of the object with what both networks find inside its convex hull. None if there is nothing new.
 
+    A thing that lies mostly outside the hull is a neighbor.
+
     Args:
         probability: map of the object in the *crop*, (h,w).
         found: what the first network finds in the crop, (h,w).
     """
-    mask = object_mask(probability)
+    mask = object_mask(remove_specks(probability, THRESHOLD))  # a speck would widen the hull
     if not (area := np.count_nonzero(mask)):
         return None
     corners = cv2.convexHull(cv2.findNonZero(mask.view(np.uint8)))
@@ -39,5 +42,6 @@ def with_held_objects(network: MaskNetwork, crop: EncodedCrop, probability: Prob
     if np.count_nonzero(held) < _MIN_AREA * area:
         return None
     whole = network.segment(crop, np.maximum(probability, found))
-    is_small = np.count_nonzero(object_mask(whole) & ~mask) <= _MAX_AREA * area
-    return whole if is_small and whole[held].mean() >= _CONFIRMED else None
+    added = object_mask(whole) & ~mask
+    is_held = np.count_nonzero(added) <= min(_MAX_AREA * area, 2 * np.count_nonzero(added & hull))
+    return whole if is_held and whole[held].mean() >= _CONFIRMED else None
