@@ -25,6 +25,15 @@ def iou_at_least(a: NDArray[np.bool_], b: NDArray[np.bool_], overlap: float) -> 
     return union == 0 or int(np.count_nonzero(a & b)) >= overlap * union
 
 
+CERTAIN = 0.1
+"""Maximum difference of a certain probability from 0 or 1."""
+
+
+def uncertain_pixels(probability: NDArray[np.float32]) -> NDArray[np.bool_]:
+    """Pixels of maps (...,h,w) that are neither object nor background."""
+    return (probability > CERTAIN) & (probability < 1 - CERTAIN)
+
+
 def distance_to(mask: NDArray[np.bool_]) -> NDArray[np.float32]:
     """Distance of each pixel to the nearest pixel of *mask* (h,w)."""
     import cv2

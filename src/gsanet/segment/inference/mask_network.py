@@ -137,7 +137,7 @@ class MaskNetwork:
         return new_session(str(file), str(file), thread_count()) if file and file.is_file() else self._session
 
     @property
-    def for_clicks(self) -> "MaskNetwork":
+    def click_network(self) -> "MaskNetwork":
         """The network that segments without a memory."""
         return self
 

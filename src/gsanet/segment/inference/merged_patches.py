@@ -9,13 +9,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.model.input_size import REFINER_MULTIPLE
+from gsanet.utils.masks import uncertain_pixels
 from gsanet.utils.types import Maps
 
 MergedPatches = NDArray[np.int64]
 """Numbers of the patches that share a token, (n,4). A patch with a token of its own is repeated."""
-
-_CERTAIN = 0.1
-"""Maximum difference of a certain probability from 0 or 1."""
 
 _PATCH = REFINER_MULTIPLE // 2
 
@@ -31,7 +29,7 @@ def merge_patches(maps: Maps) -> MergedPatches:
     Half a patch around it, they must be certain, too. Otherwise thin objects lose up to two points of J.
     """
     height, width = maps.shape[1] // REFINER_MULTIPLE, maps.shape[2] // REFINER_MULTIPLE
-    uncertain = ((maps > _CERTAIN) & (maps < 1 - _CERTAIN)).any(0).view(np.uint8)
+    uncertain = uncertain_pixels(maps).any(0).view(np.uint8)
     uncertain = cv2.dilate(uncertain, np.ones((_PATCH + 1, _PATCH + 1), np.uint8))
     is_single = uncertain.reshape(height, REFINER_MULTIPLE, width, REFINER_MULTIPLE).any((1, 3)).ravel()
     squares = np.arange(4 * height * width).reshape(height, 2, width, 2).transpose(0, 2, 1, 3).reshape(-1, 4)

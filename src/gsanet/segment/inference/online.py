@@ -29,7 +29,7 @@ def propagate_online(
     for frame in frames:
         assert frame.found is not None
         if frame.link is None:
-            links, shot = [], _Shot(follower)
+            links, shot = [], _ShotSegmenter(follower)
         else:
             links.append(frame.link)
         if frame.is_keyframe or not links:
@@ -44,7 +44,7 @@ def propagate_online(
             yield frame, np.clip(resize(frame.found, size) + correction, 0, 1)[None]
 
 
-class _Shot:
+class _ShotSegmenter:
     """Segments the key frames of one shot.
 
     Its first frame shows no motion, so the next key frame with an object starts anew. If the first network is

@@ -67,7 +67,7 @@ class Sam2Network(MaskNetwork):
             ) from None
 
     @property
-    def for_clicks(self) -> MaskNetwork:
+    def click_network(self) -> MaskNetwork:
         return self._first
 
     @property

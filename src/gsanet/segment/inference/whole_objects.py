@@ -12,13 +12,10 @@ import numpy as np
 
 from gsanet.data.prompts import less_certain
 from gsanet.segment.inference.mask_network import FULL_FRAME, Click, EncodedCrop, MaskNetwork
-from gsanet.utils.masks import THRESHOLD, distance_to, object_mask, wide_parts
+from gsanet.utils.masks import CERTAIN, THRESHOLD, distance_to, object_mask, uncertain_pixels, wide_parts
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize
-
-_CERTAIN = 0.1
-"""Maximum difference of a certain probability from 0 or 1."""
 
 _MIN_WIDTH = 0.03
 """Of an uncertain region, relative to the frame. Outlines and thin parts are always uncertain."""
@@ -50,14 +47,13 @@ def is_uncertain(found: Sequence[ProbMap]) -> bool:
 
 
 def _has_uncertain_regions(found: ProbMap) -> bool:
-    possible = found > _CERTAIN
-    uncertain = wide_parts(possible & (found < 1 - _CERTAIN), _MIN_WIDTH)
-    return bool(uncertain.mean() > max(_SHARE_OF_FRAME, _SHARE_OF_FOUND * possible.mean()))
+    uncertain = wide_parts(uncertain_pixels(found), _MIN_WIDTH)
+    return bool(uncertain.mean() > max(_SHARE_OF_FRAME, _SHARE_OF_FOUND * (found > CERTAIN).mean()))
 
 
 def whole_objects(network: MaskNetwork, images: Sequence[ImageArray], found: Sequence[ProbMap]) -> list[ProbMap]:
     """Map (h,w) of the object in each image (H,W,3), from the parts that the first network has *found* (h,w)."""
-    network, size = network.for_clicks, (found[0].shape[0], found[0].shape[1])
+    network, size = network.click_network, (found[0].shape[0], found[0].shape[1])
     crops = [network.encode(image, FULL_FRAME, _SIDE) for image in images]
     for _ in range(_ROUNDS):
         shared = _share_between_similar_patches(crops, found)
@@ -74,7 +70,7 @@ def _share_between_similar_patches(crops: Sequence[EncodedCrop], found: Sequence
     # Without the limit, one certain part would become the object.
     values = np.minimum([resize(probability, (height, width)) for probability in found], THRESHOLD)
     mean = weights @ values.ravel() / weights.sum(1)
-    level = max(float(np.median(mean[mean >= mean.max() / 2])), _CERTAIN)
+    level = max(float(np.median(mean[mean >= mean.max() / 2])), CERTAIN)
     shared: Maps = np.minimum(mean / level, 1).reshape(count, height, width)
     return shared
 
