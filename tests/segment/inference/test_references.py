@@ -142,4 +142,4 @@ def test_single_image_is_its_own_reference(tiny_runtime, tiny_frames):
     single = Segmenter(tiny_runtime)
     (offline,) = single.stream(tiny_frames[:1])
     (online,) = single.stream(tiny_frames[:1], online=True)
-    np.testing.assert_array_equal(offline.probability, online.probability)
+    np.testing.assert_allclose(offline.probability, online.probability, atol=1e-6)  # threads change the rounding
