@@ -41,6 +41,24 @@ def distance_to(mask: NDArray[np.bool_]) -> NDArray[np.float32]:
     return cv2.distanceTransform((~mask).view("uint8"), cv2.DIST_L2, cv2.DIST_MASK_5)
 
 
+def large_components(mask: NDArray[np.bool_], min_area: float) -> list[NDArray[np.bool_]]:
+    """The connected components of *mask* (h,w) with this area relative to the largest one, or more. Largest first."""
+    import cv2
+
+    _, labels, stats, _ = cv2.connectedComponentsWithStats(mask.view("uint8"))
+    areas = stats[1:, cv2.CC_STAT_AREA]
+    return [labels == index + 1 for index in (-areas).argsort(kind="stable") if areas[index] >= min_area * areas.max()]
+
+
+def components_with(mask: NDArray[np.bool_], pixels: NDArray[np.bool_]) -> NDArray[np.bool_]:
+    """The connected components of *mask* (h,w) that have any of the *pixels* (h,w)."""
+    import cv2
+    import numpy as np
+
+    _, labels = cv2.connectedComponents(mask.view(np.uint8))
+    return np.isin(labels, np.unique(labels[mask & pixels]))
+
+
 def wide_parts(mask: NDArray[np.bool_], width: float) -> NDArray[np.bool_]:
     """The parts of *mask* (h,w) that are at least this wide, relative to the frame."""
     import cv2

@@ -6,6 +6,7 @@ from follow_network import SIZE, Network, overlap
 
 from gsanet.segment.inference.crops import paste_crop
 from gsanet.segment.inference.follower import KnownFrame, ObjectFollower, _most_crowded
+from gsanet.utils.masks import large_components
 
 IMAGE = np.zeros((*SIZE, 3), np.uint8)
 
@@ -85,6 +86,29 @@ def test_what_both_networks_find_in_front_of_the_object_joins_it(place, certaint
     network = Stubborn(first, certainty)
     _, mask = follow(ObjectFollower(network), first, whole)
     assert overlap(mask, (whole if joins else first)[0] > 0) > 0.95
+
+
+class OneAtATime(Network):
+    """Returns the expected mask. Where it is not sure, it needs a memory that shows as many *objects*."""
+
+    def __init__(self, objects):
+        super().__init__()
+        self.objects = objects
+
+    def remember(self, crop, mask):
+        return len(large_components(mask > 0.5, 0.1))
+
+    def segment(self, crop, mask, clicks=(), memory=(), steady=False):
+        is_alone = crop.box.right - crop.box.left < 0.5
+        return super().segment(crop, mask) * (not is_alone or self.objects in memory)
+
+
+@pytest.mark.parametrize(("frames_of_both", "stays"), [(4, True), (2, False)], ids=["from the start", "recent"])
+def test_a_second_object_stays_if_older_frames_show_it(frames_of_both, stays):
+    one, both = square(20), square(20) + square(100)
+    follower = ObjectFollower(OneAtATime(objects=2))
+    masks = follow(follower, *[one] * (4 - frames_of_both), *[both] * frames_of_both, *[one] * 6)
+    assert all(overlap(mask, (both if stays else one)[0] > 0) > 0.9 for mask in masks[4:])
 
 
 def test_a_speck_beside_the_object_holds_nothing():

@@ -8,9 +8,10 @@ import cv2
 import numpy as np
 
 from gsanet.data.prompts import less_certain
-from gsanet.segment.inference.crops import paste_crop, touches_crop_edge
+from gsanet.segment.inference.crops import touches_crop_edge
 from gsanet.segment.inference.frames import FrameState
 from gsanet.segment.inference.held_objects import with_held_objects
+from gsanet.segment.inference.lost_objects import with_lost_objects
 from gsanet.segment.inference.mask_network import (
     FULL_FRAME,
     INPUT_SIDE,
@@ -21,7 +22,7 @@ from gsanet.segment.inference.mask_network import (
     MemoryFrame,
     box_around,
 )
-from gsanet.utils.masks import iou_at_least, object_mask, wide_parts
+from gsanet.utils.masks import components_with, iou_at_least, object_mask, wide_parts
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.resize import limited_size, resize
 
@@ -33,6 +34,9 @@ _MAX_SIDE = 1024
 
 _REMEMBERED = 5
 """Frames in the memory beside the given ones. They are evenly spread over the shot."""
+
+_RECENT = 2
+"""The newest frames of the memory. An object that only these show may be an error, and is not searched for."""
 
 _SAME_OBJECT = 0.3
 """Minimum intersection over union of two masks of the same object in one frame."""
@@ -108,7 +112,7 @@ class ObjectFollower:
         self._number = 0
         box = box_around([probability], (), (image.shape[0], image.shape[1]))
         crop = self.network.encode(image, box, self.input_side)
-        return self._remember(crop, crop.take(probability)[None])
+        return self._remember(crop, _paste(crop, crop.take(probability)[None]))
 
     def _forget(self) -> None:
         self._others.clear()
@@ -151,7 +155,8 @@ class ObjectFollower:
         """
         if not (self._given or self._others[0] or object_mask(expected).any()):
             return expected
-        return _paste(*self._segment(image, less_certain(expected), expected, is_keyframe=False))
+        maps = _paste(*self._segment(image, less_certain(expected), expected, is_keyframe=False))
+        return self._with_lost_objects(image, maps, expected)
 
     def revise(self, number: int, probability: ProbMap, later: ProbMap) -> ProbMap:
         """Segments one of the first frames of the shot again, with the frames after it in the memory, if there are any.
@@ -177,9 +182,7 @@ class ObjectFollower:
             return probability  # the later frames have lost the object
         if number in frames:
             frames[number] = self.network.remember(crop, in_crop)
-        revised = np.zeros_like(probability)
-        paste_crop(revised, in_crop, crop.box)
-        return revised
+        return crop.paste(in_crop, probability.shape)
 
     def _segment_keyframe(
         self, image: ImageArray, expected: Maps, last: Maps | None = None, found: ProbMap | None = None
@@ -191,7 +194,14 @@ class ObjectFollower:
             if whole is not None:
                 self._others.clear()  # these frames lack the new part
                 maps = whole[None]
-        return self._remember(crop, maps)
+        return self._remember(crop, self._with_lost_objects(image, _paste(crop, maps), last))
+
+    def _with_lost_objects(self, image: ImageArray, maps: Maps, last: Maps | None) -> Maps:
+        """The *maps* (K,h,w) of a frame, with the objects of the *last* one that older frames show, too."""
+        older = [*self._others[0].values()][:-_RECENT]
+        if self._given or last is None or not older:
+            return maps
+        return with_lost_objects(self.network, image, maps[0], last[0], older, self.input_side)[None]
 
     def _segment(
         self, image: ImageArray, expected: Maps, last: Maps | None, *, is_keyframe: bool
@@ -230,8 +240,7 @@ class ObjectFollower:
         if not iou_at_least(object_mask(found), object_mask(last), _SAME_OBJECT):
             return less_certain(last)
         # The first network may also find neighbors of the object that the user has shown.
-        _, parts = cv2.connectedComponents(object_mask(found).view(np.uint8))
-        is_neighbor = (parts > 0) & ~np.isin(parts, parts[object_mask(last)])
+        is_neighbor = object_mask(found) & ~components_with(object_mask(found), object_mask(last))
         is_missing = wide_parts(object_mask(last) & ~object_mask(found), _MIN_ADDED_WIDTH)  # the user may have added it
         return less_certain(np.float32(0.5) * (np.where(is_neighbor | is_missing, last, found) + last))
 
@@ -246,26 +255,22 @@ class ObjectFollower:
         return float(np.count_nonzero(mask & other) < _MIN_SHARE * np.count_nonzero(other))
 
     def _remember(self, crop: EncodedCrop, maps: Maps) -> Maps:
-        """Adds a key frame to the memory of each object that is certain in it. Returns the maps of the full frame."""
+        """Adds a key frame to the memory of each object that is certain in it. Returns its *maps* (K,h,w)."""
         if self._number < START_KEYFRAMES:
             self._start[self._number] = crop
-        for number, probability in enumerate(maps):
+        for number, probability in enumerate(map(crop.take, maps)):
             if _certainty(probability) >= _MIN_CERTAINTY:
                 frames = self._others[number]
                 frames[self._number] = self.network.remember(crop, probability)
                 if len(frames) > _REMEMBERED:
                     del frames[_most_crowded(list(frames))]
-        in_frame = _paste(crop, maps)
-        self._last_maps = tuple(in_frame)
-        return in_frame
+        self._last_maps = tuple(maps)
+        return maps
 
 
 def _paste(crop: EncodedCrop, maps: Maps) -> Maps:
     """The *maps* (K,h,w) of a crop as maps of the full frame."""
-    in_frame = np.zeros((len(maps), *limited_size(crop.frame_size, _MAX_SIDE)), np.float32)
-    for full_frame, probability in zip(in_frame, maps, strict=True):
-        paste_crop(full_frame, probability, crop.box)
-    return in_frame
+    return np.stack([crop.paste(probability, limited_size(crop.frame_size, _MAX_SIDE)) for probability in maps])
 
 
 def _certainty(probability: ProbMap) -> float:

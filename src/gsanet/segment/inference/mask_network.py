@@ -85,6 +85,12 @@ class EncodedCrop(NamedTuple):
         rows, columns = self.box.pixels((full_frame.shape[0], full_frame.shape[1]))
         return resize(full_frame[rows, columns], (self.rgb.shape[0], self.rgb.shape[1]))
 
+    def paste(self, in_crop: ProbMap, size: tuple[int, int]) -> ProbMap:
+        """A map of the crop as one of the full frame, with *size* (h,w). It is 0 outside the crop."""
+        full_frame = np.zeros(size, np.float32)
+        paste_crop(full_frame, in_crop, self.box)
+        return full_frame
+
     def move(self, click: Click) -> Click:
         """A click in pixels of the frame, in those of the crop."""
         rows, columns = self.box.pixels(self.frame_size)

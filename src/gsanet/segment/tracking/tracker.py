@@ -13,12 +13,11 @@ import cv2
 import numpy as np
 
 from gsanet.flow.warping import warp_labels
-from gsanet.segment.inference.crops import paste_crop
 from gsanet.segment.inference.follower import separate_objects
 from gsanet.segment.inference.frames import FlowLink
 from gsanet.segment.inference.mask_network import MARGIN, EncodedCrop, MaskNetwork, box_around
 from gsanet.segment.result import Ids, nearest_label
-from gsanet.utils.masks import THRESHOLD
+from gsanet.utils.masks import THRESHOLD, distance_to, large_components
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import limit_size, limited_size, resize, resize_mask
@@ -245,9 +244,8 @@ class Tracker:
                 for frame in self._shot.memory
                 if frame.crop is not None
             ]
-            maps[id] = np.zeros(mask.shape, np.float32)
             in_crop = self._network.segment(crop, crop.take(known.astype(np.float32)), memory=memory)
-            paste_crop(maps[id], in_crop, crop.box)
+            maps[id] = crop.paste(in_crop, mask.shape)
         return maps
 
     def _encode(self, image: ImageArray, masks: Iterable[Mask]) -> EncodedCrop:
@@ -260,15 +258,9 @@ def _components(mask: Mask, size: tuple[int, int]) -> list[Mask]:
     small = resize_mask(mask, size)
     if not small.any():  # the object is smaller than a pixel of the flow
         small = resize(mask.astype(np.float32), size) > 0
-    _, labels, stats, _ = cv2.connectedComponentsWithStats(small.view(np.uint8))
-    areas = stats[1:, cv2.CC_STAT_AREA]
-    order = np.argsort(-areas, kind="stable")
-    return [labels == index + 1 for index in order if areas[index] >= _MIN_COMPONENT * areas.max()]
+    return large_components(small, _MIN_COMPONENT)
 
 
 def _distance(component: Mask, other: Mask) -> float:
     """Distance in pixels between two masks. 0 if *other* is empty."""
-    if not other.any():
-        return 0.0
-    distances = cv2.distanceTransform((~other).view(np.uint8), cv2.DIST_L2, cv2.DIST_MASK_3)
-    return float(distances[component].min())
+    return float(distance_to(other)[component].min()) if other.any() else 0.0
