@@ -110,7 +110,7 @@ class Options:
     """Skip the networks for frames whose masks follow from those around them: up to three times as fast where little
     happens.
 
-    With ``online``, only the second network skips frames (:mod:`gsanet.segment.inference.online`)."""
+    With ``online``, this needs the second network (:mod:`gsanet.segment.inference.online`)."""
     keyframe_interval: Annotated[int, Field(ge=2, le=32)] = 4
     """Every N-th frame is a key frame: the networks always run on it.
 
@@ -118,9 +118,10 @@ class Options:
     keyframe_overlap: Annotated[float, Field(ge=0, le=1)] = 0.85
     """Minimum overlap of the masks that follow from the key frames before and after. Less is faster.
 
-    It is their intersection over union. With 1 the second network runs on nearly every frame."""
+    It is their intersection over union. With ``online``, it is the part of the object in which the flow from the last
+    mask is reliable. With 1 the second network runs on nearly every frame."""
     smooth: bool = True
-    """Average each mask with those of neighboring frames, along the motion: steadier with --refine none and --online.
+    """Average each mask with those of neighboring frames, along the motion: steadier with --refine none.
 
     See :mod:`gsanet.segment.inference.smoothing`."""
     clean: bool = True
@@ -251,8 +252,8 @@ class Options:
 
     @property
     def sparse(self) -> bool:
-        """Whether the network may skip frames whose masks are warped from key frames."""
-        return self.keyframes and not self.online
+        """Whether the networks may skip frames whose masks are warped from key frames."""
+        return self.keyframes and (self.refine is not None or not self.online)
 
     @property
     def choice(self) -> ObjectChoice | None:

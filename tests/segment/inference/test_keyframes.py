@@ -236,7 +236,7 @@ def test_slots_and_batches_change_no_mask(red_segmenter):
             np.testing.assert_array_equal(first, second)
 
 
-def test_no_frames_are_skipped_online(red_segmenter):
+def test_the_first_network_alone_skips_no_frames_online(red_segmenter):
     segmenter, network = red_segmenter
     assert not segmenter.options.change({"online": True}).sparse
     segmenter.segment(red_square(9, 1), online=True)
@@ -246,7 +246,6 @@ def test_no_frames_are_skipped_online(red_segmenter):
 def test_each_interval_and_each_shot_begin_with_a_keyframe():
     """Frames without a link to the frame before are the first of a shot."""
     frames = [SimpleNamespace(info=SimpleNamespace(index=i), link=None if i in (2, 6) else "") for i in range(2, 12)]
-    planned = list(plan_frames(frames, interval=4, skip_frames=True))
+    planned = list(plan_frames(frames, interval=4, own_references=True))
     assert [frame.info.index for frame in planned if frame.is_keyframe] == [2, 4, 6, 8]
-    assert [frame.info.index for frame in planned if frame.is_predicted] == [2, 4, 6, 8]
     assert not any(frame.is_own_reference for frame in planned)  # the clip began earlier

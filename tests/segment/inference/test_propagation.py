@@ -4,7 +4,6 @@ import numpy as np
 import pytest
 from states import SHAPE, frame_state, moving, square
 
-from gsanet.runtime.interface import untimed
 from gsanet.segment.inference.follower import ObjectFollower
 from gsanet.segment.inference.online import propagate_online
 from gsanet.segment.inference.propagation import propagate
@@ -109,16 +108,40 @@ def test_frames_before_an_error_are_kept():
         next(frames)
 
 
-def test_corrections_of_past_key_frames_when_no_frame_may_wait():
-    def run_live(frames):
-        return propagate_online(frames, follower, image_of, untimed)
+def run_online(frames, follower, overlap=0):
+    """Yields each mask. `follower.asked` gets the frames of the first network."""
+    follower.asked = []
 
+    def find(frame):
+        follower.asked.append(frame.info.index)
+        return frame.found
+
+    return (maps[0] > 0.5 for _, maps in propagate_online(frames, follower, find, image_of, overlap))
+
+
+def test_masks_follow_from_past_key_frames_when_no_frame_may_wait():
     follower, read = WholeSquare(), []
-    frames = run_live(read.append(frame) or frame for frame in clip(9, cuts=(0, 6)))
-    for index, (_, maps) in enumerate(frames):
+    for index, mask in enumerate(
+        run_online((read.append(frame) or frame for frame in clip(10, cuts=(0, 6))), follower)
+    ):
         assert len(read) == index + 1
-        np.testing.assert_array_equal(maps[0] > 0.5, square(4 + SPEED * index) > 0.5)
-    assert follower.frames == [0, 4, 6, 8]
-    assert follower.changes == 4 * ["shot"], "the first key frame with motion starts anew"
-    assert len(list(run_live(clip(9, interval=1)))) == 9
-    assert follower.frames[4:] == [*range(9)]
+        np.testing.assert_array_equal(mask, square(4 + SPEED * index) > 0.5)
+    assert follower.frames == follower.asked == [0, 1, 4, 6, 7, 8]
+    assert follower.changes == 4 * ["shot"], "the first frame with motion starts anew"
+
+
+@pytest.mark.parametrize(("overlap", "segmented"), [(0, [0, 1, 8]), (0.75, [0, 1, 5, 8])])
+def test_online_the_networks_run_where_the_flow_loses_the_object(overlap, segmented):
+    frames, follower = [*clip(9, interval=8)], WholeSquare()
+    frames[3].link.backward_confidence[:, -3:] = 0  # far from the object
+    frames[5].link.backward_confidence[square(4 + SPEED * 5) > 0] = 0.5
+    assert len([*run_online(frames, follower, overlap)]) == 9
+    assert follower.frames == follower.asked == segmented
+
+
+def test_online_an_object_is_found_in_the_frame_in_which_it_enters():
+    frames, follower = [*clip(9, interval=8)], WholeSquare()
+    for frame in frames[:3]:
+        frame.found[:] = 0
+    assert len([*run_online(frames, follower)]) == 9
+    assert follower.asked == [0, 1, 2, 3, 8]

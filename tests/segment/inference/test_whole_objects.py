@@ -7,7 +7,6 @@ from follow_network import Network, overlap
 from states import frame_state
 
 from gsanet import Segmenter, open_clip
-from gsanet.runtime.interface import untimed
 from gsanet.segment.inference.follower import ObjectFollower
 from gsanet.segment.inference.frames import FlowLink
 from gsanet.segment.inference.online import propagate_online
@@ -81,7 +80,7 @@ def test_a_shot_starts_with_the_whole_object(online):
     frames = [frame_state(t, link if t else None, found=filled(np.s_[60:140, 220:286], 0.8)) for t in range(4)]
     follower = ObjectFollower(Colors())
     if online:
-        results = propagate_online(frames, follower, lambda info: scene(), untimed)
+        results = propagate_online(frames, follower, lambda frame: frame.found, lambda info: scene())
     else:
         results = propagate(frames, follower, image_of=lambda info: scene())
     _, *overlaps = (overlap(resize(maps[0], SIZE) > 0.5, filled(OBJECT) > 0) for _, maps in results)

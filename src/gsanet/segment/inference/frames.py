@@ -72,8 +72,6 @@ class FrameState:
     """Following frames with the same image. They get the same result."""
     is_keyframe: bool = True
     """The object is segmented anew in this frame, and not warped from the frames around it."""
-    is_predicted: bool = True
-    """The first network runs on the frame, whatever the frames around it show."""
     is_own_reference: bool = False
     """The first masks do not wait until references from the whole clip are read."""
     references: References = _no_references

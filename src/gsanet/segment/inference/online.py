@@ -1,54 +1,79 @@
 """Follows the prominent object without later frames, as with a live camera."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 
+import cv2
 import numpy as np
 
-from gsanet.flow.resize import resize_flow
-from gsanet.flow.warping import warp
-from gsanet.runtime.interface import Timer
+from gsanet.runtime.interface import Timer, untimed
 from gsanet.segment.inference.follower import START_KEYFRAMES, ObjectFollower
 from gsanet.segment.inference.frame_by_frame import Follower
 from gsanet.segment.inference.frames import FlowLink, FrameState
+from gsanet.segment.inference.keyframes import total_backward_flow
 from gsanet.segment.inference.propagation import MAX_IMAGE_SIDE, ImageOf, follow
 from gsanet.segment.inference.whole_objects import is_uncertain, whole_objects
 from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.resize import limit_size, resize
 
+_AROUND = np.ones((9, 9), np.uint8)
+"""The surroundings of a pixel of the flow. A part of the object that the flow has missed shows beside its mask."""
+
 
 def propagate_online(
-    frames: Iterable[FrameState], follower: Follower, image_of: ImageOf, timer: Timer
+    frames: Iterable[FrameState],
+    follower: Follower,
+    find: Callable[[FrameState], ProbMap],
+    image_of: ImageOf,
+    overlap: float = 0,
+    timer: Timer = untimed,
 ) -> Iterator[tuple[FrameState, Maps]]:
-    """Yields each of the *frames* with its map (1,h,w) at once. The first network has run on all of them.
+    """Yields each of the *frames* with its map (1,h,w) at once.
 
-    The correction of a key frame, the difference between both networks, moves with the object to the frames after it.
+    A frame between key frames gets the last map of the networks, warped along the flow.
+
+    Args:
+        find: runs the first network on a frame.
+        overlap: minimum part of the object in which the flow is reliable. If it is smaller, the networks run.
     """
-    maps = correction = np.zeros((0, 0, 0), np.float32)
+    maps = np.zeros((0, 0, 0), np.float32)
     links: list[FlowLink] = []
     for frame in frames:
-        assert frame.found is not None
         if frame.link is None:
             links, shot = [], _ShotSegmenter(follower)
         else:
             links.append(frame.link)
-        if frame.is_keyframe or not links:
+        if frame.is_keyframe or not shot.has_object:
+            frame.found = find(frame)
             with timer("refine"):
                 maps = shot.segment(frame, image_of(frame.info), maps, links)
-            correction, links = maps[0] - resize(frame.found, (maps.shape[1], maps.shape[2])), []
-            yield frame, maps
         else:
-            size = (correction.shape[0], correction.shape[1])
-            correction = warp(correction, resize_flow(links[-1].backward_flow, size))
-            correction *= resize(links[-1].backward_confidence, size)
-            yield frame, np.clip(resize(frame.found, size) + correction, 0, 1)[None]
+            with timer("smooth"):
+                total = total_backward_flow(links)
+                warped, _ = total.warp(maps[0])
+                is_reliable = _reliable_part(warped, total.confidence) >= overlap
+            if is_reliable:
+                yield frame, warped[None]
+                continue
+            expected = np.float32(0.5) * (warped + resize(find(frame), (warped.shape[0], warped.shape[1])))
+            with timer("refine"):
+                maps = follower.segment_between(frame, image_of(frame.info), expected[None])
+        links = []
+        yield frame, maps
+
+
+def _reliable_part(probability: ProbMap, confidence: ProbMap) -> float:
+    """The part of a warped object in which the flow is reliable, from 0 to 1. Both maps may have any size."""
+    mask = object_mask(resize(probability, (confidence.shape[0], confidence.shape[1]))).view(np.uint8)
+    unreliable = float((1 - confidence)[cv2.dilate(mask, _AROUND) > 0].sum())
+    return max(0, 1 - unreliable / max(1, cv2.countNonZero(mask)))
 
 
 class _ShotSegmenter:
     """Segments the key frames of one shot.
 
-    Its first frame shows no motion, so the next key frame with an object starts anew. If the first network is
-    uncertain, a few more do, and decide with those before them.
+    Its first frame shows no motion, so the next frame with an object starts anew. If the first network is uncertain, a
+    few more key frames do, and decide with those before them.
     """
 
     def __init__(self, follower: Follower) -> None:
@@ -56,15 +81,21 @@ class _ShotSegmenter:
         self._images: list[ImageArray] = []
         self._found: list[ProbMap] = []
 
+    @property
+    def has_object(self) -> bool:
+        """Whether the first network has found an object after the first frame. Until then, each frame is segmented."""
+        return bool(self._found)
+
     def segment(self, frame: FrameState, image: ImageArray, last: Maps, links: list[FlowLink]) -> Maps:
         """The map (1,h,w) of the next key frame. Arguments as for :func:`follow`."""
         assert frame.found is not None
-        follower, is_start = self._follower, len(self._found) < START_KEYFRAMES
-        if isinstance(follower, ObjectFollower) and links and is_start and object_mask(frame.found).any():
-            self._images.append(limit_size(image, MAX_IMAGE_SIDE).copy())  # a camera may reuse its array
+        if links and len(self._found) < START_KEYFRAMES and object_mask(frame.found).any():
             self._found.append(frame.found)
-            if is_uncertain(self._found):
-                return follower.start_with(image, whole_objects(follower.network, self._images, self._found)[-1])
+            if isinstance(self._follower, ObjectFollower):
+                self._images.append(limit_size(image, MAX_IMAGE_SIDE).copy())  # a camera may reuse its array
+                if is_uncertain(self._found):
+                    whole = whole_objects(self._follower.network, self._images, self._found)
+                    return self._follower.start_with(image, whole[-1])
             if len(self._found) == 1:
                 links = []
-        return follow(follower, frame, image, last, links)
+        return follow(self._follower, frame, image, last, links)

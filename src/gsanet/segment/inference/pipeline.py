@@ -76,6 +76,8 @@ class Pipeline:
         self.views = options.views(clip.height, clip.width, runtime.config)
         exact = runtime.precision == "float32"
         self.flow_source = open_flow_source(options, clip, runtime.device, "float32" if exact else "auto")
+        self._lazy_references = options.sparse and not options.online
+        """The first key frames are their own references, so the first mask is ready 0.4 s sooner on two cores."""
         self._runtime, self._threads, self._timer = runtime, threads, timer
         pixels = clip.height * clip.width
         self.device = runtime.device
@@ -96,7 +98,7 @@ class Pipeline:
         self._predictor = FramePredictor(
             runtime,
             self.views,
-            skip_frames=options.sparse,
+            wait=options.sparse and not clip.live,
             slots=slots,
             batch=batch,
             # All threads work on the newest frame of a live clip.
@@ -112,7 +114,7 @@ class Pipeline:
             states = prefetch(states, 1)  # on a GPU, both networks then run at the same time
         with closing(states) as found:
             frames = self._follow(found)
-            if self.options.smooth and (self._refiner is None or self.options.online):
+            if self.options.smooth and self._refiner is None:
                 size = limited_size((self.clip.height, self.clip.width), self.flow_source.size)
                 frames = smooth_over_time(frames, size, 0 if self.options.online else LOOKAHEAD, self._timer)
             yield from self._results(frames, linker)
@@ -127,7 +129,7 @@ class Pipeline:
     def _find(
         self, frames: Iterable[Frame], linker: FlowLinker, keep_images: bool
     ) -> Generator[FrameState, None, None]:
-        interval = self.options.keyframe_interval if self.options.keyframes else 1
+        interval = self.options.keyframe_interval if self.options.sparse else 1
         with ExitStack() as stack:  # closed in reverse order: a stage may still read from the one before it
             states = compute_flow(
                 frames,
@@ -141,7 +143,7 @@ class Pipeline:
             if self._threads:
                 states = prefetch(states, self._queue_size, CLOSE_TIMEOUT if self.clip.live else None)
             stack.enter_context(closing(states))
-            planned = plan_frames(states, interval, skip_frames=self.options.sparse)
+            planned = plan_frames(states, interval, own_references=self._lazy_references)
             states = self._predictor.predict_frames(assign_references(planned, self.references, self.views))
             stack.enter_context(closing(states))
             yield from states
@@ -160,9 +162,9 @@ class Pipeline:
     def references(self) -> ReferenceBank:
         """Frames of the clip that show the first network what else is in it."""
         count, online = self._runtime.config.references, self.options.online
-        encode = partial(self._runtime.encode_references, single_thread=self.options.sparse)
+        encode = partial(self._runtime.encode_references, single_thread=self._lazy_references)
         return build_reference_bank(
-            self.clip, self.views, self.flow_source, count, encode, online, self.options.sparse, self._brighten
+            self.clip, self.views, self.flow_source, count, encode, online, self._lazy_references, self._brighten
         )
 
     def _results(self, frames: Iterable[FrameState], linker: FlowLinker) -> Iterator[LinkedResult]:
@@ -196,12 +198,6 @@ class Pipeline:
     def _follow(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
         """Sets the final map of each frame."""
         options, refiner = self.options, self._refiner
-        if options.online and refiner is None:  # the first network has seen all frames
-            for frame in frames:
-                assert frame.found is not None
-                frame.finish(frame.found)
-                yield frame
-            return
         timer = untimed if refiner is None else self._timer
         follower = make_follower(refiner, self._predictor.find, self.refiner_side, is_photo=self.clip.length == 1)
         with self._frame_images() as get_image:
@@ -211,7 +207,9 @@ class Pipeline:
                 return np.zeros((0, 0, 3), np.uint8) if image is None else image
 
             if options.online:
-                followed = propagate_online(frames, follower, image_of, timer)
+                followed = propagate_online(
+                    frames, follower, self._predictor.find, image_of, options.keyframe_overlap, timer
+                )
             else:
                 # Large images are read in frame order, so no frame between key frames can be looked at again.
                 overlap = 0 if refiner is not None and self._reread_images else options.keyframe_overlap
@@ -237,15 +235,14 @@ class Pipeline:
             yield timed
 
 
-def plan_frames(frames: Iterable[FrameState], interval: int, *, skip_frames: bool) -> Iterator[FrameState]:
+def plan_frames(frames: Iterable[FrameState], interval: int, *, own_references: bool) -> Iterator[FrameState]:
     """Decides what each frame needs.
 
     One frame of each interval and the first frame of each shot are key frames. They depend only on frame indices and
     shot cuts, wherever in the clip *frames* begin.
 
     Args:
-        skip_frames: the maps between key frames may be warped instead of predicted. The first frames of the clip then
-            have no references from the whole clip, so the first mask is ready 0.4 s sooner on two cores.
+        own_references: the first interval of the clip does not wait for references from the whole clip.
     """
     previous_block = -1
     starts_clip = False
@@ -253,7 +250,6 @@ def plan_frames(frames: Iterable[FrameState], interval: int, *, skip_frames: boo
         block = frame.info.index // interval
         starts_clip = starts_clip or frame.info.index == 0
         frame.is_keyframe = block != previous_block or frame.link is None
-        frame.is_predicted = frame.is_keyframe or not skip_frames
-        frame.is_own_reference = skip_frames and starts_clip and number <= interval
+        frame.is_own_reference = own_references and starts_clip and number <= interval
         previous_block = block
         yield frame

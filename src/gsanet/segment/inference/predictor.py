@@ -23,7 +23,7 @@ class FramePredictor:
 
     Args:
         views: inputs for each frame, whose predictions are averaged.
-        skip_frames: whether some frames need no prediction.
+        wait: whether frames that need no prediction wait for the next one that does, so that more run in parallel.
         slots: whether frames get slot maps.
         batch: frames per forward pass.
         workers: frames in parallel, with one thread each. Threads that share one frame synchronize after every layer,
@@ -36,21 +36,21 @@ class FramePredictor:
         runtime: Runtime,
         views: Sequence[InputView],
         *,
-        skip_frames: bool = False,
+        wait: bool = False,
         slots: bool = False,
         batch: int = 1,
         workers: int = 1,
         timer: Timer = untimed,
     ) -> None:
         self._runtime, self._views = runtime, views
-        self._skip_frames, self._slots = skip_frames, slots
+        self._wait, self._slots = wait, slots
         self._batch, self._workers, self._timer = batch, workers, timer
 
     def predict_frames(self, frames: Iterable[FrameState]) -> Generator[FrameState, None, None]:
         """Sets what the network finds in the frames that need it, and the flow renderer of all frames."""
         tasks = (partial(self._predict_batch, batch) for batch in self._batches(frames))
         # With key frames, a batch has several frames, so none should wait in addition to those in progress.
-        with closing(self._parallel(tasks, 0 if self._skip_frames else 1)) as batches:
+        with closing(self._parallel(tasks, 0 if self._wait else 1)) as batches:
             for batch in batches:
                 yield from batch
 
@@ -58,7 +58,7 @@ class FramePredictor:
         return parallel_map(tasks, self._workers, partial(self._runtime.limit_threads, self._workers), queued)
 
     def _batches(self, frames: Iterable[FrameState]) -> Iterator[list[FrameState]]:
-        """Groups consecutive frames that have the same references. Frames that need no prediction join the next one."""
+        """Groups consecutive frames that have the same references."""
         batch: list[FrameState] = []
         source = DeferredErrors(frames)
         for frame in source:
@@ -66,7 +66,7 @@ class FramePredictor:
                 yield batch
                 batch = []
             batch.append(frame)
-            if len(batch) >= self._batch and self._needs_network(frame):
+            if len(batch) >= self._batch and (self._needs_network(frame) or not self._wait):
                 yield batch
                 batch = []
         if batch:
@@ -86,7 +86,7 @@ class FramePredictor:
         return batch
 
     def _needs_network(self, frame: FrameState) -> bool:
-        return frame.is_predicted or self._slots
+        return frame.is_keyframe or self._slots
 
     def _predict_full_frames(
         self, frames: Sequence[FrameInputs], references: References
@@ -110,7 +110,9 @@ class FramePredictor:
             return [self._runtime(view, features[k], slots and k == 0) for k, view in enumerate(inputs)]
 
     def find(self, frame: FrameState) -> ProbMap:
-        """What the network finds in a frame for which it was not asked before."""
+        """What the network finds in a frame. It runs now, if it has not been asked before."""
+        if frame.found is not None:
+            return frame.found
         # With as many threads as in other frames, which changes the rounding.
         ((maps, _),) = self._parallel([partial(self._predict_full_frames, [frame.get_inputs()], frame.references)])
         return maps[0]
