@@ -14,8 +14,8 @@ from gsanet.utils.masks import components_with, large_components, object_mask
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.resize import resize
 
-_MIN_AREA = 0.1
-"""Of an object, relative to the largest one."""
+_MIN_AREA = 0.2
+"""Of an object, relative to the largest one. Smaller ones are often things in the background that look like it."""
 
 _KEPT = 0.8
 """An object is lost if the new mask has a smaller part of it."""
