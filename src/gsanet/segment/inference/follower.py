@@ -8,6 +8,7 @@ import cv2
 import numpy as np
 
 from gsanet.data.prompts import less_certain
+from gsanet.segment.inference.cleaning import fill_plain_gaps
 from gsanet.segment.inference.crops import touches_crop_edge
 from gsanet.segment.inference.frames import FrameState
 from gsanet.segment.inference.held_objects import with_held_objects
@@ -176,7 +177,7 @@ class ObjectFollower:
             return probability
         crop = self._start[number]
         expected = crop.take(less_certain(np.float32(0.5) * (probability + later)))
-        in_crop = self.network.segment(crop, expected, memory=memory, steady=self._is_quiet)
+        in_crop = self._segment_crop(crop, expected, memory, is_quiet=self._is_quiet)
         before = object_mask(crop.take(probability))
         if before.any() and not iou_at_least(before, object_mask(in_crop), _SAME_OBJECT):
             return probability  # the later frames have lost the object
@@ -219,7 +220,7 @@ class ObjectFollower:
             for number, (probability, is_lost) in enumerate(zip(expected, lost, strict=True)):
                 memory = [frames[number] for frames in self._given] + [*self._others[number].values()]
                 mask = unknown if is_lost else crop.take(probability)
-                in_crop.append(self.network.segment(crop, mask, memory=memory, steady=is_keyframe and self._is_quiet))
+                in_crop.append(self._segment_crop(crop, mask, memory, is_quiet=is_keyframe and self._is_quiet))
             if not any(touches_crop_edge(probability, box) for probability in in_crop):
                 break
         maps = separate_objects(np.stack(in_crop))
@@ -230,6 +231,11 @@ class ObjectFollower:
             if (self._given or self._others[number]) and _certainty(maps[number]) < required:
                 maps[number] = 0
         return crop, maps
+
+    def _segment_crop(self, crop: EncodedCrop, mask: ProbMap, memory: list[MemoryFrame], *, is_quiet: bool) -> ProbMap:
+        """Map (h,w) of one object in a crop. Arguments as for :meth:`MaskNetwork.segment` and :meth:`step`."""
+        probability = self.network.segment(crop, mask, memory=memory, steady=is_quiet)
+        return fill_plain_gaps(crop.rgb, probability) if is_quiet else probability
 
     def _expect(self, last: ProbMap, found: ProbMap) -> ProbMap:
         """What to expect in a frame, from the map of the last one and that of the first network, both (h,w)."""
