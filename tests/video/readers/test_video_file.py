@@ -1,6 +1,7 @@
 """Reading video files: frames, times, orientation and errors."""
 
 import gc
+import re
 from fractions import Fraction
 
 import av
@@ -276,3 +277,14 @@ def test_a_failed_writer_leaves_no_file(tmp_path):
         VideoWriter(tmp_path / "no" / "clip.mp4", Fraction(9)) as w,
     ):
         w.write(gray_ramp(1)[0])
+
+
+def test_the_version_of_x264_is_known_after_seeking(tmp_path):
+    """FFmpeg decodes 4:4:4 of old versions in another way. A new file with an old number is thus decoded wrongly."""
+    frames = np.random.default_rng(0).integers(0, 256, (12, 8, 12, 3), np.uint8).repeat(8, 1).repeat(8, 2)
+    new = write_video(tmp_path / "new.mp4", frames, "libx264", pix_fmt="yuv444p")
+    old = tmp_path / "old.mp4"
+    old.write_bytes(re.sub(rb"x264 - core \d{3}", b"x264 - core 142", new.read_bytes()))
+    (of_new,), (of_old,) = (VideoFile(file).frames_at([8]) for file in (new, old))
+    np.testing.assert_array_equal(of_new.image, [*VideoFile(new)][8].image)
+    assert not np.array_equal(of_old.image, of_new.image)

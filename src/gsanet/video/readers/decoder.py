@@ -81,6 +81,9 @@ class VideoDecoder:
         if self._context.pix_fmt == "pal8":
             return False  # the palette may come with the first frame only; without it, videos of ImageJ are black
         try:
+            if not self.packets and self._context.name == "h264" and "444" in (self._context.pix_fmt or ""):
+                # Old versions of x264 break the standard in 4:4:4. Only the first frame says which version it was.
+                self._context.decode(next(self._packets()))
             self.container.seek(stamp, stream=self.stream, backward=True)
         except av.FFmpegError:
             return False
