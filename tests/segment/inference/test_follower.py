@@ -50,6 +50,13 @@ def test_an_object_that_is_found_again_and_again_replaces_the_first_one():
     assert [overlap(mask, there[0] > 0) > 0.9 for mask in masks] == [False, False, False, True, True]
 
 
+def test_a_much_smaller_thing_needs_longer_to_replace_the_object():
+    here, small = square(20), square(100)
+    small[:, 32:] = 0
+    masks = follow(ObjectFollower(RememberingNetwork()), here, *[small] * 11)
+    assert overlap(masks[8], here[0] > 0) > 0.9 and not (masks[11] & (here[0] > 0)).any()
+
+
 def test_lost_parts_come_back_from_the_first_network():
     whole, part = square(20), square(20)
     part[:, 46:] = 0

@@ -48,6 +48,9 @@ _MAX_MISSES = 3
 _MIN_SHARE = 0.2
 """Minimum part of what the first network finds that belongs to the object. With less, it has found something else."""
 
+_SMALL = 0.2
+"""A thing with a smaller area, relative to the object, needs more frames to replace it."""
+
 _LOST = 2e-4
 """An object with a smaller part of the frame is lost. The network then searches the full frame."""
 
@@ -253,12 +256,15 @@ class ObjectFollower:
     def _miss(self, probability: ProbMap, found: ProbMap) -> float:
         """1 if the object is hardly a part of what the first network has found, otherwise 0.
 
-        Less than 1 if the object is hidden. It may come back, and may take longer the more frames have shown it.
+        Less than 1 if the object is hidden. It may come back, and may take longer the more frames have shown it. Also
+        less than 1 if the other thing is much smaller.
         """
         mask, other = object_mask(resize(probability, (found.shape[0], found.shape[1]))), object_mask(found)
         if not mask.any():
             return float(other.any()) / max(1, len(self._others[0]))
-        return float(np.count_nonzero(mask & other) < _MIN_SHARE * np.count_nonzero(other))
+        area, other_area = np.count_nonzero(mask), np.count_nonzero(other)
+        is_other = np.count_nonzero(mask & other) < _MIN_SHARE * other_area
+        return float(is_other * min(1, other_area / (_SMALL * area)))
 
     def _remember(self, crop: EncodedCrop, maps: Maps) -> Maps:
         """Adds a key frame to the memory of each object that is certain in it. Returns its *maps* (K,h,w)."""
