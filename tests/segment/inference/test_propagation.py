@@ -23,7 +23,7 @@ def clip(count, cuts=(0,), interval=4):
 class WholeSquare(ObjectFollower):
     """Finds the whole square. The only pixel of an image is the index of its frame."""
 
-    size = SHAPE
+    size, network = SHAPE, None
 
     def __init__(self):
         self.frames, self.changes, self.quiet = [], [], []

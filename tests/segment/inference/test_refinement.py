@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 from gsanet.segment.inference import refinement
-from gsanet.segment.inference.mask_network import Click, MaskNetwork
+from gsanet.segment.inference.mask_network import FULL_FRAME, Click, MaskNetwork
 from gsanet.segment.inference.refinement import make_follower
 from gsanet.weights.packaged import REFINER, find_refiner
 
@@ -40,7 +40,7 @@ def test_weights_for_clicks_replace_the_others_only_where_there_are_clicks(tmp_p
     image[30:60, 40:80] = 200
     packaged, without = (refinement.load_refinement_network(name) for name in (REFINER, str(alone)))
     assert np.array_equal(packaged(image, mask), without(image, mask))
-    clicked = [network(image, mask, [Click(60, 45)], box=refinement.FULL_FRAME) for network in (packaged, without)]
+    clicked = [network(image, mask, [Click(60, 45)], box=FULL_FRAME) for network in (packaged, without)]
     assert not np.array_equal(*clicked)
     assert clicked[0][40, 50] > 0.5 > clicked[0][10, 10]
 

@@ -11,7 +11,7 @@ from gsanet.segment.inference.follower import ObjectFollower
 from gsanet.segment.inference.frames import FlowLink
 from gsanet.segment.inference.online import propagate_online
 from gsanet.segment.inference.propagation import propagate
-from gsanet.segment.inference.whole_objects import is_uncertain, whole_objects
+from gsanet.segment.inference.whole_objects import whole_objects
 from gsanet.video.resize import resize
 
 SIZE = (240, 400)
@@ -32,9 +32,11 @@ class Colors(Network):
         return np.dstack([colors, colors])
 
     def segment(self, crop, mask, clicks=(), memory=(), steady=False):
+        channel = crop.rgb.argmax(2)
+        if (mask == 0.5).all():  # the blue thing stands out
+            return (channel == 2).astype(np.float32)
         if not clicks:
             return super().segment(crop, mask)
-        channel = crop.rgb.argmax(2)
         colors = {(channel[crop.move(click).pixel(mask.shape)], click.on_object) for click in clicks}
         assert colors == {(1, True), (0, False)} or colors == {(1, True), (0, False), (2, False)}
         return (channel == 1).astype(np.float32)
@@ -42,6 +44,10 @@ class Colors(Network):
 
 def scene(*, with_object=True):
     return np.uint8(255) * np.eye(3, dtype=np.uint8)[(with_object * filled(OBJECT) + filled(OTHER, 2)).astype(int)]
+
+
+def is_uncertain(found):
+    return bool(whole_objects(Colors(), [scene()] * len(found), found))
 
 
 def test_outlines_and_thin_parts_are_no_uncertain_regions():
@@ -60,8 +66,19 @@ def test_most_frames_must_be_uncertain():
     assert not is_uncertain([clear, uncertain])
 
 
+@pytest.mark.parametrize(
+    ("on_thing", "beside", "is_taken"),
+    [(0.55, 0.3, True), (0.2, 0.55, False), (0.9, 0.3, False), (0.4, 0, False)],
+    ids=["faint", "elsewhere", "certain", "nothing"],
+)
+def test_what_stands_out_is_the_object_if_the_first_network_finds_it_faintly(on_thing, beside, is_taken):
+    found = filled(np.s_[60:100, 330:370], on_thing) + filled(np.s_[200:240, :40], beside)
+    maps = whole_objects(Colors(), [scene()] * 3, [found] * 3)
+    assert [overlap(probability > 0.5, filled(OTHER) > 0) > 0.9 for probability in maps] == [True] * 3 * is_taken
+
+
 def test_parts_in_several_frames_add_up_and_a_mistake_in_one_does_not():
-    parts = [np.s_[60:100, 220:300], np.s_[100:140, 220:300], np.s_[60:140, 220:260], np.s_[60:140, 260:300]]
+    parts = [np.s_[60:122, 220:300], np.s_[78:140, 220:300], np.s_[60:140, 220:282], np.s_[60:140, 238:300]]
     found = [filled(part, 0.8) for part in parts]
     found[1][OTHER] = 0.4
     maps = whole_objects(Colors(), [scene()] * 4, found)

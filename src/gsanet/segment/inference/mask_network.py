@@ -28,6 +28,9 @@ from gsanet.video.resize import limit_size, resize
 INPUT_SIDE = 364
 """Side of a square with as many pixels as the input, whose aspect ratio is that of the crop."""
 
+_PROMINENT_SIDE = 196
+"""The same where the network looks for the prominent object. More pixels find no more."""
+
 _QUARTER = REFINER_MULTIPLE // 4
 """Side of a quarter of a patch, in pixels."""
 
@@ -223,6 +226,11 @@ class MaskNetwork:
         if steady and memory and self._click_session is not self._session:
             return _mean_of_logits(output, self._click_session.run(None, named)[0][0])
         return output
+
+    def find_prominent(self, image: ImageArray) -> ProbMap:
+        """Map (h,w) of what stands out in an *image* (H,W,3). It needs no motion, but may take a whole group."""
+        crop = self.encode(image, FULL_FRAME, _PROMINENT_SIDE)
+        return self.segment(crop, np.full(crop.rgb.shape[:2], 0.5, np.float32))
 
     def remember(self, crop: EncodedCrop, mask: ProbMap) -> MemoryFrame:
         """The crop as an earlier frame of others, with the *mask* (h,w) of the object."""

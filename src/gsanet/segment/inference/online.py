@@ -11,7 +11,7 @@ from gsanet.segment.inference.frame_by_frame import Follower
 from gsanet.segment.inference.frames import FlowLink, FrameState
 from gsanet.segment.inference.keyframes import total_backward_flow
 from gsanet.segment.inference.propagation import MAX_IMAGE_SIDE, ImageOf, follow
-from gsanet.segment.inference.whole_objects import is_uncertain, whole_objects
+from gsanet.segment.inference.whole_objects import whole_objects
 from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.resize import limit_size, resize
@@ -93,8 +93,7 @@ class _ShotSegmenter:
             self._found.append(frame.found)
             if isinstance(self._follower, ObjectFollower):
                 self._images.append(limit_size(image, MAX_IMAGE_SIDE).copy())  # a camera may reuse its array
-                if is_uncertain(self._found):
-                    whole = whole_objects(self._follower.network, self._images, self._found)
+                if whole := whole_objects(self._follower.network, self._images, self._found):
                     return self._follower.start_with(image, whole[-1])
             if len(self._found) == 1:
                 links = []

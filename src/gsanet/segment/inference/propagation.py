@@ -32,7 +32,7 @@ from gsanet.segment.inference.keyframes import (
 )
 from gsanet.segment.inference.links import FlowLinker
 from gsanet.segment.inference.neighbors import with_neighbors
-from gsanet.segment.inference.whole_objects import is_uncertain, whole_objects
+from gsanet.segment.inference.whole_objects import whole_objects
 from gsanet.utils.masks import THRESHOLD
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.clip import Frame
@@ -137,8 +137,8 @@ def _segment_start(group: Sequence[KeyframeInterval], follower: ObjectFollower, 
     images = [limit_size(image_of(frame.info), MAX_IMAGE_SIDE) for frame in keyframes]
     forward = [total_forward_flow(interval.links) for interval in group[1:]]
     found = [frame.found for frame in keyframes if frame.found is not None]  # the last frame of a shot may have none
-    if is_uncertain(found):
-        found = whole_objects(follower.network, images[: len(found)], found)
+    if whole := whole_objects(follower.network, images[: len(found)], found):
+        found = whole
         segmented = [follower.start_with(images[0], found[0])]
     else:
         found = agree_on_object(found, [total_backward_flow(interval.links) for interval in group[1:]], forward)

@@ -19,7 +19,7 @@ from gsanet.segment.inference.follower import ObjectFollower
 from gsanet.segment.inference.frame_by_frame import Follower, FrameByFrame
 from gsanet.segment.inference.frames import FrameState
 from gsanet.segment.inference.image_network import ImageNetwork
-from gsanet.segment.inference.mask_network import FULL_FRAME, MaskNetwork
+from gsanet.segment.inference.mask_network import MaskNetwork
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.processes import thread_count
 from gsanet.utils.types import ImageArray, ProbMap
@@ -31,9 +31,6 @@ log = logging.getLogger("gsanet")
 
 SecondNetwork = MaskNetwork | ImageNetwork | CorrectionNetwork
 """Only a :class:`MaskNetwork` follows objects. The others correct the map of one image."""
-
-_PHOTO_SIDE = 196
-"""Side of the second network's input where it looks for the prominent object of a photo. More pixels find no more."""
 
 
 def load_refinement_network(
@@ -122,9 +119,8 @@ def make_follower(
 
 
 def _refine_photo(network: MaskNetwork, input_side: int, image: ImageArray, found: ProbMap) -> ProbMap:
-    """The second network also finds prominent objects by itself, and needs no motion for it."""
-    crop = network.encode(image, FULL_FRAME, _PHOTO_SIDE)
-    unknown = np.full(crop.rgb.shape[:2], 0.5, np.float32)
-    expected = np.mean([crop.take(found), network.segment(crop, unknown)], axis=0)
+    """Both networks look for the object, and the second one refines their mean."""
+    prominent = network.find_prominent(image)
+    expected = np.mean([resize(found, (prominent.shape[0], prominent.shape[1])), prominent], axis=0)
     refined: ProbMap = ObjectFollower(network, input_side=input_side).step(image, expected[None])[0]
     return refined

@@ -2,6 +2,8 @@
 
 If little moves, or the camera is held by hand, the first network finds other parts of the object in each frame. Similar
 patches of several frames then share what it has found. Clicks on the result show the second network the object.
+
+If hardly anything moves, it finds shadows and noise, too. The object is then what stands out, as in a photograph.
 """
 
 from collections.abc import Iterator, Sequence
@@ -23,6 +25,13 @@ _MIN_WIDTH = 0.03
 _SHARE_OF_FRAME, _SHARE_OF_FOUND = 0.05, 0.25
 """Minimum area of the uncertain regions. Smaller ones are often neighbors that look like the object, and would join."""
 
+_FAINT, _FAINT_FRAMES = 0.65, 3
+"""Where hardly anything moves, what the first network finds has a lower mean probability in each of at least as many
+frames. In other scenes, single frames are as faint."""
+
+_ON_PROMINENT = 0.3
+"""Minimum part of a faint map that lies on the prominent object. Otherwise the networks mean different things."""
+
 _SIDE = 280
 """Side of the second network's input. More pixels find no more."""
 
@@ -41,24 +50,40 @@ _MIN_RADIUS = 7
 """Minimum distance of a click from the outline, in pixels of the input: half a patch."""
 
 
-def is_uncertain(found: Sequence[ProbMap]) -> bool:
-    """Whether most maps (h,w) of the first network have large regions that are neither object nor background."""
-    return 2 * sum(map(_has_uncertain_regions, found)) > len(found)
-
-
-def _has_uncertain_regions(found: ProbMap) -> bool:
-    uncertain = wide_parts(uncertain_pixels(found), _MIN_WIDTH)
-    return bool(uncertain.mean() > max(_SHARE_OF_FRAME, _SHARE_OF_FOUND * (found > CERTAIN).mean()))
-
-
 def whole_objects(network: MaskNetwork, images: Sequence[ImageArray], found: Sequence[ProbMap]) -> list[ProbMap]:
-    """Map (h,w) of the object in each image (H,W,3), from the parts that the first network has *found* (h,w)."""
-    network, size = network.click_network, (found[0].shape[0], found[0].shape[1])
+    """Map (h,w) of the object in each image (H,W,3), from the parts that the first network has *found* (h,w).
+
+    There are no maps if the first network is certain.
+    """
+    size = (found[0].shape[0], found[0].shape[1])
+    if _is_faint(found):
+        prominent = [resize(network.click_network.find_prominent(image), size) for image in images]
+        if np.mean([*map(_weighted_mean, prominent, found)]) >= _ON_PROMINENT:
+            return prominent
+    if 2 * sum(map(_has_uncertain_regions, found)) <= len(found):
+        return []
+    network = network.click_network
     crops = [network.encode(image, FULL_FRAME, _SIDE) for image in images]
     for _ in range(_ROUNDS):
         shared = _share_between_similar_patches(crops, found)
         found = [_segment_with_clicks(network, crop, patches) for crop, patches in zip(crops, shared, strict=True)]
     return [resize(probability, size) for probability in found]
+
+
+def _is_faint(found: Sequence[ProbMap]) -> bool:
+    """Whether the first network finds something, but is not certain of any of it."""
+    certainty = max(map(_weighted_mean, found, found))
+    return len(found) >= _FAINT_FRAMES and certainty < _FAINT and bool(object_mask(np.stack(found)).any())
+
+
+def _weighted_mean(values: ProbMap, weights: ProbMap) -> float:
+    return float(np.average(values, weights=weights + 1e-9))
+
+
+def _has_uncertain_regions(found: ProbMap) -> bool:
+    """Whether a map (h,w) has large regions that are neither object nor background."""
+    uncertain = wide_parts(uncertain_pixels(found), _MIN_WIDTH)
+    return bool(uncertain.mean() > max(_SHARE_OF_FRAME, _SHARE_OF_FOUND * (found > CERTAIN).mean()))
 
 
 def _share_between_similar_patches(crops: Sequence[EncodedCrop], found: Sequence[ProbMap]) -> Maps:
