@@ -17,6 +17,9 @@ from gsanet.video.resize import resize
 _MIN_AREA = 0.2
 """Of an object, relative to the largest one. Smaller ones are often things in the background that look like it."""
 
+_MAX_OBJECTS = 3
+"""Only the largest objects are held. Each one may take as long as the whole frame."""
+
 _KEPT = 0.8
 """An object is lost if the new mask has a smaller part of it."""
 
@@ -41,7 +44,7 @@ def with_lost_objects(
     """
     size = (probability.shape[0], probability.shape[1])
     objects = large_components(object_mask(resize(last, size)), _MIN_AREA)
-    for before in objects if len(objects) > 1 else ():
+    for before in objects[:_MAX_OBJECTS] if len(objects) > 1 else ():
         if object_mask(probability[before]).mean() >= _KEPT:
             continue
         expected = before.astype(np.float32)
