@@ -16,7 +16,7 @@ from gsanet.runtime.onnx.metadata import REFINER_KEY
 from gsanet.runtime.onnx.protobuf import parse_model, read_metadata
 from gsanet.runtime.torch_refiner import TorchSession, open_refiner
 from gsanet.segment.inference import refinement
-from gsanet.segment.inference.mask_network import Click, MaskNetwork
+from gsanet.segment.inference.mask_network import FULL_FRAME, Click, MaskNetwork
 from gsanet.segment.inference.merged_patches import single_patches
 from gsanet.segment.inference.refinement import load_refinement_network
 from gsanet.utils.errors import GsanetError
@@ -54,13 +54,13 @@ def test_masks_are_those_of_onnx_runtime(on_gpu, monkeypatch, in_float32):
         network = on_gpu(device)
         assert isinstance(network, MaskNetwork)
         assert isinstance(network._session, TorchSession) == (device == "mps")
-        crop = network.encode(first, refinement.FULL_FRAME)
+        crop = network.encode(first, FULL_FRAME)
         memory = [network.remember(crop, crop.take(mask))]
         results.append(
             [
                 network(first, shifted),
                 network(first, unknown, [Click(x, y), Click(2, 2, on_object=False)]),
-                network(last, unknown, memory=memory, box=refinement.FULL_FRAME),
+                network(last, unknown, memory=memory, box=FULL_FRAME),
             ]
         )
     for expected, result in zip(*results, strict=True):

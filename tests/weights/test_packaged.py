@@ -59,7 +59,8 @@ def test_lost_connection_to_the_hub(monkeypatch):
 
 
 @pytest.mark.parametrize("name", ["gone.safetensors", "some/folder/gone.safetensors", "a/b/c", "../x"])
-def test_missing_file_is_not_requested_from_the_hub(name, monkeypatch):
+def test_missing_file_is_not_requested_from_the_hub(name, monkeypatch, tmp_path):
+    monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(huggingface_hub, "hf_hub_download", lambda *_: pytest.fail("asked the hub"))
     with pytest.raises(GsanetError, match="no weights"):
         Segmenter.from_pretrained(name)
