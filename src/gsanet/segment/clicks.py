@@ -9,7 +9,7 @@ from gsanet.data.prompts import draw_box
 from gsanet.segment.inference.inputs import CropBox
 from gsanet.segment.inference.mask_network import FULL_FRAME, Click, MaskNetwork, box_around
 from gsanet.segment.result import Ids, nearest_label
-from gsanet.utils.masks import iou_at_least, object_mask
+from gsanet.utils.masks import iou_at_least, object_mask, overlapping_components
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import Mask
 
@@ -134,6 +134,7 @@ def segment_at_clicks(
 
 def _components_at(mask: Mask, clicks: Sequence[Click]) -> Mask:
     """The connected components of *mask* (H,W) that have a click; empty if none has."""
-    _, labels = cv2.connectedComponents(mask.view(np.uint8))
-    clicked = {labels[click.pixel(mask.shape)] for click in clicks} - {0}
-    return np.isin(labels, list(clicked))
+    clicked = np.zeros_like(mask)
+    for click in clicks:
+        clicked[click.pixel(mask.shape)] = True
+    return overlapping_components(mask, clicked)

@@ -50,7 +50,7 @@ def large_components(mask: NDArray[np.bool_], min_area: float) -> list[NDArray[n
     return [labels == index + 1 for index in (-areas).argsort(kind="stable") if areas[index] >= min_area * areas.max()]
 
 
-def components_with(mask: NDArray[np.bool_], pixels: NDArray[np.bool_]) -> NDArray[np.bool_]:
+def overlapping_components(mask: NDArray[np.bool_], pixels: NDArray[np.bool_]) -> NDArray[np.bool_]:
     """The connected components of *mask* (h,w) that have any of the *pixels* (h,w)."""
     import cv2
     import numpy as np

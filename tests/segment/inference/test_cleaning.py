@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from gsanet.segment import Segmenter
-from gsanet.segment.inference.cleaning import fill_plain_gaps, remove_specks
+from gsanet.segment.inference.cleaning import fill_textureless_gaps, remove_specks
 
 SIZE = (60, 90)
 OBJECT = (slice(10, 50), slice(10, 60))
@@ -79,4 +79,6 @@ def test_gaps_in_a_plain_surface_are_filled(gap, gray, is_filled):
     image[20:120, 20:140], whole[20:120, 20:140] = 240, 1
     probability = whole.copy()
     image[gap], probability[gap] = gray, 0
-    np.testing.assert_array_equal(fill_plain_gaps(image, probability) > 0.5, (whole if is_filled else probability) > 0)
+    np.testing.assert_array_equal(
+        fill_textureless_gaps(image, probability) > 0.5, (whole if is_filled else probability) > 0
+    )

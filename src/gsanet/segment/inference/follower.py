@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 
 from gsanet.data.prompts import less_certain
-from gsanet.segment.inference.cleaning import fill_plain_gaps
+from gsanet.segment.inference.cleaning import fill_textureless_gaps
 from gsanet.segment.inference.crops import touches_crop_edge
 from gsanet.segment.inference.frames import FrameState
 from gsanet.segment.inference.held_objects import with_held_objects
@@ -23,7 +23,7 @@ from gsanet.segment.inference.mask_network import (
     MemoryFrame,
     box_around,
 )
-from gsanet.utils.masks import components_with, iou_at_least, object_mask, wide_parts
+from gsanet.utils.masks import iou_at_least, object_mask, overlapping_components, wide_parts
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.resize import limited_size, resize
 
@@ -238,7 +238,7 @@ class ObjectFollower:
     def _segment_crop(self, crop: EncodedCrop, mask: ProbMap, memory: list[MemoryFrame], *, is_quiet: bool) -> ProbMap:
         """Map (h,w) of one object in a crop. Arguments as for :meth:`MaskNetwork.segment` and :meth:`step`."""
         probability = self.network.segment(crop, mask, memory=memory, steady=is_quiet)
-        return fill_plain_gaps(crop.rgb, probability) if is_quiet else probability
+        return fill_textureless_gaps(crop.rgb, probability) if is_quiet else probability
 
     def _expect(self, last: ProbMap, found: ProbMap) -> ProbMap:
         """What to expect in a frame, from the map of the last one and that of the first network, both (h,w)."""
@@ -249,7 +249,7 @@ class ObjectFollower:
         if not iou_at_least(object_mask(found), object_mask(last), _SAME_OBJECT):
             return less_certain(last)
         # The first network may also find neighbors of the object that the user has shown.
-        is_neighbor = object_mask(found) & ~components_with(object_mask(found), object_mask(last))
+        is_neighbor = object_mask(found) & ~overlapping_components(object_mask(found), object_mask(last))
         is_missing = wide_parts(object_mask(last) & ~object_mask(found), _MIN_ADDED_WIDTH)  # the user may have added it
         return less_certain(np.float32(0.5) * (np.where(is_neighbor | is_missing, last, found) + last))
 

@@ -10,7 +10,7 @@ import numpy as np
 
 from gsanet.data.prompts import less_certain
 from gsanet.segment.inference.mask_network import MaskNetwork, MemoryFrame, box_around
-from gsanet.utils.masks import components_with, large_components, object_mask
+from gsanet.utils.masks import large_components, object_mask, overlapping_components
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.resize import resize
 
@@ -50,7 +50,7 @@ def with_lost_objects(
         expected = before.astype(np.float32)
         crop = network.encode(image, box_around([expected], (), (image.shape[0], image.shape[1])), input_side)
         found = crop.paste(network.segment(crop, less_certain(crop.take(expected)), memory=memory), size)
-        mask = components_with(object_mask(found), before)
+        mask = overlapping_components(object_mask(found), before)
         if mask.any() and found[mask].mean() >= _MIN_CERTAINTY:
             probability = np.maximum(probability, np.where(object_mask(found) & ~mask, np.float32(0), found))
     return probability

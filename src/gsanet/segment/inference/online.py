@@ -51,7 +51,7 @@ def propagate_online(
             with timer("smooth"):
                 total = total_backward_flow(links)
                 warped, _ = total.warp(maps[0])
-                is_reliable = _reliable_part(warped, total.confidence) >= overlap
+                is_reliable = _reliable_flow_fraction(warped, total.confidence) >= overlap
             if is_reliable:
                 yield frame, warped[None]
                 continue
@@ -62,7 +62,7 @@ def propagate_online(
         yield frame, maps
 
 
-def _reliable_part(probability: ProbMap, confidence: ProbMap) -> float:
+def _reliable_flow_fraction(probability: ProbMap, confidence: ProbMap) -> float:
     """The part of a warped object in which the flow is reliable, from 0 to 1. Both maps may have any size."""
     mask = object_mask(resize(probability, (confidence.shape[0], confidence.shape[1]))).view(np.uint8)
     unreliable = float((1 - confidence)[cv2.dilate(mask, _AROUND) > 0].sum())

@@ -25,7 +25,7 @@ _MIN_WIDTH = 0.03
 _SHARE_OF_FRAME, _SHARE_OF_FOUND = 0.05, 0.25
 """Minimum area of the uncertain regions. Smaller ones are often neighbors that look like the object, and would join."""
 
-_FAINT, _FAINT_FRAMES = 0.65, 3
+_LOW_CONFIDENCE, _LOW_CONFIDENCE_FRAMES = 0.65, 3
 """Where hardly anything moves, what the first network finds has a lower mean probability in each of at least as many
 frames. In other scenes, single frames are as faint."""
 
@@ -56,7 +56,7 @@ def whole_objects(network: MaskNetwork, images: Sequence[ImageArray], found: Seq
     There are no maps if the first network is certain.
     """
     size = (found[0].shape[0], found[0].shape[1])
-    if _is_faint(found):
+    if _has_low_confidence(found):
         prominent = [resize(network.click_network.find_prominent(image), size) for image in images]
         if np.mean([*map(_weighted_mean, prominent, found)]) >= _ON_PROMINENT:
             return prominent
@@ -70,10 +70,14 @@ def whole_objects(network: MaskNetwork, images: Sequence[ImageArray], found: Seq
     return [resize(probability, size) for probability in found]
 
 
-def _is_faint(found: Sequence[ProbMap]) -> bool:
+def _has_low_confidence(found: Sequence[ProbMap]) -> bool:
     """Whether the first network finds something, but is not certain of any of it."""
     certainty = max(map(_weighted_mean, found, found))
-    return len(found) >= _FAINT_FRAMES and certainty < _FAINT and bool(object_mask(np.stack(found)).any())
+    return (
+        len(found) >= _LOW_CONFIDENCE_FRAMES
+        and certainty < _LOW_CONFIDENCE
+        and bool(object_mask(np.stack(found)).any())
+    )
 
 
 def _weighted_mean(values: ProbMap, weights: ProbMap) -> float:
