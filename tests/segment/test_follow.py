@@ -163,6 +163,24 @@ def test_a_hidden_object_is_found_again_by_an_earlier_mask(frames):
     assert not results[3].mask.any() and results[6].mask.any()
 
 
+@pytest.mark.parametrize("is_found", [True, False])
+def test_an_object_that_leaves_does_not_jump_to_another_one_that_was_found(frames, is_found):
+    class Confusing(Network):
+        """Finds only the second object, also with the memory of the first one, but then less certainly."""
+
+        def remember(self, crop, mask):
+            return (mask * crop.take(second)).max() > 0.5
+
+        def segment(self, crop, mask, clicks=(), memory=(), steady=False):
+            return crop.take(second) * np.float32(0.9 if memory and not any(memory) else 0.99)
+
+    second = np.zeros(SIZE, np.float32)
+    second[30:62, 120:150] = 1
+    link = partial(link_frames, known=lambda info: second * is_found)
+    *_, last = follow_objects(open_clip(frames), {0: np.uint16(square_at(0))}, Confusing(), link=link)
+    assert last.mask.any() != is_found
+
+
 def test_earlier_masks_do_not_erase_an_added_part(frames):
     def known(info):
         return np.float32(square_at(info.index))

@@ -16,6 +16,7 @@ from gsanet.segment.inference.cleaning import remove_specks
 from gsanet.segment.inference.follower import KnownFrame, ObjectFollower
 from gsanet.segment.inference.frames import FrameState
 from gsanet.segment.inference.mask_network import INPUT_SIDE, Click, MaskNetwork
+from gsanet.segment.inference.other_objects import find_distractors
 from gsanet.segment.inference.propagation import link_frames, propagate
 from gsanet.segment.inference.refinement import load_refinement_network
 from gsanet.segment.options import Options
@@ -23,7 +24,7 @@ from gsanet.segment.result import FrameResult, result_from_masks
 from gsanet.segment.tracking.result_buffer import ResultBuffer
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import THRESHOLD, object_mask, wide_parts
-from gsanet.utils.types import Maps
+from gsanet.utils.types import Maps, ProbMap
 from gsanet.video.clip import Clip, Frame
 from gsanet.video.resize import resize
 from gsanet.weights.packaged import REFINER
@@ -203,13 +204,27 @@ class _MaskPropagator:
         self, known: list[_MaskedFrame], ids: list[int], frames: Iterator[Frame]
     ) -> Iterator[tuple[Frame, Maps]]:
         """The *frames*, of which the first is the first *known* one, with the maps (K,h,w) of the objects *ids*."""
-        given = (KnownFrame(frame.image, _to_maps(mask, ids)) for frame, mask in known)
+        states = self.link(frames)
+        start = next(states)
+        given = [self._known_frame(frame, ids, start.found if frame is known[0] else None) for frame in known]
+        first = given[0].maps
+        if any(frame.distractors is not None for frame in given):
+            distractors = given[0].distractors
+            first = np.stack([*first, np.zeros_like(first[0]) if distractors is None else distractors])
         follower = ObjectFollower(self.network, given, self.input_side)
-        first = {known[0].frame.index: _to_maps(known[0].mask, ids)}
-        for state, maps in propagate(self.link(frames), follower, first, overlap=self.overlap):
+        for state, maps in propagate(chain([start], states), follower, {start.info.index: first}, overlap=self.overlap):
             for info in (state.info, *state.duplicates):
                 assert info.image is not None
                 yield Frame(info.index, info.time, info.name, info.image), maps
+
+    def _known_frame(self, known: _MaskedFrame, ids: Sequence[int], found: ProbMap | None) -> KnownFrame:
+        """A frame for the memory. Its distractors are what the user has removed, and what else was *found* (h,w)."""
+        maps = _to_maps(known.mask, _kept_ids(ids))
+        objects = object_mask(maps.max(0))
+        distractors = (known.mask > 0) & ~objects
+        if found is not None:
+            distractors |= find_distractors(self.network, known.frame.image, found, objects)
+        return KnownFrame(known.frame.image, maps, distractors.astype(np.float32) if distractors.any() else None)
 
 
 def object_ids(masks: Iterable[NDArray[np.integer]]) -> list[int]:

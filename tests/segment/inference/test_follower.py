@@ -118,6 +118,36 @@ def test_a_second_object_stays_if_older_frames_show_it(frames_of_both, stays):
     assert all(overlap(mask, (both if stays else one)[0] > 0) > 0.9 for mask in masks[4:])
 
 
+@pytest.mark.parametrize(
+    ("second", "sightings", "joins"),
+    [
+        (square(100), 2, True),
+        (square(100), 1, False),
+        (0.7 * square(100), 4, False),
+        (square(100) * square(128), 4, False),
+        (square(52), 4, False),
+    ],
+    ids=["new", "found once", "uncertain", "small", "touching"],
+)
+def test_a_new_object_joins_when_the_first_network_is_sure_of_it(second, sightings, joins):
+    first = square(20)
+    *_, mask = follow(ObjectFollower(Stubborn(first)), first, *[first + second] * sightings)
+    assert overlap(mask, (first + joins * second)[0] > 0) > 0.9
+
+
+def test_distractors_do_not_widen_the_crop():
+    class Recording(Network):
+        def segment(self, crop, mask, clicks=(), memory=(), steady=False):
+            self.box = crop.box
+            return super().segment(crop, mask)
+
+    here, there, network = square(20), square(100), Recording()
+    follower = ObjectFollower(network, [KnownFrame(IMAGE, here, there[0])])
+    maps = follower.step(IMAGE, np.concatenate([here, there]))
+    maps = follower.step(IMAGE, maps)  # the distractor is lost now
+    assert network.box.right < 0.5 and overlap(maps[0] > 0.5, here[0] > 0) > 0.9
+
+
 def test_a_speck_beside_the_object_holds_nothing():
     first, whole = square(20), square(20)
     first[:, 46, 70], whole[:, 38:54, 52:68] = 1, 1

@@ -60,6 +60,18 @@ def test_frames_between_follow_from_key_frames():
     np.testing.assert_array_equal([probability for _, probability in frames], [square(4 + SPEED * i) for i in range(9)])
 
 
+def test_a_large_object_does_not_hide_that_a_small_one_has_jumped():
+    class Two(WholeSquare):
+        def step(self, image, last, found=None, is_quiet=False):
+            small = np.zeros((1, *SHAPE), np.float32)
+            small[0, 0, 10 * (image.item() > 1)] = 1
+            return np.concatenate([super().step(image, last), small])
+
+    follower = Two()
+    run(clip(5), follower, given={0: follower.step(np.array([[0]]), None)}, overlap=0.75)
+    assert 2 in follower.frames
+
+
 def test_shots_of_one_frame():
     follower = WholeSquare()
     frames = run(clip(8, cuts=(0, 5, 7)), follower)

@@ -12,7 +12,6 @@ from gsanet.segment.inference.cleaning import fill_textureless_gaps
 from gsanet.segment.inference.crops import touches_crop_edge
 from gsanet.segment.inference.frames import FrameState
 from gsanet.segment.inference.held_objects import with_held_objects
-from gsanet.segment.inference.lost_objects import with_lost_objects
 from gsanet.segment.inference.mask_network import (
     FULL_FRAME,
     INPUT_SIDE,
@@ -23,6 +22,7 @@ from gsanet.segment.inference.mask_network import (
     MemoryFrame,
     box_around,
 )
+from gsanet.segment.inference.other_objects import new_objects, with_lost_objects
 from gsanet.utils.masks import iou_at_least, object_mask, overlapping_components, wide_parts
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.resize import limited_size, resize
@@ -44,6 +44,9 @@ _SAME_OBJECT = 0.3
 
 _MAX_MISSES = 3
 """After as many frames in a row in which the first network has found something else, that becomes the object."""
+
+_MIN_SIGHTINGS = 2
+"""After as many frames in a row in which it has found a new object beside the object, that one joins the mask."""
 
 _MIN_SHARE = 0.2
 """Minimum part of what the first network finds that belongs to the object. With less, it has found something else."""
@@ -74,23 +77,33 @@ class KnownFrame(NamedTuple):
     image: ImageArray
     maps: Maps
     """(K,H,W), 0 and 1"""
+    distractors: ProbMap | None = None
+    """Other things in the frame, such as a second person, (H,W)."""
 
 
 class ObjectFollower:
     """Segments the same objects in frame after frame. It remembers given frames, and a few others of the same shot.
 
     Args:
-        given: frames with masks of the same K objects. Without them, there is one object: what the first network finds.
+        given: frames with masks of the same objects. Without them, there is one object: what the first network finds.
+            If they have distractors, these are the last of the K maps. They are followed only inside the crop around
+            the objects. There, they keep the objects from taking their pixels.
         input_side: of the network's input (:meth:`MaskNetwork.encode`).
     """
 
+    objects = slice(None)
+    """The maps without that of the distractors."""
+
     def __init__(self, network: MaskNetwork, given: Iterable[KnownFrame] = (), input_side: int = INPUT_SIDE) -> None:
         self.network, self.input_side = network, input_side
-        self._given: list[list[MemoryFrame]] = []
-        for frame in given:
-            frame_size = (frame.image.shape[0], frame.image.shape[1])
-            crop = network.encode(frame.image, box_around(frame.maps, (), frame_size, MARGIN))
-            self._given.append([network.remember(crop, crop.take(probability)) for probability in frame.maps])
+        self._given: defaultdict[int, list[MemoryFrame]] = defaultdict(list)
+        """For each object, and for the distractors."""
+        for image, maps, distractors in given:
+            self.objects = slice(len(maps))
+            for shown in [[*maps]] if distractors is None else [[*maps], [*maps, distractors]]:
+                crop = network.encode(image, box_around(shown, (), (image.shape[0], image.shape[1]), MARGIN))
+                for number, probability in enumerate(shown):
+                    self._given[number].append(network.remember(crop, crop.take(probability)))
         self._others: defaultdict[int, dict[int, MemoryFrame]] = defaultdict(dict)
         """For each object, frames by number."""
         self._number = -1
@@ -103,6 +116,8 @@ class ObjectFollower:
         """Of the last key frame (:meth:`step`)."""
         self._misses = 0.0
         """Frames in a row in which the first network has found something else (:meth:`_miss`)."""
+        self._sightings = 0
+        """Frames in a row in which it has found a new object, too."""
 
     def start_shot(self) -> None:
         """Forgets all frames that were not given."""
@@ -120,7 +135,7 @@ class ObjectFollower:
 
     def _forget(self) -> None:
         self._others.clear()
-        self._last_maps, self._misses = (), 0
+        self._last_maps, self._misses, self._sightings = (), 0, 0
 
     def step(self, image: ImageArray, last: Maps, found: ProbMap | None = None, *, is_quiet: bool = False) -> Maps:
         """Maps (K,h,w) of all objects in the next frame.
@@ -140,16 +155,17 @@ class ObjectFollower:
                 self._start[self._number] = self.network.encode(image, FULL_FRAME, self.input_side)
             return last
         found = resize(found, (last.shape[1], last.shape[2]))
-        others = [np.delete(last, number, 0).max(0, initial=0) > 0.5 for number in range(len(last))]
-        expected = [self._expect(own, found * ~other) for own, other in zip(last, others, strict=True)]
+        expected = [self._expect(own, found * ~object_mask(_other_maps(last, k))) for k, own in enumerate(last)]
         maps = self._segment_keyframe(image, np.stack(expected), last, found)
         if self._given:
             return maps
         self._misses = self._misses + miss if (miss := self._miss(maps[0], found)) else 0
-        if self._misses < _MAX_MISSES:
+        new = new_objects(found, maps[0])
+        self._sightings = self._sightings + 1 if new.any() and not miss else 0
+        if self._misses < _MAX_MISSES and self._sightings < _MIN_SIGHTINGS:
             return maps
-        self._forget()  # the object was not in the first frames, or was wrong there
-        return self._segment_keyframe(image, found[None])
+        self._forget()  # these frames lack the new object, or show a wrong one
+        return self._segment_keyframe(image, found[None] if miss else np.maximum(maps, new))
 
     def segment_between(self, frame: FrameState, image: ImageArray, expected: Maps) -> Maps:
         """Maps (K,h,w) of a frame that is no key frame. It is not remembered.
@@ -214,17 +230,18 @@ class ObjectFollower:
         frame_size = (image.shape[0], image.shape[1])
         lost = [float(object_mask(probability).mean()) < _LOST for probability in expected]
         # A part may be missing since the last frame.
-        known = [*expected, *self._last_maps] if is_keyframe else expected
+        known = [*expected[self.objects], *(self._last_maps[self.objects] if is_keyframe else ())]
+        is_search = any(lost[self.objects])
         for margin in (MARGIN, WIDE_MARGIN) if self._last_maps else (WIDE_MARGIN,):
-            box = FULL_FRAME if any(lost) else box_around(known, (), frame_size, margin)
-            crop = self.network.encode(image, box, self.input_side, None if is_keyframe or any(lost) else last)
-            unknown = np.full(crop.rgb.shape[:2], 0.5, np.float32)
+            box = FULL_FRAME if is_search else box_around(known, (), frame_size, margin)
+            crop = self.network.encode(image, box, self.input_side, None if is_keyframe or is_search else last)
             in_crop = []
             for number, (probability, is_lost) in enumerate(zip(expected, lost, strict=True)):
-                memory = [frames[number] for frames in self._given] + [*self._others[number].values()]
-                mask = unknown if is_lost else crop.take(probability)
+                memory = [*self._given.get(number, ()), *self._others[number].values()]
+                # A lost object may be anywhere, but hardly in the place of another one.
+                mask = crop.take(np.minimum(0.5, 1 - _other_maps(expected, number)) if is_lost else probability)
                 in_crop.append(self._segment_crop(crop, mask, memory, is_quiet=is_keyframe and self._is_quiet))
-            if not any(touches_crop_edge(probability, box) for probability in in_crop):
+            if not any(touches_crop_edge(probability, box) for probability in in_crop[self.objects]):
                 break
         maps = separate_objects(np.stack(in_crop))
         if last is not None:
@@ -283,6 +300,12 @@ class ObjectFollower:
 def _paste(crop: EncodedCrop, maps: Maps) -> Maps:
     """The *maps* (K,h,w) of a crop as maps of the full frame."""
     return np.stack([crop.paste(probability, limited_size(crop.frame_size, _MAX_SIDE)) for probability in maps])
+
+
+def _other_maps(maps: Maps, number: int) -> ProbMap:
+    """Maximum of the *maps* (K,h,w) without one of them, (h,w)."""
+    others: ProbMap = np.delete(maps, number, 0).max(0, initial=0)
+    return others
 
 
 def _certainty(probability: ProbMap) -> float:

@@ -15,6 +15,9 @@ class FrameByFrame:
         correct: changes the map of an image, by a network that cannot follow objects.
     """
 
+    objects = slice(None)
+    """As :attr:`ObjectFollower.objects`."""
+
     def __init__(
         self, find: Callable[[FrameState], ProbMap], correct: Callable[[ImageArray, ProbMap], ProbMap] | None = None
     ) -> None:

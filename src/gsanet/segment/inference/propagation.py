@@ -99,7 +99,8 @@ def propagate(
             return
         with timer("smooth"):
             flows = flows_to_keyframes(links)
-            agree = masks_agree(start.max(0), end.max(0), flows, overlap, threshold)
+            pairs = zip(start[follower.objects], end[follower.objects], strict=True)
+            agree = all(masks_agree(*pair, flows, overlap, threshold) for pair in pairs)
             middle = len(between) // 2
             interpolated = list(interpolate_maps(start, end, flows if agree else flows[middle : middle + 1]))
         if agree:
