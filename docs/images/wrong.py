@@ -15,8 +15,9 @@ import gsanet
 from gsanet.segment.output.overlay import overlay
 
 END = ("--start", "4.2")
-"""The part of the clip in which `fast` loses the ears."""
+"""The part of the clip in which `fast` loses an ear."""
 HEAD, LEFT = (slice(30, 150), slice(130, 330)), (slice(60, 320), slice(0, 400))
+STONE = (slice(175, 295), slice(0, 180))
 
 
 def segment(folder: Path, name: str, *options: str) -> None:
@@ -44,10 +45,10 @@ def main(folder: Path) -> None:
     segment(folder, "best", "--quality", "best", *END)
     segment(folder, "default", "--duration", "0.4")
     segment(folder, "hint", "--hint", "50,250", "--duration", "1.2")
-    segment(folder, "click", "--exclude", "90,165", "--duration", "0.4")
+    segment(folder, "click", "--hint", "50,250", "--exclude", "38,268", "--duration", "0.4")
     draw(folder, "wrong-preset.jpg", ("fast", "best"), 124, HEAD)
     draw(folder, "wrong-hint.jpg", ("default", "hint"), 0, LEFT)
-    draw(folder, "wrong-click.jpg", ("default", "click"), 0, LEFT)
+    draw(folder, "wrong-click.jpg", ("hint", "click"), 0, STONE)
 
 
 if __name__ == "__main__":
