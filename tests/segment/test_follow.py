@@ -68,6 +68,7 @@ def test_only_wide_removed_parts_are_followed():
     outline, part = np.roll(square_at(0), 2, 1), np.roll(square_at(0), 8, 1)
     assert (with_removed(ids, outline) == ids).all()
     assert (with_removed(ids, part) == np.where(part & (ids == 0), OTHER, ids)).all()
+    assert (with_removed(OTHER * ids, part) == OTHER * ids).all(), "the white of a 16-bit mask is the object"
 
 
 @pytest.mark.parametrize("width", [320, 640])

@@ -234,7 +234,7 @@ def object_ids(masks: Iterable[NDArray[np.integer]]) -> list[int]:
 
 def with_removed(ids: NDArray[np.uint16], before: NDArray[np.bool_]) -> NDArray[np.uint16]:
     """The object IDs (H,W) with :data:`OTHER` for parts of the mask *before* a correction that are gone."""
-    if not ids.any():
+    if not ids[ids != OTHER].any():
         return ids
     return np.where(wide_parts(before & (ids == 0), _WIDE), np.uint16(OTHER), ids)
 
