@@ -44,11 +44,11 @@ def main() -> None:
     joined_clip = ImageFolder.of_files("film", {name: frame.rgb for name, frame in frames.items()})
     build_reference_bank = references.build_reference_bank
 
-    def build_chosen_bank(clip: Clip, views, flow_source, count, encode, online, lazy):  # type: ignore[no-untyped-def]
+    def build_chosen_bank(clip: Clip, views, flow_source, count, encode, *options):  # type: ignore[no-untyped-def]
         if arguments.way == "past":
-            return references.OnlineReferenceBank(count, encode)
+            return references.OnlineReferenceBank(views, count, encode)
         source = joined_clip if arguments.way == "foreign" else clip
-        return build_reference_bank(source, views, flow_source, count, encode, online, lazy)
+        return build_reference_bank(source, views, flow_source, count, encode, *options)
 
     pipeline.build_reference_bank = build_chosen_bank
 

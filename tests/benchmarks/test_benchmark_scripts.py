@@ -23,6 +23,7 @@ from gsanet.data.layout import sequences
 from gsanet.model import VARIANTS, GSANet
 from gsanet.runtime.onnx.session import new_session
 from gsanet.segment import FrameResult
+from gsanet.segment.inference import pipeline
 from gsanet.segment.output.writer import KINDS
 from gsanet.training.config import load_config
 from gsanet.video.images.io import write_mask, write_rgb
@@ -145,6 +146,39 @@ def test_cutouts(monkeypatch, tiny_clip):
     monkeypatch.setattr("cv2.setNumThreads", lambda count: None)
     (row,) = table(run("cutouts.py", tiny_clip, "--repeats", 1))
     assert row[0] == tiny_clip.stem and all(re.fullmatch(r"\d+ ms", cell) for cell in row[2:])
+
+
+@pytest.fixture
+def two_videos(tmp_path):
+    """A data folder with two videos of a moving square."""
+    rng = np.random.default_rng(0)
+    for folder in ("RGB", "GT"):
+        (tmp_path / folder).mkdir()
+    for video, color in (("red", (230, 40, 40)), ("blue", (40, 40, 230))):
+        background = rng.integers(90, 130, (16, 32, 3), np.uint8).repeat(4, 0).repeat(4, 1)
+        for index in range(4):
+            mask = np.zeros((64, 128), bool)
+            mask[20:44, 50 + 2 * index : 74 + 2 * index] = True
+            write_rgb(
+                tmp_path / "RGB" / f"{video}_{index:05d}.png", np.where(mask[..., None], np.uint8(color), background)
+            )
+            write_mask(tmp_path / "GT" / f"{video}_{index:05d}.png", mask)
+    return tmp_path
+
+
+@pytest.mark.process
+def test_second_object(monkeypatch, two_videos):
+    monkeypatch.setattr("objects.FRAMES", 4)
+    (row,) = table(run("second_object.py", two_videos, "--sequences", "red,blue", "--clips", 1, "--only", "beside"))
+    assert row[0] == "beside" and float(row[1]) > 70
+
+
+@pytest.mark.process
+@pytest.mark.parametrize("way", ["foreign", "past"])
+def test_references(monkeypatch, two_videos, way):
+    monkeypatch.setattr(pipeline, "build_reference_bank", pipeline.build_reference_bank)  # the script replaces it
+    run("references.py", two_videos, way, "-o", two_videos / "scores.json")
+    assert len(json.loads((two_videos / "scores.json").read_text())) == 8
 
 
 def test_matte(monkeypatch, tmp_path):

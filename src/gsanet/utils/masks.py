@@ -34,6 +34,13 @@ def uncertain_pixels(probability: NDArray[np.float32]) -> NDArray[np.bool_]:
     return (probability > CERTAIN) & (probability < 1 - CERTAIN)
 
 
+def weighted_mean(values: NDArray[np.float32], weights: NDArray[np.float32]) -> float:
+    """Mean of a map (h,w) where another one has an object; its plain mean if there is none."""
+    import numpy as np
+
+    return float(np.average(values, weights=weights + 1e-9))
+
+
 def distance_to(mask: NDArray[np.bool_]) -> NDArray[np.float32]:
     """Distance of each pixel to the nearest pixel of *mask* (h,w)."""
     import cv2

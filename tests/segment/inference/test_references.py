@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
+
 import numpy as np
 import pytest
 
 from gsanet.runtime.interface import NetworkInput
 from gsanet.segment import Options, Segmenter
+from gsanet.segment.inference.frames import FrameInfo, FrameState
 from gsanet.segment.inference.pipeline import Pipeline
 from gsanet.segment.inference.references import OnlineReferenceBank, reference_indices
 from gsanet.video import ArrayClip
@@ -20,9 +23,10 @@ def test_references_are_evenly_spread():
     assert reference_indices(1, 4) == [0]
 
 
-def views(index):
-    image = np.zeros((1, 1, 3), np.uint8)
-    return [NetworkInput(image + np.uint8(index % 256), image)]
+def frame_at(index):
+    image = np.full((1, 1, 3), index, np.uint8)
+    inputs = SimpleNamespace(full_frame=lambda view: NetworkInput(image, image))
+    return FrameState(FrameInfo(index, 0, "", (1, 1)), inputs)
 
 
 def test_online_references_are_spread_over_the_past():
@@ -32,14 +36,13 @@ def test_online_references_are_spread_over_the_past():
         encoded.extend(int(item.rgb[0, 0, 0]) for item in inputs)
         return [encoded[-1]]
 
-    bank = OnlineReferenceBank(4, encode)
+    bank = OnlineReferenceBank([None], 4, encode)
     for index in range(200):
-        if bank.needs(index):
-            bank.add(index, views(index))
+        (features,) = bank(frame_at(index))()
         indices = bank.indices
         assert indices[0] == 0 and indices[-1] <= index
         assert len(indices) <= 4
-        assert bank.features[0] == indices
+        assert features == indices
         steps = set(np.diff(indices))
         assert len(steps) <= 1
         if index >= 4:
@@ -123,7 +126,7 @@ def test_reference_has_the_same_inputs_as_its_frame(tiny_runtime, tiny_frames):
         flow_source = open_flow_source(options, clip)
         bank = build_reference_bank(clip, views, flow_source, count, Recording(), lazy=True)
         assert not encoded, "references are encoded on demand"
-        assert bank.current()() is bank.current()(), "references are encoded once"
+        assert bank(None)() is bank(None)(), "references are encoded once"
         frames = list(compute_flow(clip, views, flow_source))
         expected = [frames[i].get_inputs().full_frame(view) for view in views for i in reference_indices(5, count)]
         assert len(encoded) == len(expected) == 2 * count

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Sequence
 import numpy as np
 
 from gsanet.flow.warping import AccumulatedFlow
-from gsanet.utils.masks import object_mask
+from gsanet.utils.masks import object_mask, weighted_mean
 from gsanet.utils.types import ProbMap
 
 _MIN_CERTAINTY = 0.4
@@ -18,7 +18,7 @@ _SAME_OBJECT = 0.7
 """Minimum part of the object that the first clear frame shows, too. Otherwise, something else was found there."""
 
 _NOTHING = 1e-6
-"""Weight of pixels without an object, so that an empty map has a mean."""
+"""Keeps the overlap of two empty maps at 0."""
 
 
 def agree_on_object(
@@ -55,8 +55,7 @@ def agree_on_object(
 
 def _binarize(mean: ProbMap) -> ProbMap:
     """The object in the *mean* of several maps, 0 and 1, (h,w)."""
-    certainty = float(np.average(mean, weights=mean + _NOTHING))
-    return (mean > 0.5 * max(certainty, _MIN_CERTAINTY)).astype(np.float32)
+    return (mean > 0.5 * max(weighted_mean(mean, mean), _MIN_CERTAINTY)).astype(np.float32)
 
 
 def _cumulative_sums(maps: Sequence[ProbMap], flows: Iterable[AccumulatedFlow]) -> list[tuple[ProbMap, ProbMap]]:

@@ -68,15 +68,6 @@ def flow_input_image(flow: Flow, size: tuple[int, int], in_pixels: bool, mirrore
     resized = (
         resize_flow(flow, size) if in_pixels else cv2.resize(flow, (width, height), interpolation=cv2.INTER_LINEAR)
     )
-    return flow_to_input_image(resized, flow, in_pixels, mirrored)
-
-
-def flow_to_input_image(resized: Flow, flow: Flow, in_pixels: bool, mirrored: bool) -> ImageArray:
-    """Mirrors and colors flow vectors (h,w,2) that already have their final size.
-
-    Args:
-        flow: the flow before resizing. It decides which speed counts as still.
-    """
     if mirrored:
         resized = transform_flow(resized[:, ::-1], _MIRROR)
     return flow_to_picture(resized) if in_pixels else flow_to_picture(resized, still_threshold(flow))

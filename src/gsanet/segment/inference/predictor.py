@@ -7,7 +7,7 @@ from typing import TypeVar
 
 import numpy as np
 
-from gsanet.runtime.interface import NetworkInput, Prediction, Runtime, Timer, untimed
+from gsanet.runtime.interface import Prediction, Runtime, Timer, untimed
 from gsanet.segment.inference.frames import FrameState, References
 from gsanet.segment.inference.inputs import FrameInputs
 from gsanet.segment.options import InputView
@@ -94,20 +94,14 @@ class FramePredictor:
         """The probability map of each frame, averaged over the views, and its slot maps."""
         with self._timer("prepare"):
             inputs = [[frame.full_frame(view) for frame in frames] for view in self._views]
-        predictions = self._run(inputs, references, self._slots)
+        features = references()
+        with self._timer("network"):  # slot maps come from the first view
+            predictions = [self._runtime(view, features[k], self._slots and k == 0) for k, view in enumerate(inputs)]
         with self._timer("resize"):
             maps = [
                 average_views(frame_predictions, self._views) for frame_predictions in zip(*predictions, strict=True)
             ]
         return maps, [prediction.slots for prediction in predictions[0]]
-
-    def _run(
-        self, inputs: Sequence[Sequence[NetworkInput]], references: References, slots: bool = False
-    ) -> list[list[Prediction]]:
-        """Runs the network on the inputs of each view. Slot maps come from the first view."""
-        features = references()
-        with self._timer("network"):
-            return [self._runtime(view, features[k], slots and k == 0) for k, view in enumerate(inputs)]
 
     def find(self, frame: FrameState) -> ProbMap:
         """What the network finds in a frame. It runs now, if it has not been asked before."""
@@ -120,14 +114,9 @@ class FramePredictor:
 
 def average_views(predictions: Sequence[Prediction], views: Sequence[InputView]) -> ProbMap:
     """The mean probability map of the views of a frame, at the size of the largest view."""
-    size = largest_size(views)
+    size = max((view.size for view in views), key=lambda size: size[0] * size[1])
     total = np.zeros(size, np.float32)
     for prediction, view in zip(predictions, views, strict=True):
         probability = prediction.probability
         total += resize(probability[:, ::-1] if view.mirrored else probability, size)
     return total / np.float32(len(views))
-
-
-def largest_size(views: Sequence[InputView]) -> tuple[int, int]:
-    """(h,w) of the largest view."""
-    return max((view.size for view in views), key=lambda size: size[0] * size[1])

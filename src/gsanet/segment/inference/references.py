@@ -14,6 +14,9 @@ from gsanet.video.clip import Clip
 Encode = Callable[[Iterable[NetworkInput]], list[Reference]]
 """Encodes the reference frames of one view. The inputs may be made while it runs."""
 
+ReferenceBank = Callable[[FrameState], References]
+"""Returns the references of each frame of a clip. It is called in frame order."""
+
 
 def reference_indices(length: int, count: int) -> list[int]:
     """Evenly spaced frame indices i * floor(L/R). A clip shorter than R uses each of its frames once.
@@ -25,29 +28,7 @@ def reference_indices(length: int, count: int) -> list[int]:
     return [i * (length // count) for i in range(count)]
 
 
-class ReferenceBank:
-    """The encoded reference frames of a clip. They are encoded once, however long the clip is.
-
-    This bank is fixed; :class:`OnlineReferenceBank` grows with the clip.
-    """
-
-    def __init__(self, references: References) -> None:
-        self._references = references
-
-    def current(self) -> References:
-        """The references for the next frame."""
-        return self._references
-
-    def needs(self, index: int) -> bool:
-        """Whether frame *index* must be passed to :meth:`add` before it is segmented."""
-        return False
-
-    def add(self, index: int, views: Sequence[NetworkInput]) -> None:
-        """Adds frame *index*, given as the network input of each view."""
-        raise NotImplementedError("the references of a whole clip are chosen beforehand")
-
-
-class OnlineReferenceBank(ReferenceBank):
+class OnlineReferenceBank:
     """References from past frames only, evenly spaced whatever the length of the clip.
 
     Every *stride*-th frame is added. If the bank is full, every second reference is removed and the stride doubles. So
@@ -59,31 +40,29 @@ class OnlineReferenceBank(ReferenceBank):
         features: for each view, one for each reference frame.
     """
 
-    def __init__(self, count: int, encode: Encode) -> None:
+    def __init__(self, views: Sequence[InputView], count: int, encode: Encode) -> None:
         self.indices: list[int] = []
-        self.features: list[list[Reference]] = []
-        self._count = count
-        self._encode = encode
+        self.features: list[list[Reference]] = [[] for _ in views]
+        self._views, self._count, self._encode = views, count, encode
         self._stride = 1
-        super().__init__(list)
+        self._references = self_references(views)
 
-    def needs(self, index: int) -> bool:
-        """True for frames 0, stride, 2 * stride and so on."""
-        return index % self._stride == 0
-
-    def add(self, index: int, views: Sequence[NetworkInput]) -> None:
-        """Encodes one more reference frame, after removing others if the bank is full."""
+    def __call__(self, frame: FrameState) -> References:
+        index = frame.info.index
+        if index % self._stride:
+            return self._references
         if len(self.indices) == self._count:
             self._stride *= 2
             positions = [i for i, number in enumerate(self.indices) if number % self._stride == 0]
             self.indices = [self.indices[i] for i in positions]
             self.features = [[view[i] for i in positions] for view in self.features]
         if index % self._stride == 0:
-            encoded = [self._encode([inputs]) for inputs in views]
-            self.features = [[*old, *new] for old, new in zip(self.features or [[]] * len(views), encoded, strict=True)]
+            encoded = [self._encode([frame.get_inputs().full_frame(view)]) for view in self._views]
+            self.features = [[*old, *new] for old, new in zip(self.features, encoded, strict=True)]
             self.indices.append(index)
         features = self.features  # frames that are in progress keep the references that they were given
         self._references = lambda: features
+        return self._references
 
 
 def build_reference_bank(
@@ -107,9 +86,9 @@ def build_reference_bank(
     """
     length = None if online or clip.live else clip.length
     if not length:
-        return OnlineReferenceBank(count, encode)
+        return OnlineReferenceBank(views, count, encode)
     if length == 1:
-        return ReferenceBank(self_references(views))
+        return lambda _: self_references(views)
     indices = reference_indices(length, count)
     needed_indices = {neighbor for index in indices for neighbor in _with_neighbors(index, length, views, flow_source)}
 
@@ -134,7 +113,7 @@ def build_reference_bank(
 
     if not lazy:
         references()
-    return ReferenceBank(references)
+    return lambda _: references
 
 
 def self_references(views: Sequence[InputView]) -> References:
@@ -147,12 +126,7 @@ def assign_references(
 ) -> Iterator[FrameState]:
     """Sets the references of each frame."""
     for frame in frames:
-        if frame.is_own_reference:
-            frame.references = self_references(views)
-        else:
-            if bank.needs(frame.info.index):
-                bank.add(frame.info.index, [frame.get_inputs().full_frame(view) for view in views])
-            frame.references = bank.current()
+        frame.references = self_references(views) if frame.is_own_reference else bank(frame)
         yield frame
 
 

@@ -14,7 +14,7 @@ import numpy as np
 
 from gsanet.data.prompts import less_certain
 from gsanet.segment.inference.mask_network import FULL_FRAME, Click, EncodedCrop, MaskNetwork
-from gsanet.utils.masks import CERTAIN, THRESHOLD, distance_to, object_mask, uncertain_pixels, wide_parts
+from gsanet.utils.masks import CERTAIN, THRESHOLD, distance_to, object_mask, uncertain_pixels, weighted_mean, wide_parts
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize
@@ -58,7 +58,7 @@ def whole_objects(network: MaskNetwork, images: Sequence[ImageArray], found: Seq
     size = (found[0].shape[0], found[0].shape[1])
     if _has_low_confidence(found):
         prominent = [resize(network.click_network.find_prominent(image), size) for image in images]
-        if np.mean([*map(_weighted_mean, prominent, found)]) >= _ON_PROMINENT:
+        if np.mean([*map(weighted_mean, prominent, found)]) >= _ON_PROMINENT:
             return prominent
     if 2 * sum(map(_has_uncertain_regions, found)) <= len(found):
         return []
@@ -72,16 +72,12 @@ def whole_objects(network: MaskNetwork, images: Sequence[ImageArray], found: Seq
 
 def _has_low_confidence(found: Sequence[ProbMap]) -> bool:
     """Whether the first network finds something, but is not certain of any of it."""
-    certainty = max(map(_weighted_mean, found, found))
+    certainty = max(map(weighted_mean, found, found))
     return (
         len(found) >= _LOW_CONFIDENCE_FRAMES
         and certainty < _LOW_CONFIDENCE
         and bool(object_mask(np.stack(found)).any())
     )
-
-
-def _weighted_mean(values: ProbMap, weights: ProbMap) -> float:
-    return float(np.average(values, weights=weights + 1e-9))
 
 
 def _has_uncertain_regions(found: ProbMap) -> bool:
