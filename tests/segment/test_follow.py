@@ -11,6 +11,7 @@ import gsanet
 from gsanet import open_clip
 from gsanet.segment.follow import OTHER, follow_objects, load_mask_network, with_removed
 from gsanet.segment.inference.mask_network import Click
+from gsanet.segment.inference.other_objects import find_distractors
 from gsanet.segment.inference.propagation import link_frames
 from gsanet.utils.errors import GsanetError
 
@@ -180,6 +181,13 @@ def test_an_object_that_leaves_does_not_jump_to_another_one_that_was_found(frame
     link = partial(link_frames, known=lambda info: second * is_found)
     *_, last = follow_objects(open_clip(frames), {0: np.uint16(square_at(0))}, Confusing(), link=link)
     assert last.mask.any() != is_found
+
+
+def test_what_a_rough_mask_lacks_is_no_distractor(frames):
+    whole, rough = np.float32(square_at(0)), square_at(0)
+    rough[50:] = False
+    assert not find_distractors(Network(), frames[0], whole, rough).any()
+    assert overlap(find_distractors(Network(), frames[0], whole, square_at(30)), square_at(0)) > 0.9
 
 
 def test_earlier_masks_do_not_erase_an_added_part(frames):

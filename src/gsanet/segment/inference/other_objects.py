@@ -6,7 +6,7 @@ import numpy as np
 
 from gsanet.data.prompts import less_certain
 from gsanet.segment.inference.mask_network import MaskNetwork, MemoryFrame, box_around
-from gsanet.utils.masks import large_components, object_mask, overlapping_components, wide_parts
+from gsanet.utils.masks import large_components, object_mask, overlapping_components
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize
@@ -29,9 +29,6 @@ _MIN_CERTAINTY = 0.85
 _FOUND = 0.7
 """Minimum probability of a distractor's pixels, by the first network."""
 
-_MIN_WIDTH = 0.02
-"""Of a distractor, relative to the frame. Narrower regions are errors of the outline."""
-
 
 def new_objects(found: ProbMap, probability: ProbMap) -> ProbMap:
     """Map (h,w) of the separate objects that the first network has *found* (h,w), and the map *probability* lacks."""
@@ -45,8 +42,12 @@ def new_objects(found: ProbMap, probability: ProbMap) -> ProbMap:
 
 
 def find_distractors(network: MaskNetwork, image: ImageArray, found: ProbMap, objects: Mask) -> Mask:
-    """Mask (H,W) of what the first network has *found* (h,w) beside the *objects* (H,W) that a user has shown."""
-    beside = wide_parts((resize(found, (objects.shape[0], objects.shape[1])) > _FOUND) & ~objects, _MIN_WIDTH)
+    """Mask (H,W) of what the first network has *found* (h,w) apart from the *objects* (H,W) that a user has shown.
+
+    What touches them may be a part that a roughly painted mask lacks.
+    """
+    mask = resize(found, (objects.shape[0], objects.shape[1])) > _FOUND
+    beside = mask & ~overlapping_components(mask, objects)
     if np.count_nonzero(beside) <= _MIN_AREA * np.count_nonzero(objects):
         return np.zeros_like(objects)
     return object_mask(network(image, beside.astype(np.float32))) & ~objects
