@@ -46,7 +46,7 @@ def test_on_a_gpu_both_networks_run_at_the_same_time(two_networks, tiny_runtime,
 
         monkeypatch.setattr(owner, name, recorded)
 
-    record(FramePredictor, "_run")
+    record(FramePredictor, "_predict_full_frames")
     record(ObjectFollower, "step")
     monkeypatch.setattr(tiny_runtime, "device", "directml")
     monkeypatch.setattr(type(tiny_runtime), "workers", 1)
