@@ -3,6 +3,7 @@
 #   make test       lint, types and tests: run it before a commit (installs everything, several GB)
 #   make test-all   the same with the slow tests: run it before a release
 #   make fast       about 1,400 quick tests, in a minute: files, images, videos, datasets and scores
+#   make quality    score the masks of all clips with labels, and compare them with the stored run
 #   make docs       build the site with the manual and the Python API into build/site
 
 PYTHON ?= python3
@@ -14,10 +15,10 @@ READY  := $(VENV)/.ready
 PIP    := $(BIN)/python -m pip install --quiet --disable-pip-version-check \
           $$($(BIN)/python -c 'import sys; print("-c constraints.txt" * (sys.version_info >= (3, 11)))')
 
-.PHONY: help demo test test-all docs chromium fast lint format graph clean
+.PHONY: help demo quality test test-all docs chromium fast lint format graph clean
 
 help:
-	@sed -n '2,7s/^#   //p' Makefile
+	@sed -n '2,8s/^#   //p' Makefile
 
 # Where python3-venv is missing, as on Debian, half of .venv is made; with its python gone the next call makes it whole.
 .DELETE_ON_ERROR:
@@ -72,13 +73,17 @@ fast: $(READY)
 	OMP_NUM_THREADS=1 $(BIN)/pytest -m 'not slow and not process' -x -n 3 \
 	    tests/utils tests/video tests/data tests/evaluation tests/prepare --ignore tests/video/writers
 
+# TRIAL="--sets subjects" passes options to the script.
+quality: $(LIGHT)
+	$(BIN)/python benchmarks/quality.py $(TRIAL)
+
 format: $(READY)
 	$(BIN)/ruff format .
 	$(BIN)/ruff check --no-cache --fix .
 
 # After a change to the network's structure or to the weights: the graphs that run without PyTorch.
 graph: $(READY)
-	$(BIN)/python benchmarks/package_graphs.py $(DATA) -o src/gsanet/weights
+	$(BIN)/python -m training.package_graphs $(DATA) -o src/gsanet/weights
 
 clean:
 	rm -rf out dist build .mypy_cache .ruff_cache .pytest_cache

@@ -1,6 +1,6 @@
 """J after clicks that show an object or correct a mask.
 
-    python benchmarks/label_segments.py DATA/DUTS_val -o runs/segments --count 160
+    python -m training.label_segments DATA/DUTS_val -o runs/segments --count 160
     python benchmarks/clicks.py DATA/DUTS_val --segments runs/segments [--odd]
 
 The even images decided how clicks are used, the odd ones did not. Each click is in the middle of the largest error.
@@ -24,9 +24,9 @@ from gsanet.data.layout import FrameFiles, image_pairs
 from gsanet.data.mask_file import list_masks, read_raw
 from gsanet.data.mask_rules import read_mask_annotation, to_object_ids
 from gsanet.evaluation import region_similarity
-from gsanet.segment.clicks import apply_clicks
-from gsanet.segment.follow import load_mask_network
-from gsanet.segment.inference.mask_network import Click, MaskNetwork
+from gsanet.segment.networks.mask_network import Click, MaskNetwork
+from gsanet.segment.prompts.clicks import apply_clicks
+from gsanet.segment.prompts.follow import load_mask_network
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask, read_rgb
 

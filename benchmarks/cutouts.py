@@ -14,7 +14,7 @@ from pathlib import Path
 import cv2
 
 from gsanet import Segmenter, open_clip, sample_clip
-from gsanet.segment.output.matting import cutout
+from gsanet.segment.matting.alpha import cutout
 from gsanet.utils.masks import THRESHOLD, object_mask
 
 SIZES = ((1280, 720), (1920, 1080))

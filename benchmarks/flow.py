@@ -41,8 +41,8 @@ def create_method(arguments: argparse.Namespace, name: str) -> FlowMethod:
 
         method = RAFTFlow(build_raft(name.removeprefix("raft-")), iterations=arguments.iterations, **settings)
     elif name == "gmflow":
-        from gsanet.flow.gmflow import GMFlowFlow
-        from gsanet.flow.gmflow_network import GMFlow
+        from gsanet.compat.flow_gmflow import GMFlowFlow
+        from gsanet.compat.flow_gmflow_network import GMFlow
 
         method = GMFlowFlow(GMFlow(), **settings)
     else:

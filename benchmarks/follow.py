@@ -22,11 +22,11 @@ from gsanet import open_clip
 from gsanet.data.layout import sequences
 from gsanet.evaluation import boundary_accuracy, region_similarity
 from gsanet.runtime.load import load_runtime
-from gsanet.segment.clicks import segment_at_clicks
-from gsanet.segment.follow import follow_objects, load_mask_network
-from gsanet.segment.inference.mask_network import Click, MaskNetwork
-from gsanet.segment.inference.pipeline import Pipeline
+from gsanet.segment.engine.pipeline import Pipeline
+from gsanet.segment.networks.mask_network import Click, MaskNetwork
 from gsanet.segment.options import preset
+from gsanet.segment.prompts.clicks import segment_at_clicks
+from gsanet.segment.prompts.follow import follow_objects, load_mask_network
 from gsanet.utils.masks import object_mask
 from gsanet.video.images.io import read_mask, read_rgb
 

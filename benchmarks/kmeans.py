@@ -34,7 +34,7 @@ from torch import Tensor
 from gsanet import Options, open_clip, sample_clip
 from gsanet.model import GSANet
 from gsanet.model.clustering import evenly_spaced, kmeans
-from gsanet.segment.inference.flow_source import compute_flow, open_flow_source
+from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
 from gsanet.utils.device import choose_device
 from gsanet.weights.checkpoint import load_model
 from gsanet.weights.packaged import find_weights

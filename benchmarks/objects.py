@@ -36,10 +36,10 @@ from numpy.typing import NDArray
 
 from gsanet.data.layout import Video, sequences
 from gsanet.data.mask_rules import read_mask_annotation
-from gsanet.segment.follow import load_mask_network
-from gsanet.segment.inference.flow_source import compute_flow, open_flow_source
-from gsanet.segment.inference.links import FlowLinker
+from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
+from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.options import FlowKey, InputView, Options
+from gsanet.segment.prompts.follow import load_mask_network
 from gsanet.segment.tracking.tracker import Tracker
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import read_rgb

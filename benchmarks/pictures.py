@@ -39,7 +39,7 @@ from gsanet.flow.methods import flow_methods, parse_methods
 from gsanet.model.input_size import network_size
 from gsanet.runtime.interface import NetworkInput, Runtime
 from gsanet.runtime.load import load_runtime
-from gsanet.segment.inference.inputs import flow_input_image
+from gsanet.segment.motion.inputs import flow_input_image
 from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import read_rgb

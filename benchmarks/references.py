@@ -23,7 +23,8 @@ import gsanet
 from gsanet.data.layout import sequences
 from gsanet.data.mask_rules import read_mask_annotation
 from gsanet.evaluation import boundary_accuracy, region_similarity
-from gsanet.segment.inference import pipeline, references
+from gsanet.segment.engine import pipeline
+from gsanet.segment.networks import references
 from gsanet.video.clip import Clip
 from gsanet.video.readers.image_folder import ImageFolder
 from gsanet.video.resize import resize_mask

@@ -18,7 +18,7 @@ from gsanet.data.layout import sequences
 from gsanet.data.mask_rules import read_mask_annotation
 from gsanet.evaluation import boundary_accuracy, region_similarity
 from gsanet.evaluation.compare import bootstrap
-from gsanet.segment.inference.image_network import ImageNetwork
+from gsanet.segment.networks.image_network import ImageNetwork
 from gsanet.utils.masks import object_mask
 from gsanet.video.images.io import read_mask, read_rgb
 

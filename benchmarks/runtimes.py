@@ -29,10 +29,10 @@ import numpy as np
 
 from gsanet import Options, Segmenter, open_clip, sample_clip
 from gsanet.evaluation import region_similarity
+from gsanet.results.profile import profile_process
 from gsanet.runtime.interface import Reference
-from gsanet.segment.inference.flow_source import compute_flow, open_flow_source
-from gsanet.segment.inference.references import reference_indices
-from gsanet.segment.profile import profile_process
+from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
+from gsanet.segment.networks.references import reference_indices
 from gsanet.utils.masks import object_mask
 
 RUNTIMES: dict[str, dict[str, Any]] = {

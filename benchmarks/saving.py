@@ -16,8 +16,8 @@ from pathlib import Path
 
 import numpy as np
 
+from gsanet.results.writer import KINDS, ClipWriter
 from gsanet.segment import FrameResult, Segmenter
-from gsanet.segment.output.writer import KINDS, ClipWriter
 from gsanet.video.open_clip import open_clip
 from gsanet.video.resize import resize
 from gsanet.video.sample_clip import sample_clip

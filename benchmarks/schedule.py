@@ -39,8 +39,8 @@ from gsanet.runtime.cost import model_cost
 from gsanet.runtime.interface import NetworkInput, Reference
 from gsanet.runtime.precision import choose_precision
 from gsanet.runtime.torch_runtime import TorchRuntime
-from gsanet.segment.inference.flow_source import compute_flow, open_flow_source
-from gsanet.segment.inference.references import reference_indices
+from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
+from gsanet.segment.networks.references import reference_indices
 from gsanet.segment.options import FlowKey, InputView, Options
 from gsanet.utils.masks import THRESHOLD
 from gsanet.utils.types import ProbMap

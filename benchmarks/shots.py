@@ -28,8 +28,8 @@ from pathlib import Path
 import numpy as np
 
 from gsanet.data.layout import sequences
-from gsanet.segment.inference.links import FlowLinker
-from gsanet.segment.inference.neighbors import with_neighbors
+from gsanet.segment.motion.links import FlowLinker
+from gsanet.segment.motion.neighbors import with_neighbors
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import read_rgb
 from gsanet.video.open_clip import open_clip

@@ -24,7 +24,7 @@ from gsanet.evaluation import region_similarity
 from gsanet.evaluation.compare import bootstrap
 from gsanet.model import SaliencyNet
 from gsanet.model.input_size import network_size
-from gsanet.segment.inference.image_network import ImageNetwork
+from gsanet.segment.networks.image_network import ImageNetwork
 from gsanet.utils.masks import object_mask
 from gsanet.video.images.io import read_rgb
 from gsanet.video.resize import resize

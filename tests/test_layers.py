@@ -10,6 +10,7 @@ ROOT = Path(gsanet.__file__).parent
 LAYERS = (
     ("cli",),
     ("training", "evaluation", "prepare", "workers", "serve"),
+    ("results",),
     ("segment",),
     ("data",),
     ("flow", "runtime"),
@@ -23,9 +24,18 @@ SAME_LAYER = {("training", "evaluation")}
 """Allowed imports within one layer: training selects its best checkpoint with the metrics."""
 
 INSIDE = {
-    "segment.inference": {"segment.options", "segment.result"},
-    "segment.output": {"segment.options", "segment.result"},
-    "segment.tracking": {"segment.inference", "segment.object_choice", "segment.options", "segment.result"},
+    "segment.prompts": {
+        *("segment.tracking", "segment.engine", "segment.networks", "segment.motion"),
+        *("segment.object_choice", "segment.options", "segment.result"),
+    },
+    "segment.tracking": {
+        *("segment.engine", "segment.networks", "segment.motion"),
+        *("segment.object_choice", "segment.options", "segment.result"),
+    },
+    "segment.engine": {"segment.networks", "segment.motion", "segment.options", "segment.result"},
+    "segment.networks": {"segment.motion", "segment.options"},
+    "segment.motion": {"segment.options"},
+    "segment.matting": set(),
     "video.writers": {"video.readers", "video.inputs", "video.images", "video.color", "video.clip", "video.resize"},
     "video.readers": {"video.inputs", "video.images", "video.color", "video.clip", "video.resize"},
     "video.inputs": {"video.images", "video.color", "video.clip", "video.resize"},
@@ -62,6 +72,7 @@ def imports(name):
 
 
 IMPORTS = {name: imports(name) for name in MODULES}
+IMPORTS["gsanet.segment"] = set()  # it loads names of `results` on first use, because releases had them here
 
 
 def folder(name):

@@ -12,10 +12,10 @@ import numpy as np
 from PIL import Image
 
 import gsanet
-from gsanet.segment.output import matting
-from gsanet.segment.output.background import CHROMA_GREEN, composite
+from gsanet.results.background import CHROMA_GREEN, composite
+from gsanet.segment.matting import alpha as matting
 
-BEFORE = "bc546ce0:src/gsanet/segment/output/matting.py"
+BEFORE = "bc546ce0:src/gsanet/segment/matting/alpha.py"
 """The guided filter."""
 
 START = 1.2

@@ -12,7 +12,7 @@ import cv2
 import numpy as np
 
 import gsanet
-from gsanet.segment.output.overlay import overlay
+from gsanet.segment.matting.overlay import overlay
 
 END = ("--start", "4.2")
 """The part of the clip in which `fast` loses an ear."""

@@ -19,8 +19,8 @@ from gsanet.compat.names import OldModules, old_names
 from gsanet.utils.version import __version__
 
 if TYPE_CHECKING:
-    from gsanet.segment.clip_file import remove, segment_to_file
-    from gsanet.segment.clip_folder import segment_to_folder
+    from gsanet.results.clip_file import remove, segment_to_file
+    from gsanet.results.clip_folder import segment_to_folder
     from gsanet.segment.options import Options
     from gsanet.segment.result import FrameResult
     from gsanet.segment.segmenter import LiveSegmenter, Segmenter
@@ -35,10 +35,10 @@ _HOMES = {
     "Options": "segment.options",
     "Segmenter": "segment.segmenter",
     "open_clip": "video.open_clip",
-    "remove": "segment.clip_file",
+    "remove": "results.clip_file",
     "sample_clip": "video.sample_clip",
-    "segment_to_file": "segment.clip_file",
-    "segment_to_folder": "segment.clip_folder",
+    "segment_to_file": "results.clip_file",
+    "segment_to_folder": "results.clip_folder",
 }
 """Module of each public name. Names are loaded on first use, so ``gsanet --help`` does not import NumPy."""
 

@@ -11,6 +11,7 @@ import shutil
 import subprocess
 import sys
 from contextlib import redirect_stdout
+from importlib import import_module
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -21,10 +22,10 @@ import torch
 from gsanet import open_clip, sample_clip
 from gsanet.data.layout import sequences
 from gsanet.model import VARIANTS, GSANet
+from gsanet.results.writer import KINDS
 from gsanet.runtime.onnx.session import new_session
 from gsanet.segment import FrameResult
-from gsanet.segment.inference import pipeline
-from gsanet.segment.output.writer import KINDS
+from gsanet.segment.engine import pipeline
 from gsanet.training.config import load_config
 from gsanet.video.images.io import write_mask, write_rgb
 from gsanet.weights.checkpoint import load_saliency
@@ -212,7 +213,7 @@ def matting():
     scene[40:120, 50:110, [3, 7]] = 255
     image, probability = scene[None, :128, :128, 4:7].copy(), scene[None, None, :128:4, :128:4, 7] / np.float32(255)
     image[0, scene[:128, :128, 3] > 0] = scene[0, 0, :3]
-    return runpy.run_path(str(SCRIPTS / "train_matting.py")), scene, (image, probability)
+    return vars(import_module("training.matting.train")), scene, (image, probability)
 
 
 def test_train_matting(matting, tmp_path):

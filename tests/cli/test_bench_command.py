@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from types import SimpleNamespace
 
-from gsanet.segment import Segmenter, profile
+from gsanet.results import profile
+from gsanet.segment import Segmenter
 from gsanet.utils.errors import GsanetError
 
 

@@ -18,7 +18,8 @@ import typer
 import gsanet as package
 from gsanet.cli.app import app
 from gsanet.model.mask_refiner import MaskRefiner
-from gsanet.segment import profile, segmenter
+from gsanet.results import profile
+from gsanet.segment import segmenter
 from gsanet.video.images.io import write_mask, write_rgb
 from gsanet.weights.checkpoint import save_model
 from gsanet.weights.packaged import find_weights
@@ -37,7 +38,7 @@ NOT_RUN = {
     r"rtsp:|segment 0 |s3:|SLURM|segment - ": "needs a camera, a pipe, a network or a cluster",
     r"import ": "published checkpoint; tests/cli/test_import_command.py makes one",
     r"adapt|mine.safetensors": "trains for minutes; tests/training/test_adapt.py",
-    r"--refine": "needs a downloaded network; tests/segment/inference/test_image_network.py",
+    r"--refine": "needs a downloaded network; tests/segment/networks/test_image_network.py",
     r"--mask |--exclude |correct ": "tests/segment/test_guidance.py and test_correct.py",
     r"average lite": "tests/cli/test_average_command.py",
     r"info ": "tests/cli/test_import_command.py",

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 import torch
 
+from gsanet.compat.flow_gmflow_network import GMFlow
 from gsanet.flow.flo_files import read_vectors
-from gsanet.flow.gmflow_network import GMFlow
 from gsanet.flow.raft import build_raft
 from gsanet.video.images.io import read_rgb, write_rgb
 

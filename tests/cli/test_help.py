@@ -183,10 +183,10 @@ def test_choices_equal_those_of_the_library():
     from gsanet.flow.methods import METHODS
     from gsanet.flow.network import PRECISIONS as FLOW_PRECISIONS
     from gsanet.prepare import DATASETS
+    from gsanet.results.writer import KINDS
     from gsanet.runtime.interface import Precision
     from gsanet.runtime.load import RUNTIMES
     from gsanet.segment.options import QUALITY
-    from gsanet.segment.output.writer import KINDS
 
     for cli_choices, library_choices in (
         (choices.QUALITIES, QUALITY),

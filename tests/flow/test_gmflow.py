@@ -13,9 +13,8 @@ from safetensors.torch import save_file
 from torch import Tensor
 from torch.nn import functional
 
-from gsanet.flow import flow_method, sequence_flow
-from gsanet.flow.gmflow import GMFlowFlow, load_gmflow, windows
-from gsanet.flow.gmflow_network import (
+from gsanet.compat.flow_gmflow import GMFlowFlow, load_gmflow, windows
+from gsanet.compat.flow_gmflow_network import (
     GMFlow,
     attend,
     join,
@@ -27,6 +26,7 @@ from gsanet.flow.gmflow_network import (
     warp,
     window_mask,
 )
+from gsanet.flow import flow_method, sequence_flow
 from gsanet.utils.errors import GsanetError
 
 
@@ -227,7 +227,7 @@ def test_matching_finds_a_shift(monkeypatch):
     for matched in (match_everywhere(maps, shifted_maps), match_nearby(maps, shifted_maps, 3)):
         assert torch.allclose(matched[:, :, :-3, 2:], expected, atol=1e-3)
     attended = attend(maps, shifted_maps, maps)
-    monkeypatch.setattr("gsanet.flow.gmflow_network._CELLS", 5000)
+    monkeypatch.setattr("gsanet.compat.flow_gmflow_network._CELLS", 5000)
     assert torch.allclose(attend(maps, shifted_maps, maps), attended, atol=1e-5)
 
 

@@ -8,7 +8,7 @@ from gsanet.runtime.load import has_int8_dot_product
 from gsanet.runtime.onnx.int8_encoder import multiply_in_int8
 from gsanet.runtime.onnx.session import new_session
 from gsanet.runtime.onnx.weights import find_encoder
-from gsanet.segment.inference.merged_patches import single_patches
+from gsanet.segment.networks.merged_patches import single_patches
 from gsanet.video.resize import resize
 from gsanet.weights.packaged import REFINER, find_refiner
 

@@ -2,7 +2,7 @@
 
 import numpy as np
 
-from gsanet.segment.inference.mask_network import MaskNetwork
+from gsanet.segment.networks.mask_network import MaskNetwork
 
 SIZE = (96, 160)
 

@@ -6,9 +6,9 @@ import cv2
 import numpy as np
 
 from gsanet import open_clip, sample_clip
-from gsanet.segment.inference.frames import FrameInfo
-from gsanet.segment.inference.links import FlowLinker
-from gsanet.segment.inference.neighbors import FrameNeighbors
+from gsanet.segment.motion.frames import FrameInfo
+from gsanet.segment.motion.links import FlowLinker
+from gsanet.segment.motion.neighbors import FrameNeighbors
 from gsanet.segment.result import FrameResult
 from gsanet.video.resize import limit_size
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from gsanet.segment.inference.frames import FlowLink, FrameInfo, FrameState
+from gsanet.segment.motion.frames import FlowLink, FrameInfo, FrameState
 
 SHAPE = (24, 40)
 

@@ -9,9 +9,9 @@ import numpy as np
 import pytest
 
 from gsanet.segment import Options, Segmenter, segment_to_folder
-from gsanet.segment.follow import refiner_device
-from gsanet.segment.inference.follower import ObjectFollower
-from gsanet.segment.inference.predictor import FramePredictor
+from gsanet.segment.engine.follower import ObjectFollower
+from gsanet.segment.networks.finder import FramePredictor
+from gsanet.segment.prompts.follow import refiner_device
 
 
 @pytest.mark.process

@@ -13,8 +13,8 @@ from gsanet.model.config import VARIANTS, variant
 from gsanet.runtime.precision import PRECISIONS, choose_precision
 from gsanet.runtime.torch_runtime import TorchRuntime, choose_device
 from gsanet.segment import Options, Segmenter
-from gsanet.segment.inference.mask_network import MaskNetwork
-from gsanet.segment.inference.pipeline import Pipeline
+from gsanet.segment.engine.pipeline import Pipeline
+from gsanet.segment.networks.mask_network import MaskNetwork
 from gsanet.segment.options import QUALITY, measured_quality
 from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import write_rgb
@@ -261,7 +261,7 @@ def test_refine_size_is_the_input_of_the_second_network(tiny_runtime, tiny_frame
         def segment(self, crop, mask, clicks=(), memory=(), steady=False):
             return mask
 
-    monkeypatch.setattr("gsanet.segment.inference.refinement.MaskNetwork", Network)
-    monkeypatch.setattr("gsanet.segment.inference.pipeline.load_refinement_network", lambda *_: Network(None, None))
+    monkeypatch.setattr("gsanet.segment.networks.load.MaskNetwork", Network)
+    monkeypatch.setattr("gsanet.segment.engine.pipeline.load_refinement_network", lambda *_: Network(None, None))
     Segmenter(tiny_runtime, size=256, refine="lite", **options).segment(tiny_frames[:2])
     np.testing.assert_allclose(pixels, side**2, rtol=0.2)

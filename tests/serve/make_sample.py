@@ -8,8 +8,8 @@ from pathlib import Path
 import cv2
 import numpy as np
 
+from gsanet.results.background import composite
 from gsanet.segment import Segmenter
-from gsanet.segment.output.background import composite
 from gsanet.serve.sample import MASKS, QUALITY, TIMES, sample_results
 from gsanet.video.open_clip import open_clip
 from gsanet.video.sample_clip import sample_clip

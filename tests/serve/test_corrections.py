@@ -33,7 +33,7 @@ def queue(monkeypatch):
     """Job queue that runs no jobs. A thread answers clicks."""
     monkeypatch.setattr("gsanet.serve.worker_group.WorkerGroup.submit", lambda self, job: None)
     monkeypatch.setattr("gsanet.serve.clicks.load_mask_network", lambda device: ClickNetwork())
-    monkeypatch.setattr("gsanet.segment.guidance.load_mask_network", lambda *_: ClickNetwork())
+    monkeypatch.setattr("gsanet.segment.prompts.guidance.load_mask_network", lambda *_: ClickNetwork())
     ours, theirs = Pipe()
     thread = threading.Thread(target=pytest.raises, args=(EOFError, answer_clicks, theirs, "cpu"))
     thread.start()

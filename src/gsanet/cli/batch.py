@@ -19,7 +19,8 @@ from gsanet.utils.files import check_writable, is_url
 from gsanet.utils.startup import stop_signal
 
 if TYPE_CHECKING:
-    from gsanet.segment import ClipJob, Segmenter
+    from gsanet.results.jobs import ClipJob
+    from gsanet.segment import Segmenter
     from gsanet.video.inputs.clip_spec import ClipSpec
     from gsanet.video.trim import TimeRange
     from gsanet.workers.report import BatchReport, ClipReport
@@ -96,7 +97,7 @@ class BatchRun:
                 neither be replaced nor kept.
             Interrupted: a signal arrived. Finished clips are kept.
         """
-        from gsanet.segment.jobs import plan_clips
+        from gsanet.results.jobs import plan_clips
         from gsanet.segment.segmenter import Segmenter
         from gsanet.workers.batch import default_worker_count, outcomes_of, plan_batch
         from gsanet.workers.process_pool import ProcessPool
@@ -154,9 +155,9 @@ def _segment_here(
     """
     from rich.console import Console
 
-    from gsanet.segment.clip_folder import segment_clip, segment_jobs
-    from gsanet.segment.jobs import skip_finished
-    from gsanet.segment.output.folders import lock_folders
+    from gsanet.results.clip_folder import segment_clip, segment_jobs
+    from gsanet.results.folders import lock_folders
+    from gsanet.results.jobs import skip_finished
 
     jobs = skip_finished(jobs, segmenter, config.save, config.background, config.truth)
     unfinished = [job for job in jobs if not job.finished]

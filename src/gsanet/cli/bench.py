@@ -54,9 +54,9 @@ def segmenting(
     check_writable(out)
     from statistics import median
 
+    from gsanet.results.profile import PARTS, STAGES, describe_machine, profile_process, profile_stages
+    from gsanet.results.writer import parse_outputs
     from gsanet.segment import Segmenter
-    from gsanet.segment.output.writer import parse_outputs
-    from gsanet.segment.profile import PARTS, STAGES, describe_machine, profile_process, profile_stages
     from gsanet.video.sample_clip import sample_clip
 
     source = clip or sample_clip()

@@ -93,12 +93,12 @@ def segment(
             like the frames.
         each: Treat every image as a separate clip, or numbered images as one clip.
     """
-    from gsanet.segment.clip_file import is_output_file
-    from gsanet.segment.jobs import input_files
-    from gsanet.segment.mask_sources import mask_files
-    from gsanet.segment.output.background import check_background
-    from gsanet.segment.output.ground_truth import PANELS
-    from gsanet.segment.output.writer import parse_outputs
+    from gsanet.results.background import check_background
+    from gsanet.results.clip_file import is_output_file
+    from gsanet.results.ground_truth import PANELS
+    from gsanet.results.jobs import input_files
+    from gsanet.results.writer import parse_outputs
+    from gsanet.segment.prompts.mask_sources import mask_files
     from gsanet.video.inputs.find_clips import find_clips
     from gsanet.video.inputs.image_sequence import shorten_list
     from gsanet.workers.task import BatchConfig
@@ -164,9 +164,9 @@ def _write_files(
         GsanetError: several clips have one path, or the only clip cannot be segmented.
         Interrupted: a signal arrived. Finished files are kept.
     """
+    from gsanet.results.clip_file import choose_content, segment_to_file
+    from gsanet.results.folders import unique_folder_names
     from gsanet.segment import Segmenter
-    from gsanet.segment.clip_file import choose_content, segment_to_file
-    from gsanet.segment.output.folders import unique_folder_names
     from gsanet.video.inputs.image_sequence import shorten_list
 
     choose_content(file, options["save"], options["background"])
@@ -218,7 +218,7 @@ def correct(
         frames: Frames whose masks you edited, separated by commas. Only changed IDs and results of earlier
             releases need it.
     """
-    from gsanet.segment.correct import correct_results
+    from gsanet.results.correct import correct_results
     from gsanet.video.inputs.image_sequence import shorten_list
 
     names = [name.strip() for name in (frames or "").split(",") if name.strip()]
@@ -242,8 +242,8 @@ def demo(
     Args:
         out: Folder of the results, which go to FOLDER/bunny/.
     """
-    from gsanet.segment.clip_folder import segment_clip
-    from gsanet.segment.jobs import plan_clips
+    from gsanet.results.clip_folder import segment_clip
+    from gsanet.results.jobs import plan_clips
     from gsanet.segment.segmenter import Segmenter
     from gsanet.video.sample_clip import sample_clip
     from gsanet.workers.report import ClipReport

@@ -6,6 +6,8 @@ revision   version     stored
 f62eafd    0.1.0       summaries with options but no request; ``last.pt`` in format 1; two ONNX files for each size
 6fc2cfd    0.2.0.dev0  summaries and ``last.pt`` as before; one ONNX file for all sizes
 ed6623d    0.2.0.dev0  summaries with the request; ``last.pt`` in format 2; a second network without a memory
+bc546ce0   0.2.0.dev0  summaries with hashes of the masks; a second network whose encoder is a file of its own
+2815c0c9   0.2.0.dev0  mattes; a second network with weights for clicks
 =========  ==========  ============================================================================================
 
 The first word of a file's name is the package that uses it: ``segment_summaries.py`` may import what ``segment`` may.

@@ -30,7 +30,7 @@ class Augmentation:
     """Minimum side of a random crop, as a fraction of the image side."""
     closer: Probability = 0.0
     """Probability of a crop around the object, which then covers about 20 to 70 % of the crop. The crop pass of the
-    inference uses such crops (:mod:`gsanet.segment.inference.crops`)."""
+    inference uses such crops (:mod:`gsanet.segment.networks.crops`)."""
     rotate: Annotated[float, Field(ge=0, le=180)] = 15.0
     """Maximum rotation in degrees."""
     rotate_probability: Probability = 0.2

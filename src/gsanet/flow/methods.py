@@ -17,7 +17,7 @@ def _raft(size: str, **settings: Any) -> FlowMethod:
 
 
 def _gmflow(**settings: Any) -> FlowMethod:
-    from gsanet.flow.gmflow import load_gmflow  # imported here for the same reason
+    from gsanet.compat.flow_gmflow import load_gmflow  # imported here for the same reason
 
     return load_gmflow(**settings)
 

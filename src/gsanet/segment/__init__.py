@@ -6,23 +6,23 @@ from typing import TYPE_CHECKING, Any
 from gsanet.compat.names import old_names
 
 if TYPE_CHECKING:
-    from gsanet.compat.segment_functions import segment_clip
-    from gsanet.segment.clip_folder import segment_to_folder
-    from gsanet.segment.jobs import ClipJob, plan_clips, skip_finished
+    from gsanet.compat.results_functions import segment_clip
+    from gsanet.results.clip_folder import segment_to_folder
+    from gsanet.results.jobs import ClipJob, plan_clips, skip_finished
     from gsanet.segment.options import Options
     from gsanet.segment.result import FrameResult
     from gsanet.segment.segmenter import LiveSegmenter, Segmenter
 
 _MODULES = {
-    "ClipJob": "segment.jobs",
+    "ClipJob": "results.jobs",
     "FrameResult": "segment.result",
     "LiveSegmenter": "segment.segmenter",
     "Options": "segment.options",
     "Segmenter": "segment.segmenter",
-    "plan_clips": "compat.segment_functions",
-    "segment_clip": "compat.segment_functions",
-    "segment_to_folder": "segment.clip_folder",
-    "skip_finished": "segment.jobs",
+    "plan_clips": "compat.results_functions",
+    "segment_clip": "compat.results_functions",
+    "segment_to_folder": "results.clip_folder",
+    "skip_finished": "results.jobs",
 }
 """Module of each public name. Names are loaded on first use, so ``gsanet segment --help`` does not import NumPy."""
 

@@ -58,7 +58,7 @@ def _refiner_name(value: Any) -> Any:
 
 
 def _check_masks(masks: Any) -> Any:
-    from gsanet.segment.mask_sources import check_masks
+    from gsanet.segment.prompts.mask_sources import check_masks
 
     return check_masks(masks)
 
@@ -83,7 +83,7 @@ class Options:
     """Method of optical flow; dis+gmflow averages both.
 
     A name in :data:`gsanet.flow.methods.METHODS`, several with ``+`` between them, ``none``, or a folder of precomputed
-    flow (:class:`gsanet.segment.inference.flow_source.FlowFolder`)."""
+    flow (:class:`gsanet.segment.motion.flow_source.FlowFolder`)."""
     flow_weights: Annotated[str | None, BeforeValidator(_as_text)] = None
     """Weights of RAFT (torchvision's .pth) or GMFlow (.pkl, .pth), or either's as .safetensors.
 
@@ -110,7 +110,7 @@ class Options:
     """Skip the networks for frames whose masks follow from those around them: up to three times as fast where little
     happens.
 
-    With ``online``, this needs the second network (:mod:`gsanet.segment.inference.online`)."""
+    With ``online``, this needs the second network (:mod:`gsanet.segment.engine.online`)."""
     keyframe_interval: Annotated[int, Field(ge=2, le=32)] = 4
     """Every N-th frame is a key frame: the networks always run on it.
 
@@ -123,17 +123,17 @@ class Options:
     smooth: bool = True
     """Average each mask with those of neighboring frames, along the motion: steadier with --refine none.
 
-    See :mod:`gsanet.segment.inference.smoothing`."""
+    See :mod:`gsanet.segment.engine.smoothing`."""
     clean: bool = True
     """Remove specks and fill small holes.
 
-    See :mod:`gsanet.segment.inference.cleaning`."""
+    See :mod:`gsanet.segment.engine.cleaning`."""
     refine: Annotated[str | None, BeforeValidator(_refiner_name)] = None
     """Refine the masks with a second network: lite (inside the package), none, or sam2 (SAM 2.1, for GPUs). For photos
     also a file of IS-Net, BiRefNet or U2-Net, as rembg stores them in ~/.u2net.
 
     Larger versions of SAM 2.1 have the names of their repositories, such as ``facebook/sam2.1-hiera-large``.
-    Without ``keyframes``, it runs on every frame (:mod:`gsanet.segment.inference.follower`)."""
+    Without ``keyframes``, it runs on every frame (:mod:`gsanet.segment.engine.follower`)."""
     refine_size: Annotated[int | None, Field(ge=SMALLEST, le=MAX_REFINE_SIDE)] = None
     """Size, in pixels, to which the object and its surroundings are resized for --refine lite. Less is faster.
 
@@ -150,7 +150,7 @@ class Options:
     320,180@1.5 is a point at 1.5 seconds. May be given several times.
 
     In Python also (320, 180), or several in a list (:func:`gsanet.segment.object_choice.parse_object_choice`). If no
-    object was found there, the one there is followed (:mod:`gsanet.segment.guidance`)."""
+    object was found there, the one there is followed (:mod:`gsanet.segment.prompts.guidance`)."""
     exclude: Annotated[str | None, BeforeValidator(prompt_text)] = None
     """What is at this point (400,90) or in this box does not belong to the object. Written like --hint. May be given
     several times."""

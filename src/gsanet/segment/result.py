@@ -15,7 +15,8 @@ import numpy as np
 from numpy.typing import NDArray
 from PIL import Image
 
-from gsanet.segment.output import matting, overlay
+from gsanet.segment.matting import alpha as matting
+from gsanet.segment.matting import overlay
 from gsanet.utils.deprecation import renamed_arguments, renamed_attributes
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import atomic_write

@@ -17,9 +17,9 @@ from numpy.typing import NDArray
 
 from gsanet.runtime.interface import Precision, Runtime, RuntimeName
 from gsanet.runtime.load import load_runtime, make_runtime, renamed_runtime
-from gsanet.segment.guidance import follow_prompts, run_pipeline
-from gsanet.segment.inference.pipeline import Pipeline
+from gsanet.segment.engine.pipeline import Pipeline
 from gsanet.segment.options import OptionChanges, Options, Quality, preset
+from gsanet.segment.prompts.guidance import follow_prompts, run_pipeline
 from gsanet.segment.result import FrameResult
 from gsanet.utils.deprecation import renamed_attributes
 from gsanet.utils.errors import GsanetError

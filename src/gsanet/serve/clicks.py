@@ -9,10 +9,10 @@ from pathlib import Path
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.segment.clicks import apply_clicks
-from gsanet.segment.follow import load_mask_network
-from gsanet.segment.inference.inputs import CropBox
-from gsanet.segment.inference.mask_network import FULL_FRAME, Click, EncodedCrop, MaskNetwork, box_around
+from gsanet.segment.motion.inputs import CropBox
+from gsanet.segment.networks.mask_network import FULL_FRAME, Click, EncodedCrop, MaskNetwork, box_around
+from gsanet.segment.prompts.clicks import apply_clicks
+from gsanet.segment.prompts.follow import load_mask_network
 from gsanet.segment.result import result_from_masks
 from gsanet.serve.answers import AnsweringProcess
 from gsanet.serve.job import ServedJob

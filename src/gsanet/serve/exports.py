@@ -14,12 +14,12 @@ import numpy as np
 from numpy.typing import NDArray
 from PIL import Image, ImageColor
 
+from gsanet.results import render
+from gsanet.results.background import Background, composite, open_background
+from gsanet.results.writer import ClipWriter
 from gsanet.runtime.interface import Runtime
 from gsanet.segment import FrameResult, Segmenter
-from gsanet.segment.output import render
-from gsanet.segment.output.background import Background, composite, open_background
-from gsanet.segment.output.overlay import TINT_WEIGHT
-from gsanet.segment.output.writer import ClipWriter
+from gsanet.segment.matting.overlay import TINT_WEIGHT
 from gsanet.segment.result import result_from_masks
 from gsanet.serve.framing import crops_around
 from gsanet.serve.job import RESULTS, ServedJob

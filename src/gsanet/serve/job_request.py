@@ -10,9 +10,9 @@ from typing import Annotated, Any, Literal, get_type_hints
 from pydantic import Field, TypeAdapter
 
 from gsanet.flow.methods import METHODS
+from gsanet.results.background import BLUR, GRAYSCALE, TRANSPARENT
+from gsanet.results.writer import DEFAULT, KINDS, parse_outputs
 from gsanet.segment.options import DEFAULT_QUALITY, Options, Quality, preset
-from gsanet.segment.output.background import BLUR, GRAYSCALE, TRANSPARENT
-from gsanet.segment.output.writer import DEFAULT, KINDS, parse_outputs
 from gsanet.serve.preview_options import check_color
 from gsanet.utils.config import PositiveFloat, config_dataclass, parse_config
 from gsanet.video.trim import TimeRange, parse_time

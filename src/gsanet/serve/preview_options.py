@@ -5,7 +5,7 @@ from typing import Annotated, Any, Literal
 
 from pydantic import Field
 
-from gsanet.segment.output.background import parse_color
+from gsanet.results.background import parse_color
 from gsanet.utils.config import NonNegativeFloat, NonNegativeInt, PositiveFloat, config_dataclass, parse_config
 from gsanet.utils.errors import GsanetError
 

@@ -5,7 +5,7 @@ import time
 from pathlib import Path
 from typing import Any
 
-from gsanet.segment.output.folders import link_or_copy
+from gsanet.results.folders import link_or_copy
 from gsanet.serve.job import ServedJob
 from gsanet.serve.job_queue import JobQueue
 from gsanet.serve.job_request import validate_request

@@ -12,9 +12,10 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Any
 
-from gsanet.segment import Segmenter, segment_to_folder
-from gsanet.segment.follow import load_mask_network, with_removed
-from gsanet.segment.output.annotations import CocoWriter, CvatWriter
+from gsanet.results.annotations import CocoWriter, CvatWriter
+from gsanet.results.clip_folder import segment_to_folder
+from gsanet.segment import Segmenter
+from gsanet.segment.prompts.follow import load_mask_network, with_removed
 from gsanet.serve.job import RESULTS, ServedJob
 from gsanet.serve.previews import PreviewWriter, read_ids, write_sound
 from gsanet.utils.errors import GsanetError

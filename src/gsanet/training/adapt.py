@@ -9,8 +9,8 @@ from pathlib import Path
 
 from gsanet.data.layout import GT
 from gsanet.model.network import GSANet
+from gsanet.results.folders import unique_folder_names
 from gsanet.segment.options import Options
-from gsanet.segment.output.folders import unique_folder_names
 from gsanet.segment.result import FrameResult
 from gsanet.segment.segmenter import Segmenter
 from gsanet.training.config import load_config

@@ -17,7 +17,7 @@ from gsanet.data.sample import FlowVariation, Sample, SampleSpec, collate
 from gsanet.evaluation.metrics import region_similarity
 from gsanet.flow.dis import DIS_METHODS
 from gsanet.model.network import GSANet
-from gsanet.segment.inference.references import reference_indices
+from gsanet.segment.networks.references import reference_indices
 from gsanet.segment.options import Options
 from gsanet.training.config import TrainingConfig
 from gsanet.training.log import image_grid

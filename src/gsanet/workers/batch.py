@@ -4,9 +4,9 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from gsanet.results.folders import unique_folder_names
+from gsanet.results.jobs import ClipJob, check_existing, plan_clips
 from gsanet.runtime.load import has_gpu, has_torch
-from gsanet.segment.jobs import ClipJob, check_existing, plan_clips
-from gsanet.segment.output.folders import unique_folder_names
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import is_url
 from gsanet.utils.processes import cpu_count, free_memory
@@ -20,7 +20,7 @@ from gsanet.workers.task import BatchConfig
 def plan_batch(
     clips: Sequence[ClipSpec], batch: BatchConfig, part: TimeRange, share: slice = slice(None)
 ) -> list[ClipJob]:
-    """Plan one job per clip, for local and remote output (:func:`gsanet.segment.jobs.plan_clips`).
+    """Plan one job per clip, for local and remote output (:func:`gsanet.results.jobs.plan_clips`).
 
     Args:
         part: time range of each clip.

@@ -13,8 +13,8 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
+from gsanet.results.jobs import ClipJob
 from gsanet.runtime.load import has_torch
-from gsanet.segment.jobs import ClipJob
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.worker_process import WorkerDiedError
 from gsanet.workers.task import BatchConfig, ClipResult

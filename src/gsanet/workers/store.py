@@ -11,8 +11,8 @@ from contextlib import suppress
 from pathlib import Path, PurePath
 from typing import Any, TypeVar
 
-from gsanet.segment.jobs import parse_summary
-from gsanet.segment.output.writer import is_output
+from gsanet.results.jobs import parse_summary
+from gsanet.results.writer import is_output
 from gsanet.utils.errors import GsanetError, RetryableError, error_reason
 from gsanet.video.inputs.file_kinds import SUMMARY
 

@@ -5,8 +5,8 @@ from collections.abc import Callable
 from contextlib import closing, nullcontext
 from dataclasses import replace
 
-from gsanet.segment.clip_folder import segment_clip
-from gsanet.segment.jobs import ClipJob, read_summary, skip_finished
+from gsanet.results.clip_folder import segment_clip
+from gsanet.results.jobs import ClipJob, read_summary, skip_finished
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError, RetryableError, error_reason
 from gsanet.utils.files import TempFolder, is_url

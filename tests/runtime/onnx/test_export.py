@@ -165,9 +165,8 @@ def test_session_in_several_threads(exported_session):
     np.testing.assert_array_equal(expected, actual)
 
 
-def test_quantized_graph(tiny_graph, tiny_model, monkeypatch):
-    monkeypatch.syspath_prepend(Path(__file__).parents[3] / "benchmarks")
-    from quantize import quantize
+def test_quantized_graph(tiny_graph, tiny_model):
+    from training.quantize import quantize
 
     tensors = arrays_of(tiny_model)
     images = moving_square(12, 64, 96)

@@ -10,9 +10,9 @@ import numpy as np
 import pytest
 from movers import FPS, SIZE, draw, linked
 
-from gsanet.segment.follow import load_mask_network
 from gsanet.segment.object_choice import PointOrBox, parse_object_choice
 from gsanet.segment.options import Options
+from gsanet.segment.prompts.follow import load_mask_network
 from gsanet.segment.tracking.selection import select_objects
 from gsanet.segment.tracking.tracker import Tracker
 from gsanet.utils.errors import GsanetError

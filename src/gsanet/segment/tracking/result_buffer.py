@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from gsanet.segment.inference.large_frames import clip_changed_error
+from gsanet.segment.motion.large_frames import clip_changed_error
 from gsanet.segment.result import FrameResult, no_image
 from gsanet.utils.byte_shuffle import shuffle_bytes, unshuffle_bytes
 from gsanet.utils.errors import GsanetError

@@ -17,8 +17,8 @@ from math import ceil
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.segment.inference.mask_network import MaskNetwork
-from gsanet.segment.inference.pipeline import LinkedResult
+from gsanet.segment.engine.pipeline import LinkedResult
+from gsanet.segment.networks.mask_network import MaskNetwork
 from gsanet.segment.object_choice import ALL, LARGEST, ObjectChoice, PointOrBox
 from gsanet.segment.result import FrameResult, list_objects, nearest_label
 from gsanet.segment.tracking.result_buffer import ResultBuffer

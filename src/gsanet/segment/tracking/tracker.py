@@ -13,9 +13,9 @@ import cv2
 import numpy as np
 
 from gsanet.flow.warping import warp_labels
-from gsanet.segment.inference.follower import separate_objects
-from gsanet.segment.inference.frames import FlowLink
-from gsanet.segment.inference.mask_network import MARGIN, EncodedCrop, MaskNetwork, box_around
+from gsanet.segment.engine.follower import separate_objects
+from gsanet.segment.motion.frames import FlowLink
+from gsanet.segment.networks.mask_network import MARGIN, EncodedCrop, MaskNetwork, box_around
 from gsanet.segment.result import Ids, nearest_label
 from gsanet.utils.masks import THRESHOLD, distance_to, large_components
 from gsanet.utils.types import ImageArray, ProbMap

@@ -1,0 +1,190 @@
+"""Segments one clip into a single file, such as ``holiday.webm``, or an image in memory."""
+
+import io
+import os
+from collections.abc import Callable, Sequence
+from functools import lru_cache
+from pathlib import Path
+from typing import Any, TypeVar
+
+import numpy as np
+from numpy.typing import NDArray
+from PIL import Image
+from typing_extensions import Unpack
+
+from gsanet.results.background import DEFAULT_BACKGROUND, open_background
+from gsanet.results.clip_folder import write_results
+from gsanet.results.jobs import input_files
+from gsanet.results.render import FrameRenderer
+from gsanet.results.writer import VIDEOS
+from gsanet.segment.object_choice import prompt_text
+from gsanet.segment.options import OptionChanges
+from gsanet.segment.prompts.mask_sources import mask_files
+from gsanet.segment.result import FrameResult
+from gsanet.segment.segmenter import Segmenter
+from gsanet.utils.errors import GsanetError
+from gsanet.utils.files import make_folder
+from gsanet.utils.input_files import check_not_input, protect_inputs
+from gsanet.utils.types import ImageArray
+from gsanet.video.clip import Clip
+from gsanet.video.color.alpha import composite_on_white
+from gsanet.video.images.display import orientation_of_image, rgb_or_rgba
+from gsanet.video.images.io import SUFFIXES, open_bytes
+from gsanet.video.inputs.clip_spec import ClipSpec
+from gsanet.video.inputs.file_kinds import VIDEOS as VIDEO_SUFFIXES
+from gsanet.video.open_clip import open_clip
+from gsanet.video.writers.output_file import CLIP_FORMATS, IMAGE_FORMATS, OutputFile, is_transparent
+
+Data = TypeVar("Data")
+
+CONTENTS = ("cutout", "overlay", "composite", "masks", "matte")
+"""Contents of an output file, attributes of a :class:`FrameRenderer`."""
+
+
+def is_output_file(out: str | os.PathLike[str]) -> bool:
+    """Whether *out* has the name of a video or image file and not of a folder. The format may be one that cannot be
+    written."""
+    return Path(out).suffix.lower() in VIDEO_SUFFIXES | SUFFIXES and not Path(out).is_dir()
+
+
+def segment_to_file(
+    source: str | os.PathLike[str] | ClipSpec,
+    file: str | os.PathLike[str],
+    *,
+    segmenter: Segmenter | None = None,
+    save: str | None = None,
+    background: str | os.PathLike[str] | Sequence[int] | None = None,
+    overwrite: bool = False,
+    start: float | str = 0.0,
+    end: float | str | None = None,
+    every: int = 1,
+    progress: Callable[[int, int | None], None] | None = None,
+    **changes: Unpack[OptionChanges],
+) -> Path:
+    """Segments one clip into one file. The suffix of *file* decides its format.
+
+    Args:
+        source: a video, a folder of frames, an image, or another name that :func:`gsanet.open_clip` takes.
+        segmenter: the default one if None.
+        save: what the file shows: ``cutout``, ``overlay``, ``composite``, ``masks`` or ``matte``. If None, the
+            composite if there is a *background*, else the cut-out, or the overlay in MP4, which has no transparency.
+        background: of the composite (:func:`gsanet.results.background.open_background`).
+        overwrite: whether to replace an existing file.
+        start, end, every: the frames to segment, as in :func:`gsanet.open_clip`.
+        progress: called with the number of finished frames and the number of all frames, if it is known.
+        changes: options that replace those of the segmenter, such as ``masks`` or ``hint``.
+
+    Returns:
+        The path of the file.
+
+    Raises:
+        GsanetError: the clip cannot be read, the file exists or cannot be written, or its format cannot hold the clip.
+    """
+    path, chosen = Path(file), None if background is None else str(prompt_text(background))
+    content = choose_content(path, save, chosen)
+    if path.exists() and not overwrite:
+        raise GsanetError(f"{path} exists already: --overwrite replaces it (from Python overwrite=True)")
+    clip = open_clip(source, start=start, end=end, every=every)
+    _check_length(clip, path)
+    backdrop = open_background(chosen or DEFAULT_BACKGROUND, clip.pixel_aspect) if content == "composite" else None
+    segmenter = (segmenter or Segmenter.from_pretrained()).with_options(**changes)
+    fps = source.fps if isinstance(source, ClipSpec) else None
+    with protect_inputs(input_files([source], chosen, *mask_files(segmenter.options.masks))):
+        check_not_input(path)
+        make_folder(path.parent)
+        with OutputFile(path, clip, fps=fps) as output:
+
+            def write(result: FrameResult) -> None:
+                output.write(getattr(FrameRenderer(result, backdrop), content), result.time)
+
+            write_results(segmenter.stream(clip), clip, write, progress)
+    return path
+
+
+def choose_content(file: Path, save: str | None, background: str | None = None) -> str:
+    """Chooses the contents of *file*, a key of :data:`CONTENTS`.
+
+    Raises:
+        GsanetError: the format is unknown or cannot store these contents.
+    """
+    suffix = file.suffix.lower()
+    if suffix not in CLIP_FORMATS | IMAGE_FORMATS:
+        images = ", ".join(IMAGE_FORMATS)
+        raise GsanetError(
+            f"cannot write {file}: end its name with {', '.join(CLIP_FORMATS)}; for a photo with {images}"
+        )
+    transparent = is_transparent(suffix)
+    if save is not None:
+        content = VIDEOS[save].content if save in VIDEOS else save
+    elif background is not None:
+        content = "composite"
+    else:
+        content = "cutout" if transparent else "overlay"
+    if content not in CONTENTS:
+        raise GsanetError(f"{file} can show one of {', '.join(CONTENTS)}, not {save}: save the rest into a folder")
+    if not transparent and (content == "cutout" or (content == "composite" and background == "transparent")):
+        raise GsanetError(f"{file.suffix} has no transparency: choose .webm, .webp or .mov, or a background")
+    return content
+
+
+def _check_length(clip: Clip, file: Path) -> None:
+    suffix = file.suffix.lower()
+    if clip.length != 1 and suffix not in CLIP_FORMATS:
+        choices = f"choose {', '.join(CLIP_FORMATS)}" + (", or --each for one clip per image" if clip.files else "")
+        raise GsanetError(f"{file} is a single image, and {clip.name} has more frames: {choices}")
+    if clip.length == 1 and suffix not in IMAGE_FORMATS:
+        raise GsanetError(f"{clip.name} is a single image: choose .png instead of {file.suffix}")
+
+
+def remove(
+    data: Data, *, segmenter: Segmenter | None = None, overwrite: bool = False, **changes: Unpack[OptionChanges]
+) -> Data:
+    """Cuts out the most prominent object. The result has the type of *data*.
+
+    ====================  ============================================================================================
+    array, PIL image      RGBA, of the same size
+    bytes of an image     bytes of a PNG
+    path of an image      path of a new file beside it: ``dog.jpg`` gives ``dog-cutout.png``
+    path of a video       the same, ``dog-cutout.webm``
+    ====================  ============================================================================================
+
+    Args:
+        segmenter: the default one if None. It is loaded once per process.
+        overwrite: whether to replace an existing file, if *data* is a path.
+        changes: options that replace those of the segmenter, such as ``masks`` or ``hint``.
+
+    Raises:
+        GsanetError: *data* cannot be read, or the new file exists.
+    """
+    segmenter = (segmenter or _default_segmenter()).with_options(**changes)
+    result: Any
+    if isinstance(data, str | os.PathLike):
+        source = Path(data)
+        suffix = ".png" if open_clip(source).length == 1 else ".webm"
+        file = source.with_name(f"{source.stem}-cutout{suffix}")
+        result = segment_to_file(source, file, segmenter=segmenter, save="cutout", overwrite=overwrite)
+        return type(data)(result)  # type: ignore[call-arg]
+    if isinstance(data, bytes):
+        with open_bytes(data, "the image") as image:
+            upright = orientation_of_image(image).apply(composite_on_white(rgb_or_rgba(image)))
+        buffer = io.BytesIO()
+        Image.fromarray(_cut_out(upright, segmenter)).save(buffer, format="PNG")
+        result = buffer.getvalue()
+    elif isinstance(data, Image.Image):
+        result = Image.fromarray(_cut_out(composite_on_white(rgb_or_rgba(data)), segmenter))
+    elif isinstance(data, np.ndarray) and data.ndim == 3:
+        result = _cut_out(data if data.shape[-1] == 3 else composite_on_white(data), segmenter)
+    else:
+        raise GsanetError(f"remove() takes a path, bytes, a PIL image or an array (H,W,3), not {type(data).__name__}")
+    return result
+
+
+@lru_cache(maxsize=1)
+def _default_segmenter() -> Segmenter:
+    return Segmenter.from_pretrained()
+
+
+def _cut_out(image: NDArray[Any], segmenter: Segmenter) -> ImageArray:
+    """The object in one image (H,W,3), as RGBA (H,W,4)."""
+    (result,) = segmenter.stream(image)
+    return result.cutout

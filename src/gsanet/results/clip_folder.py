@@ -1,0 +1,295 @@
+"""Segments a clip into an output folder, which is written atomically."""
+
+import json
+import os
+import platform
+import time
+from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
+from contextlib import closing, nullcontext
+from functools import partial
+from importlib import metadata
+from itertools import groupby
+from pathlib import Path
+from typing import Any
+
+import cv2
+from typing_extensions import Unpack
+
+from gsanet.results.background import DEFAULT_BACKGROUND, check_background
+from gsanet.results.folders import atomic_folder, copy_tree, lock_folders
+from gsanet.results.jobs import ClipJob, Existing, input_files, plan_clips, result_settings, skip_finished
+from gsanet.results.stored_masks import read_results
+from gsanet.results.summary import ClipSummary
+from gsanet.results.writer import DEFAULT, NEED_SLOTS, NO_IMAGE, ClipWriter, copy_user_files, parse_outputs
+from gsanet.runtime.load import runtime_version
+from gsanet.segment.motion.large_frames import queue_size
+from gsanet.segment.object_choice import ALL, prompt_text
+from gsanet.segment.options import OptionChanges
+from gsanet.segment.prompts.follow import refiner_device
+from gsanet.segment.prompts.mask_frames import given_frames
+from gsanet.segment.prompts.mask_sources import mask_files
+from gsanet.segment.result import FrameResult
+from gsanet.segment.segmenter import Segmenter
+from gsanet.utils.errors import GsanetError
+from gsanet.utils.files import write_text
+from gsanet.utils.input_files import protect_inputs
+from gsanet.utils.threads import BackgroundWriter, parallel_map
+from gsanet.utils.version import __version__
+from gsanet.video.clip import Clip
+from gsanet.video.inputs.clip_spec import parse_clip
+from gsanet.video.inputs.file_kinds import SUMMARY
+from gsanet.video.inputs.fingerprint import source_fingerprint
+from gsanet.video.open_clip import open_clip
+from gsanet.video.trim import TimeRange, parse_time
+
+NOTHING_FOUND = (
+    "no object found in any frame. Try a larger --size for small objects, or --flow none for objects that do not move; "
+    "--save probability writes the probability of each pixel"
+)
+
+
+def segment_clip(
+    segmenter: Segmenter,
+    job: ClipJob,
+    *,
+    save: Sequence[str] = DEFAULT,
+    background: str = DEFAULT_BACKGROUND,
+    truth: str | os.PathLike[str] | None = None,
+    progress: Callable[[int, int | None], None] | None = None,
+    watch: Callable[[FrameResult], None] | None = None,
+    already_locked: bool = False,
+) -> dict[str, Any]:
+    """Segments one clip into its folder and returns the summary.
+
+    The files are written into a hidden folder beside it, which is renamed at the end. If the run fails or is stopped,
+    that folder is removed and existing results stay.
+
+    Args:
+        save: outputs (:data:`gsanet.results.writer.KINDS`).
+        background: of a ``composite`` (:func:`gsanet.results.background.open_background`).
+        truth: a folder of ground truth, for panels (:func:`gsanet.results.ground_truth.open_ground_truth`).
+        progress: called with the number of finished frames and the number of all frames, if it is known.
+        watch: called with each saved result, in another thread. The results then have images and slot maps.
+        already_locked: the caller has locked the folder (:func:`gsanet.results.folders.lock_folders`).
+
+    Raises:
+        GsanetError: the clip cannot be read, the results cannot be written, or another run is writing them.
+    """
+    if job.error:
+        raise GsanetError(job.error)
+    settings = {
+        **result_settings(segmenter, job, save, background, truth),
+        "source_facts": source_fingerprint(job.source),
+    }
+    clip = open_clip(job.source, **job.time_range.to_dict())
+    options = segmenter.options
+    inputs = input_files([job.source], background, truth, options.flow, *mask_files(options.masks))
+    started = time.perf_counter()
+    open_writer = partial(ClipWriter, clip=clip, background=background, truth=truth, fps=job.source.fps)
+
+    def segment() -> dict[str, Any]:
+        tracked: OptionChanges = {"object": ALL} if "ids" in save and options.choice is None else {}
+        slots = watch is not None or not NEED_SLOTS.isdisjoint(save)
+        images = watch is not None or not NO_IMAGE.issuperset(save)
+        results = segmenter.stream(clip, slots=slots, images=images, **tracked)
+        with atomic_folder(job.folder) as folder:
+            with open_writer(folder, kinds=save) as writer:
+                write_results(results, clip, writer.add, progress, watch)
+            summary = _summary(segmenter, clip, job, save, writer.summary, time.perf_counter() - started) | settings
+            copy_user_files(job.folder, folder)
+            write_summary(folder, summary)
+        return summary
+
+    def add_outputs() -> dict[str, Any]:
+        with atomic_folder(job.folder) as folder:
+            with open_writer(folder, kinds=job.added_outputs) as writer:
+                write_results(read_results(clip, job.folder, options.threshold), clip, writer.add, progress, watch)
+                copy_tree(job.folder, folder)
+            summary = _extended_summary(clip, job, writer.summary, settings)
+            write_summary(folder, summary)
+        return summary | {"seconds": round(time.perf_counter() - started, 3)}  # the file keeps those of the first run
+
+    with protect_inputs(inputs), nullcontext() if already_locked else lock_folders([job.folder]):
+        if progress is not None:
+            progress(0, clip.length)
+        return add_outputs() if job.added_outputs else segment()
+
+
+def write_summary(folder: Path, summary: Mapping[str, Any]) -> None:
+    """Writes the summary of the results in *folder*."""
+    write_text(folder / SUMMARY, json.dumps(summary, indent=2) + "\n")
+
+
+_QUEUE_SIZE = 4
+"""Maximum length of the writer's queue, in frames."""
+
+
+def write_results(
+    results: Generator[FrameResult, None, None],
+    clip: Clip,
+    write: Callable[[FrameResult], None],
+    progress: Callable[[int, int | None], None] | None = None,
+    watch: Callable[[FrameResult], None] | None = None,
+) -> None:
+    """Calls *write* with each result in another thread, and closes *results*.
+
+    Args:
+        progress, watch: as in :func:`segment_clip`.
+    """
+    total = clip.length
+
+    def write_next(result: FrameResult) -> None:
+        write(result)
+        if watch is not None:
+            watch(result)
+        if progress is not None:
+            progress(result.index + 1, total)
+
+    depth = queue_size(clip.width * clip.height, _QUEUE_SIZE)
+    with closing(results), BackgroundWriter(write_next, depth) as queue:
+        for result in results:
+            queue.put(result)
+
+
+def segment_to_folder(
+    source: str | os.PathLike[str],
+    out: str | os.PathLike[str],
+    *,
+    segmenter: Segmenter | None = None,
+    save: Sequence[str] = DEFAULT,
+    background: str | os.PathLike[str] | Sequence[int] | None = None,
+    existing: Existing = "error",
+    start: float | str = 0.0,
+    end: float | str | None = None,
+    every: int = 1,
+    progress: Callable[[int, int | None], None] | None = None,
+    watch: Callable[[FrameResult], None] | None = None,
+    **changes: Unpack[OptionChanges],
+) -> Path:
+    """Segments one clip into the folder ``OUT/<clip>``, like ``gsanet segment SOURCE -o OUT``.
+
+    Args:
+        source: a video, a folder of frames, an image, or another name that :func:`gsanet.open_clip` takes.
+        segmenter: the default one if None.
+        save: outputs (:data:`gsanet.results.writer.KINDS`), as a list or as text with commas.
+        background: of a ``composite`` (:func:`gsanet.results.background.open_background`). It adds this output.
+        existing: how to handle existing results: ``error``, ``overwrite``, or ``resume``, which keeps them if source
+            and settings are the same.
+        start, end: time range to segment, in seconds or as ``1:02.5``.
+        every: segments only every N-th frame.
+        progress: called with the number of finished frames and the number of all frames, if it is known.
+        watch: called with each saved result, in another thread. The results then have images and slot maps.
+        changes: options that replace those of the segmenter, such as ``masks`` or ``hint``.
+
+    Returns:
+        The output folder. Its ``summary.json`` describes the run.
+
+    Raises:
+        GsanetError: the clip cannot be read, or the results exist or cannot be written.
+    """
+    if not isinstance(source, str | os.PathLike):
+        raise GsanetError(
+            f"segment_to_folder takes the name of a clip, not a {type(source).__name__}: "
+            "pass frames to Segmenter.stream"
+        )
+    kinds = parse_outputs(save, background)
+    background = check_background(prompt_text(background))
+    clip = parse_clip(source)
+    if message := clip.missing_message:
+        raise GsanetError(message)
+    time_range = TimeRange(parse_time(start), None if end is None else parse_time(end), every)
+    jobs = plan_clips([clip], Path(out), existing, time_range)
+    segmenter = (segmenter or Segmenter.from_pretrained()).with_options(**changes)
+    (job,) = skip_finished(jobs, segmenter, kinds, background)
+    if not job.finished:
+        segment_clip(segmenter, job, save=kinds, background=background, progress=progress, watch=watch)
+    return job.folder
+
+
+def _extended_summary(clip: Clip, job: ClipJob, frames: ClipSummary, settings: Mapping[str, Any]) -> dict[str, Any]:
+    """The summary of existing results to which outputs were added."""
+    previous = job.previous_summary or {}
+    hashes = frames.to_dict()["mask_hashes"]
+    from_masks = {*previous["saved"]} - {"masks", "frames", "flow", "slots"}
+    if from_masks and previous.get("mask_hashes", hashes) != hashes:
+        clip.add_warning(f"its masks were edited: `gsanet correct {job.folder}` updates its other outputs, too")
+    background = {key: value for key, value in settings.items() if key.startswith("background")}
+    return {**previous, **background, "saved": sorted({*previous["saved"], *job.added_outputs})}
+
+
+def _summary(
+    segmenter: Segmenter, clip: Clip, job: ClipJob, save: Sequence[str], frames: ClipSummary, seconds: float
+) -> dict[str, Any]:
+    if not frames.has_object:
+        clip.add_warning(NOTHING_FOUND)
+    values = frames.to_dict()
+    masks, device = segmenter.options.masks, segmenter.runtime.device
+    refine_device = refiner_device(segmenter.options, device, clip)
+    if refine_device == "cpu" != device:
+        clip.add_warning(
+            f"the second network ran on the CPU, not on {device}: to use a GPU, --refine lite needs gsanet[torch], and "
+            "other networks need onnxruntime-gpu"
+        )
+    return {
+        "clip": clip.name,
+        "source": job.source.display_name,
+        "width": clip.width,
+        "height": clip.height,
+        "fps": round(float(clip.fps), 3),
+        "clip_options": {
+            "fps": job.source.fps and str(job.source.fps),
+            "levels": job.source.levels,
+            "keep_location": job.source.keep_location,
+        },
+        **({"given_masks": " ".join(map(str, given_frames(clip, masks)))} if masks else {}),
+        **values,
+        "backend": segmenter.runtime.name,  # the old name of the runtime
+        "request": segmenter.options.given,  # the old name of "given"
+        "device": device,
+        "refine_device": refine_device,
+        "saved": sorted(save),
+        "seconds": round(seconds, 3),
+        "frames_per_second": round(values["frames"] / seconds, 2),
+        "warnings": clip.warnings,
+        "notes": clip.notes,
+        "versions": {
+            "gsanet": __version__,
+            "torch": next((package.version for package in metadata.distributions(name="torch")), None),
+            **runtime_version(segmenter.runtime.name),
+            "opencv": cv2.__version__,  # masks differ slightly between its versions
+            "python": platform.python_version(),
+        },
+    }
+
+
+MAX_PARALLEL_IMAGES = 4
+"""Maximum number of images segmented in parallel. Each further image of 50 megapixels needs 0.65 GB of memory.
+
+Four images in parallel take 9.6 s instead of 15.5 s for 48 images on two cores."""
+
+Work = Callable[[ClipJob], dict[str, Any]]
+"""Segments a clip, and returns its summary."""
+
+
+def segment_jobs(
+    jobs: Iterable[ClipJob], work: Work, workers: int
+) -> Generator[dict[str, Any] | GsanetError, None, None]:
+    """Yields the summary or the error of each job, in order.
+
+    Consecutive images are segmented in parallel, in at most *workers* and :data:`MAX_PARALLEL_IMAGES` threads. Other
+    clips already use all cores and are segmented one after the other.
+    """
+
+    def attempt(job: ClipJob) -> dict[str, Any] | GsanetError:
+        try:
+            return work(job)
+        except GsanetError as error:
+            return error
+        except OSError as error:  # such as a folder without permission to read
+            if error.filename is None:
+                raise
+            return GsanetError(f"cannot open {os.fsdecode(error.filename)}: {error.strerror}")
+
+    for are_images, group in groupby(jobs, lambda job: job.source.is_image):
+        tasks = (partial(attempt, job) for job in group)
+        yield from parallel_map(tasks, min(workers, MAX_PARALLEL_IMAGES) if are_images else 1)

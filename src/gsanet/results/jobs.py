@@ -1,0 +1,319 @@
+"""Plans the work on each clip: its output folder, and whether it is finished.
+
+Only names and summaries are read, so invalid arguments are reported before a model is loaded.
+"""
+
+from __future__ import annotations
+
+import json
+import logging
+import os
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Literal, get_args
+
+from gsanet.compat.segment_summaries import release_of, settings_in_this_release
+from gsanet.results.background import DEFAULT_BACKGROUND, background_hash
+from gsanet.results.folders import unique_folder_names
+from gsanet.results.ground_truth import PANELS, find_ground_truth
+from gsanet.results.stored_masks import missing_sources
+from gsanet.runtime.onnx.metadata import clicks_file
+from gsanet.segment.motion.flow_source import flow_files
+from gsanet.segment.prompts.mask_sources import hash_masks
+from gsanet.utils.config import diff_settings
+from gsanet.utils.deprecation import renamed_attributes
+from gsanet.utils.errors import GsanetError
+from gsanet.utils.input_files import check_not_input, protect_inputs
+from gsanet.video.images.io import SUFFIXES
+from gsanet.video.inputs.clip_spec import STDIN, ClipSpec, is_folder, parse_clip
+from gsanet.video.inputs.file_kinds import SUMMARY
+from gsanet.video.inputs.fingerprint import hash_files, same_source, source_fingerprint
+from gsanet.video.inputs.image_sequence import RGB, image_files, shorten_list
+from gsanet.video.trim import TimeRange
+from gsanet.weights.packaged import REFINER, find_sam2
+
+if TYPE_CHECKING:
+    from gsanet.segment.segmenter import Segmenter
+
+log = logging.getLogger("gsanet")
+
+Existing = Literal["error", "resume", "overwrite"]
+"""How to handle existing results.
+
+``error`` is the default, because masks may have been corrected by hand, and skipping them silently could hide changed
+settings. ``resume`` keeps finished clips with the same source and the same settings. ``overwrite`` replaces all.
+"""
+
+
+@renamed_attributes(part="time_range", problem="error", made="previous_summary")
+@dataclass(frozen=True)
+class ClipJob:
+    """One clip and its output folder."""
+
+    source: ClipSpec
+    folder: Path
+    """Output folder."""
+    finished: bool = False
+    """The results exist and are kept."""
+    time_range: TimeRange = field(default_factory=TimeRange)
+    """The frames to segment."""
+    error: str | None = None
+    """Reason why the clip cannot be segmented, in one line."""
+    previous_summary: Mapping[str, Any] | None = None
+    """The summary of existing results, if they may be kept."""
+    added_outputs: tuple[str, ...] = ()
+    """Outputs to add to existing results, made from their masks."""
+
+
+def plan_clips(
+    sources: Sequence[ClipSpec | Path],
+    out: Path,
+    existing: Existing = "error",
+    part: TimeRange | None = None,
+    share: slice = slice(None),
+) -> list[ClipJob]:
+    """Creates one job per clip: chooses its output folder and finds existing results.
+
+    :func:`gsanet.results.folders.unique_folder_names` names the folders. If a folder has results of another
+    clip, its job gets an :attr:`ClipJob.error`. The other clips are not affected.
+
+    Args:
+        part: time range of every clip; all frames if None.
+        share: slice of the clips to plan. Their folder names are unique among all clips.
+
+    Raises:
+        GsanetError: existing results may neither be replaced nor kept.
+    """
+    if existing not in get_args(Existing):
+        raise GsanetError(f"existing must be one of {', '.join(get_args(Existing))}, got {existing}")
+    clips = [source if isinstance(source, ClipSpec) else parse_clip(source) for source in dict.fromkeys(sources)]
+    names = unique_folder_names(clips)[share]
+    jobs = []
+    with protect_inputs(input_files(clips)):
+        for clip, name in zip(clips[share], names, strict=True):
+            job = ClipJob(clip, out / name, time_range=part or TimeRange())
+            if job.folder.exists():
+                if existing != "resume":
+                    check_not_input(job.folder)
+                job = check_existing(job, str(job.folder), read_summary(job.folder), existing)
+            jobs.append(job)
+    return jobs
+
+
+def input_files(clips: Iterable[Any], *others: str | os.PathLike[str] | None) -> Iterator[Path]:
+    """All files and folders that segmenting *clips* reads, for :func:`gsanet.utils.input_files.protect_inputs`.
+
+    Args:
+        clips: names or :class:`ClipSpec`. Other sources, such as arrays, have no files.
+        others: further inputs, such as a background or a folder of ground truth. Values that name no file are ignored.
+    """
+    for source in clips:
+        clip = parse_clip(source) if isinstance(source, str | os.PathLike) else source
+        if not isinstance(clip, ClipSpec):
+            continue
+        if clip.address == STDIN:
+            yield Path("/dev/stdin")  # shares the ID of a redirected file
+        if clip.path is not None:
+            yield clip.path
+            yield from clip.images
+            for folder in (clip.path, clip.path / RGB):
+                if is_folder(folder):
+                    yield from image_files(folder)
+    for path in (Path(other) for other in others if other is not None):
+        yield path
+        if is_folder(path):
+            yield from (file for file in path.rglob("*") if file.suffix.lower() in SUFFIXES)
+
+
+def skip_finished(
+    jobs: Sequence[ClipJob],
+    segmenter: Segmenter,
+    save: Sequence[str],
+    background: str = DEFAULT_BACKGROUND,
+    truth: str | os.PathLike[str] | None = None,
+) -> list[ClipJob]:
+    """Marks jobs as finished if their results exist.
+
+    If all missing outputs can be made from the stored masks, the job gets :attr:`ClipJob.added_outputs`.
+
+    Results of an earlier release are kept if the user gave the same options (:mod:`gsanet.compat.segment_summaries`).
+    A job whose results have other settings gets an :attr:`ClipJob.error`. The other clips are not affected.
+
+    Args:
+        save: requested outputs (:func:`gsanet.results.writer.parse_outputs`).
+        background: of a ``composite``.
+        truth: a folder of ground truth, for panels.
+
+    Raises:
+        GsanetError: the results of the only clip have other settings, or a clip has no ground truth.
+    """
+    checked_jobs = []
+    folders_by_release: dict[str, list[Path]] = {}
+    for job in jobs:
+        if job.previous_summary is None:
+            checked_jobs.append(job)
+            continue
+        settings = result_settings(segmenter, job, save, background, truth)
+        # Early summaries describe whole clips and have no hashes.
+        default_hashes = {key: settings.get(key) for key in ("weights", "flow_hash", "background_hash")}
+        stored = {"part": TimeRange().to_dict(), **default_hashes, **job.previous_summary}
+        missing = set(save) - set(stored.get("saved", ()))
+        has_moved = stored["background_hash"] and stored["background_hash"] == settings.get("background_hash")
+        if "composite" in missing or has_moved:  # existing results have no other background
+            stored.update({key: settings.get(key) for key in ("background", "background_hash")})
+        stored, settings = _without_folders(stored), _without_folders(settings)
+        impossible = missing_sources(missing, job.folder, stored)
+        if differences := _other_settings(settings_in_this_release(stored, settings), settings, impossible):
+            message = f"{job.folder} was made with other settings ({differences}): --overwrite replaces it"
+            if stored.get("corrected"):
+                message += f" and your corrections; --mask {job.folder / 'masks'} with another --out uses them"
+            if len(jobs) == 1:
+                raise GsanetError(message)
+            checked_jobs.append(replace(job, error=message, previous_summary=None))
+            continue
+        if any(stored.get(key) != settings[key] for key in ("options", "weights")):
+            folders_by_release.setdefault(release_of(stored), []).append(job.folder)
+        checked_jobs.append(replace(job, finished=not missing, added_outputs=tuple(sorted(missing))))
+    for release, folders in folders_by_release.items():
+        names = shorten_list([str(folder) for folder in folders], 3)
+        log.warning("%s: kept the results of gsanet %s, with its defaults; --overwrite replaces them", names, release)
+    return checked_jobs
+
+
+_FILES = ("masks", "refine", "flow", "flow_weights")
+"""Options that may name files. These files may have moved, because their contents have hashes in the summary."""
+
+
+def _without_folders(summary: Mapping[str, Any]) -> dict[str, Any]:
+    """Settings with the names of files instead of their paths."""
+    options = {**(summary.get("options") or {})}
+    for name in options.keys() & {*_FILES}:
+        value = options[name]
+        options[name] = [Path(file).name for file in value] if isinstance(value, list) else value and Path(value).name
+    return {**summary, "options": options}
+
+
+def _other_settings(stored: Mapping[str, Any], settings: Mapping[str, Any], impossible: Mapping[str, str]) -> str:
+    """Differences between stored and requested settings, for a message; empty if there are none.
+
+    Args:
+        impossible: outputs that cannot be added, each with the reason.
+    """
+    before, now = (summary["given"]["quality"] for summary in (stored, settings))
+    if stored["options"] != settings["options"] and None not in (before, now) and before != now:
+        # Names the preset, not each option that it changes.
+        stored, settings = {**stored, "options": {"quality": before}}, {**settings, "options": {"quality": now}}
+    differences = {
+        names[-1]: ["none" if value is None else value for value in values]
+        for names, *values in diff_settings(stored, {**settings, "given": stored["given"]})
+    }
+    if "background" in differences:
+        differences.pop("background_hash", None)
+    changed = [f"{name} {there} there, {here} now" for name, (there, here) in differences.items()]
+    changed += [f"without {output}, which {reason}" for output, reason in sorted(impossible.items())]
+    return "; ".join(changed)
+
+
+def result_settings(
+    segmenter: Segmenter, job: ClipJob, save: Sequence[str], background: str, truth: str | os.PathLike[str] | None
+) -> dict[str, Any]:
+    """Settings that affect the saved results of a clip, as stored in its summary. Arguments as :func:`skip_finished`.
+
+    Raises:
+        GsanetError: the clip has no ground truth.
+    """
+    settings = {**mask_settings(segmenter, job.source), "part": job.time_range.to_dict()}
+    if "composite" in save:
+        settings |= background_hash(background)
+    if not PANELS.isdisjoint(save):
+        files = [] if truth is None else [*find_ground_truth(Path(truth), job.source.name).values()]
+        settings["truth_hash"] = hash_files(files) if files else None
+    return settings
+
+
+def mask_settings(segmenter: Segmenter, clip: ClipSpec) -> dict[str, Any]:
+    """Settings that affect the masks of *clip*, as JSON types. Streams are always segmented online."""
+    options = segmenter.options.change({"online": True}) if clip.is_stream else segmenter.options
+    settings = {
+        "model": segmenter.name,
+        "weights": segmenter.runtime.weights,
+        "options": json.loads(json.dumps(options.to_dict())),
+        "given": json.loads(json.dumps(options.given)),
+        "precision": segmenter.runtime.precision,
+        "runtime": segmenter.runtime.name,
+    }
+    if options.flow_weights is not None:
+        settings["flow_hash"] = hash_files([Path(options.flow_weights)])
+    elif not options.methods and options.flow != "none":
+        with suppress(GsanetError):  # segmentation reports missing files
+            settings["flow_hash"] = hash_files([*flow_files(Path(options.flow), clip.name)[0].values()])
+    if options.refine not in (None, REFINER) and not find_sam2(options.refine):
+        file = Path(options.refine)
+        settings["refine_hash"] = hash_files([file, *filter(Path.is_file, [clicks_file(file)])])
+    if options.masks:
+        settings["masks_hash"] = hash_masks(options.masks)
+    return settings
+
+
+def check_existing(job: ClipJob, folder: str, summary: Mapping[str, Any] | None, existing: Existing) -> ClipJob:
+    """Updates a job whose folder exists.
+
+    Args:
+        folder: its name in messages.
+        summary: of the results there. None if it was not made by gsanet.
+
+    Raises:
+        GsanetError: its contents may neither be replaced nor kept.
+    """
+    if summary is None:
+        raise GsanetError(f"{folder} exists and was not made by gsanet segment: choose another --out, or move it away")
+    if existing == "overwrite":
+        return job
+    if existing == "error":
+        raise GsanetError(
+            f"{folder} exists already: --resume keeps finished clips, --overwrite replaces them "
+            "(from Python existing='resume' or 'overwrite')"
+        )
+    problem = _difference(job.source, folder, summary)
+    return replace(job, error=problem, previous_summary=None if problem else summary)
+
+
+def _difference(clip: ClipSpec, folder: str, summary: Mapping[str, Any]) -> str | None:
+    """Error message if existing results do not belong to this clip, otherwise None."""
+    if clip.is_stream and clip.kind != "address":
+        return (
+            f"cannot resume {clip.display_name}: it can be read only once. Choose another --out, or use --overwrite to "
+            f"replace {folder}"
+        )
+    stored, current = summary.get("source_facts"), source_fingerprint(clip)
+    if stored:
+        is_same = same_source(stored, current)
+    else:  # early summaries only store the path, which changes if the clip or the working directory moves
+        path, stored_path = clip.path or Path(), Path(str(summary.get("source")))
+        has_moved = stored_path.name == path.name and not stored_path.exists()
+        is_same = has_moved or stored_path.resolve() == path.resolve()
+    if is_same:
+        return None
+    if stored and stored.get("path") == current.get("path"):
+        return f"{clip.display_name} has changed since it was segmented into {folder}: --overwrite segments it again"
+    return (
+        f"{folder} holds the results of another clip, {summary.get('source')}, not of {clip.display_name}: choose "
+        "another --out, or --overwrite"
+    )
+
+
+def read_summary(folder: Path) -> dict[str, Any] | None:
+    """The summary of the results in *folder*; None if it was not made by gsanet."""
+    with suppress(OSError):
+        return parse_summary((folder / SUMMARY).read_bytes())
+    return None
+
+
+def parse_summary(text: bytes) -> dict[str, Any] | None:
+    """The summary in a file; None if it was not made by gsanet."""
+    with suppress(ValueError):
+        summary = json.loads(text)
+        return summary if isinstance(summary, dict) and "versions" in summary else None
+    return None

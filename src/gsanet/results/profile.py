@@ -1,0 +1,165 @@
+"""Time per frame and stage, for ``gsanet bench``.
+
+Each stage is measured on its own, with the whole machine. In a normal run the stages share it, so their sum is not the
+time of a frame.
+"""
+
+import platform
+import sys
+import tempfile
+import time
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from contextlib import closing, contextmanager, suppress
+from itertools import islice
+from multiprocessing.connection import Connection
+from pathlib import Path
+from typing import Any
+
+from gsanet.results.clip_folder import segment_clip
+from gsanet.results.jobs import ClipJob
+from gsanet.results.writer import ClipWriter
+from gsanet.runtime.load import has_torch, runtime_version
+from gsanet.segment.engine.pipeline import Pipeline
+from gsanet.segment.prompts.follow import refiner_device
+from gsanet.segment.prompts.guidance import run_pipeline
+from gsanet.segment.segmenter import Segmenter
+from gsanet.utils.errors import GsanetError
+from gsanet.utils.processes import cpu_count, thread_count
+from gsanet.utils.version import __version__
+from gsanet.utils.worker_process import WorkerProcess
+from gsanet.video.inputs.clip_spec import parse_clip
+from gsanet.video.open_clip import open_clip
+
+STAGES = {
+    "decode": "video to RGB",
+    "flow": "optical flow between neighboring frames",
+    "prepare": "RGB and flow images at the size of the network",
+    "network": "all forward passes of the first network",
+    "rgb": "  of these: encoder and multi-scale fusion of the RGB stream",
+    "motion": "  of these: the same of the flow stream",
+    "slots": "  of these: clusters, aggregation, slot attention of both streams",
+    "refine": "the second network",
+    "resize": "probability maps to the size of the frame",
+    "smooth": "temporal smoothing, and warping from key frames",
+    "write": "result files",
+}
+"""Name of each stage, in order, with its meaning. Without a second network, there is no ``refine``."""
+
+PARTS = ("rgb", "motion", "slots")
+"""Stages that are part of ``network``. Only PyTorch measures them."""
+
+_WARM_UP = 3
+"""Frames before the measurement starts. The first ones also allocate memory."""
+
+
+def profile_stages(
+    segmenter: Segmenter, source: str | Path, *, save: Sequence[str], frames: int = 60
+) -> dict[str, float]:
+    """Milliseconds per frame of each stage (:data:`STAGES`), one after the other in one thread, without key frames.
+
+    Args:
+        save: kinds of results to write (:func:`gsanet.results.writer.parse_outputs`).
+        frames: maximum number of frames, including those before the measurement.
+
+    Raises:
+        GsanetError: the clip cannot be read or has too few frames.
+    """
+    clip = open_clip(source)
+    seconds: defaultdict[str, float] = defaultdict(float)
+
+    @contextmanager
+    def timer(stage: str) -> Iterator[None]:
+        started = time.perf_counter()
+        yield
+        seconds[stage] += time.perf_counter() - started
+
+    options = segmenter.options.change({"keyframes": False, "clean": False})
+    pipeline = Pipeline(segmenter.runtime, clip, options, threads=False, timer=timer)
+    count = 0
+    with (
+        segmenter.runtime.timed(timer),
+        tempfile.TemporaryDirectory() as folder,
+        ClipWriter(Path(folder), clip, save) as writer,
+        closing(run_pipeline(pipeline)) as results,
+    ):
+        for count, result in enumerate(islice(results, frames), 1):
+            with timer("write"):
+                writer.add(result)
+            if count == _WARM_UP:
+                seconds.clear()
+    if count <= _WARM_UP:
+        raise GsanetError(f"{source}: a profile needs at least {_WARM_UP + 1} frames, this clip has {count}")
+    return {
+        stage: 1000 * seconds[stage] / (count - _WARM_UP) for stage in STAGES if stage in seconds or stage != "refine"
+    }
+
+
+def describe_machine(segmenter: Segmenter) -> dict[str, str]:
+    """What runs where, in words: both networks, the processor and the versions of the libraries."""
+    runtime = segmenter.runtime
+    second = refiner_device(segmenter.options, runtime.device)
+    libraries = {"gsanet": __version__, **runtime_version("onnx"), **(runtime_version("torch") if has_torch() else {})}
+    return {
+        "first network": f"{_device_title(runtime.device)}, {runtime.name}, {runtime.precision}",
+        "second network": "none" if second is None else _device_title(second),
+        "processor": f"{platform.machine()}, {cpu_count()} cores, {thread_count()} threads",
+        "versions": ", ".join(f"{name} {version}" for name, version in libraries.items()),
+    }
+
+
+def _device_title(device: str) -> str:
+    """Device with the name of its hardware if PyTorch knows it: ``cuda (NVIDIA H200)``."""
+    if device.startswith("cuda") and has_torch():
+        import torch
+
+        with suppress(RuntimeError, AssertionError):  # this PyTorch has no CUDA: ONNX Runtime uses the GPU
+            return f"{device} ({torch.cuda.get_device_name(device)})"
+    return device
+
+
+def profile_process(source: str | Path, arguments: dict[str, Any], save: Sequence[str]) -> dict[str, float]:
+    """Segments the clip in a new process, from a cold start.
+
+    Args:
+        arguments: of :meth:`Segmenter.from_pretrained`.
+
+    Returns:
+        Seconds from the start of the process until gsanet is imported (``import``), the model is loaded (``load``) and
+        the first mask is finished (``first_frame``). ``frames_per_second`` of the whole clip, with reading and writing,
+        without loading. ``peak_mb``, or -1 if the system does not report it. ``frames``.
+
+    Raises:
+        GsanetError: the clip cannot be read.
+    """
+    with closing(WorkerProcess(_profile_clip, time.time(), str(source), arguments, save)) as process:
+        process.begin()
+        return process.receive(None)
+
+
+def _profile_clip(
+    pipe: Connection, start_time: float, source: str, arguments: dict[str, Any], save: Sequence[str]
+) -> None:
+    """Main function of the new process."""
+    values = {"import": time.time() - start_time}
+    segmenter = Segmenter.from_pretrained(**arguments)
+    values["load"] = time.time() - start_time
+    with closing(segmenter.stream(source)) as stream:
+        next(stream)
+        values["first_frame"] = time.time() - start_time
+    with tempfile.TemporaryDirectory() as folder:
+        summary = segment_clip(segmenter, ClipJob(parse_clip(source), Path(folder) / "clip"), save=save)
+    frames = summary["frames"]
+    pipe.send({**values, "frames": frames, "frames_per_second": frames / summary["seconds"], "peak_mb": _peak_mb()})
+
+
+def _peak_mb() -> float:
+    """Peak memory of this process; -1 if the system does not report it."""
+    with suppress(OSError):  # Linux, where getrusage would include the parent process
+        return int(Path("/proc/self/status").read_text(encoding="utf-8").partition("VmHWM:")[2].split()[0]) / 1024
+    try:
+        import resource
+    except ImportError:  # Windows
+        return -1.0
+    peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
+    return peak / (1024 * 1024) if sys.platform == "darwin" else peak / 1024

@@ -1,0 +1,197 @@
+"""Writes the results of one clip into its folder."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import ExitStack
+from fractions import Fraction
+from functools import partial
+from pathlib import Path, PurePath
+from typing import Any, NamedTuple
+
+from numpy.typing import NDArray
+
+from gsanet.results.annotations import RECORDS, yolo_name
+from gsanet.results.background import DEFAULT_BACKGROUND, open_background
+from gsanet.results.folders import link_or_copy
+from gsanet.results.ground_truth import PANELS, open_ground_truth
+from gsanet.results.render import FrameRenderer, to_uint8_gray
+from gsanet.results.stored_masks import FROM_OBJECTS
+from gsanet.results.summary import ClipSummary
+from gsanet.segment.result import FrameResult
+from gsanet.utils.errors import GsanetError
+from gsanet.utils.files import make_folder
+from gsanet.video.clip import Clip
+from gsanet.video.images.io import SUFFIXES, write_ids, write_image, write_mask
+from gsanet.video.open_clip import may_be_image
+from gsanet.video.writers.metadata import photo_metadata
+from gsanet.video.writers.output_file import OutputFile
+
+IMAGES: dict[str, Callable[[FrameRenderer], Mapping[str, NDArray[Any]]]] = {
+    "masks": lambda frame: {"masks": frame.result.mask},
+    "cutout": lambda frame: {"cutout": frame.cutout},
+    "matte": lambda frame: {"matte": frame.result.matte},
+    "panel": lambda frame: {"panel": frame.panel},
+    "slots": lambda frame: {f"slots/{name}": to_uint8_gray(values) for name, values in frame.result.slots.items()},
+    "flow": lambda frame: {"flow": frame.result.flow},
+    "probability": lambda frame: {"probability": to_uint8_gray(frame.result.probability)},
+    "ids": lambda frame: {"ids": frame.ids},
+}
+"""Outputs that are images: name -> folder -> image of a frame. Each file has the name of its frame."""
+
+_WRITERS: dict[str, Callable[[Path, Any], None]] = {"masks": write_mask, "ids": write_ids}
+"""Functions that write the images of these outputs. :func:`write_image` writes the others."""
+
+
+class VideoOutput(NamedTuple):
+    """A video file, named after its output."""
+
+    content: str
+    """Attribute of a :class:`FrameRenderer`."""
+    suffix: str = ".mp4"
+    """Format (:data:`gsanet.video.writers.output_file.CLIP_FORMATS`)."""
+    keep_aspect: bool = True
+    """Whether frames have the size and the pixel aspect ratio of the clip."""
+
+
+VIDEOS: dict[str, VideoOutput] = {
+    "overlay": VideoOutput("overlay"),
+    "alpha": VideoOutput("cutout", ".webm"),
+    "prores": VideoOutput("cutout", ".mov"),
+    "composite": VideoOutput("composite"),
+    "panel_video": VideoOutput("panel", keep_aspect=False),
+}
+"""Outputs that are videos. A composite without a background is like ``alpha``. Outputs of a photo are images, such as
+``overlay.png``."""
+
+KINDS = (*VIDEOS, *IMAGES, *RECORDS)
+"""All outputs."""
+
+NEED_SLOTS = PANELS | {"slots"}
+
+NO_IMAGE = frozenset({"masks", "probability", "slots", "flow", "ids", "rle", "coco", "cvat", "yolo"})
+"""Outputs that need no image of the frame. Without images, less memory is needed."""
+
+DEFAULT = ("masks", "overlay")
+
+_OUTPUT = re.compile(
+    rf"({'|'.join((*VIDEOS, *RECORDS, 'summary'))})\.(png|mp4|webm|mov|jsonl?)"
+    rf"|({'|'.join(IMAGES)}|slots/[^/]+)/[^/]+\.png"
+    rf"|(frames|yolo/images/train)/[^/]+(?i:{'|'.join(map(re.escape, SUFFIXES))})"
+    r"|yolo/(data\.yaml|(train|val|labels/train/[^/]+)\.txt)"
+)
+"""Paths of all outputs, relative to the folder of the results."""
+
+
+def is_output(path: PurePath) -> bool:
+    """Whether a run may have written *path*, relative to the folder of its results. Other files are the user's, such as
+    notes, layers of an image editor, and networks trained in ``yolo/``."""
+    return _OUTPUT.fullmatch(path.as_posix()) is not None
+
+
+def copy_user_files(folder: Path, target: Path) -> None:
+    """Copies the user's own files from old results to new ones."""
+    for file in folder.rglob("*"):
+        path = file.relative_to(folder)
+        if file.is_file() and not is_output(path):
+            make_folder((target / path).parent)
+            link_or_copy(file, target / path)
+
+
+def parse_outputs(save: str | Iterable[str], background: object = None) -> tuple[str, ...]:
+    """Checks a list or a text of outputs: ``masks,overlay``. A *background* adds the composite to the default ones.
+
+    Raises:
+        GsanetError: an output is unknown, the list is empty, or it has no composite for the background.
+    """
+    names = (save if isinstance(save, str) else ",".join(save)).split(",")
+    kinds = tuple(dict.fromkeys(name.strip() for name in names if name.strip()))
+    unknown = [kind for kind in kinds if kind not in KINDS]
+    if unknown or not kinds:
+        raise GsanetError(f"cannot save {', '.join(unknown) or 'nothing'}: choose from {', '.join(sorted(KINDS))}")
+    if background is not None and kinds == DEFAULT:
+        kinds += ("composite",)
+    if background is not None and str(background) != DEFAULT_BACKGROUND and "composite" not in kinds:
+        raise GsanetError("a background is only for the output composite: save it, too, or remove the background")
+    return kinds
+
+
+class ClipWriter:
+    """Writes the results of one clip into the existing *folder*, frame by frame.
+
+    Use it in a ``with`` block. The videos are finished at its end, or removed if it fails.
+
+    Args:
+        kinds: from :func:`parse_outputs`.
+        background: of a composite (:func:`gsanet.results.background.open_background`).
+        truth: a folder of ground truth, for panels (:func:`gsanet.results.ground_truth.open_ground_truth`).
+        fps: constant frame rate of the videos. If None, frames keep their times.
+
+    Raises:
+        GsanetError: the background is invalid, or the clip has no ground truth.
+    """
+
+    def __init__(
+        self,
+        folder: Path,
+        clip: Clip,
+        kinds: Sequence[str],
+        *,
+        background: str = DEFAULT_BACKGROUND,
+        truth: str | os.PathLike[str] | None = None,
+        fps: Fraction | None = None,
+    ) -> None:
+        self.folder = folder
+        self.summary = ClipSummary()
+        self._truth = None if truth is None else open_ground_truth(Path(truth), clip.name)
+        self._background = open_background(background, clip.pixel_aspect) if "composite" in kinds else None
+        self._images = [IMAGES[kind] for kind in kinds if kind in IMAGES]
+        if "masks" in kinds and not FROM_OBJECTS.isdisjoint(kinds):  # corrected masks need the IDs of their objects
+            self._images.append(lambda frame: {} if frame.result.ids is None else {"ids": frame.ids})
+        self._unfinished = ExitStack()
+        self._videos: list[tuple[str, OutputFile]] = []
+        is_photo = clip.length == 1 and clip.path is not None and clip.path.is_file() and may_be_image(clip.path)
+        self._exif = photo_metadata(clip) if is_photo else b""
+        for kind in kinds:
+            if kind in VIDEOS:
+                content, suffix, keep_aspect = VIDEOS[kind]
+                if kind == "composite" and self._background is None:
+                    suffix = ".webm"
+                path = folder / f"{kind}{'.png' if is_photo else suffix}"
+                file = OutputFile(path, clip, fps=fps, keep_aspect=keep_aspect)
+                self._videos.append((content, self._unfinished.enter_context(file)))
+        self._records = [RECORDS[kind](folder, clip.files) for kind in kinds if kind in RECORDS]
+
+    def add(self, result: FrameResult) -> None:
+        """Writes one frame.
+
+        Raises:
+            GsanetError: a file cannot be written.
+        """
+        frame = FrameRenderer(result, self._background, self._truth)
+        for images_of in self._images:
+            for folder, image in images_of(frame).items():
+                make_folder(self.folder / folder)
+                write = _WRITERS.get(folder, partial(write_image, exif=self._exif))
+                write(self.folder / folder / f"{result.name}.png", image)
+        for content, file in self._videos:
+            file.write(getattr(frame, content), result.time)
+        for record in self._records:
+            record.add(result)
+        self.summary.add(result)
+
+    def __enter__(self) -> ClipWriter:
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, *error: Any) -> None:
+        self._unfinished.__exit__(kind, *error)
+        if kind is None:
+            for record in self._records:
+                record.close()
+            frames, yolo = self.folder / "frames", self.folder / "yolo"
+            if frames.is_dir() and yolo.is_dir():
+                make_folder(images := yolo / "images" / "train")  # where Ultralytics expects them
+                for image in frames.iterdir():
+                    link_or_copy(image, images / yolo_name(image.name))

@@ -1,0 +1,1 @@
+"""Turns a mask into a cut-out or an overlay."""

@@ -1,0 +1,1 @@
+"""Optical flow between frames, shot cuts, and the records of frames."""

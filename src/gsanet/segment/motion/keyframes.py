@@ -1,0 +1,134 @@
+"""Intervals between key frames, and the maps of the frames in them."""
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from operator import attrgetter
+from typing import NamedTuple
+
+import numpy as np
+
+from gsanet.flow.warping import AccumulatedFlow, accumulate_flow, warp
+from gsanet.segment.motion.frames import FlowLink, FrameState
+from gsanet.utils.masks import THRESHOLD, iou_at_least, object_mask
+from gsanet.utils.threads import DeferredErrors
+from gsanet.utils.types import Maps, ProbMap
+from gsanet.video.resize import resize
+
+
+class KeyframeInterval(NamedTuple):
+    """A key frame and the frames between it and the previous one."""
+
+    between: Sequence[FrameState]
+    """Empty at the start of a shot."""
+    keyframe: FrameState
+
+    @property
+    def links(self) -> list[FlowLink]:
+        """Links of all frames; none at the start of a shot."""
+        return [frame.link for frame in (*self.between, self.keyframe) if frame.link is not None]
+
+
+def split_at_keyframes(
+    frames: Iterable[FrameState], is_keyframe: Callable[[FrameState], bool] = attrgetter("is_keyframe")
+) -> Iterator[KeyframeInterval]:
+    """Splits the clip into intervals that end with a key frame, or with the last frame of a shot."""
+    between: list[FrameState] = []
+    source = DeferredErrors(frames)
+    for frame in source:
+        if frame.link is None and between:
+            yield KeyframeInterval(between[:-1], between[-1])
+            between = []
+        if is_keyframe(frame):
+            yield KeyframeInterval(between, frame)
+            between = []
+        else:
+            between.append(frame)
+    if between:
+        yield KeyframeInterval(between[:-1], between[-1])
+    source.raise_deferred()
+
+
+def group_start_of_shots(intervals: Iterable[KeyframeInterval], count: int) -> Iterator[list[KeyframeInterval]]:
+    """Yields the first *count* intervals of each shot together, and all others one by one."""
+    group: list[KeyframeInterval] = []
+    source = DeferredErrors(intervals)
+    for interval in source:
+        if group and not interval.links:
+            yield group
+            group = []
+        group.append(interval)
+        if group[0].links or len(group) == count:
+            yield group
+            group = []
+    if group:
+        yield group
+    source.raise_deferred()
+
+
+def masks_agree(
+    start: ProbMap,
+    end: ProbMap,
+    flows: Sequence[tuple[AccumulatedFlow, AccumulatedFlow]],
+    overlap: float,
+    threshold: float = THRESHOLD,
+) -> bool:
+    """Whether the masks of two frames, warped to each frame between them, are the same there.
+
+    Args:
+        start, end: maps of the frames, (h,w) and (h',w').
+        flows: :func:`flows_to_keyframes`.
+        overlap: intersection over union from which on two masks count as the same.
+        threshold: of these masks.
+    """
+    # The small size of the flow is enough to compare the masks.
+    size = flows[0][0].confidence.shape
+    start_mask, end_mask = (
+        object_mask(resize(probability, size), threshold).view(np.uint8) for probability in (start, end)
+    )
+    return all(
+        iou_at_least(warp(start_mask, past.flow).view(np.bool_), warp(end_mask, future.flow).view(np.bool_), overlap)
+        for past, future in flows
+    )
+
+
+def flows_to_keyframes(links: Sequence[FlowLink]) -> list[tuple[AccumulatedFlow, AccumulatedFlow]]:
+    """Flow to the first and to the last of several frames, for each frame between them.
+
+    Args:
+        links: of each frame after the first one, including the last, with forward flow.
+    """
+    to_first = accumulate_flow((link.backward_flow, link.backward_confidence) for link in links[:-1])
+    steps_to_last = ((link.forward_flow, link.forward_confidence) for link in reversed(links[1:]))
+    to_last = list(accumulate_flow(steps_to_last))[::-1]
+    return list(zip(to_first, to_last, strict=True))
+
+
+def interpolate_maps(
+    first: Maps, last: Maps, flows: Iterable[tuple[AccumulatedFlow, AccumulatedFlow]]
+) -> Iterator[Maps]:
+    """Warps the maps of two frames, (K,h,w) and (K,h',w'), to each frame between them (:func:`flows_to_keyframes`).
+
+    Each pixel is the average of both maps, weighted by the confidence of the flow. The result has the larger size.
+    """
+    height, width = max(first.shape[1:], last.shape[1:])
+    pairs = [[resize(probability, (height, width)) for probability in pair] for pair in zip(first, last, strict=True)]
+    for to_first, to_last in flows:
+        yield np.stack([_weighted_mean(to_first.warp(past), to_last.warp(future)) for past, future in pairs])
+
+
+def total_backward_flow(links: Sequence[FlowLink]) -> AccumulatedFlow:
+    """Flow from the last frame of *links* to the frame before them."""
+    *_, total = accumulate_flow((link.backward_flow, link.backward_confidence) for link in links)
+    return total
+
+
+def total_forward_flow(links: Sequence[FlowLink]) -> AccumulatedFlow:
+    """Flow from the frame before *links* to the last of them."""
+    *_, total = accumulate_flow((link.forward_flow, link.forward_confidence) for link in reversed(links))
+    return total
+
+
+def _weighted_mean(past: tuple[ProbMap, ProbMap], future: tuple[ProbMap, ProbMap]) -> ProbMap:
+    """The mean of two pairs of map and weight."""
+    (past_map, past_weight), (future_map, future_weight) = past, future
+    mean: ProbMap = (past_weight * past_map + future_weight * future_map) / (past_weight + future_weight)
+    return mean

@@ -1,0 +1,97 @@
+"""Pairs each frame with its neighbors and merges duplicate frames."""
+
+from collections.abc import Iterable, Iterator, Mapping
+from types import MappingProxyType
+from typing import NamedTuple
+
+import cv2
+
+from gsanet.segment.motion.frames import FrameInfo
+from gsanet.utils.types import ImageArray
+from gsanet.video.clip import Frame
+from gsanet.video.resize import limit_size, resize
+
+MAX_DUPLICATES = 5
+"""Duplicates of one frame. They wait in memory, and an image that is shown for longer does stand still."""
+
+_BLOCK = 8
+"""Side of the compared blocks, in pixels at the size at which flow is computed."""
+
+_NOISE = 2
+"""Mean difference of a block, of 255, up to which two blocks are equal."""
+
+
+class FrameNeighbors(NamedTuple):
+    """A frame and its neighbors, at the size at which flow is computed."""
+
+    info: FrameInfo
+    current: ImageArray
+    previous: ImageArray | None
+    next: ImageArray | None
+    duplicates: tuple[FrameInfo, ...] = ()
+    """Following frames with the same image. They are not neighbors."""
+    images: Mapping[tuple[int, int], ImageArray] = MappingProxyType({})
+    """The frame at the requested sizes (h,w)."""
+    is_duplicate: bool = False
+    """The frame before has the same image; :attr:`previous` is the last one that differs."""
+
+
+def with_neighbors(
+    frames: Iterable[Frame], lookahead: bool, size: int, sizes: Iterable[tuple[int, int]] = (), images: bool = True
+) -> Iterator[FrameNeighbors]:
+    """Pairs each frame with its neighbors. With *lookahead* it yields one frame late.
+
+    Frames whose indices do not follow each other are not neighbors.
+
+    Screen recordings and films at a higher frame rate repeat images. Between two equal images nothing moves, so the
+    flow would say that the object stands still. With *lookahead* a repeated image is therefore merged into the frame
+    before it. Without *lookahead* no frame may wait, so a duplicate stays a frame with the previous neighbor of the
+    first one.
+
+    Args:
+        size: long side of the images for the flow, at most.
+        sizes: of :attr:`FrameNeighbors.images`.
+        images: whether :class:`FrameInfo` keeps the original images.
+    """
+    pending: FrameNeighbors | None = None
+    duplicates = 0
+    image_sizes = tuple(dict.fromkeys(sizes))
+    for frame in frames:
+        small = limit_size(frame.image, size)
+        if small is frame.image:
+            small = small.copy()  # the user may draw on the image before the next frame is compared with it
+        previous, is_duplicate = None, False
+        if pending is not None:
+            follows = frame.index == pending.info.index + len(pending.duplicates) + 1
+            # Without lookahead, a duplicate of the first frame has no flow that it could take over.
+            mergeable = follows and duplicates < MAX_DUPLICATES and (lookahead or pending.previous is not None)
+            is_duplicate = mergeable and is_same_image(small, pending.current)
+            duplicates = duplicates + 1 if is_duplicate else 0
+            if is_duplicate and lookahead:
+                info = FrameInfo.of(frame, keep_image=images)
+                pending = pending._replace(duplicates=(*pending.duplicates, info))
+                continue
+            if lookahead:
+                yield pending._replace(next=small if follows else None)
+            if is_duplicate:
+                previous = pending.previous
+            elif follows:
+                previous = pending.current
+        resized = {image_size: resize(frame.image, image_size) for image_size in image_sizes}
+        info = FrameInfo.of(frame, keep_image=images)
+        pending = FrameNeighbors(info, small, previous, None, images=resized, is_duplicate=is_duplicate)
+        del frame  # frees its image before the next one is decoded
+        if not lookahead:
+            yield pending
+    if pending is not None and lookahead:
+        yield pending
+
+
+def is_same_image(a: ImageArray, b: ImageArray) -> bool:
+    """Whether two images (h,w,3) differ only by compression noise.
+
+    Blocks are compared one by one. A mean over the whole image would miss a small object that moves.
+    """
+    size = (max(1, a.shape[1] // _BLOCK), max(1, a.shape[0] // _BLOCK))
+    blocks = cv2.resize(cv2.absdiff(a, b), size, interpolation=cv2.INTER_AREA)
+    return int(blocks.max()) <= _NOISE

@@ -1,0 +1,1 @@
+"""Runs the networks. They decide nothing: :mod:`gsanet.segment.engine` does."""

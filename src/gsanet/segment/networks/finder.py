@@ -1,0 +1,122 @@
+"""Runs the first network on the frames of a clip."""
+
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
+from contextlib import closing
+from functools import partial
+from typing import TypeVar
+
+import numpy as np
+
+from gsanet.runtime.interface import Prediction, Runtime, Timer, untimed
+from gsanet.segment.motion.frames import FrameState, References
+from gsanet.segment.motion.inputs import FrameInputs
+from gsanet.segment.options import InputView
+from gsanet.utils.threads import DeferredErrors, parallel_map
+from gsanet.utils.types import ProbMap
+from gsanet.video.resize import resize
+
+Result = TypeVar("Result")
+
+
+class FramePredictor:
+    """Runs the network on the frames of a clip, several of them in parallel.
+
+    Args:
+        views: inputs for each frame, whose predictions are averaged.
+        wait: whether frames that need no prediction wait for the next one that does, so that more run in parallel.
+        slots: whether frames get slot maps.
+        batch: frames per forward pass.
+        workers: frames in parallel, with one thread each. Threads that share one frame synchronize after every layer,
+            which is slower.
+        timer: for the stages ``prepare``, ``network`` and ``resize``.
+    """
+
+    def __init__(
+        self,
+        runtime: Runtime,
+        views: Sequence[InputView],
+        *,
+        wait: bool = False,
+        slots: bool = False,
+        batch: int = 1,
+        workers: int = 1,
+        timer: Timer = untimed,
+    ) -> None:
+        self._runtime, self._views = runtime, views
+        self._wait, self._slots = wait, slots
+        self._batch, self._workers, self._timer = batch, workers, timer
+
+    def predict_frames(self, frames: Iterable[FrameState]) -> Generator[FrameState, None, None]:
+        """Sets what the network finds in the frames that need it, and the flow renderer of all frames."""
+        tasks = (partial(self._predict_batch, batch) for batch in self._batches(frames))
+        # With key frames, a batch has several frames, so none should wait in addition to those in progress.
+        with closing(self._parallel(tasks, 0 if self._wait else 1)) as batches:
+            for batch in batches:
+                yield from batch
+
+    def _parallel(self, tasks: Iterable[Callable[[], Result]], queued: int = 0) -> Generator[Result, None, None]:
+        return parallel_map(tasks, self._workers, partial(self._runtime.limit_threads, self._workers), queued)
+
+    def _batches(self, frames: Iterable[FrameState]) -> Iterator[list[FrameState]]:
+        """Groups consecutive frames that have the same references."""
+        batch: list[FrameState] = []
+        source = DeferredErrors(frames)
+        for frame in source:
+            if batch and frame.references is not batch[0].references:
+                yield batch
+                batch = []
+            batch.append(frame)
+            if len(batch) >= self._batch and (self._needs_network(frame) or not self._wait):
+                yield batch
+                batch = []
+        if batch:
+            yield batch
+        source.raise_deferred()
+
+    def _predict_batch(self, batch: list[FrameState]) -> list[FrameState]:
+        """Runs the network on the full frames of a batch, where that is needed."""
+        selected = [frame for frame in batch if self._needs_network(frame)]
+        if selected:
+            inputs = [frame.get_inputs() for frame in selected]
+            maps, slots = self._predict_full_frames(inputs, selected[0].references)
+            for frame, probability, slot_maps in zip(selected, maps, slots, strict=True):
+                frame.found, frame.slots = probability, slot_maps
+        for frame in batch:
+            frame.render_flow = frame.get_inputs().flow_renderer(self._views[0])
+        return batch
+
+    def _needs_network(self, frame: FrameState) -> bool:
+        return frame.is_keyframe or self._slots
+
+    def _predict_full_frames(
+        self, frames: Sequence[FrameInputs], references: References
+    ) -> tuple[list[ProbMap], list[dict[str, ProbMap]]]:
+        """The probability map of each frame, averaged over the views, and its slot maps."""
+        with self._timer("prepare"):
+            inputs = [[frame.full_frame(view) for frame in frames] for view in self._views]
+        features = references()
+        with self._timer("network"):  # slot maps come from the first view
+            predictions = [self._runtime(view, features[k], self._slots and k == 0) for k, view in enumerate(inputs)]
+        with self._timer("resize"):
+            maps = [
+                average_views(frame_predictions, self._views) for frame_predictions in zip(*predictions, strict=True)
+            ]
+        return maps, [prediction.slots for prediction in predictions[0]]
+
+    def find(self, frame: FrameState) -> ProbMap:
+        """What the network finds in a frame. It runs now, if it has not been asked before."""
+        if frame.found is not None:
+            return frame.found
+        # With as many threads as in other frames, which changes the rounding.
+        ((maps, _),) = self._parallel([partial(self._predict_full_frames, [frame.get_inputs()], frame.references)])
+        return maps[0]
+
+
+def average_views(predictions: Sequence[Prediction], views: Sequence[InputView]) -> ProbMap:
+    """The mean probability map of the views of a frame, at the size of the largest view."""
+    size = max((view.size for view in views), key=lambda size: size[0] * size[1])
+    total = np.zeros(size, np.float32)
+    for prediction, view in zip(predictions, views, strict=True):
+        probability = prediction.probability
+        total += resize(probability[:, ::-1] if view.mirrored else probability, size)
+    return total / np.float32(len(views))

@@ -1,0 +1,144 @@
+"""Reference frames of a clip: which frames they are, and their encoded features (docs/method.md, sections 1 and 3)."""
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import cache
+from threading import Lock
+
+from gsanet.runtime.interface import NetworkInput, Reference
+from gsanet.segment.motion.flow_source import FlowSource, compute_flow
+from gsanet.segment.motion.frames import FrameState, References
+from gsanet.segment.motion.inputs import FrameInputs
+from gsanet.segment.options import InputView
+from gsanet.video.clip import Clip
+
+Encode = Callable[[Iterable[NetworkInput]], list[Reference]]
+"""Encodes the reference frames of one view. The inputs may be made while it runs."""
+
+ReferenceBank = Callable[[FrameState], References]
+"""Returns the references of each frame of a clip. It is called in frame order."""
+
+
+def reference_indices(length: int, count: int) -> list[int]:
+    """Evenly spaced frame indices i * floor(L/R). A clip shorter than R uses each of its frames once.
+
+    References from another shot are as good: 30 scenes joined into one clip score 89.22 J, and 89.23 on their own.
+    """
+    if length <= count:
+        return list(range(length))
+    return [i * (length // count) for i in range(count)]
+
+
+class OnlineReferenceBank:
+    """References from past frames only, evenly spaced whatever the length of the clip.
+
+    Every *stride*-th frame is added. If the bank is full, every second reference is removed and the stride doubles. So
+    the number of encoded frames grows with the logarithm of the clip's length, and the bank at frame t depends only on
+    t.
+
+    Attributes:
+        indices: of the reference frames.
+        features: for each view, one for each reference frame.
+    """
+
+    def __init__(self, views: Sequence[InputView], count: int, encode: Encode) -> None:
+        self.indices: list[int] = []
+        self.features: list[list[Reference]] = [[] for _ in views]
+        self._views, self._count, self._encode = views, count, encode
+        self._stride = 1
+        self._references = self_references(views)
+
+    def __call__(self, frame: FrameState) -> References:
+        index = frame.info.index
+        if index % self._stride:
+            return self._references
+        if len(self.indices) == self._count:
+            self._stride *= 2
+            positions = [i for i, number in enumerate(self.indices) if number % self._stride == 0]
+            self.indices = [self.indices[i] for i in positions]
+            self.features = [[view[i] for i in positions] for view in self.features]
+        if index % self._stride == 0:
+            encoded = [self._encode([frame.get_inputs().full_frame(view)]) for view in self._views]
+            self.features = [[*old, *new] for old, new in zip(self.features, encoded, strict=True)]
+            self.indices.append(index)
+        features = self.features  # frames that are in progress keep the references that they were given
+        self._references = lambda: features
+        return self._references
+
+
+def build_reference_bank(
+    clip: Clip,
+    views: Sequence[InputView],
+    flow_source: FlowSource,
+    count: int,
+    encode: Encode,
+    online: bool = False,
+    lazy: bool = False,
+    brighten: bool = False,
+) -> ReferenceBank:
+    """Builds the bank of a clip: fixed if its frames can be read by index, otherwise online.
+
+    The flow of a reference frame is computed from its neighbors, which are read with it.
+
+    Args:
+        online: use past frames only.
+        lazy: read and encode the references when they are first used, in whatever thread that is.
+        brighten: whether to brighten dark frames.
+    """
+    length = None if online or clip.live else clip.length
+    if not length:
+        return OnlineReferenceBank(views, count, encode)
+    if length == 1:
+        return lambda _: self_references(views)
+    indices = reference_indices(length, count)
+    needed_indices = {neighbor for index in indices for neighbor in _with_neighbors(index, length, views, flow_source)}
+
+    def encode_all() -> Sequence[Sequence[Reference]]:
+        inputs: list[FrameInputs] = []
+
+        def read() -> Iterator[FrameInputs]:
+            neighbors = clip.frames_at(needed_indices)
+            for frame in compute_flow(neighbors, views, flow_source, only=indices, brighten=brighten):
+                inputs.append(frame.get_inputs())
+                yield inputs[-1]
+
+        # The first view is encoded while the frames are still being read.
+        first_features = encode(frame.full_frame(views[0]) for frame in read())
+        return [first_features, *(encode([frame.full_frame(view) for frame in inputs]) for view in views[1:])]
+
+    encode_once, lock = cache(encode_all), Lock()
+
+    def references() -> Sequence[Sequence[Reference]]:
+        with lock:
+            return encode_once()
+
+    if not lazy:
+        references()
+    return lambda _: references
+
+
+def self_references(views: Sequence[InputView]) -> References:
+    """References of a frame that has no others: the network takes the frame itself, as for a single image."""
+    return lambda: [[] for _ in views]
+
+
+def assign_references(
+    frames: Iterable[FrameState], bank: ReferenceBank, views: Sequence[InputView]
+) -> Iterator[FrameState]:
+    """Sets the references of each frame."""
+    for frame in frames:
+        frame.references = self_references(views) if frame.is_own_reference else bank(frame)
+        yield frame
+
+
+def _with_neighbors(index: int, length: int, views: Sequence[InputView], flow_source: FlowSource) -> set[int]:
+    """The frame and the neighbors from which its flow may be computed.
+
+    Few frames, because each may need a seek in the file. Three on one side, because the nearer ones may be duplicates.
+    """
+    indices = {index}
+    if flow_source.uses_neighbors and length > 1:
+        for step in {1 if view.flow_key.direction == "forward" else -1 for view in views}:
+            direction = step if 0 <= index + step < length else -step
+            neighbors = [index + direction * distance for distance in (1, 2, 3)]
+            indices.update(neighbor for neighbor in neighbors if 0 <= neighbor < length)
+    return indices

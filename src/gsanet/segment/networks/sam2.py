@@ -1,0 +1,132 @@
+"""SAM 2.1 follows the object (Ravi et al., "SAM 2: Segment Anything in Images and Videos", ICLR 2025).
+
+It only continues masks of earlier frames. The packaged network finds the first one, and applies clicks.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Sequence
+from typing import Any
+
+import numpy as np
+import torch
+from transformers import AutoConfig, Sam2VideoConfig, Sam2VideoInferenceSession, Sam2VideoModel
+
+from gsanet.segment.motion.inputs import CropBox
+from gsanet.segment.networks.image_network import normalized_input
+from gsanet.segment.networks.mask_network import FULL_FRAME, INPUT_SIDE, Click, EncodedCrop, MaskNetwork
+from gsanet.utils.errors import GsanetError, error_reason
+from gsanet.utils.masks import object_mask
+from gsanet.utils.types import ImageArray, Maps, ProbMap
+from gsanet.video.resize import limit_size, resize
+
+log = logging.getLogger("gsanet")
+
+_SIDE = 1024
+"""Default side of the input, as in training. With 512, J is 2 points lower."""
+
+_MULTIPLE = 32
+"""The sides of the input are multiples of this."""
+
+_MEMORY = ("maskmem_features", "maskmem_pos_enc", "object_pointer")
+"""What SAM 2 reads of an earlier frame."""
+
+
+class Sam2Network(MaskNetwork):
+    """Segments the object that earlier frames show.
+
+    Args:
+        name: model on the Hugging Face hub, or its folder.
+        side: of the input, in pixels. None: :data:`_SIDE`.
+        first: segments the object if no earlier frame shows it, and applies clicks.
+
+    Raises:
+        GsanetError: there is no such model, or it cannot be downloaded.
+    """
+
+    def __init__(self, name: str, device: str, side: int | None, first: MaskNetwork) -> None:
+        if device == "cpu" and side is None:
+            log.warning("SAM 2 is slow on a CPU: --refine-size 512 makes it ten times as fast")
+        self._device, self._first = device, first
+        self._side = max(1, round((side or _SIDE) / _MULTIPLE)) * _MULTIPLE
+        # It warns about a setting in the published models.
+        logging.getLogger("transformers.models.sam2_video.configuration_sam2_video").setLevel(logging.ERROR)
+        try:
+            config = AutoConfig.from_pretrained(name)
+            if not isinstance(config, Sam2VideoConfig):
+                raise ValueError(f"it has a model of type {config.model_type}")
+            config.image_size = config.prompt_encoder_config.image_size = self._side
+            config.vision_config.backbone_feature_sizes = [[self._side // stride] * 2 for stride in (4, 8, 16)]
+            config.memory_attention_rope_feat_sizes = [self._side // 16] * 2
+            self._model = Sam2VideoModel.from_pretrained(name, config=config).to(device).eval()
+        except (OSError, ValueError, RuntimeError) as error:
+            raise GsanetError(
+                f"cannot load SAM 2 from {name} ({error_reason(error)}): check the name and the connection, or name a "
+                "folder with the model"
+            ) from None
+
+    @property
+    def click_network(self) -> MaskNetwork:
+        return self._first
+
+    @property
+    def device(self) -> str:
+        return self._device
+
+    def encode(
+        self, image: ImageArray, box: CropBox, side: int = INPUT_SIDE, expected: Maps | None = None
+    ) -> EncodedCrop:
+        """A crop of *image* (H,W,3). Its features are computed when the first mask needs them.
+
+        Args:
+            side, expected: not used, because the network has a fixed size.
+        """
+        frame_size = (image.shape[0], image.shape[1])
+        rows, columns = box.pixels(frame_size)
+        rgb = limit_size(image[rows, columns], 2 * self._side)
+        session = Sam2VideoInferenceSession(
+            inference_device=self._device, inference_state_device=self._device, dtype=self._model.dtype
+        )
+        session.add_new_frame(torch.from_numpy(normalized_input(rgb, (self._side, self._side))))
+        return EncodedCrop(box, frame_size, rgb, session)
+
+    def segment(
+        self,
+        crop: EncodedCrop,
+        mask: ProbMap,
+        clicks: Sequence[Click] = (),
+        memory: Sequence[Any] = (),
+        *,
+        steady: bool = False,
+    ) -> ProbMap:
+        """Arguments as for :meth:`MaskNetwork.segment`. The *mask* and *clicks* only count without *memory*."""
+        if memory:
+            output, _ = self._run(crop, memory)
+            return resize(output.pred_masks[0, 0].float().sigmoid().cpu().numpy(), mask.shape)
+        first = self._first.encode(crop.rgb, FULL_FRAME, self._side)
+        return resize(self._first.segment(first, first.take(mask), [crop.move(click) for click in clicks]), mask.shape)
+
+    def remember(self, crop: EncodedCrop, mask: ProbMap) -> Any:
+        """The crop as an earlier frame of others, with the *mask* (h,w) of the object."""
+        _, stored = self._run(crop, mask=mask)
+        return {name: stored[name] for name in _MEMORY}
+
+    @torch.inference_mode()
+    def _run(self, crop: EncodedCrop, memory: Sequence[Any] = (), mask: ProbMap | None = None) -> tuple[Any, Any]:
+        """The output for a crop, and what the session stores of it.
+
+        Args:
+            mask: of the object. None: SAM 2 finds it with the *memory*.
+        """
+        session = crop.features
+        session.reset_tracking_data()  # keeps the features of the crop, which is frame 0
+        number = session.obj_id_to_idx(1)
+        frames = session.output_dict_per_obj[number]["cond_frame_outputs"]
+        frames.update(enumerate(memory, start=-len(memory)))
+        if mask is not None:
+            resized = object_mask(resize(mask, (self._side, self._side))).astype(np.float32)
+            session.add_mask_inputs(number, 0, torch.from_numpy(resized)[None, None])
+            session.obj_with_new_inputs = [1]
+        output = self._model(session, frame=session.get_frame(0), frame_idx=0, run_mem_encoder=mask is not None)
+        return output, frames.get(0)

@@ -1,0 +1,1 @@
+"""Masks, points and boxes of users. Start reading at :mod:`gsanet.segment.prompts.guidance`."""

@@ -1,0 +1,275 @@
+"""Follows the objects that a user shows in some frames, through the whole clip."""
+
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
+from contextlib import closing
+from dataclasses import dataclass, replace
+from itertools import chain, islice, pairwise
+from types import MappingProxyType
+from typing import NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from gsanet.runtime.load import resolve_device
+from gsanet.segment.engine.cleaning import remove_specks
+from gsanet.segment.engine.follower import KnownFrame, ObjectFollower
+from gsanet.segment.engine.loop import link_frames, propagate
+from gsanet.segment.engine.other_objects import find_distractors
+from gsanet.segment.motion.frames import FrameState
+from gsanet.segment.networks.load import load_refinement_network
+from gsanet.segment.networks.mask_network import INPUT_SIDE, Click, MaskNetwork
+from gsanet.segment.options import Options
+from gsanet.segment.prompts.clicks import apply_clicks
+from gsanet.segment.result import FrameResult, result_from_masks
+from gsanet.segment.tracking.result_buffer import ResultBuffer
+from gsanet.utils.errors import GsanetError
+from gsanet.utils.masks import THRESHOLD, object_mask, wide_parts
+from gsanet.utils.types import Maps, ProbMap
+from gsanet.video.clip import Clip, Frame
+from gsanet.video.resize import resize
+from gsanet.weights.packaged import REFINER
+
+Masks = Mapping[int, NDArray[np.integer]]
+"""Object IDs (H,W) by index of the frame; 0 is the background. They hold exactly."""
+
+OTHER = 65535
+"""ID of what a user has removed from the object. It is followed, too, so that the two stay apart in other frames.
+
+Without another ID beside it, it is an object like all others: the white of a 16-bit mask."""
+
+_WIDE = 0.02
+"""Minimum width of a removed part that is followed, relative to the frame. Others only correct the outline."""
+
+Clicks = Mapping[int, Sequence[Click]]
+"""Clicks by index of the frame. The corrected objects are followed from there on."""
+
+LinkFrames = Callable[[Iterable[Frame]], Iterator[FrameState]]
+
+_REMEMBERED = 4
+"""Most masks in the memory at once. A clip may have hundreds."""
+
+_CHUNK = 32
+"""Frames that are decoded at once to follow an object backwards."""
+
+
+def load_mask_network(refine: str | None = None, device: str = "auto", side: int | None = None) -> MaskNetwork:
+    """The network *refine* if it can follow objects, otherwise the packaged one.
+
+    Args:
+        device: as for :class:`gsanet.Segmenter`.
+        side: as for :func:`load_refinement_network`.
+
+    Raises:
+        GsanetError: the device is unknown or unavailable.
+    """
+    network = load_refinement_network(refine or REFINER, resolve_device(device), side)
+    assert isinstance(network, MaskNetwork)
+    return network
+
+
+def refiner_device(options: Options, device: str, clip: Clip | None = None) -> str | None:
+    """Device of the second network, if the first one runs on *device*. None if only the first one runs."""
+    if options.refine is None and not options.has_prompts:
+        return None
+    shown = None if options.has_prompts else clip
+    return load_refinement_network(options.refine or REFINER, device, options.refine_size, shown).device
+
+
+def follow_objects(
+    clip: Clip,
+    masks: Masks,
+    network: MaskNetwork,
+    *,
+    clicks: Clicks = MappingProxyType({}),
+    threshold: float = THRESHOLD,
+    start: int = 0,
+    link: LinkFrames = link_frames,
+    overlap: float = 0,
+    input_side: int = INPUT_SIDE,
+    clean: bool = False,
+) -> Iterator[FrameResult]:
+    """Yields a result for each frame of *clip* from number *start* on, in order.
+
+    Frames before the first mask are followed backwards. Their results wait on disk.
+
+    Args:
+        link: links consecutive frames, and says what is known about the object in them. :meth:`Pipeline.find` asks the
+            first network.
+        overlap: as for :func:`propagate`.
+        input_side: of the network's input (:meth:`MaskNetwork.encode`).
+        clean: whether to remove specks from the masks that were not given.
+
+    Raises:
+        GsanetError: the clip has no random access or lacks a frame.
+    """
+    indices = {*masks, *clicks}
+    if missing := indices - {frame.index for frame in clip.frames_at(indices)}:
+        raise GsanetError(f"{clip.path or clip.name} has no frame {min(missing)} to follow an object from")
+    follow = _MaskPropagator(network, threshold, clean, link, overlap, input_side)
+    ids, first = object_ids(masks.values()), min(masks)
+
+    def other_memory_frames(begin: int, end: int) -> list[_MaskedFrame]:
+        """The masks in the memory beside that of frame *begin*. Earlier ones would undo its changes."""
+        nearest = sorted(masks, key=lambda index: min(abs(index - begin), abs(index - end)))[:_REMEMBERED]
+        is_enough = _has_all_ids(masks[begin], _kept_ids(ids) if begin == first else ids)
+        others = masks.keys() & {end} if is_enough else {*nearest}
+        return [_MaskedFrame(frame, masks[frame.index]) for frame in clip.frames_at(others - {begin})]
+
+    if first > start:
+        frames: Iterator[Frame] = _backwards(clip, start, first)
+        known = [_MaskedFrame(next(frames), masks[first]), *other_memory_frames(first, first)]
+        with closing(ResultBuffer(clip)) as earlier:
+            for result in islice(follow(known, frames, {-index: points for index, points in clicks.items()}), 1, None):
+                result.index = -result.index
+                earlier.put(result)
+            yield from earlier.pop_all()
+    for begin, end in pairwise([*sorted(masks), clip.length or 0]):
+        frames = clip.frames_at(range(begin, end)) if masks.keys() != {0} else iter(clip)
+        known = [_MaskedFrame(next(frames), masks[begin])]
+        if end == begin + 1:  # no frame lies between two masks
+            results: Iterable[FrameResult] = [_result(known[0].frame, _to_maps(masks[begin], ids), ids, threshold)]
+        else:
+            results = follow([*known, *other_memory_frames(begin, end)], frames, clicks)
+        yield from (result for result in results if result.index >= start)
+
+
+def follow_live(
+    clip: Clip, masks: Masks, network: MaskNetwork, clicks: Clicks, options: Options
+) -> Iterator[FrameResult]:
+    """Like :func:`follow_objects`, for a clip that can be read only once.
+
+    Frames before the first one with a mask or a click have empty masks.
+    """
+    side = options.refine_size or INPUT_SIDE
+    follow = _MaskPropagator(network, options.threshold, options.clean, link_frames, options.keyframe_overlap, side)
+    first = min(masks or clicks)
+    frames = iter(clip)
+    for frame in frames:
+        nothing = np.zeros(frame.image.shape[:2], np.uint16)
+        if frame.index < first:
+            yield result_from_masks(frame, nothing.astype(np.float32), nothing, options.threshold)
+        else:
+            mask = masks[first] if masks else apply_clicks(network, frame.image, nothing, clicks[first])
+            yield from follow([_MaskedFrame(frame, mask)], frames, clicks, masks)
+
+
+class _MaskedFrame(NamedTuple):
+    frame: Frame
+    mask: NDArray[np.integer]
+    """Object IDs (H,W)"""
+
+
+@dataclass(frozen=True)
+class _MaskPropagator:
+    """Follows objects in one direction. The fields are those of :func:`follow_objects`."""
+
+    network: MaskNetwork
+    threshold: float
+    clean: bool
+    link: LinkFrames
+    overlap: float
+    input_side: int
+
+    def __call__(
+        self, known: list[_MaskedFrame], frames: Iterator[Frame], clicks: Clicks, masks: Masks = MappingProxyType({})
+    ) -> Iterator[FrameResult]:
+        """Results of the first *known* frame and the *frames* after it. It starts anew at each click and mask."""
+        while True:
+            first, ids = known[0].frame, object_ids(mask for _, mask in known)
+            stop = min((index for index in (*clicks, *masks) if index > first.index), default=None)
+            for frame, maps in self._propagate(known, ids, chain([first], _frames_until(frames, stop))):
+                if frame.index != stop:
+                    yield _result(frame, maps, ids, self.threshold, clean=self.clean and frame.index != first.index)
+            if frame.index != stop:
+                return
+            if stop in masks:
+                mask, replaces = masks[stop], _has_all_ids(masks[stop], ids)
+            else:
+                mask, replaces = self._apply_clicks(frame, maps, ids, clicks[stop])
+            known = [_MaskedFrame(frame, mask), *([] if replaces else known)][:_REMEMBERED]
+
+    def _apply_clicks(
+        self, frame: Frame, maps: Maps, ids: list[int], clicks: Sequence[Click]
+    ) -> tuple[NDArray[np.integer], bool]:
+        """The mask (H,W) of a frame after *clicks*, and whether it replaces earlier masks, which would undo them."""
+        before = _result(frame, maps, ids, self.threshold).ids
+        assert before is not None
+        after = apply_clicks(self.network, frame.image, before, clicks)
+        if not before.any():  # the clicks show where the first object is
+            after = after * np.uint16(ids[0])
+        replaces = after.any() and (after != before).any() and _has_all_ids(before, _kept_ids(ids))
+        return with_removed(after, object_mask(resize(maps.sum(0), frame.image.shape[:2]))), bool(replaces)
+
+    def _propagate(
+        self, known: list[_MaskedFrame], ids: list[int], frames: Iterator[Frame]
+    ) -> Iterator[tuple[Frame, Maps]]:
+        """The *frames*, of which the first is the first *known* one, with the maps (K,h,w) of the objects *ids*."""
+        states = self.link(frames)
+        start = next(states)
+        given = [self._known_frame(frame, ids, start.found if frame is known[0] else None) for frame in known]
+        first = given[0].maps
+        if any(frame.distractors is not None for frame in given):
+            distractors = given[0].distractors
+            first = np.stack([*first, np.zeros_like(first[0]) if distractors is None else distractors])
+        follower = ObjectFollower(self.network, given, self.input_side)
+        for state, maps in propagate(chain([start], states), follower, {start.info.index: first}, overlap=self.overlap):
+            for info in (state.info, *state.duplicates):
+                assert info.image is not None
+                yield Frame(info.index, info.time, info.name, info.image), maps
+
+    def _known_frame(self, known: _MaskedFrame, ids: Sequence[int], found: ProbMap | None) -> KnownFrame:
+        """A frame for the memory. Its distractors are what the user has removed, and what else was *found* (h,w)."""
+        maps = _to_maps(known.mask, _kept_ids(ids))
+        objects = object_mask(maps.max(0))
+        distractors = (known.mask > 0) & ~objects
+        if found is not None:
+            distractors |= find_distractors(self.network, known.frame.image, found, objects)
+        return KnownFrame(known.frame.image, maps, distractors.astype(np.float32) if distractors.any() else None)
+
+
+def object_ids(masks: Iterable[NDArray[np.integer]]) -> list[int]:
+    """IDs of all objects in *masks*; 1 if they are empty."""
+    return sorted({int(id) for mask in masks for id in np.unique(mask) if id}) or [1]
+
+
+def with_removed(ids: NDArray[np.uint16], before: NDArray[np.bool_]) -> NDArray[np.uint16]:
+    """The object IDs (H,W) with :data:`OTHER` for parts of the mask *before* a correction that are gone."""
+    if not ids[ids != OTHER].any():
+        return ids
+    return np.where(wide_parts(before & (ids == 0), _WIDE), np.uint16(OTHER), ids)
+
+
+def _has_all_ids(mask: NDArray[np.integer], ids: Sequence[int]) -> bool:
+    """Whether a *mask* (H,W) has all objects. A hidden one needs other masks to be found again."""
+    return all((mask == id).any() for id in ids)
+
+
+def _kept_ids(ids: Sequence[int]) -> Sequence[int]:
+    return ids[:-1] if OTHER in ids[1:] else ids
+
+
+def _to_maps(mask: NDArray[np.integer], ids: Sequence[int]) -> Maps:
+    """One map for each object, (K,H,W)."""
+    return np.stack([mask == id for id in ids]).astype(np.float32)
+
+
+def _frames_until(frames: Iterator[Frame], last: int | None) -> Iterator[Frame]:
+    """The *frames* up to number *last*. The others stay in the iterator."""
+    for frame in frames:
+        yield frame
+        if frame.index == last:
+            return
+
+
+def _backwards(clip: Clip, start: int, last: int) -> Generator[Frame, None, None]:
+    """Frames from number *last* down to *start*. Their indices are negative, and thus ascend."""
+    for end in range(last + 1, start, -_CHUNK):
+        for frame in reversed([*clip.frames_at(range(max(start, end - _CHUNK), end))]):
+            yield replace(frame, index=-frame.index)
+
+
+def _result(frame: Frame, maps: Maps, ids: Sequence[int], threshold: float, *, clean: bool = False) -> FrameResult:
+    own = _kept_ids(ids)
+    maps = np.stack([remove_specks(own_map, threshold) if clean else own_map for own_map in maps[: len(own)]])
+    nearest = np.stack([resize(probability, frame.image.shape[:2]) for probability in maps]).argmax(0)
+    return result_from_masks(frame, maps.sum(0).clip(0, 1), np.array(own, np.uint16)[nearest], threshold)

@@ -1,0 +1,84 @@
+"""Specks are removed, and small holes are filled."""
+
+from __future__ import annotations
+
+import numpy as np
+import pytest
+
+from gsanet.segment import Segmenter
+from gsanet.segment.engine.cleaning import fill_textureless_gaps, remove_specks
+
+SIZE = (60, 90)
+OBJECT = (slice(10, 50), slice(10, 60))
+"""2000 pixels."""
+
+
+def object_with(value=None, *part):
+    mask = np.zeros(SIZE, bool)
+    mask[OBJECT] = True
+    if value is not None:
+        mask[part] = value
+    return mask
+
+
+def clean(mask, threshold=0.5):
+    return remove_specks(np.where(mask, 0.9, 0.1).astype(np.float32), threshold) > threshold
+
+
+@pytest.mark.parametrize("threshold", [0.2, 0.5, 0.8])
+@pytest.mark.parametrize(
+    "changed",
+    [object_with(True, slice(20, 23), slice(70, 73)), object_with(False, 20, slice(20, 23))],
+    ids=["speck", "hole"],
+)
+def test_specks_and_small_holes_go(changed, threshold):
+    np.testing.assert_array_equal(clean(changed, threshold), object_with())
+
+
+@pytest.mark.parametrize(
+    "mask",
+    [
+        object_with(True, slice(20, 24), slice(70, 73)),  # an ear that a hand separates from the head
+        object_with(False, slice(20, 22), slice(20, 23)),
+        object_with(False, 10, slice(20, 22)),  # part of the outline
+        np.zeros(SIZE, bool),
+        np.ones(SIZE, bool),
+    ],
+    ids=["part", "hole", "outline", "nothing", "everything"],
+)
+def test_all_else_stays(mask):
+    np.testing.assert_array_equal(clean(mask), mask)
+
+
+def test_gap_at_the_edge_of_the_frame_stays():
+    mask = np.ones(SIZE, bool)
+    mask[0, 20:22] = False
+    np.testing.assert_array_equal(clean(mask), mask)
+
+
+def test_hole_with_a_speck_in_it_is_filled():
+    mask = np.ones((180, 270), bool)
+    mask[20:23, 20:23] = False
+    mask[21, 21] = True
+    assert clean(mask).all()
+
+
+def test_option_clean(tiny_runtime, tiny_frames):
+    segmenter = Segmenter(tiny_runtime)
+    cleaned, plain = segmenter.segment(tiny_frames), segmenter.segment(tiny_frames, clean=False)
+    assert (cleaned != plain).any()
+
+
+@pytest.mark.parametrize(
+    ("gap", "gray", "is_filled"),
+    [(np.s_[50:70, 60:70], 240, True), (np.s_[50:70, 60:70], 90, False), (np.s_[20:28, 20:140], 240, False)],
+    ids=["the same surface", "another one shows through", "beside the object"],
+)
+def test_gaps_in_a_plain_surface_are_filled(gap, gray, is_filled):
+    image, whole = np.zeros((140, 160, 3), np.uint8), np.zeros((140, 160), np.float32)
+    image[20:120, 20:140], whole[20:120, 20:140] = 240, 1
+    probability = whole.copy()
+    image[gap], probability[gap] = gray, 0
+    np.testing.assert_array_equal(
+        fill_textureless_gaps(image, probability) > 0.5, (whole if is_filled else probability) > 0
+    )

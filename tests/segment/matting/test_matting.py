@@ -1,0 +1,162 @@
+"""Cutouts: transparent away from the object, with soft edges in the colors of the object."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+
+import cv2
+import numpy as np
+import pytest
+
+from gsanet import open_clip
+from gsanet.results.background import composite
+from gsanet.segment import FrameResult, Segmenter
+
+HEIGHT, WIDTH = 240, 426
+BACKGROUNDS = {"white": (255, 255, 255), "black": (0, 0, 0), "green": (0, 255, 0)}
+
+
+def result_of(image, probability):
+    return FrameResult(0, 0.0, "00000", image, probability.astype(np.float32), image, {})
+
+
+def texture(rng, color, grain):
+    small = rng.standard_normal((HEIGHT // grain + 2, WIDTH // grain + 2, 3)).astype(np.float32)
+    noise = cv2.resize(small, (WIDTH, HEIGHT), interpolation=cv2.INTER_CUBIC)
+    return np.clip(np.float32(color) + 20 * noise, 0, 255)
+
+
+def scene(seed, soft):
+    """Returns (image, foreground colors, true alpha, probability with an uneven border and haze).
+
+    Args:
+        soft: width of the edge in pixels.
+    """
+    rng = np.random.default_rng(seed)
+    colors = [((180, 90, 60), (70, 120, 70)), ((70, 70, 90), (170, 180, 190)), ((210, 210, 200), (90, 100, 140))]
+    foreground, background = (texture(rng, color, grain) for color, grain in zip(colors[seed], (12, 5), strict=True))
+    y, x = np.mgrid[:HEIGHT, :WIDTH]
+    angle, radius = np.arctan2(y - HEIGHT / 2, x - WIDTH / 2), np.hypot(y - HEIGHT / 2, x - WIDTH / 2)
+    inside = 70 + 9 * np.sin(5 * angle) - radius
+    alpha = np.clip(0.5 + inside / soft, 0, 1).astype(np.float32)
+    image = foreground * alpha[..., None] + background * (1 - alpha[..., None])
+    wave = cv2.resize(rng.standard_normal((8, 14)).astype(np.float32), (WIDTH, HEIGHT), interpolation=cv2.INTER_CUBIC)
+    probability = 1 / (1 + np.exp(-(inside + 1.2 * wave) / 2.5))
+    haze = cv2.resize(rng.random((5, 9)).astype(np.float32), (WIDTH, HEIGHT), interpolation=cv2.INTER_CUBIC)
+    probability += np.clip(haze - 0.6, 0, 1) * (inside < -15)
+    return image.astype(np.uint8), foreground, alpha, np.clip(probability, 0, 1)
+
+
+def distance_to(mask):
+    """Distance of each pixel to the mask, (H,W)."""
+    return cv2.distanceTransform((~mask).astype(np.uint8), cv2.DIST_L2, 3)
+
+
+@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("soft", [1.5, 4.0, 7.0])
+def test_composites_are_close_to_the_true_ones(seed, soft):
+    image, foreground, alpha, probability = scene(seed, soft)
+    result = result_of(image, probability)
+    result_cutout = result.cutout
+    edge = (distance_to(alpha > 0.5) < 8) & (distance_to(alpha <= 0.5) < 8)
+    plain = np.dstack((image, (probability * 255).astype(np.uint8)))
+    hard = np.dstack((image, result.mask * np.uint8(255)))
+    for color in BACKGROUNDS.values():
+        background = np.full(image.shape, color, np.uint8)
+        expected = foreground * alpha[..., None] + background * (1 - alpha[..., None])
+
+        def error(rgba, background=background, expected=expected):
+            return float(np.abs(composite(rgba, background) - expected)[edge].mean())
+
+        assert error(result_cutout) < 14
+        assert error(result_cutout) < 0.7 * error(plain)
+        assert error(result_cutout) < 0.95 * error(hard)
+
+
+def test_background_is_removed_from_the_colors_of_the_edge():
+    image, foreground, alpha, _ = scene(0, 6.0)
+    result_cutout = result_of(image, alpha).cutout
+    edge = (alpha > 0.1) & (alpha < 0.9)
+    before, after = (np.abs(colors[edge] - foreground[edge]).mean() for colors in (image, result_cutout[..., :3]))
+    assert after < 0.4 * before
+
+
+def test_cutout_is_transparent_away_from_the_object():
+    image, _, _, probability = scene(1, 3.0)
+    result = result_of(image, probability)
+    haze = (distance_to(result.mask) > 10) & (probability > 0.05)
+    assert haze.any()
+    result_cutout = result.cutout
+    far = distance_to(result.mask) > 10
+    assert not result_cutout[far][:, 3].any()
+    assert (result_cutout[distance_to(~result.mask) > 10][:, 3] == 255).all()
+    assert not result_cutout[distance_to(result.mask) > 30].any()
+
+
+def test_soft_edge_gets_a_wide_band():
+    widths = []
+    for soft in (1.0, 7.0):
+        image, _, _, _ = scene(1, soft)
+        probability = scene(1, 5.0)[3]
+        alpha = result_of(image, probability).cutout[..., 3]
+        widths.append(((alpha > 0.1 * 255) & (alpha < 0.9 * 255)).sum())
+    assert widths[1] > 1.5 * widths[0]
+
+
+@pytest.mark.parametrize("size", [(1, 1), (2, 90), (90, 2), (48, 64)])
+def test_any_size_and_any_mask(size):
+    image = np.full((*size, 3), 100, np.uint8)
+    empty = result_of(image, np.zeros(size))
+    assert not empty.cutout.any() and not empty.matte.any()
+    full_cutout = result_of(image, np.ones(size)).cutout
+    assert (full_cutout[..., 3] == 255).all() and np.abs(full_cutout[..., :3].astype(int) - 100).max() <= 1
+    half = np.zeros(size)
+    half[: -(-size[0] // 2)] = 1
+    half_cutout = result_of(image, half).cutout
+    assert half_cutout.shape == (*size, 4) and half_cutout[0, 0, 3] > 0
+
+
+def test_hair_beside_the_mask_is_in_the_cutout():
+    """The mask ends at the skin. Dark hair grows out of it, before a bright wall."""
+    inside, hair = (np.zeros((360, 640), np.uint8) for _ in range(2))
+    cv2.circle(inside, (320, 180), 90, 255, -1)
+    for angle in np.linspace(0, 2 * np.pi, 90, endpoint=False):
+        ends = ([round(320 + r * np.cos(angle)), round(180 + r * np.sin(angle))] for r in (80, 97))
+        cv2.line(hair, *ends, 255, 2, cv2.LINE_AA)
+    alpha = np.maximum(inside, hair)[..., None] / 255
+    image = (alpha * (60, 40, 30) + (1 - alpha) * (210, 215, 220)).astype(np.uint8)
+    matte = result_of(image, cv2.GaussianBlur(inside / 255, (0, 0), 3)).matte / 65535
+    outside = (distance_to(inside > 0) > 2) & (distance_to(inside > 0) < 6)
+    assert matte[outside & (hair > 200)].mean() > 0.5
+    assert matte[outside & (hair == 0)].mean() < 0.3
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_noise_in_the_dark_gives_no_spots_beside_the_object(seed):
+    y, x = np.mgrid[:HEIGHT, :WIDTH]
+    inside = 70 - np.hypot(y - HEIGHT / 2, x - WIDTH / 2)
+    alpha = np.clip(0.5 + inside / 4, 0, 1)[..., None]
+    noise = np.random.default_rng(seed).normal(0, 5, (HEIGHT, WIDTH, 1))
+    image = np.clip(alpha * (50, 45, 52) + (1 - alpha) * (24, 28, 18) + noise, 0, 255).astype(np.uint8)
+    matte = result_of(image, 1 / (1 + np.exp(-inside / 2.5))).matte
+    parts, _ = cv2.connectedComponents((matte > 0.03 * 65535).astype(np.uint8))
+    assert parts == 2  # background and object
+
+
+def test_matte_is_the_alpha_of_the_cutout():
+    image, _, _, probability = scene(2, 4.0)
+    result = result_of(image, probability)
+    assert result.matte.dtype == np.uint16 and len(np.unique(result.matte)) > 256
+    assert np.abs(result.matte / 257 - result.cutout[..., 3]).max() < 0.51
+
+
+@pytest.mark.process
+def test_cutout_of_a_real_clip_is_transparent_away_from_the_object():
+    clip = Path(os.environ.get("GSANET_SHARED", Path(__file__).parents[4] / "shared"))
+    clip = clip / "cases" / "16_cutout" / "base.mp4"
+    if not clip.is_file():
+        pytest.skip("no case 16_cutout (set GSANET_SHARED)")
+    for result in Segmenter.from_pretrained().stream(open_clip(clip, every=14)):
+        assert result.mask.any()
+        assert not (result.cutout[..., 3] * (distance_to(result.mask) > 10)).any()

@@ -1,0 +1,251 @@
+"""Masks between keyframes."""
+
+from __future__ import annotations
+
+import itertools
+import threading
+from types import SimpleNamespace
+
+import numpy as np
+import pytest
+from bright import Bright, red_square
+from states import SHAPE, frame_state, moving, square
+
+from gsanet.segment import Segmenter
+from gsanet.segment.engine.frame_by_frame import FrameByFrame
+from gsanet.segment.engine.loop import propagate
+from gsanet.segment.engine.pipeline import plan_frames
+from gsanet.segment.motion.frames import FlowLink
+from gsanet.segment.motion.keyframes import flows_to_keyframes, interpolate_maps, masks_agree, split_at_keyframes
+
+INTERVAL = 4
+
+OVERLAP = 0.85
+
+
+def interpolate(start, end, links):
+    """Maps between two frames."""
+    return [maps[0] for maps in interpolate_maps(start[None], end[None], flows_to_keyframes(links))]
+
+
+def agree(start, end, links, threshold=0.5):
+    return masks_agree(start, end, flows_to_keyframes(links), OVERLAP, threshold)
+
+
+def test_maps_follow_the_motion():
+    links = [moving(2)] * 3
+    assert agree(square(4), square(10), links)
+    np.testing.assert_array_equal(interpolate(square(4), square(10), links), [square(6), square(8)])
+
+
+def test_maps_may_be_finer_than_the_flow():
+    fine = (3 * SHAPE[0], 3 * SHAPE[1])
+    (middle,) = interpolate(square(4), square(6, fine), [moving(1)] * 2)
+    assert middle.shape == fine
+    np.testing.assert_array_equal(middle > 0.5, square(5, fine) > 0.5)
+
+
+def test_maps_are_weighted_by_similarity():
+    start, end = square(8) * 0.6, square(8)
+    for confidences, expected in (((1.0, 0.0), 0.6), ((0.0, 1.0), 1.0), ((0.0, 0.0), 0.8), ((0.5, 0.5), 0.8)):
+        zero = np.zeros((*SHAPE, 2), np.float32)
+        past, future = (np.full(SHAPE, confidence, np.float32) for confidence in confidences)
+        (middle,) = interpolate(start, end, [FlowLink(zero, past, zero, past), FlowLink(zero, future, zero, future)])
+        assert middle.max() == pytest.approx(expected, abs=1e-3)
+
+
+@pytest.mark.parametrize(
+    ("end", "expected"),
+    [
+        (square(8), True),
+        (square(9), False),  # five of seven columns are in both
+        (np.zeros(SHAPE, np.float32), False),
+    ],
+)
+def test_keyframes_must_agree(end, expected):
+    assert agree(square(8), end, [moving(0)] * 4) == expected
+
+
+def test_masks_at_the_threshold_must_agree():
+    faint, links = 0.4 * square(8), [moving(0)] * 4
+    assert agree(faint, 0 * faint, links), "neither has an object"
+    assert not agree(faint, 0 * faint, links, threshold=0.3)
+    assert agree(square(8), faint, links, threshold=0.3)
+
+
+def numbered(count, cuts=(0,)):
+    for i in range(count):
+        yield frame_state(i, None if i in cuts else moving(0), is_keyframe=i % INTERVAL == 0 or i in cuts)
+
+
+def test_intervals_end_with_a_keyframe_or_the_shot():
+    intervals = list(split_at_keyframes(numbered(15, cuts=(0, 7, 9, 10))))
+    indices = [
+        ([frame.info.index for frame in interval.between], interval.keyframe.info.index) for interval in intervals
+    ]
+    assert indices == [
+        ([], 0), ([1, 2, 3], 4), ([5], 6), ([], 7), ([], 8), ([], 9), ([], 10), ([11], 12), ([13], 14),
+    ]  # fmt: skip
+    starts = [interval.keyframe.info.index for interval in intervals if not interval.links]
+    assert starts == [0, 7, 9, 10]
+
+
+def test_frames_before_an_error_are_kept():
+    def broken():
+        yield from numbered(6)
+        raise OSError("the disk")
+
+    intervals = split_at_keyframes(broken())
+    assert [next(intervals).keyframe.info.index for _ in range(3)] == [0, 4, 5]
+    with pytest.raises(OSError, match="the disk"):
+        next(intervals)
+
+
+def fill_all(positions, cuts=(0,)):
+    """Maps of a square at *positions*, and the frames on which the network ran. The flow is zero."""
+    asked = []
+
+    def find(frame):
+        asked.append(frame.info.index)
+        return square(positions[frame.info.index])
+
+    def frames():
+        for frame in numbered(len(positions), cuts):
+            frame.found = find(frame) if frame.is_keyframe else None
+            yield frame
+
+    filled = list(propagate(frames(), FrameByFrame(find), overlap=OVERLAP))
+    assert [frame.info.index for frame, _ in filled] == list(range(len(positions)))
+    return [maps[0] for _, maps in filled], sorted(asked)
+
+
+def test_only_uncertain_frames_are_predicted():
+    still = [8.0] * 9
+    maps, predicted = fill_all(still)
+    assert predicted == [0, 4, 8]
+    np.testing.assert_array_equal(maps, [square(8)] * 9)
+    # The square jumps in the second interval. The frame in its middle shows in which half.
+    jump = [8.0] * 7 + [20.0] * 2
+    maps, predicted = fill_all(jump)
+    assert predicted == [0, 4, 6, 7, 8]
+    np.testing.assert_array_equal(maps, [square(left) for left in jump])
+    assert fill_all([2.0 * i for i in range(9)])[1] == list(range(9)), "no two key frames agree"
+
+
+def test_no_propagation_across_a_cut():
+    positions = [8.0] * 6 + [20.0] * 6
+    maps, predicted = fill_all(positions, cuts=(0, 6))
+    assert predicted == [0, 4, 5, 6, 8, 11]
+    np.testing.assert_array_equal(maps, [square(left) for left in positions])
+
+
+@pytest.fixture
+def red_segmenter(tiny_runtime):
+    segmenter = Segmenter(tiny_runtime, size=256)
+    network = Bright(segmenter.runtime)
+    segmenter.runtime = network
+    yield segmenter, network
+
+
+@pytest.mark.parametrize("smooth", [False, True])
+def test_network_skips_frames_of_a_slow_clip(red_segmenter, smooth):
+    segmenter, network = red_segmenter
+    clip = red_square(21, 1)
+    masks, passes = {}, {}
+    for keyframes in (True, False):
+        network.sizes.clear()
+        masks[keyframes] = segmenter.segment(clip, smooth=smooth, keyframes=keyframes)
+        passes[keyframes] = len(network.sizes)
+    assert passes[True] < 0.7 * passes[False]
+    truth = clip[..., 0] > 127
+    for actual in masks.values():
+        assert (actual & truth).sum() / (actual | truth).sum() > 0.9
+
+
+def test_network_runs_more_often_on_a_fast_clip(red_segmenter):
+    segmenter, network = red_segmenter
+    passes = []
+    for speed in (1, 43):
+        network.sizes.clear()
+        segmenter.segment(red_square(21, speed), fovea="off")
+        passes.append(len(network.sizes))
+    assert passes[0] < passes[1] <= 21
+
+
+def test_keyframe_options_change_the_number_of_predictions(red_segmenter):
+    segmenter, network = red_segmenter
+
+    def count_passes(**changes):
+        network.sizes.clear()
+        segmenter.segment(red_square(17, 43), fovea="off", **changes)
+        return len(network.sizes)
+
+    assert count_passes(keyframe_overlap=0, keyframe_interval=8) == 3
+    assert count_passes(keyframe_overlap=0) == 5
+    assert 5 < count_passes(keyframe_overlap=0.3) <= count_passes() <= count_passes(keyframe_overlap=1)
+
+
+def test_keyframes_are_compared_at_the_chosen_threshold(red_segmenter):
+    segmenter, network = red_segmenter
+
+    class Faint(Bright):
+        def __call__(self, pictures, references, slots=False):
+            predictions = super().__call__(pictures, references, slots)
+            return [prediction._replace(probability=0.4 * prediction.probability) for prediction in predictions]
+
+    passes = []
+    for threshold in (0.5, 0.3):
+        segmenter.runtime = faint = Faint(network)
+        segmenter.segment(red_square(17, 43), fovea="off", threshold=threshold)
+        passes.append(len(faint.sizes))
+    assert passes[0] < passes[1], "frames without an object never disagree"
+
+
+@pytest.mark.parametrize(
+    ("first_failure", "changes"), [(1, {}), (3, {"fovea": "off"}), (3, {"keyframe_interval": 2}), (2, {"batch": 3})]
+)
+def test_error_of_the_network_ends_the_stream(red_segmenter, changes, first_failure, set_torch_threads):
+    set_torch_threads(4)
+    segmenter, network = red_segmenter
+    assert segmenter.runtime.workers > 1
+    passes = itertools.count(1)
+
+    class Failing(Bright):
+        def __call__(self, pictures, references, slots=False):
+            if next(passes) >= first_failure:
+                raise MemoryError("no room")
+            return super().__call__(pictures, references, slots)
+
+    segmenter.runtime = Failing(network)
+    with pytest.raises(MemoryError, match="no room"):
+        segmenter.segment(red_square(17, 1), **changes)
+    segmenter.runtime = network
+    stream = segmenter.stream(red_square(17, 1), **changes)
+    next(stream)
+    stream.close()
+    assert not [thread for thread in threading.enumerate() if thread.name.startswith("gsanet")]
+
+
+def test_slots_and_batches_change_no_mask(red_segmenter):
+    segmenter, _ = red_segmenter
+    clip = red_square(14, 2)
+    plain = [result.probability for result in segmenter.stream(clip)]
+    for changes in ({"slots": True}, {"batch": 3}):
+        others = [result.probability for result in segmenter.stream(clip, **changes)]
+        for first, second in zip(plain, others, strict=True):
+            np.testing.assert_array_equal(first, second)
+
+
+def test_the_first_network_alone_skips_no_frames_online(red_segmenter):
+    segmenter, network = red_segmenter
+    assert not segmenter.options.change({"online": True}).sparse
+    segmenter.segment(red_square(9, 1), online=True)
+    assert len(network.sizes) >= 9
+
+
+def test_each_interval_and_each_shot_begin_with_a_keyframe():
+    """Frames without a link to the frame before are the first of a shot."""
+    frames = [SimpleNamespace(info=SimpleNamespace(index=i), link=None if i in (2, 6) else "") for i in range(2, 12)]
+    planned = list(plan_frames(frames, interval=4, own_references=True))
+    assert [frame.info.index for frame in planned if frame.is_keyframe] == [2, 4, 6, 8]
+    assert not any(frame.is_own_reference for frame in planned)  # the clip began earlier

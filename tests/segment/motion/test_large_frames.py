@@ -1,0 +1,121 @@
+"""Images of large frames are read twice instead of being kept."""
+
+from __future__ import annotations
+
+import gc
+
+import numpy as np
+import pytest
+from test_memory import Counting, EmptyRuntime
+
+from gsanet.segment import Segmenter
+from gsanet.segment.motion import large_frames
+from gsanet.segment.motion.frames import FrameInfo
+from gsanet.segment.motion.large_frames import queue_size, reread_images
+from gsanet.utils.errors import GsanetError
+from gsanet.utils.threads import BackgroundWriter
+from gsanet.video import ArrayClip
+from gsanet.video.open_clip import open_clip
+
+
+@pytest.fixture
+def large(monkeypatch):
+    """Treats all frames as large."""
+    monkeypatch.setattr("gsanet.segment.engine.pipeline.LARGE", 0)
+    monkeypatch.setattr(large_frames, "LARGE", 0)
+
+
+def test_results_equal_those_of_small_frames(tiny_runtime, tiny_clip, monkeypatch):
+    segmenter = Segmenter(tiny_runtime)
+    small = list(segmenter.stream(tiny_clip))
+    monkeypatch.setattr("gsanet.segment.engine.pipeline.LARGE", 0)
+    monkeypatch.setattr(large_frames, "LARGE", 0)
+    for first, second in zip(small, segmenter.stream(tiny_clip), strict=True):
+        assert (first.index, first.time, first.name) == (second.index, second.time, second.name)
+        np.testing.assert_array_equal(first.image, second.image)
+        np.testing.assert_array_equal(first.mask, second.mask)
+
+
+def test_duplicates_keep_their_own_images(tiny_runtime, tiny_frames, large):
+    doubled = np.repeat(tiny_frames[:3], 2, axis=0)
+    doubled[1::2, 0, 0] ^= 1  # as little as the noise of a codec
+    results = list(Segmenter(tiny_runtime).stream(doubled))
+    assert [result.index for result in results] == list(range(6))
+    for result, image in zip(results, doubled, strict=True):
+        np.testing.assert_array_equal(result.image, image)
+
+
+@pytest.mark.parametrize(("images", "max_alive"), [(True, 5), (False, 3)])
+def test_large_images_are_not_kept(large, images, max_alive):
+    clip = Counting(60, 80, 128)
+    # Frames of at most the flow size are not resized, so flow would keep the frames themselves.
+    segmenter = Segmenter(EmptyRuntime(), flow="none", fovea="off", size=64, flow_size=64)
+    count = 0
+    for result in segmenter.stream(clip, images=images):
+        count += 1
+        del result
+    gc.collect()
+    assert count == 60
+    assert clip.alive == 0
+    # Each of the two readers holds two frames, and the last result holds one.
+    assert clip.max_alive <= max_alive
+
+
+def test_results_without_images(tiny_runtime, tiny_frames):
+    tiny_frames = tiny_frames[:4]
+    with_images, without = (
+        list(Segmenter(tiny_runtime).stream(tiny_frames, images=images)) for images in (True, False)
+    )
+    np.testing.assert_array_equal([item.mask for item in without], [item.mask for item in with_images])
+    with pytest.raises(GsanetError, match="images=True"):
+        _ = without[0].image
+
+
+def test_clip_that_changes_while_it_is_read(tiny_frames):
+    class Shrinking(ArrayClip):
+        def __iter__(self):
+            yield from list(super().__iter__())[:3]
+
+    clip = Shrinking(tiny_frames)
+    last = list(ArrayClip(tiny_frames))[4]
+    with reread_images(clip) as read_image, pytest.raises(GsanetError, match="changed while it was read: frame 4"):
+        read_image(FrameInfo.of(last, keep_image=False))
+
+
+def test_closed_stream_closes_the_second_reader(tiny_runtime, tiny_clip, large):
+    clip = open_clip(tiny_clip)
+    open_readers = []
+    original_iter = type(clip).__iter__
+
+    class CountingReaders(type(clip)):
+        def __iter__(self):
+            open_readers.append(True)
+            try:
+                yield from original_iter(self)
+            finally:
+                open_readers.pop()
+
+    clip.__class__ = CountingReaders
+    results = Segmenter(tiny_runtime).stream(clip)
+    next(results)
+    assert len(open_readers) == 2
+    results.close()
+    assert not open_readers
+
+
+def test_queue_is_shorter_for_large_frames():
+    sizes = [(854, 480), (2560, 1440), (3840, 2160), (7680, 4320)]
+    assert [queue_size(width * height, 4) for width, height in sizes] == [4, 4, 1, 0]
+
+
+def test_background_writer_without_a_queue():
+    done = []
+    with BackgroundWriter(done.append, 0) as writer:
+        writer.put(1)
+        assert done == [1]
+
+    def fail(item):
+        raise ValueError(item)
+
+    with pytest.raises(ValueError, match="3"), BackgroundWriter(fail, 0) as writer:
+        writer.put(3)

@@ -1,0 +1,51 @@
+"""Opening the second network, and photos."""
+
+from __future__ import annotations
+
+import shutil
+from types import SimpleNamespace
+
+import numpy as np
+import pytest
+
+from gsanet.segment.engine.frame_by_frame import make_follower
+from gsanet.segment.networks import load as refinement
+from gsanet.segment.networks.mask_network import FULL_FRAME, Click, MaskNetwork
+from gsanet.weights.packaged import REFINER, find_refiner
+
+
+@pytest.mark.parametrize("is_photo", [True, False])
+def test_photos_show_objects_that_the_first_network_misses(monkeypatch, is_photo):
+    image = np.zeros((84, 112, 3), np.uint8)
+    image[30:60, 40:80] = 255
+
+    def segment(self, crop, mask, clicks=(), memory=(), steady=False):
+        return ((crop.rgb[..., 0] > 127) & (mask > 0.4)).astype(np.float32)
+
+    monkeypatch.setattr(MaskNetwork, "segment", segment)
+    monkeypatch.setattr(
+        MaskNetwork, "_features", lambda self, rgb, merged: np.ones((rgb.shape[0] // 14, rgb.shape[1] // 14, 2))
+    )
+    follower = make_follower(MaskNetwork(None, None), lambda frame: None, 112, is_photo=is_photo)
+    nothing = np.zeros((1, 84, 112), np.float32)
+    refined = follower.step(image, nothing, nothing[0])[0]
+    expected = (image[..., 0] > 0) & is_photo
+    assert ((refined > 0.5) == expected).mean() > 0.97
+
+
+@pytest.mark.process
+def test_weights_for_clicks_replace_the_others_only_where_there_are_clicks(tmp_path):
+    alone = shutil.copy(find_refiner(REFINER), tmp_path / "alone.onnx")
+    image, mask = np.full((84, 112, 3), 40, np.uint8), np.full((84, 112), 0.5, np.float32)
+    image[30:60, 40:80] = 200
+    packaged, without = (refinement.load_refinement_network(name) for name in (REFINER, str(alone)))
+    assert np.array_equal(packaged(image, mask), without(image, mask))
+    clicked = [network(image, mask, [Click(60, 45)], box=FULL_FRAME) for network in (packaged, without)]
+    assert not np.array_equal(*clicked)
+    assert clicked[0][40, 50] > 0.5 > clicked[0][10, 10]
+
+
+@pytest.mark.parametrize(("device", "used"), [("cpu", "cpu"), ("cuda:1", "cuda:1"), ("coreml", "cpu"), ("mps", "mps")])
+def test_network_uses_the_same_gpu(monkeypatch, device, used):
+    monkeypatch.setattr(refinement, "_open_network", lambda file, device: SimpleNamespace(device=device))
+    assert refinement.load_refinement_network("lite", device).device == used

@@ -1,0 +1,148 @@
+"""Reference frames."""
+
+from __future__ import annotations
+
+from types import SimpleNamespace
+
+import numpy as np
+import pytest
+
+from gsanet.runtime.interface import NetworkInput
+from gsanet.segment import Options, Segmenter
+from gsanet.segment.engine.pipeline import Pipeline
+from gsanet.segment.motion.frames import FrameInfo, FrameState
+from gsanet.segment.networks.references import OnlineReferenceBank, reference_indices
+from gsanet.video import ArrayClip
+
+
+def test_references_are_evenly_spread():
+    assert reference_indices(100, 4) == [0, 25, 50, 75]
+    assert reference_indices(11, 4) == [0, 2, 4, 6]
+    assert reference_indices(4, 4) == [0, 1, 2, 3]
+    assert reference_indices(3, 4) == [0, 1, 2]
+    assert reference_indices(1, 4) == [0]
+
+
+def frame_at(index):
+    image = np.full((1, 1, 3), index, np.uint8)
+    inputs = SimpleNamespace(full_frame=lambda view: NetworkInput(image, image))
+    return FrameState(FrameInfo(index, 0, "", (1, 1)), inputs)
+
+
+def test_online_references_are_spread_over_the_past():
+    encoded = []
+
+    def encode(inputs):
+        encoded.extend(int(item.rgb[0, 0, 0]) for item in inputs)
+        return [encoded[-1]]
+
+    bank = OnlineReferenceBank([None], 4, encode)
+    for index in range(200):
+        (features,) = bank(frame_at(index))()
+        indices = bank.indices
+        assert indices[0] == 0 and indices[-1] <= index
+        assert len(indices) <= 4
+        assert features == indices
+        steps = set(np.diff(indices))
+        assert len(steps) <= 1
+        if index >= 4:
+            assert len(indices) >= 2 and index - indices[-1] <= 2 * max(steps)
+    assert len(encoded) == len(set(encoded)) < 20
+
+
+@pytest.fixture
+def counted(tiny_model, monkeypatch):
+    """Number of references in each call of ``encode_references``."""
+    calls = []
+    encode = tiny_model.encode_references
+
+    def counting(rgb, flow):
+        calls.append(rgb.shape[1])
+        return encode(rgb, flow)
+
+    monkeypatch.setattr(tiny_model, "encode_references", counting)
+    return calls
+
+
+def test_references_are_encoded_once_per_video(tiny_model, tiny_frames, counted):
+    segmenter = Segmenter(tiny_model, precision="float32", keyframes=False)
+    counted.clear()  # from the run that fuses the layers
+    segmenter.segment(tiny_frames)
+    assert counted == [1, 1, 1], "a CPU encodes them one at a time"
+    counted.clear()
+    segmenter.segment(tiny_frames, flip=True)
+    assert counted == [1] * 6
+    counted.clear()
+    segmenter.segment(tiny_frames[:2])
+    assert counted == [1, 1]
+
+
+def test_first_mask_does_not_wait_for_references(tiny_runtime, tiny_frames, set_torch_threads):
+    set_torch_threads(1)  # on some processors the number of threads changes the last bits
+
+    class CountingClip(ArrayClip):
+        fetched = 0
+
+        def frames_at(self, indices):
+            requested = list(indices)
+            self.fetched += len(requested) < len(frames)  # a request for all frames reads the clip itself
+            return super().frames_at(requested)
+
+    frames = np.concatenate([tiny_frames, tiny_frames[::-1]])
+    clip = CountingClip(frames)
+    network = tiny_runtime
+    results = Pipeline(network, clip, Options(), threads=False).run()
+    first, _ = next(results)
+    assert first.index == 0 and clip.fetched == 0
+    assert [item.index for item, _ in results] == list(range(1, len(frames)))
+    assert clip.fetched == 1, "all references are read in one pass"
+    with_threads = list(Pipeline(network, clip, Options()).run())
+    np.testing.assert_array_equal(with_threads[0][0].probability, first.probability)
+    # Without key frames, even the first frame uses the references of the whole clip.
+    clip.fetched = 0
+    next(Pipeline(network, clip, Options(keyframes=False), threads=False).run())
+    assert clip.fetched == 1
+
+
+def test_reference_has_the_same_inputs_as_its_frame(tiny_runtime, tiny_frames):
+    """Both have the same image and the same flow."""
+    encoded = []
+    network = tiny_runtime
+
+    class Recording:
+        def __call__(self, pictures):
+            inputs = list(pictures)
+            encoded.extend(inputs)
+            return network.encode_references(inputs)
+
+    from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
+    from gsanet.segment.networks.references import build_reference_bank
+
+    for count in (3, 5):
+        encoded.clear()
+        clip = ArrayClip(tiny_frames[:5])
+        options = Options(flow_directions="both")
+        views = options.views(64, 96, network.config)
+        flow_source = open_flow_source(options, clip)
+        bank = build_reference_bank(clip, views, flow_source, count, Recording(), lazy=True)
+        assert not encoded, "references are encoded on demand"
+        assert bank(None)() is bank(None)(), "references are encoded once"
+        frames = list(compute_flow(clip, views, flow_source))
+        expected = [frames[i].get_inputs().full_frame(view) for view in views for i in reference_indices(5, count)]
+        assert len(encoded) == len(expected) == 2 * count
+        for first, second in zip(encoded, expected, strict=True):
+            np.testing.assert_array_equal(first.rgb, second.rgb)
+            np.testing.assert_array_equal(first.flow, second.flow)
+
+
+def test_single_image_is_its_own_reference(tiny_runtime, tiny_frames):
+    network = tiny_runtime
+    inputs = [NetworkInput(frame, 255 - frame) for frame in tiny_frames[:2]]
+    for network_input, prediction in zip(inputs, network(inputs, []), strict=True):
+        np.testing.assert_array_equal(
+            prediction.probability, network([network_input], network.encode_references([network_input]))[0].probability
+        )
+    single = Segmenter(tiny_runtime)
+    (offline,) = single.stream(tiny_frames[:1])
+    (online,) = single.stream(tiny_frames[:1], online=True)
+    np.testing.assert_allclose(offline.probability, online.probability, atol=1e-6)  # threads change the rounding

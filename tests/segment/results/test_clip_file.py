@@ -1,0 +1,132 @@
+"""One clip saved to one file."""
+
+from __future__ import annotations
+
+from fractions import Fraction
+from pathlib import Path
+
+import av
+import numpy as np
+import pytest
+from PIL import Image
+
+from gsanet import GsanetError, open_clip, segment_to_file
+from gsanet.results.clip_file import choose_content, is_output_file
+from gsanet.video.writers.video_writer import VideoWriter
+
+
+@pytest.mark.parametrize(
+    ("name", "codec", "pixels"),
+    [
+        ("a.webm", "vp9", "yuv420p"),
+        ("a.mkv", "vp9", "yuv420p"),
+        ("a.mov", "prores", "yuva444p12le"),
+        ("a.MP4", "h264", "yuv420p"),
+        ("a.m4v", "h264", "yuv420p"),
+    ],
+)
+def test_video_has_the_format_of_its_suffix(segmenter, short_clip, tmp_path, name, codec, pixels):
+    seen = []
+    file = segment_to_file(
+        short_clip, tmp_path / "new" / name, segmenter=segmenter, progress=lambda *done: seen.append(done)
+    )
+    assert [path.name for path in file.parent.iterdir()] == [name] and seen[-1] == (4, 4)
+    with av.open(str(file)) as video:
+        stream = video.streams.video[0]
+        assert (stream.codec_context.name, stream.width, stream.height) == (codec, 96, 64)
+        assert stream.pix_fmt == pixels
+        assert stream.metadata.get("alpha_mode", "1") == "1"
+    assert open_clip(file).length == 4
+
+
+@pytest.mark.parametrize("name", ["a.gif", "a.webp"])
+def test_animation_with_transparency(segmenter, short_clip, tmp_path, name):
+    with Image.open(segment_to_file(short_clip, tmp_path / name, segmenter=segmenter)) as animation:
+        assert (animation.n_frames, animation.size, animation.info["loop"]) == (4, (96, 64), 0)
+        times = []
+        for result in segmenter.stream(short_clip):
+            animation.seek(result.index)
+            animation.load()
+            times.append(animation.info["duration"])
+            alpha, expected = np.asarray(animation.convert("RGBA"))[..., 3], result.cutout[..., 3]
+            np.testing.assert_array_equal(alpha, np.where(expected >= 128, 255, 0) if name == "a.gif" else expected)
+    assert sum(times) == (330 if name == "a.gif" else 333)  # 4 frames at 12 frames per second
+
+
+def test_photo_gives_an_image(segmenter, tiny_frames, tmp_path):
+    photo = tmp_path / "photo.jpg"
+    Image.fromarray(tiny_frames[0]).save(photo)
+    with Image.open(segment_to_file(photo, tmp_path / "a.png", segmenter=segmenter)) as image:
+        assert (image.mode, image.size) == ("RGBA", (96, 64))
+    with Image.open(segment_to_file(photo, tmp_path / "b.png", segmenter=segmenter, background=(0, 177, 64))) as image:
+        assert image.mode == "RGB"
+    for name, mode in (("c.webp", "RGBA"), ("d.jpg", "RGB")):
+        with Image.open(segment_to_file(photo, tmp_path / name, segmenter=segmenter)) as image:
+            assert (image.mode, image.size) == (mode, (96, 64))
+    with pytest.raises(GsanetError, match=r"photo is a single image: choose \.png"):
+        segment_to_file(photo, tmp_path / "a.webm", segmenter=segmenter)
+
+
+def test_existing_file_is_replaced_only_on_request(segmenter, short_clip, tmp_path):
+    file = tmp_path / "a.mp4"
+    file.write_text("my film")
+    with pytest.raises(GsanetError, match="exists already: --overwrite"):
+        segment_to_file(short_clip, file, segmenter=segmenter)
+    assert file.read_text() == "my film"
+    segment_to_file(short_clip, file, segmenter=segmenter, save="masks", overwrite=True, end=0.25)
+    assert open_clip(file).length == 3
+
+
+def test_matte_as_a_gray_video(segmenter, short_clip, tmp_path):
+    """The matte of this network is noise, of which H.264 loses a lot. So a video of the same noise is compared."""
+    with VideoWriter(tmp_path / "expected.mp4", Fraction(12)) as writer:
+        for result in segmenter.stream(short_clip):
+            writer.write(np.dstack([(result.matte >> 8).astype(np.uint8)] * 3))
+    saved = open_clip(segment_to_file(short_clip, tmp_path / "a.mp4", segmenter=segmenter, save="matte"))
+    for frame, expected in zip(saved, open_clip(tmp_path / "expected.mp4"), strict=True):
+        np.testing.assert_array_equal(frame.image, expected.image)
+        assert np.ptp(frame.image, axis=2).max() < 4
+
+
+def test_interrupted_run_leaves_no_file(segmenter, short_clip, tmp_path):
+    def progress(done, total):
+        raise KeyboardInterrupt
+
+    for name in ("a.webm", "a.gif"):
+        with pytest.raises(KeyboardInterrupt):
+            segment_to_file(short_clip, tmp_path / name, segmenter=segmenter, progress=progress)
+    assert not any(tmp_path.iterdir())
+
+
+@pytest.mark.parametrize(
+    ("name", "save", "background", "content"),
+    [
+        ("a.webm", None, None, "cutout"),
+        ("a.mp4", None, None, "overlay"),
+        ("a.mp4", None, "green", "composite"),
+        ("a.webm", None, "blur", "composite"),
+        ("a.mov", "prores", None, "cutout"),
+        ("a.gif", "masks", None, "masks"),
+    ],
+)
+def test_default_content_of_each_format(name, save, background, content):
+    assert choose_content(Path(name), save, background) == content
+
+
+@pytest.mark.parametrize(
+    ("name", "save", "background", "message"),
+    [
+        ("a.mp4", "cutout", None, r"\.mp4 has no transparency"),
+        ("a.mp4", "composite", "transparent", r"\.mp4 has no transparency"),
+        ("a.webm", "coco", None, "save the rest into a folder"),
+        ("a.avi", None, None, "end its name with .webm, .webp"),
+    ],
+)
+def test_content_that_a_format_cannot_hold(name, save, background, message):
+    with pytest.raises(GsanetError, match=message):
+        choose_content(Path(name), save, background)
+
+
+def test_existing_folder_with_a_video_suffix_is_a_folder(tmp_path):
+    (tmp_path / "old.mp4").mkdir()
+    assert not is_output_file(tmp_path / "old.mp4") and not is_output_file("out.v2") and is_output_file("new.MP4")

@@ -1,0 +1,1 @@
+"""Scripts that build the packaged weights. They are not installed with gsanet."""

@@ -1,0 +1,1 @@
+"""Scenes and training of the network for the edges of cut-outs."""
