@@ -1,0 +1,1 @@
+"""Labels, training and export of the network that sees whole things."""

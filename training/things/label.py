@@ -1,0 +1,214 @@
+"""Labels whole things in DUTS and DAVIS with DETR and SAM 2.1. The labels are model-labelled.
+
+    python -m training.things.label DATA -o runs/things/labels --count 3000
+
+DETR finds and names the things. The mask of the data set is the outline of a thing that has the same box. SAM draws
+the other outlines. Existing files stay, so a second call continues the first one.
+"""
+
+import argparse
+from pathlib import Path
+from typing import NamedTuple
+
+import cv2
+import numpy as np
+import torch
+from numpy.typing import NDArray
+from transformers import DetrForObjectDetection, Sam2Config, Sam2Model
+
+from gsanet.data.layout import FrameFiles, image_pairs, sequences
+from gsanet.data.mask_rules import read_mask_annotation
+from gsanet.runtime.allocator import keep_freed_memory
+from gsanet.utils.masks import distance_to, large_components
+from gsanet.utils.types import ImageArray
+from gsanet.video.images.io import Mask, read_rgb
+from gsanet.video.resize import resize
+from training.things.labels import HELD_OUT, OTHER, UNLABELLED, Labels, kind_of
+
+DETECTOR, DETECTOR_SIDE = "facebook/detr-resnet-50", 384
+"""With the side of a square that has as many pixels as its input."""
+
+SAM, SAM_SIDE = "facebook/sam2.1-hiera-tiny", 512
+
+SURE, POSSIBLE = 0.85, 0.5
+"""Scores of DETR. The box of a person or an animal with a score between them is not labelled."""
+
+MIN_AREA = 0.004
+"""Of a labelled box, relative to the image."""
+
+MAX_THINGS = 10
+
+SAME_BOX, SIMILAR_BOX = 0.85, 0.65
+"""IoU of DETR's box with that of the data set's mask, and with that of a mask of SAM that is accepted."""
+
+FURNITURE = {"dining table", "bed", "couch", "bench", "tie", "oven", "sink", "refrigerator", "book"}
+"""Classes of DETR that are surroundings, or part of a person."""
+
+FRAME_STEP = 10
+"""Distance of the labelled frames of a video."""
+
+Box = NDArray[np.float32]
+"""Left, top, right and bottom in pixels."""
+
+
+class Detection(NamedTuple):
+    """A thing that DETR has found."""
+
+    box: Box
+    kind: int
+    score: float
+
+
+class Labeller:
+    """DETR and SAM 2.1."""
+
+    def __init__(self) -> None:
+        self._detector = DetrForObjectDetection.from_pretrained(DETECTOR).eval()
+        config = Sam2Config.from_pretrained(SAM)
+        config.prompt_encoder_config.image_size = SAM_SIDE
+        config.vision_config.backbone_feature_sizes = [[SAM_SIDE // stride] * 2 for stride in (4, 8, 16)]
+        self._sam = Sam2Model.from_pretrained(SAM, config=config).eval()
+
+    def __call__(self, image: ImageArray, prominent: Mask) -> Labels:
+        """Labels of an *image* (H,W,3), with the mask (H,W) of its data set."""
+        detections = self._detect(image)
+        sure = [found for found in detections if found.score >= SURE and _area(found.box) >= MIN_AREA * prominent.size]
+        sure = sorted(sure, key=lambda found: (found.kind == OTHER, -_area(found.box)))[:MAX_THINGS]
+        masks = [_own_component(found, sure, prominent) for found in sure]
+        if any(mask is None and found.kind != OTHER for found, mask in zip(sure, masks, strict=True)):
+            outlines = self._outline(image, sure, prominent)
+            masks = [outline if mask is None else mask for mask, outline in zip(masks, outlines, strict=True)]
+        things = [(mask, found.kind) for found, mask in zip(sure, masks, strict=True) if mask is not None]
+        outlined = [found for found, mask in zip(sure, masks, strict=True) if mask is not None]
+        ids = np.zeros(prominent.shape, np.uint8)
+        for found in detections:
+            if found.kind != OTHER and not any(found is other for other in outlined):
+                left, top, right, bottom = found.box.round().astype(int)
+                ids[top:bottom, left:right] = UNLABELLED
+        things.sort(key=lambda thing: -np.count_nonzero(thing[0]))  # small things lie on top
+        for number, (mask, _) in enumerate(things, 1):
+            ids[mask] = number
+        kinds = [kind for _, kind in things]
+        rest = cv2.morphologyEx((prominent & (ids == 0)).view(np.uint8), cv2.MORPH_OPEN, np.ones((7, 7), np.uint8))
+        for mask in large_components(rest > 0, 0.25 * np.count_nonzero(prominent)):
+            kinds.append(OTHER)
+            ids[cv2.dilate(mask.view(np.uint8), np.ones((15, 15), np.uint8)).astype(bool) & prominent & (ids == 0)] = (
+                len(kinds)
+            )
+        return Labels(ids, np.array(kinds, np.uint8), prominent)
+
+    @torch.inference_mode()
+    def _detect(self, image: ImageArray) -> list[Detection]:
+        height, width = image.shape[:2]
+        scale = DETECTOR_SIDE / (height * width) ** 0.5
+        output = self._detector(pixel_values=_normalized(image, (round(scale * height), round(scale * width))))
+        scores, classes = output.logits[0].softmax(-1)[:, :-1].max(-1)
+        centers, sides = output.pred_boxes[0].split(2, -1)
+        boxes = torch.cat([centers - sides / 2, centers + sides / 2], -1).clip(0, 1) * torch.tensor([width, height] * 2)
+        detections: list[Detection] = []
+        for number in scores.argsort(descending=True):
+            name, box = self._detector.config.id2label[int(classes[number])], boxes[number].numpy()
+            is_new = all(_box_iou(box, other.box) < SAME_BOX for other in detections)
+            if scores[number] >= POSSIBLE and name not in FURNITURE and is_new:
+                detections.append(Detection(box, kind_of(name), float(scores[number])))
+        return detections
+
+    @torch.inference_mode()
+    def _outline(self, image: ImageArray, detections: list[Detection], prominent: Mask) -> list[Mask | None]:
+        """SAM's mask (H,W) for each detection. None if no mask fits its box.
+
+        For a box that fills the image, SAM may return the background. So a prominent thing gets a point, too.
+        """
+        height, width = prominent.shape
+        scale = SAM_SIDE / torch.tensor([width, height])
+        points = [_inner_point(found, detections, prominent) for found in detections]
+        output = self._sam(
+            pixel_values=_normalized(image, (SAM_SIDE, SAM_SIDE)),
+            input_boxes=torch.from_numpy(np.stack([found.box for found in detections]))[None] * scale.repeat(2),
+            input_points=(torch.tensor([point or (0, 0) for point in points]) * scale)[None, :, None],
+            input_labels=torch.tensor([1 if point else -1 for point in points])[None, :, None],
+        )
+        outlines: list[Mask | None] = []
+        for found, logits, scores in zip(detections, output.pred_masks[0], output.iou_scores[0], strict=True):
+            masks = [resize(values.numpy(), (height, width)) > 0 for values in logits]
+            fits = np.array([_box_iou(found.box, _box(mask)) for mask in masks])
+            areas = np.array([np.count_nonzero(mask) for mask in masks])
+            best = int(np.argmax(fits + scores.numpy() + 0.5 * areas / max(1, areas.max())))  # a whole, not its part
+            outlines.append(masks[best] if fits[best] >= SIMILAR_BOX else None)
+        return outlines
+
+
+def _own_component(found: Detection, detections: list[Detection], prominent: Mask) -> Mask | None:
+    """The component of the *prominent* mask that has the box of this thing, and holds no other large thing."""
+    for mask in large_components(prominent, MIN_AREA * prominent.size):
+        others = [other for other in detections if other is not found and _area(other.box) > 0.1 * _area(found.box)]
+        is_alone = all(_inside(other.box, mask).mean() < 0.4 for other in others)
+        if is_alone and _box_iou(found.box, _box(mask)) >= SAME_BOX:
+            return mask
+    return None
+
+
+def _inner_point(found: Detection, detections: list[Detection], prominent: Mask) -> tuple[int, int] | None:
+    """Column and row of a prominent pixel that lies deep in the box of this thing, and in no other box."""
+    own = np.zeros_like(prominent)
+    _inside(found.box, own)[:] = _inside(found.box, prominent)
+    for other in detections:
+        if other is not found:
+            _inside(other.box, own)[:] = False
+    if np.count_nonzero(own) < 0.25 * _area(found.box):
+        return None
+    row, column = np.unravel_index(distance_to(np.pad(~own, 1, constant_values=True))[1:-1, 1:-1].argmax(), own.shape)
+    return int(column), int(row)
+
+
+def _normalized(image: ImageArray, size: tuple[int, int]) -> torch.Tensor:
+    pixels = torch.from_numpy(resize(image, size)) / 255
+    return ((pixels - torch.tensor([0.485, 0.456, 0.406])) / torch.tensor([0.229, 0.224, 0.225])).permute(2, 0, 1)[None]
+
+
+def _inside(box: Box, mask: Mask) -> Mask:
+    left, top, right, bottom = box.round().astype(int)
+    return mask[top : bottom + 1, left : right + 1]
+
+
+def _box(mask: Mask) -> Box:
+    left, top, width, height = cv2.boundingRect(cv2.medianBlur(mask.view(np.uint8), 3))
+    return np.array([left, top, left + width, top + height], np.float32)
+
+
+def _area(box: Box) -> float:
+    return float(np.prod((box[2:] - box[:2]).clip(0)))
+
+
+def _box_iou(a: Box, b: Box) -> float:
+    shared = _area(np.concatenate([np.maximum(a[:2], b[:2]), np.minimum(a[2:], b[2:])]))
+    return shared / max(1.0, _area(a) + _area(b) - shared)
+
+
+def images_to_label(data: Path, count: int) -> list[FrameFiles]:
+    """Frames of the training videos, and *count* images of DUTS. Scenes come first: they show more people."""
+    videos = sequences(data / "DAVIS_train", need_gt=True, check_sizes=False)
+    frames = [frame for video in videos if video.name not in HELD_OUT for frame in video.frames[::FRAME_STEP]]
+    pairs = image_pairs(data / "DUTS_train", check_sizes=False)
+    shuffled = [pairs[number] for number in np.random.default_rng(0).permutation(len(pairs))]
+    shuffled.sort(key=lambda pair: not pair.name.startswith(("sun_", "ILSVRC2013", "ILSVRC2014")))
+    return frames + shuffled[:count]
+
+
+def main() -> None:
+    """Writes one file of labels for each image."""
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("data", type=Path)
+    parser.add_argument("-o", "--out", type=Path, required=True)
+    parser.add_argument("--count", type=int, default=3000, help="images of DUTS")
+    arguments = parser.parse_args()
+    keep_freed_memory()
+    labeller = Labeller()
+    for files in images_to_label(arguments.data, arguments.count):
+        file = arguments.out / f"{files.rgb.stem}.npz"
+        if not file.exists() and files.gt is not None:
+            labeller(read_rgb(files.rgb), read_mask_annotation(files.gt)).save(file)
+
+
+if __name__ == "__main__":
+    main()
