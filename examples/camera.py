@@ -25,7 +25,7 @@ source, color = arguments.source, arguments.virtual and np.array(arguments.virtu
 camera = cv2.VideoCapture(int(source) if source.isdigit() else source)
 if not camera.isOpened():
     parser.error(f"cannot open {source}")
-fps = camera.get(cv2.CAP_PROP_FPS) or 30
+fps = max(camera.get(cv2.CAP_PROP_FPS), 0) or 30  # an unknown rate is 0, or -1 in OpenCV 5
 with ExitStack() as stack:
     live = stack.enter_context(gsanet.Segmenter.from_pretrained(quality="fast").live(fps=fps))
     virtual = None

@@ -66,6 +66,15 @@ def test_camera(run, tiny_clip):
     assert len(lines) == 12 and lines[-1].startswith("0.92 s: ")
 
 
+@pytest.mark.parametrize("unknown", [0, -1])
+def test_camera_without_a_frame_rate(run, tiny_frames, tiny_model, monkeypatch, unknown):
+    frames = [(True, tiny_frames[0]), (True, tiny_frames[1]), (False, None)]
+    camera = SimpleNamespace(isOpened=lambda: True, get=lambda name: unknown, read=iter(frames).__next__)
+    monkeypatch.setattr("cv2.VideoCapture", lambda number: camera)
+    monkeypatch.setattr(gsanet.Segmenter, "from_pretrained", lambda quality: gsanet.Segmenter(tiny_model))
+    assert run("camera.py", "0").splitlines()[-1].startswith("0.03 s: ")
+
+
 def test_virtual_camera(run, tiny_clip, tiny_model, monkeypatch):
     """The virtual camera gets the object on a color, in RGB."""
     sent = []

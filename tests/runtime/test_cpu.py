@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import platform
+import sysconfig
 
 import pytest
 
@@ -29,6 +30,15 @@ def no_cache():
 def test_flags_of_the_processor(monkeypatch, tmp_path, machine, flags, expected):
     (tmp_path / "cpuinfo").write_text(f"model name : Some CPU\nflags : {flags}\n")
     monkeypatch.setattr(platform, "machine", lambda: machine)
+    monkeypatch.setattr(load, "CPU_INFO", tmp_path / "cpuinfo")
+    assert load.has_int8_dot_product() == expected
+
+
+@pytest.mark.parametrize(("python", "expected"), [("win-amd64", False), ("win-arm64", True)])
+def test_windows_on_arm_emulates_x86_without_vnni(monkeypatch, tmp_path, python, expected):
+    (tmp_path / "cpuinfo").write_text("flags : avx2\n")
+    monkeypatch.setattr(platform, "machine", lambda: "ARM64")
+    monkeypatch.setattr(sysconfig, "get_platform", lambda: python)
     monkeypatch.setattr(load, "CPU_INFO", tmp_path / "cpuinfo")
     assert load.has_int8_dot_product() == expected
 

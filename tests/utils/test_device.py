@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import sys
+
 import onnxruntime
 import pytest
 import torch
 
+from gsanet import GsanetError
 from gsanet.runtime import load
 from gsanet.runtime.load import resolve_device
+from gsanet.runtime.precision import choose_precision
 from gsanet.utils import device
 from gsanet.utils.device import choose_device
 
@@ -65,3 +69,24 @@ def test_the_second_network_alone_gets_the_device_of_both(gpu, monkeypatch, name
     monkeypatch.setattr(load, "has_torch", lambda: torch_runs)
     monkeypatch.setattr(onnxruntime, "get_available_providers", lambda: providers)
     assert resolve_device(name) == expected
+
+
+@pytest.mark.process
+@pytest.mark.parametrize("missing", ["timm", "torchvision"])
+def test_pytorch_alone_runs_onnx_runtime_and_names_the_remedy(monkeypatch, caplog, missing):
+    monkeypatch.setitem(sys.modules, missing, None)
+    monkeypatch.setattr(load, "_torch_has_gpu", lambda: True)
+    runtime = load.load_runtime()
+    assert (runtime.name, runtime.device, resolve_device()) == ("onnx", "cpu", "cpu")
+    assert caplog.messages == ["running on the CPU: for the GPU, run `pip install 'gsanet[torch]'`"]
+    with pytest.raises(GsanetError, match=r"gsanet\[torch\]"):
+        load.load_runtime(runtime="torch")
+
+
+def test_devices_without_autocast_compute_in_float32():
+    """The meta device lacks it, as Apple GPUs do in PyTorch 2.4."""
+    meta = torch.device("meta")
+    with device.autocast(meta, None):
+        assert (torch.ones(2, 2, device=meta) @ torch.ones(2, 2, device=meta)).dtype == torch.float32
+    with pytest.raises(GsanetError, match="has no bfloat16 on meta"):
+        choose_precision("bfloat16", meta)

@@ -13,6 +13,7 @@ from torchvision.models.optical_flow import RAFT
 from torchvision.models.optical_flow.raft import CorrBlock
 
 from gsanet.flow.network import NetworkFlow, Padding, even_border, load_weights
+from gsanet.utils.device import autocast
 from gsanet.utils.errors import GsanetError, error_reason
 
 ITERATIONS = 12
@@ -73,7 +74,7 @@ class RAFTFlow(NetworkFlow):
 
     def compute(self, first: Tensor, second: Tensor, size: tuple[int, int]) -> Tensor:
         try:
-            with torch.autocast(self.device.type, self.lower or torch.bfloat16, enabled=self.lower is not None):
+            with autocast(self.device, self.lower):
                 predictions = self._network(first / 127.5 - 1, second / 127.5 - 1, num_flow_updates=self.iterations)
         finally:
             self._network.corr_block.corr_pyramid = []  # torchvision keeps it until the next pair
@@ -117,7 +118,7 @@ class _Correlation(CorrBlock):  # type: ignore[misc]
 
     def build_pyramid(self, fmap1: Tensor, fmap2: Tensor) -> None:
         """Builds the correlation pyramid of all pairs of pixels from the features (B,C,h,w) of both images."""
-        with torch.autocast(fmap1.device.type, enabled=False):
+        with autocast(fmap1.device, None):
             super().build_pyramid(fmap1.float(), fmap2.float())
 
 

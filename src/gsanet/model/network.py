@@ -6,6 +6,7 @@ docs/method.md, sections 2 to 6. Read after ``fusion``, ``clustering``, ``aggreg
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import AbstractContextManager
 from dataclasses import dataclass
 
 import torch
@@ -19,6 +20,7 @@ from gsanet.model.fusion import MultiScaleFusion, StreamFusion, TopDownDecoder
 from gsanet.model.input_size import SMALLEST
 from gsanet.model.slots import GuidedSlots, SlotState
 from gsanet.utils.deprecation import renamed_attributes
+from gsanet.utils.device import autocast
 
 
 @dataclass
@@ -91,14 +93,13 @@ def resize_logits(logits: Tensor, size: Sequence[int]) -> Tensor:
     return F.interpolate(logits, size=tuple(size), mode="bilinear", align_corners=True)
 
 
-def full_precision(tensor: Tensor) -> torch.autocast:
+def full_precision(tensor: Tensor) -> AbstractContextManager[object]:
     """Context that disables autocast on the device of *tensor*.
 
     Slots, clusters and neighbors are selected by comparison. bfloat16 has three significant digits, which would change
     the selection. These steps are a hundredth of the work.
     """
-    # The meta device, which counts operations, has no autocast.
-    return torch.autocast("cpu" if tensor.is_meta else tensor.device.type, enabled=False)
+    return autocast(tensor.device, None)
 
 
 class Stream(nn.Module):

@@ -15,9 +15,11 @@ import os
 import platform
 import re
 import shutil
+import sysconfig
 import warnings
 from functools import cache
 from importlib import import_module, metadata, util
+from importlib.machinery import ModuleSpec
 from pathlib import Path
 from typing import TYPE_CHECKING, get_args
 
@@ -108,7 +110,7 @@ def load_runtime(
     Args:
         name_or_path: name of packaged weights (``lite``), a file, a repository on the hub (``owner/name``), or an
             exported ``.onnx`` file or its folder.
-        runtime: ``torch``, ``onnx`` or ``auto``. ``auto`` is PyTorch if it is installed and a GPU is available. It is
+        runtime: ``torch``, ``onnx`` or ``auto``. ``auto`` is PyTorch with ``gsanet[torch]`` and a GPU. It is
             also PyTorch if ONNX Runtime does not support the device, the precision or the structure of the model.
             Otherwise it is ONNX Runtime, which starts in a tenth of the time and is about as fast on a CPU
             (docs/performance.md).
@@ -132,6 +134,8 @@ def load_runtime(
         has_graph = runtime != "torch" and file.suffix == ".safetensors" and bool(packaged_graph(read_config(file)))
         if runtime == "onnx" or (runtime == "auto" and _onnx_suffices(device, precision, has_graph)):
             _require_onnx_can(device, precision)
+            if runtime == device == "auto" and not has_torch() and _torch_has_gpu():
+                log.warning("running on the CPU: for the GPU, %s", INSTALL_TORCH)
             loaded: Runtime = _open_onnx(file, device, precision, has_graph)
         else:
             loaded = _open_torch(file, device, precision)
@@ -251,16 +255,26 @@ def resolve_device(device: str = "auto") -> str:
 
 
 def has_torch() -> bool:
-    """Whether PyTorch is installed. Does not import it, because that takes seconds."""
+    """Whether the extra ``gsanet[torch]`` is installed. Other programs, such as ComfyUI, bring only a part of it."""
+    return all(map(_find_module, ("torch", "torchvision", "timm")))
+
+
+def _find_module(name: str) -> ModuleSpec | None:
+    """Finds a module without importing it, because that takes seconds."""
     try:
-        return util.find_spec("torch") is not None
+        return util.find_spec(name)
     except (ImportError, ValueError):  # raised by import hooks and by partly loaded modules
-        return False
+        return None
 
 
 def has_gpu() -> bool:
-    """Whether there is a driver for GPUs of NVIDIA or AMD, and a PyTorch for them. Does not import PyTorch."""
-    spec = util.find_spec("torch") if has_torch() else None
+    """Whether the device ``auto`` is a GPU. Does not import PyTorch."""
+    return has_torch() and _torch_has_gpu()
+
+
+def _torch_has_gpu() -> bool:
+    """Whether there is a driver for GPUs of NVIDIA or AMD, and a PyTorch for them."""
+    spec = _find_module("torch")
     if spec is None or spec.origin is None:
         return False
     package = Path(spec.origin).parent
@@ -281,7 +295,8 @@ def has_int8_dot_product() -> bool:
     ARM processors do. x86 processors need VNNI. Without it, ONNX Runtime adds pairs of products in 16 bits, which
     saturate. Masks then overlap float32 masks with an IoU of 0.95 on average, and 0.57 in the worst case.
     """
-    if platform.machine().lower() not in ("x86_64", "amd64"):
+    # Windows on ARM names the processor, also where it emulates an x86 Python.
+    if platform.machine().lower() not in ("x86_64", "amd64") and sysconfig.get_platform() != "win-amd64":
         return True
     if CPU_INFO.is_file():
         flags = CPU_INFO.read_text(encoding="utf-8", errors="replace").split()

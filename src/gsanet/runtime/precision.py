@@ -15,12 +15,14 @@ def choose_precision(name: str, device: torch.device) -> str:
     ``float32`` also switches TF32 off, in the whole process. NVIDIA GPUs would round the inputs of convolutions to it.
 
     Raises:
-        GsanetError: the name is not ``auto``, ``float32`` or ``bfloat16``.
+        GsanetError: the name is not ``auto``, ``float32`` or ``bfloat16``, or the device lacks this precision.
     """
     if name == "int8":
         raise GsanetError("PyTorch does not run models in int8: use the runtime onnx")
     if name not in PRECISIONS:
         raise GsanetError(f"unknown precision {name!r}: choose one of {', '.join(PRECISIONS)}")
+    if name == "bfloat16" and not torch.amp.is_autocast_available(device.type):
+        raise GsanetError(f"PyTorch {torch.__version__} has no bfloat16 on {device.type}: use precision float32")
     if name == "float32" and device.type == "cuda":
         torch.backends.cudnn.allow_tf32 = torch.backends.cuda.matmul.allow_tf32 = False
     if name != "auto":

@@ -14,7 +14,7 @@ from gsanet.model import GSANet, ReferenceFeatures
 from gsanet.runtime.fuse import fold_batch_norms
 from gsanet.runtime.interface import NetworkInput, Prediction, Reference, Runtime, Timer
 from gsanet.runtime.precision import choose_precision, compute_in_float32
-from gsanet.utils.device import choose_device
+from gsanet.utils.device import autocast, choose_device
 
 _ENTRY = re.compile(
     r"(rgb|flow)\.backbone\.encoder\.(conv_stem|blocks\.0\.|blocks\.1\.0\.conv_dw|conv1|patch_embed1\.)"
@@ -162,4 +162,4 @@ class TorchRuntime(Runtime):
         return rgb, flow
 
     def _autocast(self) -> AbstractContextManager[object]:
-        return torch.autocast(self._device.type, torch.bfloat16, enabled=self.precision == "bfloat16")
+        return autocast(self._device, torch.bfloat16 if self.precision == "bfloat16" else None)

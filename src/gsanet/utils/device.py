@@ -1,9 +1,10 @@
-"""Selects the PyTorch device."""
+"""Selects the PyTorch device, and the precision on it."""
 
 from __future__ import annotations
 
 import logging
 import warnings
+from contextlib import AbstractContextManager, nullcontext
 from functools import cache
 from typing import TYPE_CHECKING
 
@@ -64,3 +65,12 @@ def probe(device: torch.device) -> None:
 
     ones = torch.ones(2, 2, device=device)
     (ones @ ones + ones).cpu()
+
+
+def autocast(device: torch.device, dtype: torch.dtype | None) -> AbstractContextManager[object]:
+    """Context that computes in *dtype* on *device*. None disables autocast, also inside another such context."""
+    import torch
+
+    if not torch.amp.is_autocast_available(device.type):  # the meta device, and Apple GPUs in PyTorch 2.4
+        return nullcontext()
+    return torch.autocast(device.type, dtype, enabled=dtype is not None)

@@ -35,7 +35,7 @@ def check_fps(fps: Fraction | float) -> Fraction:
     """Converts a frame rate given by a program to a fraction.
 
     Raises:
-        GsanetError: it is not a positive number. OpenCV reports 0 for cameras with an unknown rate.
+        GsanetError: it is not a positive number. OpenCV reports 0 or -1 for cameras with an unknown rate.
     """
     if not 0 < fps < float("inf"):
         raise GsanetError(f"fps must be more than 0, got {fps}: leave it out if it is unknown")

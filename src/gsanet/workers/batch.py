@@ -6,7 +6,7 @@ from typing import Any
 
 from gsanet.results.folders import unique_folder_names
 from gsanet.results.jobs import ClipJob, check_existing, plan_clips
-from gsanet.runtime.load import has_gpu, has_torch
+from gsanet.runtime.load import has_gpu
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import is_url
 from gsanet.utils.processes import cpu_count, free_memory
@@ -87,7 +87,7 @@ def default_worker_count(clips: int, arguments: Mapping[str, Any]) -> int:
         arguments: arguments of the segmenter.
     """
     device = str(arguments.get("device", "auto"))
-    if device not in ("auto", "cpu") or (device == "auto" and has_gpu() and has_torch()):
+    if device not in ("auto", "cpu") or (device == "auto" and has_gpu()):
         return 1
     free_bytes = free_memory()
     max_workers = clips if free_bytes is None else free_bytes // MEMORY

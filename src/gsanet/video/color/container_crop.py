@@ -64,8 +64,8 @@ def _mp4_crop(file: BinaryIO, stream: VideoStream) -> Crop:
         return Crop()
     numbers = struct.unpack(">4I4i", box[1])
     width, height, x, y = (Fraction(a, b) for a, b in zip(numbers[::2], numbers[1::2], strict=True))
-    left, top = (stream.width - width) / 2 + x, (stream.height - height) / 2 + y
-    return Crop(round(left), round(top), round(stream.width - width - left), round(stream.height - height - top))
+    margin_x, margin_y = (stream.codec_context.width - width) / 2, (stream.codec_context.height - height) / 2
+    return Crop(round(margin_x + x), round(margin_y + y), round(margin_x - x), round(margin_y - y))
 
 
 def _matroska_crop(file: BinaryIO, end: int, index: int) -> Crop:

@@ -226,7 +226,8 @@ def best_stream(container: InputContainer, path: Path) -> VideoStream:
         kinds = sorted({"a cover" if stream.type == "video" else stream.type for stream in container.streams})
         raise GsanetError(f"{path} has no video in it, only {', '.join(kinds) or 'an empty container'}")
     best = container.streams.best("video")
-    return best if best in streams else max(streams, key=lambda stream: stream.width * stream.height)
+    largest = max(streams, key=lambda stream: stream.codec_context.width * stream.codec_context.height)
+    return best if best in streams else largest
 
 
 def last_seconds(path: Path) -> float:
