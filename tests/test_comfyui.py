@@ -43,6 +43,7 @@ def host(monkeypatch):
     modules = {name: ModuleType(name) for name in ("comfy", "comfy.utils", "comfy.model_management")}
     modules["comfy.utils"].ProgressBar = host.progress_bar
     modules["comfy.model_management"].throw_exception_if_processing_interrupted = host.check
+    modules["comfy.model_management"].get_torch_device = lambda: torch.device("cpu")
     for name, module in modules.items():
         monkeypatch.setitem(sys.modules, name, module)
     return host
@@ -50,7 +51,11 @@ def host(monkeypatch):
 
 @pytest.fixture
 def module(host):
-    spec = importlib.util.spec_from_file_location("comfyui_node", FOLDER / "__init__.py")
+    return load("__init__.py")
+
+
+def load(name):
+    spec = importlib.util.spec_from_file_location("comfyui_node", FOLDER / name)
     module = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(module)
     return module
@@ -60,7 +65,7 @@ def module(host):
 def run(module, tiny_model, monkeypatch):
     """Calls the node as ComfyUI does: by the names in its class."""
     segmenter = gsanet.Segmenter(tiny_model, quality="balanced")
-    monkeypatch.setattr(module, "load_segmenter", lambda quality: segmenter)
+    monkeypatch.setattr(module, "load_segmenter", lambda quality, device: segmenter)
     (node,) = module.NODE_CLASS_MAPPINGS.values()
     return lambda **inputs: getattr(node(), node.FUNCTION)(quality="balanced", **inputs)
 
@@ -71,7 +76,7 @@ def images(tiny_frames):
 
 
 def test_outputs_are_those_of_the_stream(run, host, images, tiny_frames, tiny_model):
-    cutout, matte, mask = run(images=images, point="")
+    cutout, matte, mask, _ = run(images=images, point="")
     expected = list(gsanet.Segmenter(tiny_model, quality="balanced").stream(tiny_frames))
     assert cutout.shape == (12, 64, 96, 4) and matte.shape == mask.shape == (12, 64, 96)
     assert {output.dtype for output in (cutout, matte, mask)} == {torch.float32}
@@ -98,10 +103,11 @@ def test_cancel_stops_the_node(run, host, images):
 
 
 @pytest.mark.process
-def test_follows_the_object_of_a_mask(run, images):
+@pytest.mark.parametrize("step", [1, 2], ids=["same size", "half size"])
+def test_follows_the_object_of_a_mask(run, images, step):
     drawn = torch.zeros(1, 64, 96)
     drawn[0, 20:44, 10:34] = 1
-    mask = run(images=images, object_mask=drawn)[2]
+    mask = run(images=images, object_mask=drawn[:, ::step, ::step])[2]
     assert torch.equal(mask[0], drawn[0])
 
 
@@ -121,3 +127,71 @@ def test_inputs_have_the_names_of_the_arguments(module):
 
 def test_qualities_are_presets(module):
     assert set(module.QUALITIES) <= set(QUALITY)
+
+
+def test_on_color_has_three_channels(run, images):
+    cutout, _, _, on_color = run(images=images, color="#ff0000")
+    assert on_color.shape == images.shape
+    transparent, alpha = cutout[..., 3] == 0, cutout[..., 3:]
+    assert transparent.any() and (on_color[transparent] == torch.tensor([1.0, 0, 0])).all()
+    assert torch.allclose(on_color[..., 1:], cutout[..., 1:3] * alpha, atol=1e-6)
+    with pytest.raises(gsanet.GsanetError, match="'greeen' is no color"):
+        run(images=images, color="greeen")
+
+
+def test_times_follow_the_frame_rate(run, images, monkeypatch):
+    rates, stream = [], gsanet.Segmenter.stream
+    monkeypatch.setattr(
+        gsanet.Segmenter, "stream", lambda self, clip, **_: rates.append(clip.fps) or stream(self, clip)
+    )
+    run(images=images[:2])
+    run(images=images[:2], fps=16.0)
+    assert rates == [24, 16]
+
+
+@pytest.mark.parametrize(
+    ("device", "has_torch", "has_provider", "expected"),
+    [
+        ("cuda:1", True, False, "cuda:1"),
+        ("cuda:0", False, True, "cuda:0"),
+        ("cuda:0", False, False, "cpu"),
+        ("mps", True, False, "mps"),
+        ("cpu", True, True, "cpu"),
+        ("privateuseone:0", True, False, "cpu"),
+    ],
+)
+def test_uses_the_device_of_comfyui(module, monkeypatch, caplog, device, has_torch, has_provider, expected):
+    monkeypatch.setattr(module, "has_torch", lambda: has_torch)
+    monkeypatch.setattr(module, "has_provider", lambda device: has_provider)
+    monkeypatch.setattr(gsanet.Segmenter, "from_pretrained", lambda quality, device: device)
+    assert module.load_segmenter("fast", device) == expected
+    assert ("pip install timm" in caplog.text) == (not has_torch and not has_provider)
+
+
+def test_installs_only_what_is_missing(monkeypatch, capsys):
+    """The modules onnxruntime and cv2 come from other packages here, and PyAV is too old."""
+    install, calls = load("install.py"), []
+    versions = {"onnxruntime": None, "opencv-python-headless": None, "tifffile": None, "timm": None, "av": "14.2.0"}
+    version = install.installed_version
+    monkeypatch.setattr(install, "installed_version", lambda name: versions.get(name, version(name)))
+
+    def pip_install(*arguments):
+        calls.append(arguments)
+        if arguments[0] == "--constraint":
+            assert f"numpy=={np.__version__}" in Path(arguments[1]).read_text().split()
+
+    monkeypatch.setattr(install, "pip_install", pip_install)
+    install.main()
+    assert calls[0] == ("--no-deps", "--force-reinstall", str(FOLDER.resolve().parents[1]))
+    assert calls[1][0] == "--constraint" and [name.split(">")[0] for name in calls[1][2:]] == ["tifffile", "timm"]
+    assert "av 14.2.0 stays" in capsys.readouterr().out
+
+
+def test_a_copied_folder_installs_the_wheel_in_it(monkeypatch, tmp_path):
+    install = load("install.py")
+    monkeypatch.setattr(install, "FOLDER", tmp_path)
+    monkeypatch.setattr(install, "installed_version", lambda name: None)
+    with pytest.raises(SystemExit, match="put its wheel into"):
+        install.main()
+    (wheel := tmp_path / "gsanet-0.2.0-py3-none-any.whl").touch()
+    assert install.find_source() == wheel
