@@ -1,7 +1,7 @@
 # Everything below sets itself up in .venv, with the versions of constraints.txt.
 #   make demo       segment the bundled clip and say where the result is (the light installation: no PyTorch)
 #   make test       lint, types and tests: run it before a commit (installs everything, several GB)
-#   make test-all   the same with the slow tests: run it before a release
+#   make test-all   the same with the slow tests and the lowest allowed versions: run it before a release
 #   make fast       about 1,400 quick tests, in a minute: files, images, videos, datasets and scores
 #   make quality    score the masks of all clips with labels, and compare them with the stored run
 #   make docs       build the site with the manual and the Python API into build/site
@@ -15,7 +15,7 @@ READY  := $(VENV)/.ready
 PIP    := $(BIN)/python -m pip install --quiet --disable-pip-version-check \
           $$($(BIN)/python -c 'import sys; print("-c constraints.txt" * (sys.version_info >= (3, 11)))')
 
-.PHONY: help demo quality test test-all docs chromium fast lint format graph clean
+.PHONY: help demo quality test test-all lowest docs chromium fast lint format graph clean
 
 help:
 	@sed -n '2,8s/^#   //p' Makefile
@@ -57,9 +57,13 @@ lint: $(READY)
 # sake. Each on one thread, or they wait for each other.
 # Byte code is kept, whatever the machine says: each process that a test starts would compile half a second of source.
 test: selected = -m 'not slow'
+test-all: lowest
 test test-all: lint chromium
 	at_once=$$($(BIN)/python -c 'import os; print(min(4, os.cpu_count() + 1))'); \
 	PYTHONDONTWRITEBYTECODE= OMP_NUM_THREADS=1 $(BIN)/pytest -n $$at_once --dist loadscope --no-loadscope-reorder $(selected)
+
+lowest:
+	PYTHON=$(PYTHON) .ci/lowest
 
 # For the tests of the page: Debian's own, since the browsers that drivers bring come from elsewhere.
 chromium:
