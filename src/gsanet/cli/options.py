@@ -4,6 +4,7 @@ Options that affect masks come from :class:`gsanet.segment.options.Options`: nam
 """
 
 import inspect
+import os
 from collections.abc import Callable
 from pathlib import Path
 from typing import Annotated, Any, Literal, cast, get_args, get_origin
@@ -38,6 +39,22 @@ WeightsFile = Annotated[
     typer.Option(
         "--out", "-o", "--output", help="The file to write, .safetensors.", metavar="FILE", callback=_safetensors
     ),
+]
+
+
+def _use_matting(context: typer.Context, name: str | None) -> str | None:
+    """Sets the variable that all cut-outs read until the command ends. Worker processes inherit it."""
+    if name is not None:
+        before, os.environ["GSANET_MATTING"] = os.environ.get("GSANET_MATTING", ""), name
+        context.call_on_close(lambda: os.environ.update(GSANET_MATTING=before))
+    return name
+
+
+_MATTING = "Network for the edges of cut-outs: lite (inside the package, non-commercial), none, or an ONNX file."
+_MATTING_DEFAULT = "the variable GSANET_MATTING, else lite"
+Matting = Annotated[
+    str | None,
+    typer.Option(help=_MATTING, metavar="lite|none|FILE", show_default=_MATTING_DEFAULT, callback=_use_matting),
 ]
 
 
@@ -133,7 +150,8 @@ _METAVARS = {
     "scales": "X,X,...", "threshold": "0..1",
 }  # fmt: skip
 _NONE = {
-    "flow_weights": "for RAFT: downloaded when needed", "object": "all objects, as one", "refine": "none",
+    "flow_weights": "for RAFT: downloaded when needed", "mask_start": "0 for names of digits only",
+    "object": "all objects, as one", "refine": "none",
     "refine_size": "as for the first network", "size": "what the model was made for",
 }  # fmt: skip
 """Meaning of the default None."""
@@ -163,7 +181,9 @@ def _mask_option(name: str, field: Any) -> inspect.Parameter:
     option.help = text + (option.help or "")
     option.hidden = name == "fovea"  # has no effect
     option.show_default = name not in _LISTS and _default_text(name, field.default)
-    option.rich_help_panel = RESULTS if name in ("object", *_LISTS) else MOTION if name.startswith("flow") else QUALITY
+    option.rich_help_panel = (
+        RESULTS if name in ("object", "mask_start", *_LISTS) else MOTION if name.startswith("flow") else QUALITY
+    )
     typed = list[str] if name in _LISTS else kind if kind in (int, float, bool) else str
     return inspect.Parameter(
         name, inspect.Parameter.POSITIONAL_OR_KEYWORD, default=None, annotation=Annotated[typed | None, option]
@@ -206,7 +226,7 @@ def segmenter_options(*names: str) -> Callable[[Callable[..., None]], Callable[.
     Args:
         names: of the options. If empty, all but those that show an object of one clip.
     """
-    names = names or tuple(name for name in PARAMETERS if name not in ("exclude", "masks"))
+    names = names or tuple(name for name in PARAMETERS if name not in ("exclude", "masks", "mask_start"))
     return add_options("arguments", _to_arguments, [PARAMETERS[name] for name in names])
 
 

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import logging
 import os
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, fields, replace
-from functools import cached_property
+from functools import cache, cached_property
 from itertools import product
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, Literal, NamedTuple, TypedDict
@@ -47,6 +48,12 @@ class InputView(NamedTuple):
 
 
 Quality = Literal["fast", "balanced", "best", "plain"]
+
+
+@cache
+def warn_no_effect(option: str, reason: str) -> None:
+    """Logs that an accepted option has no effect, once per process."""
+    logging.getLogger("gsanet").warning("%s has no effect %s: leave it out", option, reason)
 
 
 def _as_text(value: Any) -> Any:
@@ -159,8 +166,12 @@ class Options:
     for the frame at 1.5 seconds. May be given several times, and may be a folder of masks.
 
     In Python also arrays (H,W) by index of the frame."""
+    mask_start: Annotated[int | None, Field(ge=0)] = None
+    """Number of the first frame in the names of masks: 1 for those of FFmpeg and Blender, which begin at 0001.png."""
 
     def __post_init__(self) -> None:
+        if not isinstance(self.masks, Mapping) and self.masks:
+            self.masks.start = self.mask_start
         if self.size is not None and self.size * max(self.scales) > MAX_INPUT_SIDE:
             raise ValueError(
                 f"scales must keep the input at {MAX_INPUT_SIDE} pixels or less, got {max(self.scales):g} x {self.size}"
@@ -237,11 +248,26 @@ class Options:
         (quality, names), values = self._given, self.to_dict()
         return {"quality": quality, **{name: values.get(name) for name in names}}
 
+    def warn_without_effect(self) -> None:
+        """Logs a warning for each option that the user gave and that has no effect."""
+        follows = self.has_prompts or self.choice is not None  # with the second network, also without ``refine``
+        reasons = {
+            "fovea": "in this version",
+            "smooth": (self.refine or self.has_prompts) and "with the second network",
+            "refine_size": not (self.refine or follows) and "without the second network",
+            "keyframe_interval": not self.sparse and "without key frames",
+            "keyframe_overlap": not (self.sparse or follows) and "without key frames",
+            "flow_directions": self.flow == "none" and self.flow_directions == "both" and "without flow",
+            "mask_start": (isinstance(self.masks, Mapping) or not self.masks) and "without mask files",
+        }
+        for name in self._given[1]:
+            if (reason := reasons.get(name)) and (value := getattr(self, name)) is not None:
+                warn_no_effect(f"--{'no-' * (value is False)}{name.replace('_', '-')}", str(reason))
+
     def to_dict(self) -> dict[str, Any]:
-        """Dictionary of plain types, ready for JSON. Omits the options of objects and of the second network if
-        they are None."""
-        optional = ("object", "hint", "exclude", "masks", "refine", "refine_size")
-        omitted = {name for name in optional if not getattr(self, name)}
+        """Dictionary of plain types, ready for JSON. Omits unset options that early summaries lack."""
+        optional = ("object", "hint", "exclude", "masks", "mask_start", "refine", "refine_size")
+        omitted = {name for name in optional if getattr(self, name) in (None, "", (), {})}
         masks = {"masks": [str(mask) for mask in self.masks]}  # files, or indices of arrays
         return {name: value for name, value in {**asdict(self), **masks}.items() if name not in omitted}
 
@@ -285,6 +311,7 @@ class OptionChanges(TypedDict, total=False):
     hint: str | Sequence[Any] | None
     exclude: str | Sequence[Any] | None
     masks: Sequence[str | os.PathLike[str]] | Mapping[int, Any]
+    mask_start: int | None
 
 
 QUALITY: dict[Quality, OptionChanges] = {

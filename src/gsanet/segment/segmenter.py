@@ -160,6 +160,7 @@ class Segmenter:
         batch_size = self.batch if batch is None else _check_batch(batch)
         clip = open_clip(to_frames(source))
         options = self.options.change(changes)
+        options.warn_without_effect()
 
         open_pipeline = partial(Pipeline, self.runtime, batch=batch_size, slots=slots, images=images)
 
@@ -200,6 +201,7 @@ class Segmenter:
         options = self.options.change({**changes, "online": True})
         if options.has_prompts:
             raise GsanetError("a live session takes no masks or excluded points: pass the frames to Segmenter.stream")
+        options.warn_without_effect()
         return LiveSegmenter(self.runtime, options, check_fps(fps), slots)
 
     def _require_own_process(self) -> None:

@@ -14,6 +14,7 @@ from follow_network import SIZE, moving_square, overlap, square_at
 from PIL import Image
 
 from gsanet import open_clip
+from gsanet.segment.options import Options
 from gsanet.segment.prompts.mask_sources import check_masks, read_masks
 from gsanet.utils.errors import GsanetError
 
@@ -33,9 +34,9 @@ def save_masks(folder: Path, names: dict[str, int]) -> Path:
     return folder
 
 
-def read(masks, clip=FRAMES, **time_range):
+def read(masks, clip=FRAMES, mask_start=None, **time_range):
     """Index of each frame with a mask, and the frame that the mask shows."""
-    ids = read_masks(open_clip(clip, **time_range), check_masks(masks))
+    ids = read_masks(open_clip(clip, **time_range), Options(masks=masks, mask_start=mask_start).masks)
     return {index: max(ALL, key=lambda other: overlap(ids[index] > 0, square_at(other))) for index in sorted(ids)}
 
 
@@ -50,8 +51,9 @@ def numbered(pattern: str, first: int, indices=ALL) -> dict[str, int]:
         pytest.param(numbered("frame_{:06d}.png", 0, [0, 4]), True, id="CVAT"),
         pytest.param(numbered("ComfyUI_{:05d}_.png", 1, [0, 4]), True, id="ComfyUI"),
         pytest.param(numbered("{:04d}.png", 1), True, id="FFmpeg, Blender"),
-        pytest.param(numbered("{:04d}.png", 1, [0, 4]), False, id="FFmpeg, some frames"),
-        pytest.param(numbered("{:04d}.png", 1, [3]), False, id="FFmpeg, one frame"),
+        pytest.param(numbered("{:04d}.png", 0, [1, 4]), False, id="digits only, some frames"),
+        pytest.param(numbered("{:04d}.png", 0, [3]), False, id="digits only, one frame"),
+        pytest.param(numbered("{:04d}.png", 1, [3, 8]), True, id="FFmpeg, with the last frame"),
         pytest.param(numbered("frame{:05d}.png", 1, [0, 4]), False, id="FFmpeg, named frames"),
         pytest.param(numbered("out{}.png", 1), True, id="FFmpeg without zeros"),
         pytest.param(numbered("matte_v002.{:04d}.tif", 1001, [0, 4]), True, id="Nuke"),
@@ -72,7 +74,35 @@ def numbered(pattern: str, first: int, indices=ALL) -> dict[str, int]:
 )
 def test_names_of_other_programs(tmp_path, caplog, names, is_certain):
     assert read(save_masks(tmp_path, names)) == {index: index for index in names.values()}
-    assert ("If that is wrong, give its time" in caplog.text) != is_certain
+    assert ("as in --mask-start 1" in caplog.text) != is_certain
+
+
+@pytest.mark.parametrize(
+    ("pattern", "start"), [("{:04d}.png", 1), ("{:05d}.png", 1), ("frame{:04d}.png", 0), ("mask{}.png", 20)]
+)
+def test_an_option_says_where_numbers_start(tmp_path, caplog, pattern, start):
+    masks = save_masks(tmp_path / "masks", numbered(pattern, start, [2, 4]))
+    (tmp_path / "frames").mkdir()
+    for index, frame in enumerate(FRAMES):
+        Image.fromarray(frame).save(tmp_path / "frames" / f"{index:05d}.png")
+    for clip in (FRAMES, tmp_path / "frames"):
+        assert read(masks, clip, mask_start=start) == {2: 2, 4: 4} and not caplog.records
+    with pytest.raises(GsanetError, match=f"has no frame {start + 2} for .* with --mask-start {start + 3}"):
+        read(masks, mask_start=start + 3)
+
+
+def test_the_start_is_stored_only_if_it_is_given(tmp_path):
+    options = Options(masks=save_masks(tmp_path, {"0004.png": 4}))
+    assert "mask_start" not in options.to_dict()
+    assert options.change({"mask_start": 0}).to_dict()["mask_start"] == 0
+    assert list(read_masks(open_clip(FRAMES), options.change({"mask_start": 1}).change({"flip": True}).masks)) == [3]
+    assert list(read_masks(open_clip(FRAMES), options.masks)) == [4]
+
+
+def test_numbers_with_and_without_leading_zeros_count_alike(tmp_path):
+    clip = open_clip(np.broadcast_to(FRAMES[0], (1002, *FRAMES[0].shape)))
+    masks = check_masks(save_masks(tmp_path, {"0999.png": 0, "1002.png": 0}))
+    assert list(read_masks(clip, masks)) == [998, 1001]
 
 
 @pytest.mark.parametrize(

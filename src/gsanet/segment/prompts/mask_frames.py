@@ -1,5 +1,6 @@
 """Finds the frames that mask files show, by their names or by a time."""
 
+import math
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from fractions import Fraction
@@ -15,6 +16,14 @@ from gsanet.video.inputs.frame_names import frame_column, plain_name
 from gsanet.video.inputs.name_patterns import CLOUD_COPY, FROM_ONE, FROM_ZERO, LABEL_STUDIO_TASK, NUMBERED, RANDOM_PART
 from gsanet.video.open_clip import may_be_image, open_clip
 from gsanet.video.trim import index_at, parse_time
+
+_REMEDY = "If that is wrong, give the number of the first frame, as in --mask-start 1"
+
+
+class MaskFiles(tuple[str, ...]):
+    """The option ``masks`` as ``FILE`` or ``FILE@TIME``, with the option ``mask_start`` for their names."""
+
+    start: int | None = None
 
 
 def split_time(text: str) -> tuple[Path, float | None]:
@@ -58,7 +67,7 @@ def frames_of_masks(clip: Clip, masks: Sequence[str]) -> list[tuple[Path, list[i
     found: list[tuple[Path, Iterable[int]]] = []
     sources = [(*split_time(text), text) for text in masks]
     named = [file for file, time, _ in sources if time is None and whole.length != 1 and count_images(file) == 1]
-    by_name = dict(zip(named, _indices_of_names(clip, named), strict=True))
+    by_name = _indices_of_names(clip, named, masks.start if isinstance(masks, MaskFiles) else None) if named else {}
     for file, time, text in sources:
         if time is None and file in by_name:
             found.append((file, [by_name[file]]))
@@ -104,55 +113,48 @@ def mask_name(file: Path) -> str:
     return RANDOM_PART.sub("", CLOUD_COPY.sub("", file.stem))
 
 
-def _indices_of_names(clip: Clip, files: Sequence[Path]) -> list[int]:
-    """Index of the frame in the whole clip for each file, by the names of all."""
-    names = [mask_name(file) for file in files]
-    if clip.whole.files:
+def _indices_of_names(clip: Clip, files: Sequence[Path], start: int | None) -> dict[Path, int]:
+    """Index of the frame in the whole clip for each file. *start* is the number of the first frame, if it is known."""
+    names, frames = [mask_name(file) for file in files], list(clip.whole.files)
+    if frames and start is None:
         indices = [clip.whole.index_of(name) for name in names]
         if None in indices:
-            indices = _match_names(list(clip.whole.files), names)
+            indices = _match_names(frames, names)
         if None not in indices:
-            frame = list(clip.whole.files)[indices[0] or 0]
+            frame = frames[indices[0] or 0]
             if FROM_ZERO.search(names[0]) and not FROM_ZERO.search(frame):  # the number may be that of a video's frame
-                clip.add_warning(f"{files[0]} is used for frame {frame}. If that is wrong, give its time, as in @1.5")
-            return [index for index in indices if index is not None]
-    numbers = frame_numbers(names)
-    if None in numbers:
-        raise _no_frame(clip, files[numbers.index(None)])
-    found = dict(zip(files, (number or 0 for number in numbers), strict=True))
-    from_zero = {file: number for file, number in found.items() if FROM_ZERO.search(mask_name(file))}
-    for group in (from_zero, {file: number for file, number in found.items() if file not in from_zero}):
-        if group:
-            first = _first_number(clip, group)
-            found |= {file: number - first for file, number in group.items()}
-    return [found[file] for file in files]
+                clip.add_warning(f"{files[0]} is used for frame {frame}. {_REMEDY}")
+            return {file: index or 0 for file, index in zip(files, indices, strict=True)}
+    groups: dict[bool, dict[Path, int]] = {}
+    for file, name, number in zip(files, names, frame_numbers(names), strict=True):
+        if number is None:
+            raise _no_frame(clip, file)
+        if start is not None and not 0 <= number - start < (clip.whole.length or math.inf):
+            raise GsanetError(f"{clip.path or clip.name} has no frame {number} for {file} with --mask-start {start}")
+        groups.setdefault(name.isdecimal() or bool(FROM_ZERO.search(name)), {})[file] = number
+    firsts = {key: _first_number(clip, group) if start is None else start for key, group in groups.items()}
+    return {file: number - firsts[key] for key, group in groups.items() for file, number in group.items()}
 
 
 def _first_number(clip: Clip, numbers: Mapping[Path, int]) -> int:
-    """Number of the first frame in the names of files, which have the same form."""
+    """Number of the first frame in the names of files, which have the same form. Releases promise each rule."""
     length, low, high = clip.whole.length, min(numbers.values()), max(numbers.values())
     if high - low + 1 == len({*numbers.values()}) == length:
         return low  # every frame has a mask
     file = min(numbers, key=numbers.__getitem__)
-    if not NUMBERED.search(mask_name(file)):
-        raise _no_frame(clip, file)
+    name = mask_name(file)
     # Film studios begin at 1001, and DaVinci Resolve at the timecode 01:00:00:00.
-    hour = 3600 * round(clip.whole.fps)
-    possible = [n for n in (0, 1, 1001, hour) if n <= low and (length is None or high - n < length)]
-    if FROM_ONE.search(mask_name(file)):
-        possible = [n for n in possible if n]
-    if not possible:
+    usual = (1 if FROM_ONE.search(name) else 0, 1, 1001, 3600 * round(clip.whole.fps))
+    possible = [n for n in usual if n <= low and (length is None or high - n < length)]
+    if not possible or not NUMBERED.search(name):
         raise _no_frame(clip, max(numbers, key=numbers.__getitem__))
-    from_zero = FROM_ZERO.search(mask_name(file)) is not None
+    from_zero = FROM_ZERO.search(name)
     # After Effects counts Comp_00000 from 0, FFmpeg and VLC frame00001 from 1.
-    has_five_digits = re.search(rf"(?<![^\W_])(?=\d{{5}})0*{low}(?!\d)", mask_name(file)) is not None
-    first = 1 if 1 in possible and not (from_zero or has_five_digits) else possible[0]
+    has_five_digits = re.search(rf"(?<![^\W_])(?=\d{{5}})0*{low}(?!\d)", name)
+    first = 1 if 1 in possible and not (name.isdecimal() or from_zero or has_five_digits) else possible[0]
     if {0, 1} <= {*possible} and (not from_zero or (low == 1 and len(numbers) > 1)):
         frame = dict(enumerate(clip.whole.files)).get(low - first, f"{low - first:05d}")
-        clip.add_warning(
-            f"{file} is used for frame {frame}, as if the first frame had number "
-            f"{first}. If that is wrong, give its time, as in {file if len(numbers) == 1 else file.parent}@1.5"
-        )
+        clip.add_warning(f"{file} is used for frame {frame}, as if the first frame had number {first}. {_REMEDY}")
     return first
 
 

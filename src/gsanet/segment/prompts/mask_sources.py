@@ -18,7 +18,7 @@ from PIL import Image
 
 from gsanet.data.mask_file import list_masks, raw_mask, read_raw, read_stack
 from gsanet.data.mask_rules import covers_background, find_objects, number_objects, to_object_ids
-from gsanet.segment.prompts.mask_frames import frame_index, frames_of_masks, mask_name, split_time
+from gsanet.segment.prompts.mask_frames import MaskFiles, frame_index, frames_of_masks, mask_name, split_time
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import iou_at_least
 from gsanet.video.clip import Clip
@@ -64,7 +64,7 @@ def check_masks(masks: Any) -> Any:
                 "`gsanet prepare coco` converts annotations to masks"
             )
         files += [str(item) if time is None else f"{item}@{time:g}" for item in found]
-    return tuple(dict.fromkeys(files))
+    return MaskFiles(dict.fromkeys(files))
 
 
 def mask_files(masks: tuple[str, ...] | Mapping[int, Any]) -> list[Path]:
