@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import os
+from importlib import resources
 from pathlib import Path
 
 import cv2
 import numpy as np
 import pytest
 
-from gsanet import open_clip
+from gsanet import GsanetError, open_clip
 from gsanet.results.background import composite
 from gsanet.segment import FrameResult, Segmenter
+from gsanet.segment.matting import network
 
 HEIGHT, WIDTH = 240, 426
 BACKGROUNDS = {"white": (255, 255, 255), "black": (0, 0, 0), "green": (0, 255, 0)}
@@ -160,3 +162,63 @@ def test_cutout_of_a_real_clip_is_transparent_away_from_the_object():
     for result in Segmenter.from_pretrained().stream(open_clip(clip, every=14)):
         assert result.mask.any()
         assert not (result.cutout[..., 3] * (distance_to(result.mask) > 10)).any()
+
+
+def disc_before(background, color):
+    """A frame, and the distance to the outline of its disc from inside. The background tints the rim."""
+    y, x = np.mgrid[:HEIGHT, :WIDTH]
+    inside = 80 - np.hypot(y - HEIGHT / 2, x - WIDTH / 2)
+    alpha = (np.clip(0.5 + inside / 2, 0, 1) * np.clip(0.6 + inside / 30, 0, 1))[..., None]
+    noise = np.random.default_rng(0).normal(0, 2, (HEIGHT, WIDTH, 3))
+    return np.clip(alpha * color + (1 - alpha) * background + noise, 0, 255).astype(np.uint8), inside
+
+
+@pytest.mark.parametrize("screen", [(0, 177, 64), (68, 152, 102), (0, 255, 0), (0, 71, 187), (10, 20, 240)])
+def test_a_screen_does_not_tint_the_rim(screen):
+    image, inside = disc_before(screen, (60, 60, 60))
+    rgba = result_of(image, inside > 0).cutout
+    visible = rgba[..., 3] > 25
+    before, after = (np.ptp(colors[visible], axis=1) for colors in (image, rgba[..., :3]))
+    assert np.percentile(before, 95) > 25 and np.percentile(after, 99) < 15
+    np.testing.assert_array_equal(rgba[inside > 30, :3], image[inside > 30])
+
+
+def test_a_green_object_before_a_green_screen_stays_green():
+    image, inside = disc_before((0, 177, 64), (30, 90, 40))
+    red, green, blue, _ = result_of(image, inside > 0).cutout[(inside > 3) & (inside < 12)].mean(0)
+    assert green - max(red, blue) > 45
+
+
+@pytest.mark.parametrize("background", [(95, 135, 50), (120, 170, 230), (200, 40, 30), "leaves"], ids=str)
+def test_other_backgrounds_leave_the_colors_of_the_object(background):
+    leaves = texture(np.random.default_rng(0), (40, 130, 60), 5)
+    image, inside = disc_before(leaves if background == "leaves" else background, (60, 60, 60))
+    rgba = result_of(image, inside > 0).cutout
+    opaque = rgba[..., 3] == 255
+    assert (opaque & (inside < 10)).any()
+    assert np.abs(rgba[opaque, :3].astype(int) - image[opaque]).max() <= 1
+
+
+def test_cutouts_without_the_network(monkeypatch):
+    monkeypatch.setenv("GSANET_MATTING", "none")
+    monkeypatch.setattr(network, "open_matting", network.open_matting.__wrapped__)
+    monkeypatch.delattr(network, "new_session")
+    image, _, alpha, probability = scene(0, 4.0)
+    result = result_of(image, probability)
+    edge = (distance_to(alpha > 0.5) < 8) & (distance_to(alpha <= 0.5) < 8)
+    assert np.abs(result.matte / 65535 - alpha)[edge].mean() < np.abs(result.mask - alpha)[edge].mean()
+    assert not result.cutout[distance_to(result.mask) > 10, 3].any()
+
+
+def test_a_file_replaces_the_network(tmp_path, monkeypatch):
+    image, _, _, probability = scene(0, 4.0)
+    expected, weights = result_of(image, probability).matte, resources.files("gsanet") / "weights"
+    (tmp_path / "own.onnx").write_bytes((weights / "matting.onnx").read_bytes())
+    (tmp_path / "text.onnx").write_text("no network")
+    monkeypatch.delattr(network, "resources")
+    monkeypatch.setenv("GSANET_MATTING", str(tmp_path / "own.onnx"))
+    np.testing.assert_array_equal(result_of(image, probability).matte, expected)
+    for wrong in (tmp_path / "missing.onnx", tmp_path / "text.onnx", weights / "lite.refiner.onnx"):
+        monkeypatch.setenv("GSANET_MATTING", str(wrong))
+        with pytest.raises(GsanetError, match=wrong.name):
+            result_of(image, probability).matte  # noqa: B018

@@ -39,6 +39,13 @@ two pixels there."""
 _WIDE, _NARROW = 12, 3
 """Radii of the two box filters that average the colors of object and background, in cells."""
 
+_SCREENS = {1: ((52, 100, 50), (85, 255, 255)), 2: ((107, 170, 50), (128, 255, 255))}
+"""Channel of a green or blue screen -> limits of its hue, saturation and value in OpenCV. Grass is more yellow, and the
+sky is paler."""
+
+_SPILL = 0.06
+"""Depth to which a screen tints the object, relative to the long side."""
+
 
 class _Region(NamedTuple):
     """Part of a frame around the object. It may reach beyond the frame."""
@@ -65,8 +72,8 @@ def cutout(image: ImageArray, mask: NDArray[np.bool_], probability: ProbMap, thr
     rgba = np.zeros((*mask.shape, 4), np.uint8)
     region = _estimate_alpha(image, mask, probability, threshold)
     if region is not None:
-        alpha = cv2.convertScaleAbs(region.alpha, alpha=255)
-        region.copy_to(rgba, cv2.insertChannel(alpha, _object_colors(region), 3))
+        colors = cv2.cvtColor(_remove_spill(region, _object_colors(region), max(mask.shape)), cv2.COLOR_RGB2RGBA)
+        region.copy_to(rgba, cv2.insertChannel(cv2.convertScaleAbs(region.alpha, alpha=255), colors, 3))
     return rgba
 
 
@@ -147,42 +154,47 @@ def _whole_tiles(start: int, end: int, side: int, scale: float) -> tuple[slice, 
 
 
 def _object_colors(region: _Region) -> ImageArray:
-    """Colors of the object (H,W,4). Black far from it. The fourth channel is free for alpha."""
-    alpha, cells = region.alpha, np.moveaxis(region.cells, 2, 0).astype(np.float32, order="C")
-    small_alpha = resize(alpha, cells.shape[1:])
-    foreground, background = _mean_colors(small_alpha, cells, cells, _WIDE)
-    foreground = _without_background(cells, small_alpha, foreground, background)
-    foreground, background = _mean_colors(small_alpha, foreground, background, _NARROW)
-    foreground *= cv2.dilate(small_alpha, np.ones((2 * _COLORED + 1,) * 2, np.uint8)) > 0
-    pixels = cv2.cvtColor(region.image, cv2.COLOR_RGB2RGBA)
-    colors, behind = (resize(_to_rgba(planes), alpha.shape[:2]) for planes in (foreground, background))
+    """Colors of the object (H,W,3). Black far from it."""
+    alpha, cells = region.alpha, region.cells.astype(np.float32)
+    small_alpha = resize(alpha, cells.shape[:2])
+    weight = cv2.merge([small_alpha] * 3)  # NumPy is slow to broadcast along the last axis
+    foreground, background = _mean(cells, weight, _WIDE), _mean(cells, 1 - weight, _WIDE)
+    foreground = _mean(_without_background(cells, weight, foreground, background), weight, _NARROW)
+    background = _mean(background, 1 - weight, _NARROW)
+    foreground *= cv2.dilate(weight, np.ones((2 * _COLORED + 1,) * 2, np.uint8)) > 0
+    colors, behind = (resize(cv2.convertScaleAbs(side), alpha.shape[:2]) for side in (foreground, background))
     soft = np.flatnonzero((alpha > 0) & (alpha < 1))  # faster than a mask as the index
-    if len(soft):
-        own, *sides = (_gather_colors(image, soft) for image in (pixels, colors, behind))
-        unmixed = _without_background(own, alpha.take(soft), *sides)
-        colors.view(np.uint32).put(soft, _to_rgba(unmixed).view(np.uint32))
-    return np.asarray(cv2.copyTo(pixels, (alpha == 1).view(np.uint8), colors))
+    own, *sides = (image.reshape(-1, 3).take(soft, 0) for image in (region.image, colors, behind))
+    colors.reshape(-1, 3)[soft] = np.rint(_without_background(own, alpha.take(soft)[:, None], *sides))
+    return np.asarray(cv2.copyTo(region.image, (alpha == 1).view(np.uint8), colors))
 
 
-def _to_rgba(planes: Maps) -> ImageArray:
-    """Pixels (...,4) of three color *planes* (3,...). OpenCV and NumPy are faster with four bytes for a pixel."""
-    red, green, blue = map(cv2.convertScaleAbs, planes)
-    return np.asarray(cv2.merge([red, green, blue, blue]))
+def _remove_spill(region: _Region, colors: ImageArray, long_side: int) -> ImageArray:
+    """Removes the tint of a green or blue screen from the rim of the object's *colors* (H,W,3).
+
+    The rim stays as green or blue as the object is further inside. Other backgrounds change nothing.
+    """
+    cells, reach = region.cells, _SPILL * long_side * len(region.cells) / len(colors)
+    behind = resize(region.alpha, cells.shape[:2]) == 0
+    is_even = cv2.morphologyEx(cells, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8)).max(2) < 8
+    for channel, limits in _SCREENS.items():
+        screen = behind & is_even & (cv2.inRange(cv2.cvtColor(cells, cv2.COLOR_RGB2HSV), *map(np.array, limits)) > 0)
+        strength = min(1, 5 * screen.sum() / max(1, behind.sum()) - 1.5)  # gradual, so that it cannot flicker
+        if strength > 0:
+            key, own = cells[screen].mean(0, dtype=np.float32), colors[..., channel].astype(np.float32)
+            # The part of the screen's color without which this channel is no longer the largest.
+            excess = np.minimum(*((own - colors[..., i]) / max(1, key[channel] - key[i]) for i in (0, 3 - channel)))
+            rim = np.clip(3 - 3 * distance_to(screen) / reach, 0, 1)
+            inner = _mean(resize(excess.clip(0), rim.shape), ~behind * (1 - rim), 2 * math.ceil(reach))
+            spill = (excess - resize(inner, excess.shape)).clip(0) * resize(rim, excess.shape)
+            colors = cv2.subtract(colors, cv2.transform(spill, strength * (key - key.mean())[:, None]), dtype=cv2.CV_8U)
+    return colors
 
 
-def _gather_colors(rgba: ImageArray, indices: NDArray[np.intp]) -> Maps:
-    """Colors (3,n) of the pixels of an image (H,W,4) at flat *indices*."""
-    return rgba.view(np.uint32).take(indices).view(np.uint8).reshape(-1, 4).T[:3].astype(np.float32, order="C")
-
-
-def _mean_colors(alpha: ProbMap, foreground: Maps, background: Maps, radius: int) -> tuple[Maps, Maps]:
-    """Averages the colors (3,h,w) of object and background around each cell."""
-
-    def mean(planes: Maps, weight: ProbMap) -> Maps:
-        total, *sums = (cv2.blur(plane, (2 * radius + 1,) * 2) for plane in (weight, *(planes * weight)))
-        return np.stack(sums) / (total + np.float32(1e-5))
-
-    return mean(foreground, alpha), mean(background, 1 - alpha)
+def _mean(values: Maps, weight: Maps, radius: int) -> Maps:
+    """Weighted mean of the *values* around each cell."""
+    size = (2 * radius + 1,) * 2
+    return np.asarray(cv2.blur(values * weight, size) / (cv2.blur(weight, size) + np.float32(1e-5)))
 
 
 def _without_background(image: Maps, alpha: ProbMap, foreground: Maps, background: Maps) -> Maps:
