@@ -14,8 +14,9 @@ import typer
 from gsanet.cli.choices import ENGINES, choice
 from gsanet.cli.progress import BatchProgress, Preview, frame_progress, result_line, table
 from gsanet.cli.stopping import FINISHED_ARE_KEPT, handle_stop
+from gsanet.segment.options import warn_no_effect
 from gsanet.utils.errors import GsanetError, Interrupted
-from gsanet.utils.files import check_writable, is_url
+from gsanet.utils.files import is_url
 from gsanet.utils.startup import stop_signal
 
 if TYPE_CHECKING:
@@ -62,7 +63,8 @@ class BatchRun:
     def __post_init__(self) -> None:
         from gsanet.workers.batch import parse_shard
 
-        check_writable(self.report)
+        if self.piece is not None:
+            warn_no_effect("--piece", "in this version")
         if self.address is not None and self.engine != "ray":
             raise GsanetError("--address needs --engine ray")
         if self.jobs not in ("", "auto") and not (self.jobs.isdecimal() and int(self.jobs)):

@@ -10,9 +10,9 @@ from gsanet.cli import options as opt
 from gsanet.cli.app import app, command
 from gsanet.cli.choices import SAVES, STAGES, choice
 from gsanet.cli.help import Group, examples
-from gsanet.cli.train import Config, Data, Set
+from gsanet.cli.train import Config, Data, Set, loading_progress, read_recipe
 from gsanet.segment.options import DEFAULT_QUALITY
-from gsanet.utils.files import check_writable, write_text
+from gsanet.utils.files import write_text
 
 bench = typer.Typer(rich_markup_mode=None)
 app.add_typer(bench, name="bench")
@@ -51,7 +51,6 @@ def segmenting(
     """
     if context.invoked_subcommand is not None:
         return
-    check_writable(out)
     from statistics import median
 
     from gsanet.results.profile import PARTS, STAGES, describe_machine, profile_process, profile_stages
@@ -107,10 +106,8 @@ def loader(
     """
     from dataclasses import asdict
 
-    from gsanet.cli.train import loading_progress, read_recipe
     from gsanet.training.loader_profile import profile_loader
 
-    check_writable(out)
     recipe = read_recipe(config, data, changes)
     profile = profile_loader(recipe, stage, cache, seconds=seconds, progress=loading_progress(False))
     if out is not None:

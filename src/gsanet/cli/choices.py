@@ -59,6 +59,7 @@ SAVES: Meanings = {
     "composite": "composite.mp4: the object on a --background",
     "cutout": "PNG: the object alone, on transparency",
     "matte": "16-bit gray PNG: the opacity of the object, for keyers and editors",
+    "exr": "OpenEXR for compositors: premultiplied RGBA, half floats, linear light",
     "probability": "gray PNG: the probability of the object",
     "ids": "palette PNG as in DAVIS: each object in its own color",
     "rle": "rle.jsonl: masks in COCO's run-length code",

@@ -15,7 +15,6 @@ from gsanet.cli.choices import FRAMES, PROTOCOLS, ROWS, choice, split_commas
 from gsanet.cli.help import MACHINE, RESULTS
 from gsanet.cli.progress import frame_progress
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import check_writable
 
 if TYPE_CHECKING:
     from gsanet.evaluation import Evaluation, Result
@@ -66,7 +65,7 @@ class Output:
             is for the tables. May be given several times.
 
     Raises:
-        GsanetError: a file cannot be written, or a result to compare with does not exist.
+        GsanetError: a result to compare with does not exist.
     """
 
     html: Annotated[Path | None, typer.Option(metavar="FILE")] = None
@@ -75,7 +74,6 @@ class Output:
     compare: Annotated[list[str] | None, typer.Option(metavar="[NAME=]PATH")] = None
 
     def __post_init__(self) -> None:
-        check_writable(self.html, self.json)
         self.others = [_earlier_run(text) for text in self.compare or []]
 
     def show(self, runs: list[Evaluation | Result]) -> None:

@@ -15,12 +15,14 @@ from typer.core import TyperArgument, TyperCommand, TyperGroup
 
 from gsanet.cli.commands import DEPRECATED_COMMANDS, DEPRECATED_OPTIONS, GROUPS
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.files import check_writable
 from gsanet.utils.input_files import check_not_input, protect_inputs
 
 RESULTS, FRAMES, QUALITY, MOTION, MACHINE = ("Results", "Which frames", "Quality", "Motion (optical flow)", "Machine")
 """Headings of options that several commands share (``rich_help_panel``)."""
 
-OUTPUTS = frozenset({"-o", "--out", "--html", "--json", "--report"})
+_REPORTS = frozenset({"--html", "--json", "--report"})
+OUTPUTS = _REPORTS | {"-o", "--out"}
 """Options that name an output. All other options and arguments are inputs, which no output may replace."""
 
 
@@ -111,7 +113,7 @@ def _protected_inputs(command: Any, ctx: Any) -> Iterator[None]:
     """Protects all files on the command line from the outputs of the command.
 
     Raises:
-        GsanetError: an option in :data:`OUTPUTS` names one of these files.
+        GsanetError: an option in :data:`OUTPUTS` names one of these files, or a report cannot be written.
     """
     inputs: list[Path] = []
     outputs: list[Path] = []
@@ -124,9 +126,10 @@ def _protected_inputs(command: Any, ctx: Any) -> Iterator[None]:
             elif isinstance(item, str):  # only files: `--save masks` is not the folder "masks"
                 paths += [Path(text) for text in (item, item.partition("=")[2]) if os.path.isfile(text)]  # noqa: PTH113
     with protect_inputs(inputs):
-        for output in outputs:
-            if output.is_file():
-                check_not_input(output)
+        for output in filter(Path.is_file, outputs):
+            check_not_input(output)
+        reports = (ctx.params.get(param.name) for param in command.params if _REPORTS.intersection(param.opts))
+        check_writable(*map(Path, filter(None, reports)))
         yield
 
 

@@ -56,9 +56,8 @@ def prepare(
 
     from gsanet.prepare import PrepareOptions
     from gsanet.prepare import prepare_dataset as run
-    from gsanet.utils.files import check_writable, write_text
+    from gsanet.utils.files import write_text
 
-    check_writable(json)
     options: dict[str, Any] = {"resolution": resolution, "name": label}
     with frame_progress(name) as progress:
         report = run(

@@ -65,6 +65,7 @@ def segment(
         typer.Option("--each/--no-each", show_default="photographs: each, frames: one clip", rich_help_panel=FRAMES),
     ] = None,
     model: opt.Model = "lite",
+    matting: opt.Matting = None,
     *,
     time_range: Any,
     image_settings: dict[str, Any],
@@ -105,6 +106,8 @@ def segment(
 
     if resume and overwrite:
         raise GsanetError("--resume and --overwrite exclude each other")
+    if matting and batch_run.address:
+        raise GsanetError("--matting does not reach the machines of a cluster: set GSANET_MATTING on each of them")
     search = find_clips(clips, each=each, results=Path(out) if resume else None)
     clip_specs = [replace(clip, keep_location=keep_location, **image_settings) for clip in search.clips]
     if not clip_specs:
@@ -203,6 +206,7 @@ def correct(
     clip: Annotated[str | None, typer.Option(metavar="CLIP", show_default="where it was")] = None,
     background: Annotated[str | None, typer.Option(metavar="WHAT", show_default="where it was")] = None,
     frames: Annotated[str | None, typer.Option(metavar="NAME,...", show_default="all edited masks")] = None,
+    matting: opt.Matting = None,
     *,
     arguments: dict[str, Any],
 ) -> None:

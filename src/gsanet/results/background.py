@@ -124,26 +124,20 @@ def open_background(text: str, pixel_aspect: Fraction = Fraction(1)) -> Backgrou
         with suppress(ValueError):  # not a color, perhaps a URL
             rgb = parse_color(text)
             return lambda result, alpha: np.full(result.image.shape, rgb, np.uint8)
-    clip = open_clip(text)
+    try:
+        clip = open_clip(text)
+    except GsanetError as error:
+        choices = "a color (green, #00ff00), an image, a video, blur, grayscale or transparent"
+        raise GsanetError(f"a background is {choices}; of {text!r}: {error}") from None
     if clip.live:
         raise GsanetError(f"a background cannot be a live source such as {text}: save it to a file first")
     return _RepeatedClip(clip, pixel_aspect)
 
 
 def check_background(background: str | os.PathLike[str] | None) -> str:
-    """The text of a background, the default one if None. It is checked before the clip is segmented.
-
-    Raises:
-        GsanetError: it is not a background.
-    """
+    """The text of a background, the default one if None. Raises the errors of :func:`open_background`."""
     text = DEFAULT_BACKGROUND if background is None else str(background)
-    try:
-        open_background(text)
-    except GsanetError as error:
-        raise GsanetError(
-            "a background is a color (green, #00ff00), an image, a video, blur, grayscale or transparent; of "
-            f"{text!r}: {error}"
-        ) from None
+    open_background(text)
     return text
 
 

@@ -18,7 +18,7 @@ from gsanet.results.jobs import input_files
 from gsanet.results.render import FrameRenderer
 from gsanet.results.writer import VIDEOS
 from gsanet.segment.object_choice import prompt_text
-from gsanet.segment.options import OptionChanges
+from gsanet.segment.options import OptionChanges, warn_no_effect
 from gsanet.segment.prompts.mask_sources import mask_files
 from gsanet.segment.result import FrameResult
 from gsanet.segment.segmenter import Segmenter
@@ -33,6 +33,7 @@ from gsanet.video.images.io import SUFFIXES, open_bytes
 from gsanet.video.inputs.clip_spec import ClipSpec
 from gsanet.video.inputs.file_kinds import VIDEOS as VIDEO_SUFFIXES
 from gsanet.video.open_clip import open_clip
+from gsanet.video.writers.formats import H264
 from gsanet.video.writers.output_file import CLIP_FORMATS, IMAGE_FORMATS, OutputFile, is_transparent
 
 Data = TypeVar("Data")
@@ -87,12 +88,17 @@ def segment_to_file(
     clip = open_clip(source, start=start, end=end, every=every)
     _check_length(clip, path)
     backdrop = open_background(chosen or DEFAULT_BACKGROUND, clip.pixel_aspect) if content == "composite" else None
+    if chosen and content != "composite":
+        warn_no_effect("--background", f"with --save {save}")
+    is_matte, size = content in ("masks", "matte"), H264.encoded_size(clip.width, clip.height)
+    if CLIP_FORMATS.get(path.suffix.lower()) is H264 and not is_matte and size != (clip.width, clip.height):
+        clip.add_warning(f"{path} has {size[0]}x{size[1]} pixels, as players of H.264 need: .webm keeps the size")
     segmenter = (segmenter or Segmenter.from_pretrained()).with_options(**changes)
     fps = source.fps if isinstance(source, ClipSpec) else None
     with protect_inputs(input_files([source], chosen, *mask_files(segmenter.options.masks))):
         check_not_input(path)
         make_folder(path.parent)
-        with OutputFile(path, clip, fps=fps) as output:
+        with OutputFile(path, clip, fps=fps, is_matte=is_matte) as output:
 
             def write(result: FrameResult) -> None:
                 output.write(getattr(FrameRenderer(result, backdrop), content), result.time)

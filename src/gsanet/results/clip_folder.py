@@ -85,34 +85,30 @@ def segment_clip(
     options = segmenter.options
     inputs = input_files([job.source], background, truth, options.flow, *mask_files(options.masks))
     started = time.perf_counter()
-    open_writer = partial(ClipWriter, clip=clip, background=background, truth=truth, fps=job.source.fps)
-
-    def segment() -> dict[str, Any]:
-        tracked: OptionChanges = {"object": ALL} if "ids" in save and options.choice is None else {}
-        slots = watch is not None or not NEED_SLOTS.isdisjoint(save)
-        images = watch is not None or not NO_IMAGE.issuperset(save)
-        results = segmenter.stream(clip, slots=slots, images=images, **tracked)
-        with atomic_folder(job.folder) as folder:
-            with open_writer(folder, kinds=save) as writer:
-                write_results(results, clip, writer.add, progress, watch)
-            summary = _summary(segmenter, clip, job, save, writer.summary, time.perf_counter() - started) | settings
-            copy_user_files(job.folder, folder)
-            write_summary(folder, summary)
-        return summary
-
-    def add_outputs() -> dict[str, Any]:
-        with atomic_folder(job.folder) as folder:
-            with open_writer(folder, kinds=job.added_outputs) as writer:
-                write_results(read_results(clip, job.folder, options.threshold), clip, writer.add, progress, watch)
-                copy_tree(job.folder, folder)
-            summary = _extended_summary(clip, job, writer.summary, settings)
-            write_summary(folder, summary)
-        return summary | {"seconds": round(time.perf_counter() - started, 3)}  # the file keeps those of the first run
-
     with protect_inputs(inputs), nullcontext() if already_locked else lock_folders([job.folder]):
         if progress is not None:
             progress(0, clip.length)
-        return add_outputs() if job.added_outputs else segment()
+        if job.added_outputs:
+            results = read_results(clip, job.folder, options.threshold)
+        else:
+            tracked: OptionChanges = {"object": ALL} if "ids" in save and options.choice is None else {}
+            slots = watch is not None or not NEED_SLOTS.isdisjoint(save)
+            images = watch is not None or not NO_IMAGE.issuperset(save)
+            results = segmenter.stream(clip, slots=slots, images=images, **tracked)
+        with atomic_folder(job.folder) as folder:
+            kinds = job.added_outputs or save
+            with ClipWriter(folder, clip, kinds, background=background, truth=truth, fps=job.source.fps) as writer:
+                write_results(results, clip, writer.add, progress, watch)
+                if job.added_outputs:
+                    copy_tree(job.folder, folder)
+            copy_user_files(job.folder, folder)
+            seconds = time.perf_counter() - started
+            if job.added_outputs:  # the file keeps the seconds of the first run
+                summary = _extended_summary(clip, job, writer.summary, settings)
+            else:
+                summary = _summary(segmenter, clip, job, save, writer.summary, seconds) | settings
+            write_summary(folder, summary)
+    return summary | {"seconds": round(seconds, 3)}
 
 
 def write_summary(folder: Path, summary: Mapping[str, Any]) -> None:
@@ -213,8 +209,8 @@ def _extended_summary(clip: Clip, job: ClipJob, frames: ClipSummary, settings: M
     from_masks = {*previous["saved"]} - {"masks", "frames", "flow", "slots"}
     if from_masks and previous.get("mask_hashes", hashes) != hashes:
         clip.add_warning(f"its masks were edited: `gsanet correct {job.folder}` updates its other outputs, too")
-    background = {key: value for key, value in settings.items() if key.startswith("background")}
-    return {**previous, **background, "saved": sorted({*previous["saved"], *job.added_outputs})}
+    added = {key: value for key, value in settings.items() if key.startswith(("background", "matting"))}
+    return {**previous, **added, "saved": sorted({*previous["saved"], *job.added_outputs})}
 
 
 def _summary(

@@ -19,7 +19,9 @@ from gsanet.results.background import DEFAULT_BACKGROUND, background_hash
 from gsanet.results.folders import unique_folder_names
 from gsanet.results.ground_truth import PANELS, find_ground_truth
 from gsanet.results.stored_masks import missing_sources
+from gsanet.results.writer import CUTOUTS
 from gsanet.runtime.onnx.metadata import clicks_file
+from gsanet.segment.matting.network import NONE, PACKAGED, matting_name, open_matting
 from gsanet.segment.motion.flow_source import flow_files
 from gsanet.segment.prompts.mask_sources import hash_masks
 from gsanet.utils.config import diff_settings
@@ -159,6 +161,7 @@ def skip_finished(
         # Early summaries describe whole clips and have no hashes.
         default_hashes = {key: settings.get(key) for key in ("weights", "flow_hash", "background_hash")}
         stored = {"part": TimeRange().to_dict(), **default_hashes, **job.previous_summary}
+        stored.setdefault("matting", PACKAGED if CUTOUTS & {*stored.get("saved", ())} else settings.get("matting"))
         missing = set(save) - set(stored.get("saved", ()))
         has_moved = stored["background_hash"] and stored["background_hash"] == settings.get("background_hash")
         if "composite" in missing or has_moved:  # existing results have no other background
@@ -227,6 +230,9 @@ def result_settings(
     settings = {**mask_settings(segmenter, job.source), "part": job.time_range.to_dict()}
     if "composite" in save:
         settings |= background_hash(background)
+    if not CUTOUTS.isdisjoint(save):
+        open_matting(name := matting_name())  # a wrong file fails before the clip is segmented
+        settings["matting"] = name if name in (PACKAGED, NONE) else hash_files([Path(name)])
     if not PANELS.isdisjoint(save):
         files = [] if truth is None else [*find_ground_truth(Path(truth), job.source.name).values()]
         settings["truth_hash"] = hash_files(files) if files else None

@@ -16,8 +16,8 @@ from gsanet.utils.types import ProbMap
 from gsanet.video.clip import Frame
 from gsanet.video.images.io import Mask, open_image, read_rgb
 
-_FROM_MASKS = frozenset(("masks", "overlay", "cutout", "matte", "alpha", "prores", "composite", "rle", "frames"))
-"""Outputs that need only masks and images."""
+_FROM_NETWORK = frozenset(("probability", "ids", "flow", "slots", "panel", "panel_video"))
+"""Outputs that need more than masks and images."""
 
 FROM_OBJECTS = frozenset(("coco", "cvat", "yolo"))
 """Outputs that also need the IDs of tracked objects."""
@@ -36,7 +36,7 @@ def missing_sources(outputs: Collection[str], folder: Path, summary: Mapping[str
     for output in outputs:
         if output in FROM_OBJECTS and tracked and not (folder / "ids").is_dir():
             reasons[output] = "needs ids"
-        elif output not in _FROM_MASKS | FROM_OBJECTS:
+        elif output in _FROM_NETWORK:
             reasons[output] = "needs the network"
     return reasons
 

@@ -11,6 +11,7 @@ from functools import partial
 from pathlib import Path, PurePath
 from typing import Any, NamedTuple
 
+import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.results.annotations import RECORDS, yolo_name
@@ -26,6 +27,7 @@ from gsanet.utils.files import make_folder
 from gsanet.video.clip import Clip
 from gsanet.video.images.io import SUFFIXES, write_ids, write_image, write_mask
 from gsanet.video.open_clip import may_be_image
+from gsanet.video.writers.exr import write_exr
 from gsanet.video.writers.metadata import photo_metadata
 from gsanet.video.writers.output_file import OutputFile
 
@@ -33,6 +35,7 @@ IMAGES: dict[str, Callable[[FrameRenderer], Mapping[str, NDArray[Any]]]] = {
     "masks": lambda frame: {"masks": frame.result.mask},
     "cutout": lambda frame: {"cutout": frame.cutout},
     "matte": lambda frame: {"matte": frame.result.matte},
+    "exr": lambda frame: {"exr": np.dstack((frame.cutout[..., :3], frame.result.matte))},
     "panel": lambda frame: {"panel": frame.panel},
     "slots": lambda frame: {f"slots/{name}": to_uint8_gray(values) for name, values in frame.result.slots.items()},
     "flow": lambda frame: {"flow": frame.result.flow},
@@ -40,9 +43,6 @@ IMAGES: dict[str, Callable[[FrameRenderer], Mapping[str, NDArray[Any]]]] = {
     "ids": lambda frame: {"ids": frame.ids},
 }
 """Outputs that are images: name -> folder -> image of a frame. Each file has the name of its frame."""
-
-_WRITERS: dict[str, Callable[[Path, Any], None]] = {"masks": write_mask, "ids": write_ids}
-"""Functions that write the images of these outputs. :func:`write_image` writes the others."""
 
 
 class VideoOutput(NamedTuple):
@@ -52,8 +52,6 @@ class VideoOutput(NamedTuple):
     """Attribute of a :class:`FrameRenderer`."""
     suffix: str = ".mp4"
     """Format (:data:`gsanet.video.writers.output_file.CLIP_FORMATS`)."""
-    keep_aspect: bool = True
-    """Whether frames have the size and the pixel aspect ratio of the clip."""
 
 
 VIDEOS: dict[str, VideoOutput] = {
@@ -61,7 +59,7 @@ VIDEOS: dict[str, VideoOutput] = {
     "alpha": VideoOutput("cutout", ".webm"),
     "prores": VideoOutput("cutout", ".mov"),
     "composite": VideoOutput("composite"),
-    "panel_video": VideoOutput("panel", keep_aspect=False),
+    "panel_video": VideoOutput("panel"),
 }
 """Outputs that are videos. A composite without a background is like ``alpha``. Outputs of a photo are images, such as
 ``overlay.png``."""
@@ -71,6 +69,9 @@ KINDS = (*VIDEOS, *IMAGES, *RECORDS)
 
 NEED_SLOTS = PANELS | {"slots"}
 
+CUTOUTS = frozenset({"cutout", "matte", "exr", "alpha", "prores", "composite"})
+"""Outputs that need matting."""
+
 NO_IMAGE = frozenset({"masks", "probability", "slots", "flow", "ids", "rle", "coco", "cvat", "yolo"})
 """Outputs that need no image of the frame. Without images, less memory is needed."""
 
@@ -78,7 +79,7 @@ DEFAULT = ("masks", "overlay")
 
 _OUTPUT = re.compile(
     rf"({'|'.join((*VIDEOS, *RECORDS, 'summary'))})\.(png|mp4|webm|mov|jsonl?)"
-    rf"|({'|'.join(IMAGES)}|slots/[^/]+)/[^/]+\.png"
+    rf"|({'|'.join(IMAGES)}|slots/[^/]+)/[^/]+\.png|exr/[^/]+\.exr"
     rf"|(frames|yolo/images/train)/[^/]+(?i:{'|'.join(map(re.escape, SUFFIXES))})"
     r"|yolo/(data\.yaml|(train|val|labels/train/[^/]+)\.txt)"
 )
@@ -153,14 +154,16 @@ class ClipWriter:
         self._unfinished = ExitStack()
         self._videos: list[tuple[str, OutputFile]] = []
         is_photo = clip.length == 1 and clip.path is not None and clip.path.is_file() and may_be_image(clip.path)
-        self._exif = photo_metadata(clip) if is_photo else b""
+        self._write_image = partial(write_image, exif=photo_metadata(clip) if is_photo else b"")
+        self._writers: dict[str, Callable[[Path, Any], None]] = {"masks": write_mask, "ids": write_ids}
+        self._writers["exr"] = partial(write_exr, pixel_aspect=clip.pixel_aspect)
         for kind in kinds:
             if kind in VIDEOS:
-                content, suffix, keep_aspect = VIDEOS[kind]
+                content, suffix = VIDEOS[kind]
                 if kind == "composite" and self._background is None:
                     suffix = ".webm"
                 path = folder / f"{kind}{'.png' if is_photo else suffix}"
-                file = OutputFile(path, clip, fps=fps, keep_aspect=keep_aspect)
+                file = OutputFile(path, clip, fps=fps, keep_aspect=content != "panel")
                 self._videos.append((content, self._unfinished.enter_context(file)))
         self._records = [RECORDS[kind](folder, clip.files) for kind in kinds if kind in RECORDS]
 
@@ -174,8 +177,8 @@ class ClipWriter:
         for images_of in self._images:
             for folder, image in images_of(frame).items():
                 make_folder(self.folder / folder)
-                write = _WRITERS.get(folder, partial(write_image, exif=self._exif))
-                write(self.folder / folder / f"{result.name}.png", image)
+                write = self._writers.get(folder, self._write_image)
+                write(self.folder / folder / f"{result.name}.{'exr' if folder == 'exr' else 'png'}", image)
         for content, file in self._videos:
             file.write(getattr(frame, content), result.time)
         for record in self._records:

@@ -130,3 +130,32 @@ def test_content_that_a_format_cannot_hold(name, save, background, message):
 def test_existing_folder_with_a_video_suffix_is_a_folder(tmp_path):
     (tmp_path / "old.mp4").mkdir()
     assert not is_output_file(tmp_path / "old.mp4") and not is_output_file("out.v2") and is_output_file("new.MP4")
+
+
+@pytest.fixture
+def odd_clip(tiny_frames, tmp_path):
+    """Two frames of 95x63."""
+    (tmp_path / "odd").mkdir()
+    for index in range(2):
+        Image.fromarray(tiny_frames[index, :63, :95]).save(tmp_path / "odd" / f"{index}.png")
+    return tmp_path / "odd"
+
+
+@pytest.mark.parametrize("save", ["matte", "masks"])
+@pytest.mark.parametrize("name", ["a.mp4", "a.webm", "a.mov"])
+def test_matte_has_the_odd_size_of_its_clip(segmenter, odd_clip, tmp_path, caplog, name, save):
+    frame, _ = open_clip(segment_to_file(odd_clip, tmp_path / name, segmenter=segmenter, save=save))
+    assert frame.image.shape == (63, 95, 3) and not caplog.records
+    assert frame.image.min() < 5 and frame.image.max() > 250
+
+
+def test_another_size_is_named(segmenter, odd_clip, tmp_path, caplog):
+    assert open_clip(segment_to_file(odd_clip, tmp_path / "a.mp4", segmenter=segmenter, background="red")).width == 96
+    assert "a.mp4 has 96x64 pixels" in caplog.text and ".webm keeps the size" in caplog.text
+
+
+@pytest.mark.parametrize("background", ["blurr", "none", "blur:20"])
+def test_a_mistyped_background_lists_the_choices(segmenter, short_clip, tmp_path, background):
+    with pytest.raises(GsanetError, match=f"is a color .* blur, grayscale or transparent; of '{background}'"):
+        segment_to_file(short_clip, tmp_path / "a.mp4", segmenter=segmenter, background=background)
+    assert not list(tmp_path.iterdir())

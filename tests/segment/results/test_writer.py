@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import json
 import os
+import struct
 import sys
+import zlib
 from fractions import Fraction
 from pathlib import Path
 
@@ -13,7 +15,7 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from gsanet.results.writer import ClipWriter
+from gsanet.results.writer import ClipWriter, is_output
 from gsanet.segment import FrameResult
 from gsanet.utils.errors import GsanetError
 from gsanet.video import ArrayClip, VideoFile, VideoWriter
@@ -138,3 +140,37 @@ def test_failed_clip_leaves_no_annotations(tmp_path, short_clip):
     with pytest.raises(RuntimeError), ClipWriter(tmp_path, clip, ("coco", "yolo", "alpha")):
         raise RuntimeError
     assert not (tmp_path / "coco.json").exists()
+
+
+def read_exr(file):
+    """Attributes and RGBA (H,W,4) of an OpenEXR file with half floats and one ZIP block for each row."""
+    data, position, header = file.read_bytes(), 8, {}
+    while data[position]:
+        name, kind, rest = data[position:].split(b"\0", 2)
+        (size,) = struct.unpack_from("<I", rest)
+        header[name.decode()] = rest[4 : 4 + size]
+        position += len(name) + len(kind) + 6 + size
+    width, height = np.frombuffer(header["dataWindow"], "<i4")[2:] + 1
+    rows = []
+    for offset in struct.unpack_from(f"<{height}Q", data, position + 1):
+        row = data[offset + 8 :][: struct.unpack_from("<I", data, offset + 4)[0]]
+        if len(row) < 8 * width:  # differences of the low bytes, then of the high ones
+            values = np.cumsum(np.frombuffer(zlib.decompress(row), np.uint8).astype(int) - 128) + 128
+            row = values.astype(np.uint8).reshape(2, -1).T.tobytes()
+        rows.append(np.frombuffer(row, "<f2").reshape(4, width)[::-1].T)  # the channels are A, B, G, R
+    return header, np.stack(rows)
+
+
+def test_exr_is_premultiplied_and_linear_with_the_names_of_the_source(tmp_path):
+    (tmp_path / "shot").mkdir()
+    for number in (1001, 1002, 1003):
+        Image.new("RGB", (63, 47), (255, 188, 10)).save(tmp_path / "shot" / f"plate.{number}.png")
+    clip = open_clip(tmp_path / "shot", start=0.04)
+    clip.pixel_aspect = Fraction(2)
+    save(clip, tmp_path / "out", ("exr", "matte"))
+    assert sorted(file.name for file in (tmp_path / "out" / "exr").iterdir()) == ["plate.1002.exr", "plate.1003.exr"]
+    assert is_output(Path("exr/plate.1002.exr"))
+    header, rgba = read_exr(tmp_path / "out" / "exr" / "plate.1002.exr")
+    alpha = np.asarray(Image.open(tmp_path / "out" / "matte" / "plate.1002.png")) / 65535
+    assert ((alpha > 0.1) & (alpha < 0.9)).any() and struct.unpack("<f", header["pixelAspectRatio"]) == (2,)
+    np.testing.assert_allclose(rgba, alpha[..., None] * (1, 0.5029, 0.003035, 1), rtol=2e-3, atol=1e-4)

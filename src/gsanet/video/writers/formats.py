@@ -55,6 +55,10 @@ class VideoFormat:
     largest: int = 65_535
     """Maximum width and height in pixels. Larger frames, such as panoramas, are scaled down."""
 
+    def encoded_size(self, width: int, height: int) -> tuple[int, int]:
+        """Width and height of frames of this size after padding."""
+        return max(self.smallest, width + self.even * width % 2), max(self.smallest, height + self.even * height % 2)
+
     def options_for(self, pixels: int) -> dict[str, str]:
         """Options of the first encoder for frames with this number of pixels."""
         large = self.large_options if pixels > LARGE else {}

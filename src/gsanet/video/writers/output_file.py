@@ -1,5 +1,6 @@
 """Writes one file from the frames of a clip, in the format of its suffix."""
 
+from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 
@@ -63,11 +64,13 @@ class OutputFile:
         path: its suffix is in :data:`CLIP_FORMATS`, or in :data:`IMAGE_FORMATS` for one frame.
         fps: constant frame rate: frames are repeated or dropped. If None, they keep their times.
         keep_aspect: whether the images have the pixel aspect ratio of the clip. Otherwise their pixels are square.
+        is_matte: whether the file must have the size of the clip. H.264 of an odd size has 4:4:4 chroma then.
     """
 
-    def __init__(self, path: Path, clip: Clip, *, fps: Fraction | None = None, keep_aspect: bool = True) -> None:
-        self.path = path
-        self._clip = clip
+    def __init__(
+        self, path: Path, clip: Clip, *, fps: Fraction | None = None, keep_aspect: bool = True, is_matte: bool = False
+    ) -> None:
+        self.path, self._clip, self._is_matte = path, clip, is_matte
         self._fps = None if clip.files else fps  # image sequences have a constant rate
         self._pixel_aspect = clip.pixel_aspect if keep_aspect else Fraction(1)
         self._writer: FrameWriter | None = None
@@ -109,6 +112,8 @@ class OutputFile:
         format = CLIP_FORMATS[suffix]
         if not isinstance(format, VideoFormat):
             return format(self.path, fps, self._pixel_aspect)
+        if format.even and self._is_matte and format.encoded_size(clip.width, clip.height) != (clip.width, clip.height):
+            format = replace(format, pixels="yuv444p", even=False, smallest=1)
         has_sound = clip.path is not None and clip.path.is_file()
         return VideoWriter(
             self.path,

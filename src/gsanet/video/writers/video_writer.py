@@ -86,7 +86,7 @@ class VideoWriter(FrameWriter):
         if (width, height) != self._size:
             raise GsanetError(f"{self.path}: cannot write a frame of {width}x{height} after {self._size}")
         assert self._container is not None and self._stream is not None
-        pad_bottom, pad_right = self._stream.height - height, self._stream.width - width
+        pad_bottom, pad_right = self._stream.codec_context.height - height, self._stream.codec_context.width - width
         if pad_bottom or pad_right:
             image = cv2.copyMakeBorder(image, 0, pad_bottom, 0, pad_right, cv2.BORDER_REPLICATE)
         frame = rgb_to_yuv(self._converter, image, self._format.pixels, default_matrix(width, height))
@@ -163,10 +163,8 @@ class VideoWriter(FrameWriter):
             encoder, rate=self.fps.limit_denominator(1001), options=options if encoder == format.encoders[0] else {}
         )
         assert isinstance(stream, VideoStream)
-        step = 2 if format.even else 1
-        stream.width = max(format.smallest, width + width % step)
-        stream.height = max(format.smallest, height + height % step)
-        stream.pix_fmt = format.pixels
+        stream.codec_context.width, stream.codec_context.height = format.encoded_size(width, height)
+        stream.codec_context.pix_fmt = format.pixels
         stream.time_base = stream.codec_context.time_base = Fraction(1, self._ticks)
         stream.codec_context.sample_aspect_ratio = self._pixel_aspect
         tag_stream(stream.codec_context, default_matrix(width, height))
@@ -177,5 +175,6 @@ class VideoWriter(FrameWriter):
         self._stream = stream
         self._sound = [] if sound is None else attach_sound(sound, self._container, format.sound, encoded=encoded)
         self._container.metadata.update(self._metadata.tags)
-        self._container.set_chapters(self._metadata.chapters)
+        if self._metadata.chapters:
+            self._container.set_chapters(self._metadata.chapters)
         self._container.start_encoding()
