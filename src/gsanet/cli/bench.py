@@ -7,10 +7,10 @@ from typing import Annotated, Any
 import typer
 
 from gsanet.cli import options as opt
-from gsanet.cli.app import app, command
+from gsanet.cli.app import add_options, app, command, parameters_of
 from gsanet.cli.choices import SAVES, STAGES, choice
 from gsanet.cli.help import Group, examples
-from gsanet.cli.train import Config, Data, Set, loading_progress, read_recipe
+from gsanet.cli.train import loading_progress, read_recipe
 from gsanet.segment.options import DEFAULT_QUALITY
 from gsanet.utils.files import write_text
 
@@ -88,14 +88,14 @@ def segmenting(
 
 
 @command("gsanet bench loader --config lite --data DATA --seconds 5", within=bench)
+@add_options("recipe", read_recipe, parameters_of(read_recipe)[:3])  # without those of the machine
 def loader(
-    config: Config = None,
-    data: Data = None,
     stage: Annotated[str, choice("--stage", STAGES)] = "train",
     cache: Annotated[Path, typer.Option(metavar="FOLDER")] = Path("runs/cache"),
-    changes: Set = None,
     seconds: Annotated[float, typer.Option(min=1, metavar="X")] = 10.0,
     out: Json = None,
+    *,
+    recipe: Any,
 ) -> None:
     """Measure how fast training data is read, as a whole and by step.
 
@@ -108,7 +108,6 @@ def loader(
 
     from gsanet.training.loader_profile import profile_loader
 
-    recipe = read_recipe(config, data, changes)
     profile = profile_loader(recipe, stage, cache, seconds=seconds, progress=loading_progress(False))
     if out is not None:
         write_text(out, json.dumps(asdict(profile), indent=1) + "\n")

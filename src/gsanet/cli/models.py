@@ -35,31 +35,25 @@ def info() -> None:
 
     import torch
 
+    from gsanet.evaluation.table import align_columns
     from gsanet.model import VARIANTS
     from gsanet.runtime.cost import model_cost
 
     devices = [f"cpu ({torch.get_num_threads()} threads)"]
     devices += [torch.cuda.get_device_name(i) for i in range(torch.cuda.device_count())]
     typer.echo(f"devices: {', '.join(devices)}\n")
-    row = "{:<10} {:<22} {:>9} {:>12} {:>13} {:>16} {:>11}"
-    typer.echo(row.format("model", "backbone", "input", "parameters", "GFLOPs/frame", "references", "weights").rstrip())
+    rows = [("model", "backbone", "input", "parameters", "GFLOPs/frame", "references", "weights")]
     for name, config in VARIANTS.items():
         try:
             cost = model_cost(config)
         except (GsanetError, ImportError) as error:
-            typer.echo(f"{name:<10} {config.backbone:<22} not available here: {error}")
+            typer.echo(f"{name} ({config.backbone}) is not available here: {error}")
             continue
-        typer.echo(
-            row.format(
-                name,
-                config.backbone,
-                f"{cost.width}x{cost.height}",
-                f"{cost.parameters / 1e6:.1f} M",
-                f"{cost.flops_per_frame(CLIP) / 1e9:.1f}",
-                f"{config.references} x {cost.reference_flops / config.references / 1e9:.1f}",
-                f"{cost.weight_bytes / 1e6:.0f} MB",
-            )
-        )
+        size = (f"{cost.width}x{cost.height}", f"{cost.parameters / 1e6:.1f} M")
+        references = f"{config.references} x {cost.reference_flops / config.references / 1e9:.1f}"
+        flops = (f"{cost.flops_per_frame(CLIP) / 1e9:.1f}", references)
+        rows.append((name, config.backbone, *size, *flops, f"{cost.weight_bytes / 1e6:.0f} MB"))
+    typer.echo(align_columns(rows))
     typer.echo(
         f"\nOne frame at a time, float32; a multiply-accumulate is 2 FLOPs. References are encoded once per video;\n"
         f"GFLOPs/frame includes their share in a video of {CLIP} frames."

@@ -181,9 +181,8 @@ def _mask_option(name: str, field: Any) -> inspect.Parameter:
     option.help = text + (option.help or "")
     option.hidden = name == "fovea"  # has no effect
     option.show_default = name not in _LISTS and _default_text(name, field.default)
-    option.rich_help_panel = (
-        RESULTS if name in ("object", "mask_start", *_LISTS) else MOTION if name.startswith("flow") else QUALITY
-    )
+    shows_object = name in ("object", "mask_start", *_LISTS)
+    option.rich_help_panel = RESULTS if shows_object else MOTION if name.startswith("flow") else QUALITY
     typed = list[str] if name in _LISTS else kind if kind in (int, float, bool) else str
     return inspect.Parameter(
         name, inspect.Parameter.POSITIONAL_OR_KEYWORD, default=None, annotation=Annotated[typed | None, option]

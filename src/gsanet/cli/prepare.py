@@ -5,7 +5,7 @@ from __future__ import annotations
 import shlex
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import TYPE_CHECKING, Annotated, Any, cast
 
 import typer
 
@@ -58,11 +58,9 @@ def prepare(
     from gsanet.prepare import prepare_dataset as run
     from gsanet.utils.files import write_text
 
-    options: dict[str, Any] = {"resolution": resolution, "name": label}
+    options = PrepareOptions(resolution=cast(Any, resolution), name=label)
     with frame_progress(name) as progress:
-        report = run(
-            name, source, root, choices=PrepareOptions(**options), dry_run=dry_run, jobs=jobs, progress=progress
-        )
+        report = run(name, source, root, choices=options, dry_run=dry_run, jobs=jobs, progress=progress)
     if json:
         write_text(json, dumps(report.to_dict(), indent=1) + "\n", parents=True)
     _print(report)

@@ -166,8 +166,6 @@ class BatchProgress:
         self._report = report
         self._all = self._bars.add_task("all clips", total=len(report.outcomes))
         self._bar_of: dict[int, TaskID] = {}
-        self._done_frames: dict[int, int] = {}
-        """Finished frames of each running clip."""
         self._started = self._last_line = time.monotonic()
 
     def __enter__(self) -> Self:
@@ -187,27 +185,25 @@ class BatchProgress:
             self._print(f"gsanet: {event.why}: retrying in {event.seconds:.0f} s", err=True)
         elif isinstance(event, ClipFinished):
             self._print(result_line(event.outcome), err=event.outcome.state == "failed")
-            self._done_frames.pop(number, None)
             self._bars.advance(self._all)
             if (bar := self._bar_of.pop(number, None)) is not None:
                 self._bars.remove_task(bar)
         else:
-            self._done_frames[number] = event.done
-            if number not in self._bar_of and len(self._bar_of) < _MAX_BARS:
+            if number not in self._bar_of:
                 self._bar_of[number] = self._bars.add_task(Path(self._report.outcomes[number].folder).name)
-            if number in self._bar_of:
-                self._bars.update(self._bar_of[number], completed=event.done, total=event.total)
+            visible = number in [*self._bar_of][:_MAX_BARS]
+            self._bars.update(self._bar_of[number], completed=event.done, total=event.total, visible=visible)
         now = time.monotonic()
         if self._bars.disable and now - self._last_line >= _LOG_INTERVAL:
             self._last_line = now
             typer.echo(self._line(now - self._started), err=True)
 
     def _line(self, seconds: float) -> str:
-        counts, total = self._report.counts(), len(self._report.outcomes)
-        finished, frames = total - counts["stopped"], self._report.frames + sum(self._done_frames.values())
+        counts, total, running = self._report.counts(), len(self._report.outcomes), self._bars.tasks[1:]
+        finished, frames = total - counts["stopped"], self._report.frames + sum(task.completed for task in running)
         text = f"{finished} of {total} clips"
         text += f", {counts['failed']} failed" if counts["failed"] else ""
-        text += f", {len(self._done_frames)} running, {frames / seconds:.1f} frames per second"
+        text += f", {len(running)} running, {frames / seconds:.1f} frames per second"
         return text + (f", about {_clock(seconds / finished * (total - finished))} left" if finished else "")
 
     def _print(self, text: str, err: bool) -> None:

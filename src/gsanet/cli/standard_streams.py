@@ -2,8 +2,7 @@
 
 import os
 import sys
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from io import TextIOWrapper
 from typing import Any, cast
 
@@ -21,19 +20,16 @@ class SafeStream:
 
     def write(self, text: str) -> int:
         """Writes *text*, and returns its length."""
-        with self._discard_after_error():
-            self._stream.write(text)
+        self._attempt(self._stream.write, text)
         return len(text)
 
     def flush(self) -> None:
         """Writes the buffered text."""
-        with self._discard_after_error():
-            self._stream.flush()
+        self._attempt(self._stream.flush)
 
-    @contextmanager
-    def _discard_after_error(self) -> Iterator[None]:
+    def _attempt(self, function: Callable[..., object], *arguments: str) -> None:
         try:
-            yield
+            function(*arguments)
         except OSError as error:
             self.error = error
             # Text that is still in the buffer must go somewhere, or it fails again when Python exits.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import ExitStack, closing, nullcontext
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import Annotated, Any
 
 import typer
 
@@ -17,40 +17,16 @@ from gsanet.utils.errors import GsanetError, Interrupted
 from gsanet.utils.input_files import check_not_input
 from gsanet.utils.startup import stop_signal
 
-if TYPE_CHECKING:
-    # At run time, this import would load PyTorch and delay the start of every command by seconds.
-    from gsanet.training.config import TrainingConfig
-
-Config = Annotated[
-    str | None,
-    typer.Option(
-        help="The recipe: a TOML file with the settings of the training, or the name of a packaged one (see `gsanet "
-        "recipes`).",
-        metavar="RECIPE",
-        show_default="default settings",
-    ),
-]
-Data = Annotated[
-    Path | None,
-    typer.Option(
-        help="Folder with the datasets, from `gsanet prepare`.",
-        metavar="FOLDER",
-        show_default="the recipe's, else data",
-    ),
-]
 Out = Annotated[
     Path, typer.Option("--out", "-o", help="Folder of the run. An existing run is resumed.", metavar="FOLDER")
 ]
-Set = Annotated[
-    list[str] | None,
-    typer.Option("--set", help="Change one setting of the recipe. May be given several times.", metavar="NAME=VALUE"),
-]
+Quiet = Annotated[bool, typer.Option("--quiet", help="Print only the path of the weights, at the end.")]
 
 
-def _stage_arguments(
-    config: Config = None,
-    data: Data = None,
-    changes: Set = None,
+def read_recipe(
+    config: Annotated[str | None, typer.Option(metavar="RECIPE", show_default="default settings")] = None,
+    data: Annotated[Path | None, typer.Option(metavar="FOLDER", show_default="the recipe's, else data")] = None,
+    changes: Annotated[list[str] | None, typer.Option("--set", metavar="NAME=VALUE")] = None,
     devices: Annotated[
         str | None, typer.Option(metavar="N|A,B,...", show_default="the recipe's, else 1", rich_help_panel=MACHINE)
     ] = None,
@@ -60,32 +36,37 @@ def _stage_arguments(
     accelerator: Annotated[
         str | None, choice("--accelerator", ACCELERATORS, default="the recipe's, else auto", panel=MACHINE)
     ] = None,
-    quiet: Annotated[bool, typer.Option("--quiet")] = False,
-) -> dict[str, Any]:
-    """Arguments of a training stage from the options that all stages share.
+) -> Any:
+    """Loads a :class:`~gsanet.training.config.TrainingConfig`, and applies the other options to it.
 
     Args:
+        config: The recipe: a TOML file with the settings of the training, or the name of a packaged one (see `gsanet
+            recipes`).
+        data: Folder with the datasets, from `gsanet prepare`.
+        changes: Change one setting of the recipe. May be given several times.
         devices: Number of GPUs of this machine (2), or which ones (0, cuda:1 or 0,1). On a CPU, number of processes.
         nodes: Number of machines that train together.
         accelerator: Where to compute.
-        quiet: Print only the path of the weights, at the end.
     """
-    recipe = read_recipe(config, data, changes, devices=devices, nodes=nodes, accelerator=accelerator)
-    return {"recipe": recipe, "quiet": quiet, "progress": loading_progress(quiet)}
+    from gsanet.training.config import load_config
+
+    options = {"devices": devices, "nodes": nodes, "accelerator": accelerator, "data": data and str(data)}
+    return load_config(config, changes or [], {name: value for name, value in options.items() if value is not None})
 
 
 @command(
     "gsanet pretrain --config lite --data DATA -o runs/images",
     "gsanet pretrain --config lite --data DATA --set pretrain.steps=100",
 )
-@add_options("shared", _stage_arguments)
+@add_options("recipe", read_recipe)
 def pretrain(
     out: Out = Path("runs/pretrain"),
     pretrained: Annotated[
         Path | None, typer.Option(metavar="FILE", show_default="an encoder trained on ImageNet")
     ] = None,
+    quiet: Quiet = False,
     *,
-    shared: dict[str, Any],
+    recipe: Any,
 ) -> None:
     """First stage of training: find objects in single images.
 
@@ -97,21 +78,22 @@ def pretrain(
     """
     from gsanet.training.pretrain import pretrain as run
 
-    _run_stage(run, out, pretrained=pretrained, **shared)
+    _run_stage(run, out, quiet, pretrained=pretrained, recipe=recipe)
 
 
 @command(
     "gsanet train --config lite --data DATA -o runs/mine --pretrained runs/images/best.safetensors",
     "gsanet train --config lite-finetune --data DATA -o runs/more --pretrained lite",
 )
-@add_options("shared", _stage_arguments)
+@add_options("recipe", read_recipe)
 def train(
     out: Out = Path("runs/train"),
     pretrained: Annotated[
         str | None, typer.Option(metavar="MODEL", show_default="an encoder trained on ImageNet")
     ] = None,
+    quiet: Quiet = False,
     *,
-    shared: dict[str, Any],
+    recipe: Any,
 ) -> None:
     """Second stage of training: follow objects in videos.
 
@@ -126,7 +108,7 @@ def train(
     from gsanet.weights.packaged import find_weights
 
     with find_weights(pretrained) if pretrained else nullcontext() as file:
-        _run_stage(run, out, pretrained=file, **shared)
+        _run_stage(run, out, quiet, pretrained=file, recipe=recipe)
 
 
 @command(
@@ -134,15 +116,16 @@ def train(
     "gsanet export runs/refiner/best.safetensors -o exported",
     "gsanet segment holiday.mp4 -o out --refine exported/best.onnx",
 )
-@add_options("shared", _stage_arguments)
+@add_options("recipe", read_recipe)
 def refiner(
     image_model: Annotated[Path, typer.Option(metavar="FILE")],
     out: Out = Path("runs/refiner"),
     pretrained: Annotated[
         Path | None, typer.Option(metavar="FILE", show_default="an encoder trained by DINOv2")
     ] = None,
+    quiet: Quiet = False,
     *,
-    shared: dict[str, Any],
+    recipe: Any,
 ) -> None:
     """Third stage of training: correct masks, for --refine.
 
@@ -155,20 +138,10 @@ def refiner(
     """
     from gsanet.training.refine_stage import train_refiner as run
 
-    _run_stage(run, out, image_model=image_model, pretrained=pretrained, **shared)
+    _run_stage(run, out, quiet, image_model=image_model, pretrained=pretrained, recipe=recipe)
 
 
-def read_recipe(
-    config: str | None, data: Path | None, changes: list[str] | None, **machine: str | int | None
-) -> TrainingConfig:
-    """Loads a recipe and applies the options of the command line for settings, data and *machine*."""
-    from gsanet.training.config import load_config
-
-    options = {**machine, "data": str(data) if data else None}
-    return load_config(config, changes or [], {name: value for name, value in options.items() if value is not None})
-
-
-def _run_stage(run: Callable[..., Path], out: Path, **arguments: Any) -> None:
+def _run_stage(run: Callable[..., Path], out: Path, quiet: bool, **arguments: Any) -> None:
     """Runs a training stage, and prints the path of the weights. Of several processes, only the first prints.
 
     Raises:
@@ -181,7 +154,7 @@ def _run_stage(run: Callable[..., Path], out: Path, **arguments: Any) -> None:
     for name in ("best.safetensors", "last.safetensors"):
         check_not_input(out / name)
     try:
-        weights = run(out=out, **arguments)
+        weights = run(out=out, quiet=quiet, progress=loading_progress(quiet), **arguments)
     except Interrupted:
         if is_first():
             raise
@@ -289,7 +262,7 @@ def adapt(
     refine: Annotated[
         Path | None, typer.Option(exists=True, dir_okay=False, metavar="FILE", show_default=False)
     ] = None,
-    quiet: Annotated[bool, typer.Option("--quiet")] = False,
+    quiet: Quiet = False,
 ) -> None:
     """Adapt a model to your clips, without ground truth.
 
@@ -300,7 +273,6 @@ def adapt(
         clips: Videos of one kind, folders of them, or patterns (*.mp4).
         steps: Training steps. Each takes about 8 seconds on one CPU core.
         refine: Refine the masks first with this network, an ONNX file as for `gsanet segment --refine`.
-        quiet: Print only the path of the weights, at the end.
     """
     import torch
 

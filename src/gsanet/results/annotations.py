@@ -136,8 +136,7 @@ class CocoWriter(AnnotationWriter):
                 file.write(f', "{kind}": [')
                 if entries.exists():
                     with entries.open(encoding="utf-8") as lines:
-                        for i, line in enumerate(lines):
-                            file.write((",\n" if i else "\n") + line.rstrip("\n"))
+                        file.writelines((",\n" if i else "\n") + line.rstrip("\n") for i, line in enumerate(lines))
                     entries.unlink()
                 file.write("]")
             file.write("}\n")

@@ -8,7 +8,6 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 import numpy as np
-from numpy.typing import NDArray
 from PIL import Image
 from typing_extensions import Unpack
 
@@ -25,7 +24,6 @@ from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import make_folder
 from gsanet.utils.input_files import check_not_input, protect_inputs
-from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip
 from gsanet.video.color.alpha import composite_on_white
 from gsanet.video.images.display import orientation_of_image, rgb_or_rgba
@@ -172,14 +170,15 @@ def remove(
         return type(data)(result)  # type: ignore[call-arg]
     if isinstance(data, bytes):
         with open_bytes(data, "the image") as image:
-            upright = orientation_of_image(image).apply(composite_on_white(rgb_or_rgba(image)))
+            pixels = orientation_of_image(image).apply(rgb_or_rgba(image))
         buffer = io.BytesIO()
-        Image.fromarray(_cut_out(upright, segmenter)).save(buffer, format="PNG")
+        Image.fromarray(remove(pixels, segmenter=segmenter)).save(buffer, format="PNG")
         result = buffer.getvalue()
     elif isinstance(data, Image.Image):
-        result = Image.fromarray(_cut_out(composite_on_white(rgb_or_rgba(data)), segmenter))
+        result = Image.fromarray(remove(rgb_or_rgba(data), segmenter=segmenter))
     elif isinstance(data, np.ndarray) and data.ndim == 3:
-        result = _cut_out(data if data.shape[-1] == 3 else composite_on_white(data), segmenter)
+        (frame,) = segmenter.stream(data if data.shape[-1] == 3 else composite_on_white(data))
+        result = frame.cutout
     else:
         raise GsanetError(f"remove() takes a path, bytes, a PIL image or an array (H,W,3), not {type(data).__name__}")
     return result
@@ -188,9 +187,3 @@ def remove(
 @lru_cache(maxsize=1)
 def _default_segmenter() -> Segmenter:
     return Segmenter.from_pretrained()
-
-
-def _cut_out(image: NDArray[Any], segmenter: Segmenter) -> ImageArray:
-    """The object in one image (H,W,3), as RGBA (H,W,4)."""
-    (result,) = segmenter.stream(image)
-    return result.cutout

@@ -19,22 +19,7 @@ PANELS = frozenset({"panel", "panel_video"})
 
 
 def open_ground_truth(folder: Path, clip: str) -> Truth:
-    """Opens the ground-truth masks of a clip.
-
-    They are in the first of ``FOLDER/<clip>/GT``, ``FOLDER/<clip>``, ``FOLDER/GT`` and ``FOLDER`` that contains images.
-    Each file has the name of its frame, with or without ``<clip>_`` before it.
-
-    Args:
-        folder: ``FOLDER``.
-        clip: name of the clip.
-
-    Returns:
-        Name of a frame -> (H,W), true on the object (:func:`gsanet.data.mask_rules.read_mask_annotation`). None for a
-        frame without a file.
-
-    Raises:
-        GsanetError: none of these folders contains an image.
-    """
+    """Opens the masks of :func:`find_ground_truth`. Their names are those of frames, perhaps after ``<clip>_``."""
     files = find_ground_truth(folder, clip)
 
     def truth(name: str) -> NDArray[np.bool_] | None:
@@ -45,7 +30,11 @@ def open_ground_truth(folder: Path, clip: str) -> Truth:
 
 
 def find_ground_truth(folder: Path, clip: str) -> dict[str, Path]:
-    """Files of the ground truth of a clip by name, as in :func:`open_ground_truth`."""
+    """Files of the ground truth of a clip by name.
+
+    They are in the first of ``FOLDER/<clip>/GT``, ``FOLDER/<clip>``, ``FOLDER/GT`` and ``FOLDER`` that contains images.
+    Without one, it raises a GsanetError.
+    """
     candidates = [parent / subfolder for parent in (folder / clip, folder) for subfolder in (GT, "")]
     for candidate in candidates:
         if files := list_images(candidate, empty=True):

@@ -13,7 +13,8 @@ from gsanet.segment.result import FrameResult
 from gsanet.utils.types import ImageArray
 from gsanet.video.resize import resize, resize_mask
 
-_MISSED_COLOR = (40, 90, 255)
+_DIFFERENCES = np.array([(255, 255, 255), (40, 90, 255), TINT, (190, 190, 190)], np.uint8)
+"""Colors of the background, and of missed, surplus and correct pixels of the object."""
 
 _PANEL_WIDTH = 320
 _GAP = 4
@@ -65,18 +66,10 @@ def panel(result: FrameResult, truth: NDArray[np.bool_] | None = None, *, compar
         if truth is not None:
             truth = resize_mask(truth, (height, width))
             truth_image = np.repeat(truth[..., None] * np.uint8(255), 3, axis=2)
-            differences = _differences(result.mask, truth)
+            differences = _DIFFERENCES[2 * result.mask + truth]
         rows[0].append(_captioned(resize(truth_image, size), "ground truth"))
         rows[1].append(_captioned(resize(differences, size), "too much (red), missed (blue)"))
     return np.ascontiguousarray(cv2.vconcat([cv2.hconcat(row) for row in rows])[:-_GAP, :-_GAP])
-
-
-def _differences(mask: NDArray[np.bool_], truth: NDArray[np.bool_]) -> ImageArray:
-    image = np.full((*mask.shape, 3), 255, np.uint8)
-    image[mask & truth] = 190
-    image[mask & ~truth] = TINT
-    image[truth & ~mask] = _MISSED_COLOR
-    return image
 
 
 def colormap(values: NDArray[np.float32]) -> ImageArray:

@@ -32,13 +32,9 @@ def missing_sources(outputs: Collection[str], folder: Path, summary: Mapping[str
     if not find_masks(folder):
         return dict.fromkeys(outputs, "needs masks")
     tracked = any(options.get(name) is not None for name in ("object", "hint", "exclude", "masks"))
-    reasons = {}
-    for output in outputs:
-        if output in FROM_OBJECTS and tracked and not (folder / "ids").is_dir():
-            reasons[output] = "needs ids"
-        elif output in _FROM_NETWORK:
-            reasons[output] = "needs the network"
-    return reasons
+    without_ids = FROM_OBJECTS if tracked and not (folder / "ids").is_dir() else ()
+    reasons = dict.fromkeys(without_ids, "needs ids") | dict.fromkeys(_FROM_NETWORK, "needs the network")
+    return {output: reasons[output] for output in outputs if output in reasons}
 
 
 def find_masks(folder: Path) -> dict[str, Path]:

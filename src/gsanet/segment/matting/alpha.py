@@ -127,8 +127,6 @@ def _estimate_alpha(
 def _crop_with_padding(frame: NDArray[Any], place: tuple[slice, slice]) -> NDArray[Any]:
     """Part of a *frame*. Beyond the frame, its last pixels are repeated."""
     rows, columns = (max(0, part.stop - side) for part, side in zip(place, frame.shape, strict=False))
-    if not (rows or columns):
-        return frame[place]
     return cv2.copyMakeBorder(frame[place], 0, rows, 0, columns, cv2.BORDER_REPLICATE)
 
 

@@ -9,7 +9,7 @@ from collections import UserDict, defaultdict
 from collections.abc import Mapping
 from itertools import chain, count
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import cv2
 import numpy as np
@@ -91,25 +91,12 @@ class StoredIds(UserDict[int, Any]):
         return np.frombuffer(zlib.decompress(data), np.uint16).reshape(shape).copy()
 
 
-class _Series:
-    """Masks of one kind whose names differ only in the number of their frame. Equal values mean the same object.
+class _Series(NamedTuple):
+    """Masks of one kind whose names differ only in the number of their frame. Equal values mean the same object."""
 
-    Attributes:
-        masks, levels: of each frame, the results of :func:`gsanet.data.mask_rules.find_objects`.
-    """
-
-    def __init__(self) -> None:
-        self.masks = StoredIds()
-        self.levels: dict[int, list[float]] = {}
-
-    def ids(self, kind: str) -> dict[int, NDArray[np.uint16]]:
-        """IDs of the background and the objects of each mask."""
-        all_levels = sorted({*chain(*self.levels.values())})
-        numbers = dict(zip(all_levels, number_objects(kind, all_levels)[1:], strict=False))
-        return {
-            index: np.array([0, *(numbers[level] for level in levels)] if levels else [0, 1], np.uint16)
-            for index, levels in self.levels.items()
-        }
+    masks: StoredIds
+    levels: dict[int, list[float]]
+    """With *masks*, the results of :func:`gsanet.data.mask_rules.find_objects` for each frame."""
 
 
 def read_masks(clip: Clip, masks: tuple[str, ...] | Mapping[int, Any]) -> Mapping[int, NDArray[np.uint16]]:
@@ -126,7 +113,7 @@ def read_masks(clip: Clip, masks: tuple[str, ...] | Mapping[int, Any]) -> Mappin
             raise GsanetError("no object in the masks: they must be above 0 on the object")
         return arrays
     ids, has_object = StoredIds(), False
-    all_series: defaultdict[tuple[object, str, int], _Series] = defaultdict(_Series)
+    all_series: defaultdict[tuple[object, str, int], _Series] = defaultdict(lambda: _Series(StoredIds(), {}))
     for file, indices in frames_of_masks(clip, masks):
         if indices == [None]:
             continue
@@ -144,15 +131,18 @@ def read_masks(clip: Clip, masks: tuple[str, ...] | Mapping[int, Any]) -> Mappin
     if not all_series and masks:
         raise GsanetError(f"no mask shows a frame in this part of {clip.path or clip.name}: choose another part")
     for (_, kind, _), series in all_series.items():
-        _add_series(clip, ids, series.masks, series.ids(kind))
+        _add_series(clip, ids, series, kind)
     if ids and not has_object:
         names = shorten_list(list(masks), 3)
         raise GsanetError(f"no object in {names}: the object must be white, the background black")
     return ids
 
 
-def _add_series(clip: Clip, ids: StoredIds, new: StoredIds, tables: Mapping[int, NDArray[np.uint16]]) -> None:
+def _add_series(clip: Clip, ids: StoredIds, series: _Series, kind: str) -> None:
     """Adds further masks. Those that overlap an earlier one of their frame replace it, and others show new objects."""
+    new, all_levels = series.masks, sorted({*chain(*series.levels.values())})
+    numbers = dict(zip(all_levels, number_objects(kind, all_levels)[1:], strict=False))
+    tables = {i: np.array([0, *([numbers[x] for x in own] or [1])], np.uint16) for i, own in series.levels.items()}
     shared = {index: (ids[index], tables[index][new[index]]) for index in sorted(ids.keys() & new.keys())}
     others = {i: pair for i, pair in shared.items() if not iou_at_least(pair[0] > 0, pair[1] > 0, _SAME_OBJECT)}
     if len(others) < len(shared):

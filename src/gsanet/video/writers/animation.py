@@ -3,8 +3,6 @@
 import io
 import struct
 from abc import abstractmethod
-from fractions import Fraction
-from pathlib import Path
 from typing import BinaryIO, ClassVar
 
 import cv2
@@ -30,18 +28,16 @@ class AnimationWriter(FrameWriter):
     ticks: ClassVar[int]
     """Time base, per second."""
 
-    def __init__(self, path: Path, fps: Fraction, stretch: Fraction = Fraction(1)) -> None:
-        super().__init__(path, fps, stretch)
-        self._file: BinaryIO | None = None
-        self._shown: ImageArray | None = None
-        self._shown_at = 0
+    _file: BinaryIO
+    _shown: ImageArray | None = None
+    _shown_at = 0
 
     def _write(self, image: ImageArray, time: float) -> None:
         tick = round(time * self.ticks)
         if self._shown is not None and tick - self._shown_at < 0.02 * self.ticks:
             return
         image = limit_size(image, 16_383)
-        if self._file is None:
+        if self._shown is None:
             self._file = self._open_files.enter_context(self._create_file().open("wb"))
             self._file.write(self._header(image.shape[1], image.shape[0]))
         self._write_shown(tick)
@@ -49,7 +45,7 @@ class AnimationWriter(FrameWriter):
 
     def _write_shown(self, until: int) -> None:
         """Writes the last frame, whose duration is now known."""
-        if self._file is not None and self._shown is not None:
+        if self._shown is not None:
             left, top, width, height = 0, 0, self._shown.shape[1], self._shown.shape[0]
             if self._shown.shape[2] == 4:
                 left, top, width, height = cv2.boundingRect(self._shown[..., 3])
@@ -59,8 +55,6 @@ class AnimationWriter(FrameWriter):
 
     def _finish(self, end: float) -> None:
         self._write_shown(round(end * self.ticks))
-        if self._file is not None:
-            self._end(self._file)
 
     @abstractmethod
     def _header(self, width: int, height: int) -> bytes:
@@ -69,10 +63,6 @@ class AnimationWriter(FrameWriter):
     @abstractmethod
     def _frame(self, image: ImageArray, left: int, top: int, duration: int) -> bytes:
         """One encoded frame, which is shown for *duration* ticks."""
-
-    @abstractmethod
-    def _end(self, file: BinaryIO) -> None:
-        """Writes the end of the file."""
 
 
 class GifWriter(AnimationWriter):
@@ -98,8 +88,9 @@ class GifWriter(AnimationWriter):
         )
         return b"".join(parts)
 
-    def _end(self, file: BinaryIO) -> None:
-        file.write(b";")
+    def _finish(self, end: float) -> None:
+        super()._finish(end)
+        self._file.write(b";")
 
 
 class WebpWriter(AnimationWriter):
@@ -124,10 +115,11 @@ class WebpWriter(AnimationWriter):
         position = b"".join(map(_uint24, (left // 2, top // 2, width - 1, height - 1, duration)))
         return _chunk(b"ANMF", position + not_blended_and_cleared + data)
 
-    def _end(self, file: BinaryIO) -> None:
-        size = file.tell() - 8
-        file.seek(4)
-        file.write(struct.pack("<I", size))
+    def _finish(self, end: float) -> None:
+        super()._finish(end)
+        size = self._file.tell() - 8
+        self._file.seek(4)
+        self._file.write(struct.pack("<I", size))
 
 
 def _uint24(value: int) -> bytes:

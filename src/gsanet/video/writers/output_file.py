@@ -38,11 +38,7 @@ def is_transparent(suffix: str) -> bool:
 
 
 class ImageWriter(FrameWriter):
-    """Writes a single image.
-
-    Attributes:
-        exif: EXIF data of the file.
-    """
+    """Writes a single image, with the EXIF data ``exif``."""
 
     exif = b""
 

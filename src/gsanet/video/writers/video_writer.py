@@ -83,7 +83,7 @@ class VideoWriter(FrameWriter):
         height, width = image.shape[:2]
         if self._size is None:
             self._begin(width, height)
-        if (width, height) != self._size:
+        elif (width, height) != self._size:
             raise GsanetError(f"{self.path}: cannot write a frame of {width}x{height} after {self._size}")
         assert self._container is not None and self._stream is not None
         pad_bottom, pad_right = self._stream.codec_context.height - height, self._stream.codec_context.width - width
