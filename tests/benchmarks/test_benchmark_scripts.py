@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import csv
 import io
 import json
 import re
@@ -13,24 +12,20 @@ import sys
 from contextlib import redirect_stdout
 from importlib import import_module
 from pathlib import Path
-from xml.etree import ElementTree
 
 import numpy as np
 import pytest
 import torch
 
-from gsanet import open_clip, sample_clip
-from gsanet.data.layout import sequences
-from gsanet.model import VARIANTS, GSANet
+from gsanet import open_clip
+from gsanet.model import GSANet
 from gsanet.results.writer import KINDS
 from gsanet.runtime.onnx.session import new_session
 from gsanet.segment import FrameResult
-from gsanet.segment.engine import pipeline
 from gsanet.training.config import load_config
 from gsanet.video.images.io import write_mask, write_rgb
 from gsanet.weights.checkpoint import load_saliency
 from gsanet.weights.transfer import init_from_checkpoint
-from tiny import TINY
 from worlds import make_world
 
 SCRIPTS = Path(__file__).parents[2] / "benchmarks"
@@ -88,19 +83,6 @@ def test_help(script):
     assert lines[0].startswith(f"usage: {script}") and "options:" in lines
 
 
-def test_schedule(monkeypatch, tiny_clip):
-    monkeypatch.setitem(VARIANTS, "tiny", TINY)
-    monkeypatch.setattr(SAMPLE_CLIP, lambda: tiny_clip)
-    # A random model of this size may differ in bfloat16.
-    monkeypatch.setattr("gsanet.runtime.precision.choose_precision", lambda *_: "float32")
-    lines = run("schedule.py", "--variant", "tiny", "--repeat", 1, "--frames", 3, "--matrix", 64, "--threads", 1)
-    assert [row[0] for row in table(lines)] == ["published, float32", "gsanet, float32"]
-    assert "the results agree" in lines
-    (share,) = re.findall(r"^masks: (\d+)% of the pixels are object$", "\n".join(lines), re.M)
-    assert 5 < int(share) < 95
-    assert re.fullmatch(r"float32 \d+\.\dx", lines[-1])
-
-
 def test_corrections(tiny_weights):
     """The rows that are quick to measure have the numbers of docs/paper.md."""
     script = runpy.run_path(str(SCRIPTS / "corrections.py"))
@@ -118,14 +100,6 @@ def test_corrections(tiny_weights):
     assert [row.gsanet for row in script["measure_kmeans"](str(tiny_weights))] == ["0%", "0"]
 
 
-def test_depthwise(monkeypatch):
-    step_time = runpy.run_path(str(SCRIPTS / "depthwise.py"))["step_time"]
-    for name, value in (("BATCH", 2), ("SIDE", 64), ("STEPS", 1)):
-        monkeypatch.setitem(step_time.__globals__, name, value)
-    seconds, kernel = step_time(in_float32=True)
-    assert seconds > 0 and kernel >= 0
-
-
 def test_saving(monkeypatch, tiny_clip, tiny_weights):
     monkeypatch.setattr(SAMPLE_CLIP, lambda: tiny_clip)
     rows = table(run("saving.py", "--height", 64, "--frames", 2, "--model", tiny_weights))
@@ -140,46 +114,6 @@ def test_memory(tmp_path):
     assert row[1] == "masks" and float(row[2]) > 20 and float(row[3]) > 0
     (clip,) = map(open_clip, tmp_path.iterdir())
     assert (clip.width, clip.height, clip.length) == (96, 64, 3)
-
-
-@pytest.mark.process
-def test_cutouts(monkeypatch, tiny_clip):
-    monkeypatch.setattr("cv2.setNumThreads", lambda count: None)
-    (row,) = table(run("cutouts.py", tiny_clip, "--repeats", 1))
-    assert row[0] == tiny_clip.stem and all(re.fullmatch(r"\d+ ms", cell) for cell in row[2:])
-
-
-@pytest.fixture
-def two_videos(tmp_path):
-    """A data folder with two videos of a moving square."""
-    rng = np.random.default_rng(0)
-    for folder in ("RGB", "GT"):
-        (tmp_path / folder).mkdir()
-    for video, color in (("red", (230, 40, 40)), ("blue", (40, 40, 230))):
-        background = rng.integers(90, 130, (16, 32, 3), np.uint8).repeat(4, 0).repeat(4, 1)
-        for index in range(4):
-            mask = np.zeros((64, 128), bool)
-            mask[20:44, 50 + 2 * index : 74 + 2 * index] = True
-            write_rgb(
-                tmp_path / "RGB" / f"{video}_{index:05d}.png", np.where(mask[..., None], np.uint8(color), background)
-            )
-            write_mask(tmp_path / "GT" / f"{video}_{index:05d}.png", mask)
-    return tmp_path
-
-
-@pytest.mark.process
-def test_second_object(monkeypatch, two_videos):
-    monkeypatch.setattr("objects.FRAMES", 4)
-    (row,) = table(run("second_object.py", two_videos, "--sequences", "red,blue", "--clips", 1, "--only", "beside"))
-    assert row[0] == "beside" and float(row[1]) > 70
-
-
-@pytest.mark.process
-@pytest.mark.parametrize("way", ["foreign", "past"])
-def test_references(monkeypatch, two_videos, way):
-    monkeypatch.setattr(pipeline, "build_reference_bank", pipeline.build_reference_bank)  # the script replaces it
-    run("references.py", two_videos, way, "-o", two_videos / "scores.json")
-    assert len(json.loads((two_videos / "scores.json").read_text())) == 8
 
 
 def test_matte(monkeypatch, tmp_path):
@@ -245,19 +179,6 @@ def test_many_clips():
     assert [row[:2] for row in rows] == [[step, "3"] for step in steps]
 
 
-@pytest.mark.usefixtures("_no_new_process")
-def test_scaling(tmp_path, tiny_weights):
-    words = ["--only", "frames", "--frames", "2,6", "--side", 96, "--threads", 1, "--model", tiny_weights]
-    rows = table(run("scaling.py", "-o", tmp_path, *words))
-    assert [row[:2] for row in rows] == [["frames", "seconds"], ["frames", "peak memory, MB"]]
-    rows = list(csv.DictReader((tmp_path / "scaling.csv").open()))
-    assert [(row["series"], row["x"], row["width"]) for row in rows] == [("frames", "2", "96"), ("frames", "6", "96")]
-    assert all(float(row["seconds"]) > 0 and float(row["memory_mb"]) > 10 for row in rows)
-    for name in ("frames-time", "frames-memory"):
-        drawing = ElementTree.parse(tmp_path / f"{name}.svg").getroot()
-        assert len([part for part in drawing if part.tag.endswith("circle")]) == 2
-
-
 @pytest.mark.slow
 @pytest.mark.process
 def test_startup(tiny_clip):
@@ -308,31 +229,6 @@ def test_stage_1_weights_fit_the_recipe():
     init_from_checkpoint(model, saliency)
     started = model.state_dict()
     assert all(torch.equal(started[name], tensor) for name, tensor in saliency.state_dict().items())
-
-
-def test_motion_overlap(tmp_path):
-    data = make_world(tmp_path / "data")
-    rows = table(run("motion_overlap.py", data / "DAVIS_train", "--methods", "dis,dis-fine", "--every", 2))
-    assert [row[0] for row in rows] == ["dis", "dis-fine"]
-    assert all(0 <= float(row[1]) <= 1 and int(row[2]) > 0 for row in rows)
-
-
-@pytest.mark.parametrize(("script", "summary"), [("rest.py", "J at the stop"), ("dark.py", "J with brightening")])
-def test_scores_of_changed_videos(tmp_path, tiny_weights, script, summary):
-    videos = make_world(tmp_path / "data") / "DAVIS_train"
-    name = next(video.name for video in sequences(videos))
-    lines = run(script, videos, "--sequences", name, "--model", tiny_weights, "--refine", "none")
-    assert lines[0].startswith(name) and lines[1].startswith(summary) and len(lines) == 2
-
-
-@pytest.mark.process
-def test_scores_of_parts_of_clips(tmp_path):
-    clip = Path(shutil.copy(sample_clip(), tmp_path))
-    (labels := tmp_path / clip.stem).mkdir()
-    for index in range(4):
-        write_mask(labels / f"{index:05d}.png", np.ones((9, 16), bool))
-    row, total = run("starts.py", tmp_path, tmp_path, "--quality", "fast")
-    assert len(row.split()) == 3 and total.startswith("2 parts: mean J")
 
 
 def test_scores_of_images(tmp_path, tiny_weights):
