@@ -20,12 +20,13 @@ from gsanet.weights.published import DINOV2, published_names
 TINY = "test_efficientnet"
 
 
-@pytest.mark.parametrize("name", [TINY, "test_convnext", "mit_b0"])
-def test_four_features_at_strides_4_8_16_32(name):
+@pytest.mark.parametrize(("name", "height"), [(TINY, 64), ("test_convnext", 64), ("mit_b0", 64), ("test_vit", 70)])
+def test_four_features_at_strides_4_8_16_32(name, height):
+    heights = {64: (16, 8, 4, 2), 70: (18, 9, 5, 3)}[height]
     backbone = build_backbone(name).eval()
     with torch.no_grad():
-        features = backbone(torch.randn(1, 3, 64, 96))
-    assert [tuple(f.shape[-2:]) for f in features] == [(16, 24), (8, 12), (4, 6), (2, 3)]
+        features = backbone(torch.randn(1, 3, height, 96))
+    assert [tuple(f.shape[-2:]) for f in features] == list(zip(heights, (24, 12, 6, 3), strict=True))
     assert tuple(f.shape[1] for f in features) == backbone.channels
 
 
@@ -53,14 +54,6 @@ def test_unknown_backbone_is_an_error(name, hint):
     for kind in (ValueError, GsanetError):
         with pytest.raises(kind, match=f"unknown backbone '{name}': {hint}"):
             build_backbone(name)
-
-
-def test_vision_transformer_has_four_strides():
-    backbone = build_backbone("test_vit").eval()
-    with torch.no_grad():
-        features = backbone(torch.randn(1, 3, 70, 96))
-    assert [tuple(f.shape[-2:]) for f in features] == [(18, 24), (9, 12), (5, 6), (3, 3)]
-    assert tuple(f.shape[1] for f in features) == backbone.channels
 
 
 @pytest.mark.slow
@@ -101,6 +94,13 @@ def test_weights_file_of_a_vision_transformer(tmp_path):
         assert torch.equal(tensor, expected[name.removeprefix("model.")]), name
 
 
+def assert_loads(name, file, source):
+    backbone = build_backbone(name)
+    load_imagenet(backbone, name, file)
+    for key, tensor in source.encoder.state_dict().items():
+        assert torch.equal(backbone.encoder.state_dict()[key], tensor), key
+
+
 @pytest.mark.parametrize("version", [4, 5])
 def test_weights_file_of_mit_with_names_of_transformers(tmp_path, version):
     torch.manual_seed(0)
@@ -112,20 +112,14 @@ def test_weights_file_of_mit_with_names_of_transformers(tmp_path, version):
             key = re.sub(r"encoder\.layer_norm\.(\d)", r"stages.\1.layer_norm", old_key) if version == 5 else old_key
             state[key] = chunk.contiguous()
     save_file(state, tmp_path / "model.safetensors")
-    backbone = build_backbone("mit_b0").eval()
-    load_imagenet(backbone, "mit_b0", tmp_path / "model.safetensors")
-    for name, tensor in source.encoder.state_dict().items():
-        assert torch.equal(backbone.encoder.state_dict()[name], tensor), name
+    assert_loads("mit_b0", tmp_path / "model.safetensors", source)
 
 
 def test_weights_file_of_mit_with_its_original_names(tmp_path):
     torch.manual_seed(0)
     source = build_backbone("mit_b0")
     torch.save({**source.encoder.state_dict(), "head.weight": torch.zeros(1000, 256)}, tmp_path / "mit_b0.pth")
-    backbone = build_backbone("mit_b0")
-    load_imagenet(backbone, "mit_b0", tmp_path / "mit_b0.pth")
-    for name, tensor in source.encoder.state_dict().items():
-        assert torch.equal(backbone.encoder.state_dict()[name], tensor), name
+    assert_loads("mit_b0", tmp_path / "mit_b0.pth", source)
 
 
 def test_weights_file_of_dinov2_with_names_of_transformers(tmp_path):
@@ -139,10 +133,7 @@ def test_weights_file_of_dinov2_with_names_of_transformers(tmp_path):
             state[part] = chunk.contiguous()
     assert "encoder.layer.11.attention.attention.value.bias" in state
     save_file(state, tmp_path / "model.safetensors")
-    backbone = build_backbone(name)
-    load_imagenet(backbone, name, tmp_path / "model.safetensors")
-    for key, tensor in source.encoder.state_dict().items():
-        assert torch.equal(backbone.encoder.state_dict()[key], tensor), key
+    assert_loads(name, tmp_path / "model.safetensors", source)
 
 
 def test_weights_of_another_model_are_an_error(tmp_path):

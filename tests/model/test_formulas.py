@@ -89,11 +89,22 @@ def test_stream_fusion():
     np.testing.assert_allclose(module(rgb, flow)[0].detach(), expected, atol=1e-10)
 
 
-def test_top_down_decoder():
-    module = TopDownDecoder(C)
-    w = randomize(module)
-    # All stages have the same size, so nothing is resized.
-    stages = [random(1, C, 5, 6) for _ in range(4)]
+def upsample(x):
+    """Bilinear, by a factor of 2: each new pixel is 3/4 of the nearest old pixel and 1/4 of the next one."""
+    for axis in (1, 2):
+        before = np.concatenate((x.take([0], axis), x.take(range(x.shape[axis] - 1), axis)), axis)
+        after = np.concatenate((x.take(range(1, x.shape[axis]), axis), x.take([-1], axis)), axis)
+        pair = np.stack((0.75 * x + 0.25 * before, 0.75 * x + 0.25 * after), axis + 1)
+        x = pair.reshape(*x.shape[:axis], 2 * x.shape[axis], *x.shape[axis + 1 :])
+    return x
+
+
+@pytest.mark.parametrize("narrow", [False, True])
+def test_top_down_decoder(narrow):
+    """A narrow stage 1 has twice the size of the others, so only the last step resizes. Otherwise no step does."""
+    module = TopDownDecoder(C, 2) if narrow else TopDownDecoder(C)
+    w, enlarge = randomize(module), upsample if narrow else np.asarray
+    stages = [random(1, 2, 10, 12) if narrow else random(1, C, 5, 6), *(random(1, C, 5, 6) for _ in range(3))]
     x1, x2, x3, x4 = (stage[0].numpy() for stage in stages)
 
     def head(k, y):
@@ -104,46 +115,12 @@ def test_top_down_decoder():
 
     y3 = merge(2, x3, x4)
     y2 = merge(1, x2, y3)
-    y1 = merge(0, x1, y2)
+    y1 = merge(0, x1, upsample(convolve(y2, w("narrow.weight"), w("narrow.bias"))) if narrow else y2)
     m4 = head(3, x4)
     m3 = head(2, y3) + m4
     m2 = head(1, y2) + m3
-    m1 = head(0, y1) + m2
-    for output, expected in zip(module(stages)[0], (m1, m2, m3, m4), strict=True):
-        np.testing.assert_allclose(output[0].detach(), expected, atol=1e-9)
-
-
-def test_top_down_decoder_with_a_narrow_stage_1():
-    detail_channels = 2
-    module = TopDownDecoder(C, detail_channels)
-    w = randomize(module)
-    # Stage 1 has twice the size of the others, so only the last step resizes.
-    stages = [random(1, detail_channels, 10, 12), *(random(1, C, 5, 6) for _ in range(3))]
-    x1, x2, x3, x4 = (stage[0].numpy() for stage in stages)
-
-    def head(k, y):
-        return convolve(y, w(f"heads.{k}.weight"), w(f"heads.{k}.bias"))
-
-    def merge(k, x, y):
-        return relu(batch_norm(convolve(np.concatenate((x, x * y)), w(f"merge.{k}.0.weight")), w, f"merge.{k}.1"))
-
-    def upsample(x):
-        """Bilinear, by a factor of 2: each new pixel is 3/4 of the nearest old pixel and 1/4 of the next one."""
-        for axis in (1, 2):
-            before = np.concatenate((x.take([0], axis), x.take(range(x.shape[axis] - 1), axis)), axis)
-            after = np.concatenate((x.take(range(1, x.shape[axis]), axis), x.take([-1], axis)), axis)
-            pair = np.stack((0.75 * x + 0.25 * before, 0.75 * x + 0.25 * after), axis + 1)
-            x = pair.reshape(*x.shape[:axis], 2 * x.shape[axis], *x.shape[axis + 1 :])
-        return x
-
-    y3 = merge(2, x3, x4)
-    y2 = merge(1, x2, y3)
-    y1 = merge(0, x1, upsample(convolve(y2, w("narrow.weight"), w("narrow.bias"))))
-    m4 = head(3, x4)
-    m3 = head(2, y3) + m4
-    m2 = head(1, y2) + m3
-    m1 = head(0, y1) + upsample(m2)
-    for output, expected in zip(module(stages)[0], (m1, upsample(m2), upsample(m3), upsample(m4)), strict=True):
+    m1 = head(0, y1) + enlarge(m2)
+    for output, expected in zip(module(stages)[0], (m1, enlarge(m2), enlarge(m3), enlarge(m4)), strict=True):
         np.testing.assert_allclose(output[0].detach(), expected, atol=1e-9)
 
 

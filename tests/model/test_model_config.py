@@ -64,13 +64,6 @@ def test_neighbours_may_exceed_clusters_without_the_knn_filter():
     assert GSANetConfig(clusters=4, knn_filter=False).neighbours == 16
 
 
-@pytest.mark.parametrize("name", VARIANTS)
-def test_json_round_trip(name):
-    config = variant(name, pooling="sum", dilations=(1, 2, 3))
-    text = json.dumps(config.to_dict())
-    assert GSANetConfig.from_dict(json.loads(text)) == config
-
-
 def test_missing_fields_get_their_defaults():
     assert GSANetConfig.from_dict({"channels": 48}) == GSANetConfig(channels=48)
 
@@ -100,8 +93,9 @@ CHANGED = GSANetConfig(
     backbone="resnet50", channels=96, slots=3, neighbours=8, dilations=(1, 2, 3), pooling="sum", square=False,
     slot_init="random", knn_filter=False, aggregation="standard", backbone_norm_eps=1e-5, std=(0.1, 0.2, 0.3),
 )  # fmt: skip
+SUMMING = [variant(name, pooling="sum", dilations=(1, 2, 3)) for name in VARIANTS]
 
 
-@pytest.mark.parametrize("config", [*VARIANTS.values(), CHANGED])
-def test_a_weights_file_restores_the_configuration(config):
+@pytest.mark.parametrize("config", [*VARIANTS.values(), *SUMMING, CHANGED])
+def test_json_round_trip(config):
     assert GSANetConfig.from_dict(json.loads(json.dumps(config.to_dict()))) == config

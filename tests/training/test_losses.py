@@ -2,6 +2,7 @@
 
 import math
 
+import numpy as np
 import pytest
 import torch
 
@@ -40,39 +41,29 @@ def test_a_perfect_mask_has_no_loss(mask):
 
 
 @pytest.mark.parametrize("mask", [block(), torch.zeros(1, 1, SIZE, SIZE)])
-def test_a_perfect_prediction_has_no_loss_in_any_map_of_logits(mask):
+def test_a_perfect_prediction_has_no_loss_in_any_map(mask):
     _, parts = total_loss(perfect_output(mask), mask)
     assert len(parts) == 10
     logits = {name: loss.item() for name, loss in parts.items() if not name.startswith("fine")}
     assert len(logits) == 6
     assert max(logits.values()) < 1e-4, logits
+    if mask.any():  # a probability of a fine map is kept 1e-6 away from 0 and 1
+        assert max(loss.item() for name, loss in parts.items() if name not in logits) < 1e-5
 
 
-def test_a_perfect_cosine_map_has_almost_no_loss():
-    """A probability of a fine map is kept 1e-6 away from 0 and 1."""
-    _, parts = total_loss(perfect_output(block()), block())
-    fine = [loss.item() for name, loss in parts.items() if name.startswith("fine")]
-    assert len(fine) == 4
-    assert max(fine) < 1e-5
-
-
-def test_iou_and_cross_entropy_by_hand():
+@pytest.mark.parametrize(
+    ("weights", "overlap"),
+    [
+        (None, (0.8 + 0.4 + 1) / (1 + 1 + 0.3 + 0.1 + 1)),
+        ([1.0, 3.0, 2.0, 1.0], (0.8 + 3 * 0.4 + 1) / (1 + 3 * 1 + 2 * 0.3 + 0.1 + 1)),
+    ],
+)
+def test_iou_and_cross_entropy_by_hand(weights, overlap):
     target = torch.tensor([[[[1.0, 1.0, 0.0, 0.0]]]])
     p = torch.tensor([[[[0.8, 0.4, 0.3, 0.1]]]])
-    iou = 1 - (0.8 + 0.4 + 1) / (1 + 1 + 0.3 + 0.1 + 1)
-    error = [0.2, 0.6, 0.3, 0.1]
-    bce = sum(-math.log(1 - e) / (1 + math.exp(-e)) for e in error) / 4
-    assert mask_loss(torch.logit(p), target).item() == pytest.approx(iou + bce, abs=1e-6)
-
-
-def test_weighted_pixels_by_hand():
-    target = torch.tensor([[[[1.0, 1.0, 0.0, 0.0]]]])
-    p = torch.tensor([[[[0.8, 0.4, 0.3, 0.1]]]])
-    iou = 1 - (0.8 + 3 * 0.4 + 1) / (1 + 3 * 1 + 2 * 0.3 + 0.1 + 1)
-    error = [0.2, 0.6, 0.3, 0.1]
-    bce = sum(w * -math.log(1 - e) / (1 + math.exp(-e)) for w, e in zip((1, 3, 2, 1), error, strict=True)) / 7
-    importance = torch.tensor([[[[1.0, 3.0, 2.0, 1.0]]]])
-    assert mask_loss(torch.logit(p), target, importance).item() == pytest.approx(iou + bce, abs=1e-6)
+    bce = np.average([-math.log(1 - e) / (1 + math.exp(-e)) for e in (0.2, 0.6, 0.3, 0.1)], weights=weights)
+    importance = weights and torch.tensor([[[weights]]])
+    assert mask_loss(torch.logit(p), target, importance).item() == pytest.approx(1 - overlap + bce, abs=1e-6)
 
 
 def test_outlines_and_thin_parts_have_more_weight():
