@@ -48,6 +48,8 @@ class AudioSource:
     """Seconds from the first frame of the file to time zero of the written video."""
     note: Callable[[str], object] = log.warning
     """Called with one line about audio that could not be copied."""
+    stereo: bool = False
+    """Whether only the main track is written, transcoded to two channels."""
 
 
 class AudioTrack(ABC):
@@ -150,7 +152,7 @@ class TranscodedAudio(AudioTrack):
         written = output.add_stream(format.encoder, rate=self._rate)
         assert isinstance(written, AudioStream)
         channels = stream.codec_context.layout.nb_channels
-        self._layout = "stereo" if stereo and channels > 2 else _LAYOUTS.get(channels, "stereo")
+        self._layout = "stereo" if source.stereo or (stereo and channels > 2) else _LAYOUTS.get(channels, "stereo")
         written.codec_context.layout = self._layout
         if format.bits_per_channel:
             written.codec_context.bit_rate = format.bits_per_channel * written.codec_context.channels
@@ -232,7 +234,7 @@ def attach_sound(
     streams = _open_streams(source)
     try:
         for stream in streams:
-            if stream.codec_context.codec.canonical_name in format.copied and not encoded:
+            if stream.codec_context.codec.canonical_name in format.copied and not (encoded or source.stereo):
                 tracks.append(CopiedAudio(source, stream, output))
             else:
                 tracks.append(TranscodedAudio(source, stream, output, format, stereo=encoded))
@@ -267,7 +269,7 @@ def _open_streams(source: AudioSource) -> list[AudioStream]:
             source.note("its sound has a codec that FFmpeg cannot read: the written video is silent")
         readable.sort(key=lambda stream: stream is not best)
         indices = [stream.index for stream in _without_silent(container, readable)]
-    return [cast(AudioStream, open_container(source.path).streams[index]) for index in indices]
+    return [cast(AudioStream, open_container(source.path).streams[index]) for index in indices[: source.stereo or None]]
 
 
 def _without_silent(container: InputContainer, streams: Sequence[AudioStream]) -> Sequence[AudioStream]:
