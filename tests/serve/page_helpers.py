@@ -51,14 +51,29 @@ def wait_for_colors(page, expected, *points):
         page.wait_for_timeout(50)
 
 
-def open_sample(page, background="#0000ff"):
-    """Open the sample, show its middle, and choose a background color."""
-    page.click("#sample")
+def show(page, index, background="#0000ff"):
+    """Wait for the result, and show a frame of it on a color."""
     wait_until(page, DONE)
-    page.locator("#scrubber").fill("12")
     page.check("[value=color]", force=True)
     page.fill("#color", background)
-    wait_until(page, "document.querySelector('#scrubber').ariaValueText.startsWith('Frame 13,')")
+    seek(page, index)
+
+
+def seek(page, index):
+    page.locator("#scrubber").fill(str(index))
+    wait_until(page, f"document.querySelector('#scrubber').ariaValueText?.startsWith('Frame {index + 1},')")
+
+
+def open_sample(page, background="#0000ff"):
+    page.click("#sample")
+    show(page, 12, background)
+
+
+def download(page, kind):
+    page.select_option("#format", kind)
+    with page.expect_download() as file:
+        page.click("#download")
+    return file.value
 
 
 def at(page, x, y):

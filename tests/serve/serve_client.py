@@ -12,9 +12,9 @@ SMALL = {"size": 64, "flow": "none", "save": ["overlay", "masks"]}
 LIMITS = {"max_size": 3, "max_seconds": 20, "max_pixels": 1, "queue": 4}
 
 
-def start_server(*options, temp):
+def start_server(*options, temp, port=0):
     """Start `gsanet serve` with *temp* for its files. Returns the process and its URL."""
-    command = [sys.executable, "-m", "gsanet", "serve", "--port", "0", *options]
+    command = [sys.executable, "-m", "gsanet", "serve", "--port", str(port), *options]
     process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env={**os.environ, "TMPDIR": str(temp)})
     for line in process.stdout:
         if line.startswith("http"):

@@ -4,6 +4,7 @@ import json
 import sys
 import threading
 import time
+from fractions import Fraction
 from multiprocessing import Pipe
 from pathlib import Path
 
@@ -17,29 +18,40 @@ from gsanet.serve.job import ServedJob
 from gsanet.serve.job_queue import JobQueue
 from gsanet.serve.limits import RequestError
 from gsanet.serve.preview_options import Correction
-from gsanet.serve.previews import PreviewWriter, read_ids, read_masks
+from gsanet.serve.previews import PREVIEW, decode_ids, read_mask, write_frame
 from gsanet.serve.probe import MediaInfo
 from gsanet.serve.submissions import correct_frame, submit_correction
 from gsanet.serve.uploads import UploadForm
 from gsanet.serve.worker import run_worker
+from gsanet.video import VideoWriter
 from gsanet.video.clip import Frame
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "segment"))
-from follow_network import ClickNetwork
+import follow_network
+
+
+class ClickNetwork(follow_network.Network):
+    """Adds or removes a square around each click. A single pixel would fade away in other frames."""
+
+    def segment(self, crop, mask, clicks=(), memory=(), steady=False):
+        drawn, square = crop.draw(clicks), np.ones((mask.shape[0] // 8,) * 2, np.uint8)
+        adds, removes = (cv2.dilate(where.view(np.uint8), square) > 0 for where in (drawn > 0, drawn < 0))
+        return (((mask > 0.5) | adds) & ~removes).astype(np.float32)
 
 
 @pytest.fixture
-def queue(monkeypatch):
+def queue(monkeypatch, tmp_path):
     """Job queue that runs no jobs. A thread answers clicks."""
     monkeypatch.setattr("gsanet.serve.worker_group.WorkerGroup.submit", lambda self, job: None)
-    monkeypatch.setattr("gsanet.serve.clicks.load_mask_network", lambda device: ClickNetwork())
+    for module in ("clicks", "corrections"):
+        monkeypatch.setattr(f"gsanet.serve.{module}.load_mask_network", lambda device: ClickNetwork())
     monkeypatch.setattr("gsanet.segment.prompts.guidance.load_mask_network", lambda *_: ClickNetwork())
     ours, theirs = Pipe()
     thread = threading.Thread(target=pytest.raises, args=(EOFError, answer_clicks, theirs, "cpu"))
     thread.start()
     assert ours.recv() == "ready"
     monkeypatch.setattr(ClickedMasks, "ask", lambda self, request: (ours.send(request), ours.recv())[1])
-    queue = JobQueue()
+    queue = JobQueue(tmp_path)
     yield queue
     queue.close()
     ours.close()
@@ -47,19 +59,22 @@ def queue(monkeypatch):
 
 
 @pytest.fixture
-def source(queue, tiny_clip, tiny_frames):
-    """A finished preview with a square as object 3."""
+def source(queue, tiny_frames):
+    """A finished preview with two rectangles as objects 3 and 4. Nothing moves."""
     job = ServedJob("a", queue.root / "a", name="a.mp4", media=MediaInfo(".mp4", 96, 64, 1.0), watch=True, total=12)
     job.folder.mkdir()
-    (job.folder / "clip.mp4").write_bytes(tiny_clip.read_bytes())
-    writer = PreviewWriter(job.folder, 12)
+    image = tiny_frames[0]
+    with VideoWriter(job.folder / "clip.mp4", Fraction(12), crf=0) as writer:
+        for _ in range(12):
+            writer.write(image)
     ids = np.zeros((64, 96), np.uint16)
-    ids[20:40, 30:60] = 3
-    for i, image in enumerate(tiny_frames):
-        result = result_from_masks(Frame(i, i / 12, str(i), image), (ids > 0).astype(np.float32), ids)
-        job.views.append(writer.add(result))
-    writer.close()
-    queue.add_finished(job)
+    ids[20:40, 30:60], ids[48:62, 4:24] = 3, 4
+    with (job.folder / PREVIEW).open("wb") as file:
+        for i in range(12):
+            result = result_from_masks(Frame(i, i / 12, str(i), image), (ids > 0).astype(np.float32), ids)
+            job.views.append(write_frame(file, result, 12))
+    job.state = "done"
+    queue.submit(job)
     return job
 
 
@@ -69,56 +84,71 @@ def submit(queue, source, **options):
     return job
 
 
-def run(job, monkeypatch):
-    """Run a waiting correction in this thread, and handle its messages."""
+@pytest.fixture
+def correct(queue, monkeypatch):
+    """Submits a correction, runs it in a thread, and returns the finished job."""
     monkeypatch.chdir("/")
     ours, theirs = Pipe()
-    job.state = "running"
     worker = threading.Thread(target=pytest.raises, args=(EOFError, run_worker, theirs, {}, 100))
     worker.start()
     assert ours.recv() == "ready"
-    ours.send(job)
-    while not job.over:
-        job.update(*ours.recv())
+
+    def run(source, **options):
+        job = submit(queue, source, **options)
+        ours.send(job)
+        while not job.over:
+            job.update(*ours.recv())
+        return job
+
+    yield run
     ours.close()
     worker.join()
 
 
-def test_the_clip_follows_a_correction(queue, source, monkeypatch):
-    job = submit(queue, source, time=0.5, hint=[[70, 30]])
-    assert len(job.views) == 6, "earlier frames are ready at once"
-    run(job, monkeypatch)
-    assert (job.state, job.error, len(job.views), job.frames) == ("done", None, 12, 12)
-    assert job.views[:6] == source.views[:6] and {frame.objects for frame in job.views} == {(3,)}
-    masks = [probability > 0.5 for probability, _ in read_masks(job.folder, job.views)]
-    assert [bool(mask[30, 70]) for mask in masks[:7]] == [False] * 6 + [True]
-    assert masks[6][30, 40] and masks[11].any()
+ADDED, OTHER_ADDED, SQUARE, SMALL = (80, 10), (80, 50), (45, 30), (14, 55)
 
 
-def test_a_correction_knows_what_was_removed(queue, source):
-    job = submit(queue, source, time=0.5, hint=[[70, 30]], exclude=[[40, 30]])
-    after, before = (read_ids(job.folder, frame, (64, 96)) for frame in job.corrected[1:])
-    assert (after[30, [40, 70]] == [0, 3]).all() and (before[30, [40, 70]] == [3, 0]).all()
+def shown(job):
+    """The places above that are in the mask. They must be the same in all frames."""
+    assert (job.state, job.error, len(job.views)) == ("done", None, 12)
+    masks = [decode_ids(read_mask(job.folder, frame), (64, 96)) for frame in job.views]
+    (places,) = {frozenset((x, y) for x, y in (ADDED, OTHER_ADDED, SQUARE, SMALL) if ids[y, x]) for ids in masks}
+    return places
 
 
-def test_another_object_replaces_all_in_the_whole_clip(queue, source, monkeypatch):
-    job = submit(queue, source, time=0.5, hint=[[80, 10]], replace=True)
-    assert job.views == []
-    run(job, monkeypatch)
-    assert (job.state, job.error, len(job.views), job.frames) == ("done", None, 12, 12)
-    masks = [probability > 0.5 for probability, _ in read_masks(job.folder, job.views)]
-    assert all(mask[10, 80] and not mask[30, 40] for mask in masks)
+def test_each_correction_holds_in_both_directions_and_in_later_runs(queue, source, correct):
+    first = correct(source, time=0.25, hint=[ADDED])
+    assert shown(first) == {ADDED, SQUARE, SMALL}
+    second = correct(first, time=0.75, exclude=[SMALL])
+    assert shown(second) == {ADDED, SQUARE}, "also in and before the frame of the first one"
+    queue.remove(first)
+    best = correct(second, quality="best")
+    assert shown(best) == {ADDED, SQUARE} and best.request.values["quality"] == "best"
+    assert [step.time for step in queue.status(best).corrections] == [0.25, 0.75]
 
 
-def test_removed_objects_stay_out_of_the_whole_clip(queue, source, monkeypatch):
-    job = submit(queue, source, time=0.5, objects=[3], replace=True)
-    assert (job.views, job.total) == ([], 12)
-    run(job, monkeypatch)
-    assert {frame.objects for frame in job.views} == {(3,)} and len(job.views) == 12
+def test_clicks_in_several_frames_at_once(source, correct):
+    more = [{"time": 0.1, "hint": [ADDED]}, {"time": 0.9, "hint": [OTHER_ADDED]}]
+    assert shown(correct(source, time=0.5, exclude=[SMALL], more=more)) == {ADDED, OTHER_ADDED, SQUARE}
+
+
+def test_another_object_replaces_all_objects_and_corrections(source, correct):
+    job = correct(correct(source, time=0.25, hint=[OTHER_ADDED]), time=0.5, hint=[ADDED], replace=True)
+    assert shown(job) == {ADDED} and len(job.corrections) == 1
+
+
+def test_an_earlier_click_does_not_bring_a_removed_object_back(source, correct):
+    job = correct(correct(source, time=0.25, hint=[SMALL]), time=0.5, objects=[3], replace=True)
+    assert shown(job) == {SQUARE}
+    assert shown(correct(job, time=0.75, hint=[ADDED])) == {ADDED, SQUARE}
+
+
+def test_a_correction_must_leave_an_object(source, correct):
+    assert correct(source, time=0.5, objects=[]).error.startswith("the correction leaves no object")
 
 
 def test_clicks_in_one_frame_change_no_job(queue, source):
-    before = source.preview.read_bytes()
+    before = (source.folder / PREVIEW).read_bytes()
 
     def mask(**options):
         answer = correct_frame(queue, source, UploadForm(fields={"options": json.dumps({"time": 0.5, **options})}))
@@ -126,7 +156,7 @@ def test_clicks_in_one_frame_change_no_job(queue, source):
 
     assert [mask()[30, x, 2] for x in (40, 70)] == [255, 0]
     assert [mask(hint=[[70, 30]], exclude=[[40, 30]])[30, x, 2] for x in (40, 70)] == [0, 255]
-    assert source.preview.read_bytes() == before and queue.counts()["waiting"] == 0
+    assert (source.folder / PREVIEW).read_bytes() == before and queue.counts()["waiting"] == 0
 
 
 @pytest.mark.parametrize("point", [(10, 30), (45, 30)])
@@ -140,11 +170,11 @@ def test_a_click_removes_all_of_a_separate_object(point):
 
 def test_the_corrected_preview_stays(queue, source):
     """The client returns to it if it cancels the correction."""
-    source.ended = time.monotonic() - 3000
+    source.ended = time.time() - 3000
     for job in (submit(queue, source, time=0.5, hint=[[70, 30]]), submit(queue, source, time=0.5, hint=[[72, 30]])):
         queue.remove(job)
-    assert queue.find(source.id) is source and source.preview.is_file()
-    assert queue.status(source)["expires_in"] > 3500
+    assert queue.find(source.id) is source and (source.folder / PREVIEW).is_file()
+    assert queue.status(source).expires_in > 3500
 
 
 def test_a_frame_without_a_mask_cannot_be_corrected(queue, source):

@@ -1,33 +1,46 @@
-"""Crops around an object."""
+"""Crops around objects."""
 
 import numpy as np
+import pytest
 
 from gsanet.serve.framing import crops_around
+from gsanet.serve.preview_options import ExportOptions
+from gsanet.serve.previews import PreviewFrame
 
 
-def masks(*columns):
-    """Maps of 20x40 with an object of 4x4 at each column; None for no object."""
-    for column in columns:
-        mask = np.zeros((20, 40), np.float32)
-        if column is not None:
-            mask[8:12, column : column + 4] = 1
-        yield mask
+def crops(*boxes, size=(200, 400), fps=25, **options):
+    """Crops of frames with a box of object 1, or with None. Object 2 is not chosen."""
+    frames = [PreviewFrame(0, 0, 0, 0, ((2, (0, 0, 9, 9)), *([(1, box)] if box else []))) for box in boxes]
+    return crops_around(frames, ExportOptions("mp4", objects=(1,), **options), size, 1.0, fps)
 
 
 def test_the_crop_is_as_high_as_the_frame_and_follows_the_object():
-    crops = crops_around(masks(*range(36)), (200, 400), 9 / 16, fps=4)
-    assert {(rows.start, rows.stop, columns.stop - columns.start) for rows, columns in crops} == {(0, 200, 112)}
-    starts = np.array([columns.start for _, columns in crops])
-    assert starts[0] == 0 and starts[-1] == 400 - 112 and (np.diff(starts) >= 0).all()
-    assert abs(starts[18] + 56 - 200) <= 2, "the object is in the middle"
+    found = crops(*((x, 80, 40, 40) for x in range(0, 360, 10)), fps=4, aspect="9:16")
+    assert {crop[1:] for crop in found} == {(0, 113, 200)}
+    starts = [crop[0] for crop in found]
+    assert starts == sorted(starts) and (starts[0], starts[-1]) == (0, 400 - 113)
+    assert starts[18] + 56 == pytest.approx(200, abs=2), "the object is in the middle"
+
+
+def test_the_crop_holds_an_object_that_jumps():
+    lefts = np.array([20] * 10 + [300] * 10)
+    starts = np.array(crops(*((x, 80, 40, 40) for x in lefts), aspect="9:16"))[:, 0]
+    assert (starts <= lefts).all() and (lefts + 40 <= starts + 113).all()
+
+
+def test_a_wide_object_makes_the_crop_reach_beyond_the_frame():
+    assert crops((50, 50, 250, 100), aspect="9:16") == [(40, -140, 270, 480)]
+    assert crops((50, 50, 250, 150), aspect="9:16") == [(40, -280, 270, 480)], "it stays at the bottom"
 
 
 def test_the_crop_waits_for_an_object_that_returns():
-    crops = crops_around(masks(10, 10, None, None, None, 10, 10), (20, 40), 1, fps=0.1)
-    assert {columns.start for _, columns in crops} == {2}
-    assert crops_around(masks(None), (20, 40), 1, fps=25) == [(slice(0, 20), slice(10, 30))]
+    box = (100, 80, 40, 40)
+    assert set(crops(box, None, None, box, aspect="1:1")) == {(20, 0, 200, 200)}
+    assert crops(None, aspect="1:1") == [(100, 0, 200, 200)]
+    assert crops(None, size=(400, 200), aspect="1:1") == [(0, 100, 200, 200)]
 
 
-def test_an_upright_clip_is_cropped_to_a_square():
-    ((rows, columns),) = crops_around([np.ones((40, 20), np.float32)], (40, 20), 1, fps=25)
-    assert (rows, columns) == (slice(10, 30), slice(0, 20))
+def test_without_an_aspect_ratio_only_a_panorama_for_social_media_is_cropped():
+    assert crops((0, 0, 1000, 90), size=(90, 1000)) == [(0, 0, 1000, 90)]
+    assert crops(None, social=True) == [(0, 0, 400, 200)]
+    assert crops(None, size=(90, 1000), social=True) == [(260, 0, 480, 90)]

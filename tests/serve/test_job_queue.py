@@ -8,6 +8,7 @@ import shutil
 import signal
 import threading
 import time
+from contextlib import closing
 from pathlib import Path
 
 import cv2
@@ -29,12 +30,11 @@ from waiting import wait_until
 
 
 @pytest.fixture(scope="module")
-def queue():
-    queue = JobQueue(Limits(queue=3, keep=1))
+def queue(tmp_path_factory):
+    queue = JobQueue(tmp_path_factory.mktemp("jobs"), Limits(queue=3, keep=1))
     queue.start()
     yield queue
     queue.close()
-    assert not queue.root.exists()
 
 
 def add_job(queue, clip, name="../../a.mp4", *, watch=False, prepare=lambda folder: None):
@@ -60,7 +60,7 @@ def test_a_killed_worker_fails_only_its_job(queue, tiny_clip):
     wait_until(lambda: first.over and second.over)
     assert first.state == "failed" and "SIGKILL" in str(first.error)
     assert second.state == "done" and second.name == "a.mp4"
-    assert len(second.views) == 12 and second.preview.stat().st_size == second.views[-1].end
+    assert len(second.views) == 12 and (second.folder / "preview.bin").stat().st_size == sum(second.views[-1][1:4])
 
 
 @pytest.mark.process
@@ -81,7 +81,7 @@ def test_disk_errors_do_not_show_paths_of_the_server(queue, tiny_clip, name, cre
     assert job.state == "failed" and str(job.error).startswith(message)
 
 
-def test_waiting_and_running_jobs_are_cancelled_at_once(mock_worker, tiny_clip, caplog):
+def test_waiting_and_running_jobs_are_cancelled_at_once(mock_worker, tmp_path, tiny_clip, caplog):
     def work(worker):
         if worker.task is None:
             return "ready"
@@ -91,14 +91,14 @@ def test_waiting_and_running_jobs_are_cancelled_at_once(mock_worker, tiny_clip, 
         raise WorkerDiedError("the process was killed")
 
     mock_worker.work = work
-    queue = JobQueue()
+    queue = JobQueue(tmp_path)
     queue.start()
     running, waiting = add_job(queue, tiny_clip), add_job(queue, tiny_clip)
     wait_until(lambda: (running.folder / "results").exists())
-    assert (running.state, queue.status(waiting)["waiting_before"]) == ("running", 0)
-    assert 25 <= queue.status(waiting)["starts_in"] <= 30
+    assert (running.state, queue.status(waiting).waiting_before) == ("running", 0)
+    assert 25 <= queue.status(waiting).starts_in <= 30
     later = add_job(queue, tiny_clip)
-    assert 55 <= queue.status(later)["starts_in"] <= 60
+    assert 55 <= queue.status(later).starts_in <= 60
     for job in (later, waiting, running):
         queue.remove(job)
         assert (job.state, queue.find(job.id), job.folder.exists()) == ("cancelled", None, False)
@@ -191,9 +191,9 @@ def test_probe_of_an_hdr_image(tmp_path):
     assert probe((tmp_path / "a.hdr").rename(tmp_path / "file.part")) == (".hdr", 60, 40, 0, "image")
 
 
-def test_the_oldest_results_are_deleted_when_there_is_no_space(mock_worker, tiny_clip):
+def test_the_oldest_results_are_deleted_when_there_is_no_space(mock_worker, tmp_path, tiny_clip):
     mock_worker.work = lambda worker: "ready" if worker.task is None else ("done", [], {})
-    queue = JobQueue(Limits(max_disk=0.6))
+    queue = JobQueue(tmp_path, Limits(max_disk=0.6))
     queue.start()
     jobs = [add_job(queue, tiny_clip), add_job(queue, tiny_clip)]
     wait_until(lambda: all(job.over for job in jobs))
@@ -220,7 +220,7 @@ def test_the_time_left_is_not_estimated_from_the_first_frame(monkeypatch):
 def test_old_jobs_are_deleted(queue, tiny_clip):
     job = add_job(queue, tiny_clip)
     wait_until(lambda: job.over)
-    assert job.state == "done" and 0 < queue.status(job)["expires_in"] <= 60
+    assert job.state == "done" and 0 < queue.status(job).expires_in <= 60
     job.ended -= 60
     wait_until(lambda: queue.find(job.id) is None and not job.folder.exists())
 
@@ -262,7 +262,7 @@ def mock_worker(monkeypatch):
     return MockWorker
 
 
-def test_a_job_cancelled_at_its_end_does_not_affect_the_next(mock_worker, tiny_clip):
+def test_a_job_cancelled_at_its_end_does_not_affect_the_next(mock_worker, tmp_path, tiny_clip):
     added = threading.Event()
 
     def work(worker):
@@ -274,7 +274,7 @@ def test_a_job_cancelled_at_its_end_does_not_affect_the_next(mock_worker, tiny_c
         return ("done", [], {})
 
     mock_worker.work = work
-    queue = JobQueue()
+    queue = JobQueue(tmp_path)
     jobs = [add_job(queue, tiny_clip), add_job(queue, tiny_clip)]
     added.set()
     wait_until(lambda: jobs[1].over)
@@ -282,7 +282,26 @@ def test_a_job_cancelled_at_its_end_does_not_affect_the_next(mock_worker, tiny_c
     assert [(job.state, job.error) for job in jobs] == [("cancelled", None), ("done", None)]
 
 
-def test_the_queue_closes_while_the_model_loads(mock_worker, tiny_clip):
+def test_the_next_queue_continues_with_the_jobs(mock_worker, tmp_path, tiny_clip):
+    mock_worker.work = lambda worker: "ready" if worker.task is None else ("done", [], {"a.png": 1})
+    with closing(JobQueue(tmp_path)) as queue:
+        done, expired, damaged = jobs = [add_job(queue, tiny_clip) for _ in range(3)]
+        wait_until(lambda: all(job.over for job in jobs))
+        status = queue.status(done)
+    unfinished = add_job(queue, tiny_clip)  # while the server stops
+    (unfinished.folder / "results").mkdir()
+    expired.ended -= 3600
+    expired.save()
+    (damaged.folder / "job.json").write_text("{")
+    with closing(JobQueue(tmp_path)) as queue:
+        assert queue.find(unfinished.id).state == "waiting"
+        queue.start()
+        wait_until(lambda: queue.find(unfinished.id).state == "done" and not expired.folder.exists())
+        assert {**vars(queue.status(queue.find(done.id))), "expires_in": status.expires_in} == vars(status)
+    assert {*tmp_path.iterdir()} == {done.folder, unfinished.folder} and not (unfinished.folder / "results").exists()
+
+
+def test_the_queue_closes_while_the_model_loads(mock_worker, tmp_path, tiny_clip):
     loading = threading.Event()
 
     def work(worker):
@@ -292,7 +311,7 @@ def test_the_queue_closes_while_the_model_loads(mock_worker, tiny_clip):
 
     mock_worker.work = work
     threads = set(threading.enumerate())
-    queue = JobQueue()
+    queue = JobQueue(tmp_path)
     job = add_job(queue, tiny_clip)
     assert loading.wait(60)
     queue.close()
@@ -302,7 +321,7 @@ def test_the_queue_closes_while_the_model_loads(mock_worker, tiny_clip):
 
 def test_missing_model_is_an_error_at_the_start(mock_worker, tmp_path):
     mock_worker.work = lambda worker: run_worker(None, {"name_or_path": tmp_path / "none.safetensors"}, 1)
-    queue = JobQueue()
+    queue = JobQueue(tmp_path)
     with pytest.raises(GsanetError, match=r"none\.safetensors"):
         queue.start()
     queue.close()

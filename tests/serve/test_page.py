@@ -1,12 +1,15 @@
 """The page in Debian's Chromium (``make chromium``), from a dropped file to a download."""
 
+import io
+from base64 import b64decode
 from fractions import Fraction
 
 import av
+import cv2
 import httpx
 import numpy as np
 import pytest
-from page_helpers import DONE, at, colors, drop, open_sample, wait_until
+from page_helpers import DONE, colors, download, drop, open_sample, wait_until
 from PIL import Image
 
 from gsanet.video import VideoWriter
@@ -68,17 +71,24 @@ def test_playback_shows_every_frame(page, tmp_path):
     assert page.evaluate("window.blank") == []
 
 
-def test_a_click_removes_and_restores_an_object(page):
+def test_a_small_image_removes_and_restores_its_object(page):
     open_sample(page)
-    background, (x, y) = [0, 0, 255], (0.3, 0.6)
-    assert colors(page, (x, y)) != [background]
-    at(page, x, y)
+    page.locator("#objects button").click()
     page.mouse.move(0, 0)
-    assert colors(page, (x, y)) == [background]
-    removed = page.locator("#objects [aria-pressed=false]")
-    assert removed.count() == 1
-    removed.press("Enter")  # the same by keyboard
-    assert removed.count() == 0 and colors(page, (x, y)) != [background]
+    assert colors(page, (0.3, 0.6)) == [[0, 0, 255]]
+    page.locator("#objects [aria-pressed=false]").press("Enter")  # the same by keyboard
+    assert colors(page, (0.3, 0.6)) != [[0, 0, 255]]
+
+
+def test_the_tint_shows_on_red_things(page, tmp_path):
+    Image.fromarray(cv2.circle(np.full((128, 128, 3), 230, np.uint8), (64, 64), 36, (240, 60, 50), -1)).save(
+        tmp_path / "a.png"
+    )
+    drop(page, tmp_path / "a.png")
+    wait_until(page, DONE)
+    plain = colors(page, (0.5, 0.5))
+    page.check("#tint")
+    assert plain[0][0] > 230 and np.abs(np.subtract(colors(page, (0.5, 0.5)), plain)).max() > 80
 
 
 def test_the_whole_line_between_before_and_after_can_be_dragged(page):
@@ -109,20 +119,17 @@ def test_only_the_object_has_colors(page):
     assert len({*corner}) == 1 < len({*rabbit})
 
 
-@pytest.mark.parametrize("edge", [5, 50, 95])
-def test_the_page_looks_like_its_download(page, edge):
+@pytest.mark.parametrize(("edge", "effects"), [(5, ()), (50, ("#tint", "#outline")), (95, ())])
+def test_the_page_looks_like_its_download(page, edge, effects):
     open_sample(page)
+    for effect in effects:
+        page.check(effect)
     page.locator("#edge").fill(str(edge))
-    points = [(x / 80, y / 45) for y in range(1, 45) for x in range(1, 80)]
-    shown = np.array(colors(page, *points), float)
-    page.select_option("#format", "png")
-    with page.expect_download() as download:
-        page.click("#download")
-    with Image.open(download.value.path()) as image:
-        pixels = np.asarray(image.convert("RGB"), float)
-    saved = np.array([pixels[int(y * 360), int(x * 640)] for x, y in points])
+    url = page.evaluate("document.querySelector('#canvas').toDataURL()")
+    files = io.BytesIO(b64decode(url.partition(",")[2])), download(page, "png").path()
+    shown, saved = (np.asarray(Image.open(file).convert("RGB"), float) for file in files)
     assert np.abs(shown - saved).mean() < 3
-    assert (np.abs(shown - saved).max(axis=1) > 60).mean() < 0.01
+    assert (np.abs(shown - saved).max(axis=2) > 60).mean() < (0.0005 if effects else 0.01)
 
 
 def test_a_photo_gives_a_png_and_text_an_error(page, tiny_frames, tmp_path):
@@ -173,7 +180,7 @@ def test_a_clip_runs_again_with_the_best_quality(page, clip):
     wait_until(page, f"location.hash !== '{first}'")
     wait_until(page, DONE)
     page.locator("#jobs li", has_text="Quality best").wait_for()
-    page.click("#restore")
+    page.click("#undo")
     wait_until(page, f"location.hash === '{first}' && {DONE}")
 
 

@@ -1,8 +1,11 @@
 """Corrections by clicks on the page, with the real network."""
 
+import socket
+
 import httpx
 import pytest
-from page_helpers import DONE, at, colors, drop, open_sample, wait_for_colors, wait_until
+from page_helpers import DONE, at, colors, drop, open_sample, seek, show, wait_for_colors, wait_until
+from serve_client import start_server
 
 from waiting import wait_until as wait_for
 
@@ -10,10 +13,33 @@ pytestmark = pytest.mark.process
 
 BLUE = [0, 0, 255]
 
-RABBIT, STONE, GRASS = (0.36, 0.5), (0.14, 0.7), (0.6, 0.9)
+RABBIT, HEAD, STONE, GRASS = (0.36, 0.5), (0.36, 0.3), (0.14, 0.7), (0.6, 0.9)
 """Places in the sample and in the clip of the rabbit."""
 
 ANSWERED = "!document.querySelector('#clicks .asked') && !document.querySelector('#apply').disabled"
+
+
+def point(page, *places):
+    for place in places:
+        at(page, *place)
+        wait_until(page, ANSWERED)
+
+
+def run(page, button):
+    """Click a button that opens another job, and wait for its result."""
+    before = page.evaluate("location.hash")
+    page.click(button)
+    wait_until(page, f"location.hash !== '{before}' && {DONE}")
+
+
+def cut_out(page):
+    """Whether the rabbit and the stone are in the cut-out. It must be the same in all three frames."""
+    found = set()
+    for index in (2, 0, 1):
+        show(page, index)
+        found.add(tuple(color != BLUE for color in colors(page, RABBIT, STONE)))
+    (both,) = found
+    return both
 
 
 def test_clicks_change_one_frame_until_they_are_applied(page):
@@ -37,19 +63,20 @@ def test_clicks_change_one_frame_until_they_are_applied(page):
     page.click("#undo")
     page.click("#undo")
     assert page.inner_text("#clicks") == ""
+    page.keyboard.press("Control+Shift+Z")
+    assert page.inner_text("#clicks") == "+"
     page.click("#discard")
     wait_until(page, "!document.querySelector('#downloads').hidden")
     wait_for_colors(page, result, RABBIT, STONE, GRASS)
 
 
-def test_cancel_during_a_correction_returns_to_the_result(page, address):
+def test_cancel_during_a_correction_returns_to_the_clicks(page, address):
     def never_done(route):  # otherwise, the correction may end before the click on Cancel
         response = route.fetch()
         jobs = [job if job["id"] == "sample" else {**job, "state": "running"} for job in response.json()]
         route.fulfill(response=response, json=jobs)
 
     open_sample(page)
-    result = colors(page, RABBIT, STONE)
     page.click("#correct")
     at(page, *STONE)
     wait_until(page, ANSWERED)
@@ -59,44 +86,93 @@ def test_cancel_during_a_correction_returns_to_the_result(page, address):
     correction = page.evaluate("location.hash.slice(1)")
     page.click("#cancel")
     wait_until(page, f"location.hash === '#sample' && {DONE}")
-    wait_until(page, "!document.querySelector('#downloads').hidden")
-    wait_for_colors(page, result, RABBIT, STONE)
+    wait_until(page, "document.querySelector('#clicks').innerText === '+'")
     wait_for(lambda: httpx.get(f"{address}/v1/jobs/{correction}").status_code == 404)
     assert page.locator("#jobs li").count() == 0
     page.unroute_all(behavior="ignoreErrors")
 
 
-def test_one_click_makes_another_thing_the_object(page, rabbit):
+def test_another_object_stays_in_a_better_run_and_in_the_history(page, rabbit):
     drop(page, rabbit)
-    wait_until(page, DONE)
-    first = page.evaluate("location.hash")
-    page.check("[value=color]", force=True)
-    page.fill("#color", "#0000ff")
-    page.locator("#scrubber").fill("2")
-    wait_until(page, "document.querySelector('#scrubber').ariaValueText.startsWith('Frame 3,')")
-    result = colors(page, RABBIT, STONE)
-    assert [color == BLUE for color in result] == [False, True]
+    assert cut_out(page) == (True, False)
     page.click("#replace")
-    at(page, *STONE)
-    wait_until(page, ANSWERED)
-    page.click("#apply")
-    wait_until(page, f"location.hash !== '{first}' && {DONE}")
-    for frame in "20":  # also in the frames before the click
-        page.locator("#scrubber").fill(frame)
-        wait_until(page, f"document.querySelector('#scrubber').ariaValueText.startsWith('Frame {int(frame) + 1},')")
-        assert [color == BLUE for color in colors(page, RABBIT, STONE)] == [True, False]
-    assert page.locator("#jobs li").count() == 1
+    point(page, STONE)
+    run(page, "#apply")
+    assert cut_out(page) == (False, True)
+    run(page, "#again")
+    page.locator("#jobs li", has_text="Quality best").wait_for()
+    assert cut_out(page) == (False, True) and page.locator("#jobs li").count() == 1
 
-    # The result before it is still there, also after a reload.
+    for label in ("Pause", "Play"):  # a click on the image does not remove its only object
+        at(page, *STONE)
+        assert page.get_attribute("#play", "aria-label") == label
+    assert cut_out(page) == (False, True)
+
+    run(page, "#undo")
+    run(page, "#undo")
+    wait_until(page, "document.querySelector('#clicks').innerText === '+'")
+    page.click("#undo")
     page.reload()
-    wait_until(page, DONE)
-    page.click("#restore")
-    wait_until(page, f"location.hash === '{first}' && {DONE}")
-    page.locator("#scrubber").fill("2")
-    wait_for_colors(page, result, RABBIT, STONE)
+    assert cut_out(page) == (True, False) and page.is_disabled("#undo")
+    page.click("#redo")
+    run(page, "#redo")
+    run(page, "#redo")
+    assert cut_out(page) == (False, True) and page.is_disabled("#redo")
 
 
-def test_a_removed_object_leaves_nothing_behind(page):
+def test_clicks_in_several_frames_hold_backwards(page, rabbit):
+    drop(page, rabbit)
+    show(page, 2)
+    page.click("#correct")
+    point(page, STONE)
+    seek(page, 1)
+    assert page.inner_text("#clicks") == ""
+    point(page, HEAD)
+    page.reload()
+    wait_until(page, ANSWERED)
+    assert page.inner_text("#clicks") == "−" and page.locator("#marks button").count() == 2
+    run(page, "#apply")
+    assert cut_out(page)[1], "the stone is also in the frames before its click"
+    seek(page, 0)
+    assert colors(page, HEAD) == [BLUE]
+    page.locator("#marks button").nth(1).click()
+    wait_until(page, "document.querySelector('#scrubber').value === '2'")
+
+
+def test_a_killed_server_keeps_its_results_and_starts_its_jobs_again(browser, rabbit, tmp_path):
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        port = free.getsockname()[1]
+    server, address = start_server(temp=tmp_path, port=port)
+    page = browser.new_context(reduced_motion="reduce").new_page()
+    try:
+        page.goto(address)
+        page.select_option("#quality", "fast")
+        drop(page, rabbit)
+        show(page, 1)
+        page.click("#replace")
+        point(page, STONE)
+        with page.expect_response("**/corrections"):  # its process has yet to start
+            page.click("#apply")
+        wait_until(page, "!document.querySelector('#progress').hidden")
+        server.kill()
+        server.wait()
+        page.locator(".notice", has_text="The server does not answer").wait_for()
+        server, _ = start_server(temp=tmp_path, port=port)
+        assert cut_out(page) == (False, True)
+        server.terminate()
+        server.wait()
+        server, _ = start_server(temp=tmp_path, port=port)
+        run(page, "#undo")
+        page.click("#discard")
+        assert cut_out(page) == (True, False)
+    finally:
+        page.context.close()
+        server.terminate()
+        server.wait()
+
+
+@pytest.mark.parametrize("button", ["#separate", "#again"])
+def test_a_removed_object_stays_out_of_the_next_run(page, button):
     """Where two objects touch, the first run gives parts of one to the other. Following both tells them apart."""
 
     def with_another_object(route):
@@ -111,9 +187,9 @@ def test_a_removed_object_leaves_nothing_behind(page):
     page.locator("#objects button").nth(1).click()
     page.unroute_all(behavior="ignoreErrors")
     with page.expect_request("**/corrections") as request:
-        page.click("#separate")
+        page.locator(button).dispatch_event("click")  # the sample has the best quality, which hides one of them
     options = request.value.post_data
-    assert '"objects":[1]' in options and '"replace":true' in options and '"time":1.36' in options
+    assert '"objects":[1]' in options and '"time":1.36' in options
     wait_until(page, "location.hash !== '#sample'")
     page.click("#cancel")
     wait_until(page, f"location.hash === '#sample' && {DONE}")

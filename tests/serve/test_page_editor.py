@@ -1,8 +1,12 @@
 """Layout, downloads and playback on the page."""
 
+import shutil
+from pathlib import Path
+
 import av
+import numpy as np
 import pytest
-from page_helpers import DONE, colors, open_sample, wait_for_colors, wait_until
+from page_helpers import DONE, colors, download, drop, open_sample, seek, wait_for_colors, wait_until
 
 pytestmark = pytest.mark.process
 
@@ -22,32 +26,46 @@ def test_image_and_download_are_always_in_view(page, width, height):
     assert page.locator("#save").bounding_box() == before, "nothing moves under the pointer"
 
 
-def download(page, kind):
-    page.select_option("#format", kind)
-    with page.expect_download() as file:
-        page.click("#download")
-    return file.value
-
-
-def test_a_part_of_the_clip_for_each_purpose(page):
+@pytest.mark.parametrize(("kind", "aspect", "background"), [("upright", 9 / 16, "blur"), ("square", 1, "sunset")])
+def test_a_crop_for_social_media_is_what_the_page_shows(page, kind, aspect, background):
     open_sample(page)
     page.locator("#part-start").fill("10")
     page.locator("#part-end").fill("14")
-    with av.open(str(download(page, "upright").path())) as video:
-        assert sum(1 for _ in video.decode(video=0)) == 5
-        assert (video.streams.video[0].width, video.streams.video[0].height) == (202, 360)
-    assert download(page, "gif").suggested_filename.endswith(".gif")
+    page.check(f"[value={background}]", force=True)
+    page.select_option("#format", kind)
+    seek(page, 12)
+    wait_until(
+        page, f"(({{width, height}}) => Math.abs(width / height - {aspect}) < 0.01)(document.querySelector('#canvas'))"
+    )
+    points = [(x / 20, y / 20) for x in range(1, 20) for y in range(1, 20)]
+    shown = np.array(colors(page, *points), float)
+    with av.open(str(download(page, kind).path())) as video:
+        frames = [frame.to_ndarray(format="rgb24") for frame in video.decode(video=0)]
+    height, width = frames[2].shape[:2]
+    assert (len(frames), width, height) == (5, 360, round(360 / aspect))
+    assert np.abs(shown - [frames[2][int(y * height), int(x * width)] for x, y in points]).mean() < 8
+
+
+def test_a_phone_shows_all_buttons(page, clip, tmp_path):
+    page.set_viewport_size({"width": 390, "height": 844})
+    drop(page, Path(shutil.copy(clip, tmp_path / f"{'holiday_' * 12}.mp4")))
+    wait_until(page, DONE)
+    page.evaluate("document.querySelector('#sound').hidden = false")
+    for selector in ("#transport label", "#jobs li > :last-child", "#redo"):
+        box = page.locator(selector).bounding_box()
+        assert box["x"] + box["width"] <= 390 - 12, selector
 
 
 def test_a_double_click_downloads_once(page):
     open_sample(page)
     page.locator("#part-end").fill("2")
+    page.select_option("#format", "gif")
     files = []
     page.on("download", lambda file: files.append(file))
     with page.expect_download():
         page.dblclick("#download")
     wait_until(page, "!document.querySelector('#download').disabled")
-    assert len(files) == 1
+    assert [file.suggested_filename for file in files] == ["Big Buck Bunny-composite.gif"]
 
 
 def test_a_lost_webgl_context_comes_back(page):

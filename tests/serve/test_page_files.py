@@ -56,10 +56,14 @@ def test_settings_outlast_a_reload(page):
     open_sample(page, "#00ff00")
     page.check("#outline")
     page.select_option("#quality", "best")
+    sliders = {"#edge": "70", "#part-start": "5", "#part-end": "20"}
+    for slider, value in sliders.items():
+        page.locator(slider).fill(value)
     page.reload()
     wait_until(page, DONE)
     assert colors(page, (0.02, 0.02)) == [[0, 255, 0]]
     assert page.is_checked("#outline") and page.input_value("#quality") == "best"
+    assert {slider: page.input_value(slider) for slider in sliders} == sliders
 
 
 def test_the_tile_for_an_own_background_asks_for_a_file(page, tmp_path):

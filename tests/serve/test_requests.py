@@ -1,5 +1,6 @@
 """Valid and invalid requests to a server that does not run its jobs."""
 
+import io
 import json
 import mimetypes
 import queue
@@ -14,6 +15,7 @@ import av
 import numpy as np
 import pytest
 import uvicorn
+from PIL import Image
 from serve_client import LIMITS, post
 from starlette.testclient import TestClient
 
@@ -103,6 +105,23 @@ def test_a_raw_photograph_is_refused(client):
     """It is a TIFF file with a thumbnail, which the masks would have the size of."""
     answer = client.post("/v1/jobs", files={"file": ("IMG_0001.DNG", large_png(64))})
     assert answer.status_code == 422 and "IMG_0001.DNG is a raw photograph" in answer.json()["detail"]
+
+
+def test_a_pdf_is_no_video(client):
+    pages, file = [Image.new("RGB", (96, 64), color) for color in ("red", "blue")], io.BytesIO()
+    pages[0].save(file, "PDF", save_all=True, append_images=pages[1:])
+    answer = client.post("/v1/jobs", files={"file": ("scan", file.getvalue())})
+    assert answer.status_code == 422 and "is a PDF document" in answer.json()["detail"]
+
+
+def test_a_photo_may_have_more_pixels_than_a_video(client, tmp_path):
+    Image.new("L", (8192, 6144)).save(tmp_path / "phone.jpg")
+    job = post(client, tmp_path / "phone.jpg").json()
+    assert (job["width"], job["height"]) == (8192, 6144)
+    client.delete(f"/v1/jobs/{job['id']}")
+    with VideoWriter(tmp_path / "large.mp4", Fraction(1)) as writer:
+        writer.write(np.zeros((1000, 1200, 3), np.uint8))
+    assert "1200x1000 is more than 1 million pixels" in post(client, tmp_path / "large.mp4").json()["detail"]
 
 
 def test_damaged_and_long_videos(client, tiny_clip, tmp_path):
@@ -203,13 +222,13 @@ def test_a_full_queue(client, tiny_clip):
     assert client.get("/v1/health").json()["waiting"] == 0
 
 
-def test_other_programs_cannot_change_the_types_of_files(monkeypatch):
+def test_other_programs_cannot_change_the_types_of_files(monkeypatch, tmp_path):
     """Windows stores the types in its registry. Browsers refuse scripts that are `text/plain`."""
     suffixes = {"/static/app.js": "text/javascript", "/static/style.css": "text/css", "/favicon.ico": "image/svg+xml"}
     monkeypatch.setattr(mimetypes, "_db", mimetypes.MimeTypes())
     for suffix in (".js", ".css", ".svg"):
         mimetypes.add_type("text/plain", suffix)
-    with TestClient(application(JobQueue(), lambda: None), "http://127.0.0.1") as client:
+    with TestClient(application(JobQueue(tmp_path), lambda: None), "http://127.0.0.1") as client:
         types = {path: client.get(path).headers["content-type"].partition(";")[0] for path in suffixes}
     assert types == suffixes
 
@@ -225,6 +244,7 @@ def test_invalid_export_options():
         {"format": "png", "background": "file"},
         {"format": "png", "tint": "clip.mp4"},
         {"format": "exe"},
+        {"format": "gif", "social": True},
         {"format": "png", "out": "folder"},
         {},
     ]:

@@ -12,6 +12,7 @@ from urllib.parse import quote
 
 import av
 import httpx
+import numpy as np
 import pytest
 from PIL import Image
 from serve_client import SMALL, post, wait_for_job
@@ -142,7 +143,7 @@ def test_exports(client, previewed, options, name):
             assert image.size == (48, 32)
     if name == "composite.mp4":
         with av.open(io.BytesIO(content)) as video:
-            assert (video.streams.video[0].width, video.streams.video[0].height) == (36, 64)
+            assert video.streams.video[0].width / video.streams.video[0].height == pytest.approx(9 / 16, abs=0.03)
     if name == "composite.gif":
         with Image.open(io.BytesIO(content)) as image:
             assert image.n_frames == 3
@@ -186,6 +187,32 @@ def test_the_preview_has_the_sound_of_the_selected_part(client, tmp_path):
     with av.open(io.BytesIO(client.get(url).content)) as sound:
         assert [stream.type for stream in sound.streams] == ["audio"]
         assert 0.95 < sound.duration / 1e6 < 1.05
+
+
+@pytest.mark.parametrize(
+    ("fps", "codec", "layout", "rate", "expected_fps"),
+    [(120, "aac", "5.1", 96_000, 60), (12, "mp3", "mono", 44_100, 24)],
+)
+def test_files_for_social_media_keep_their_limits(client, tmp_path, fps, codec, layout, rate, expected_fps):
+    with av.open(str(tmp_path / "a.mkv"), "w") as file:
+        video, sound = (
+            file.add_stream("mpeg4", rate=fps, width=64, height=32),
+            file.add_stream(codec, rate, layout=layout),
+        )
+        for _ in range(fps // 4):
+            file.mux(video.encode(av.VideoFrame.from_ndarray(np.zeros((32, 64, 3), np.uint8))))
+        samples = av.AudioFrame.from_ndarray(np.full((sound.channels, rate // 4), 0.1, np.float32), "fltp", layout)
+        samples.sample_rate, samples.pts = rate, 0
+        file.mux([*sound.encode(samples), *sound.encode(None), *video.encode(None)])
+    id = post(client, tmp_path / "a.mkv", {"size": 64, "flow": "none"}, preview=(None, "true")).json()["id"]
+    wait_for_job(client, id)
+    options = json.dumps({"format": "mp4", "background": "blur", "social": True, "start": 0.08})
+    export = client.post(f"/v1/jobs/{id}/exports", files={"options": (None, options)}).json()
+    with av.open(io.BytesIO(client.get(wait_for_job(client, export["id"])["results"][0]["url"]).content)) as file:
+        video, sound = file.streams
+        assert (video.width, video.height, video.average_rate) == (720, 360, expected_fps)
+        assert (sound.codec.name, sound.channels, sound.rate) == ("aac", 2, 48_000)
+        assert [float(item.duration * item.time_base) for item in file.streams] == pytest.approx([1 / 6] * 2, abs=0.03)
 
 
 def test_the_sample_is_ready_and_stays(client):

@@ -30,6 +30,7 @@ ONLY_IN_THE_COMMAND = {
     "duration": "`end` replaces it",
     "truth": "a folder on the server",
     "preview": "the page has its own preview",
+    "matting": "the variable GSANET_MATTING sets it for the server",
     "report": "a job has its own status",
     **dict.fromkeys(("fps", "levels"), "only for folders of frames"),
     **dict.fromkeys(("jobs", "shard", "piece", "engine", "address", "retries"), "the server schedules its jobs"),
@@ -144,7 +145,14 @@ def test_missing_temporary_folder_is_an_error(monkeypatch, tmp_path):
     """As in a read-only container."""
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path / "gone"))
     with pytest.raises(GsanetError, match=r"^cannot create a folder for uploads and results: .*TMPDIR"):
-        serve()
+        serve(port=0)
+
+
+def test_the_folder_for_jobs_must_belong_to_the_user(monkeypatch, tmp_path):
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+    monkeypatch.setattr("os.getuid", lambda: tmp_path.stat().st_uid + 1)
+    with pytest.raises(GsanetError, match="belongs to another user or server"):
+        serve(port=0)
 
 
 def test_command_service_and_server_use_the_same_option_names():

@@ -15,7 +15,7 @@ WHERE = "Where"
 
 _UNITS = {
     "jobs": "N", "queue": "N", "keep": "MINUTES", "max_disk": "GB", "max_size": "MB", "max_seconds": "N",
-    "max_pixels": "N",
+    "max_pixels": "N", "max_photo_pixels": "N",
 }  # fmt: skip
 """Fields of :class:`~gsanet.serve.limits.Limits` that are options, with their units."""
 
@@ -56,7 +56,8 @@ def serve(
     """Start a web page and a REST service that segment uploaded clips.
 
     The page is at http://127.0.0.1:7860, the REST service below /v1, and its description at /docs. Nothing leaves this
-    machine. Ctrl-C stops the server and deletes all uploads and results.
+    machine. Ctrl-C stops the server. The next one on this port has its results until --keep ends, and runs its
+    unfinished jobs again.
 
     Args:
         host: Address to listen on. The default accepts only this machine; others, such as 0.0.0.0, need --token.

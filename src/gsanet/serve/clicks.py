@@ -17,7 +17,7 @@ from gsanet.segment.result import result_from_masks
 from gsanet.serve.answers import AnsweringProcess
 from gsanet.serve.job import ServedJob
 from gsanet.serve.preview_options import Correction
-from gsanet.serve.previews import PreviewFrame, encode_mask, read_ids
+from gsanet.serve.previews import PreviewFrame, decode_ids, encode_mask, read_mask
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.types import ImageArray, Maps
 from gsanet.video.clip import Frame
@@ -41,7 +41,7 @@ class ClickedMasks(AnsweringProcess):
         self._answer = lru_cache(1)(self.ask)  # the client applies what it has seen
 
     def __call__(self, job: ServedJob, frame: PreviewFrame, correction: Correction) -> bytes:
-        """Return the corrected mask of a frame as a PNG file (:func:`gsanet.serve.previews.mask_image`).
+        """Return the corrected mask of a frame as a PNG file (:func:`gsanet.serve.previews.encode_mask`).
 
         Raises:
             RequestError: 422, the frame cannot be read, or the network finds no object at the clicks.
@@ -63,7 +63,7 @@ def answer_clicks(pipe: Connection, device: str) -> None:
         folder, clip, view, correction = pipe.recv()
         try:
             frame, frame_network = open_frame(folder / clip, view.time)
-            ids = read_ids(folder, view, frame.image.shape[:2])
+            ids = decode_ids(read_mask(folder, view), frame.image.shape[:2])
             corrected = corrected_ids(frame_network, frame.image, ids, correction)
             if correction.replace and not corrected.any():
                 pipe.send("no object was found there: choose a point in its middle")
@@ -92,14 +92,7 @@ class FrameNetwork(MaskNetwork):
     def encode(
         self, image: ImageArray, box: CropBox, side: int = _CLICK_SIDE, expected: Maps | None = None
     ) -> EncodedCrop:
-        """Like :meth:`MaskNetwork.encode`. An encoded crop around *box* serves, too, if it has enough detail."""
-        box = self._encoded(box)
-        if box not in self._crops:
-            self._crops[box] = self._network.encode(image, box, side)
-        return self._crops[box]
-
-    def _encoded(self, box: CropBox) -> CropBox:
-        """The smallest encoded crop around *box*; *box* itself if there is none with enough detail."""
+        """Like :meth:`MaskNetwork.encode`. The smallest encoded crop around *box* serves, if it has enough detail."""
         around = [
             other
             for other in self._crops
@@ -107,7 +100,10 @@ class FrameNetwork(MaskNetwork):
             if other.left <= box.left and other.right >= box.right
             if _area(box) >= _MIN_SHARE * _area(other)
         ]
-        return min(around, key=_area, default=box)
+        box = min(around, key=_area, default=box)
+        if box not in self._crops:
+            self._crops[box] = self._network.encode(image, box, side)
+        return self._crops[box]
 
 
 def _area(box: CropBox) -> float:
@@ -117,13 +113,9 @@ def _area(box: CropBox) -> float:
 def corrected_ids(
     network: MaskNetwork, image: ImageArray, ids: NDArray[np.uint16], correction: Correction
 ) -> NDArray[np.uint16]:
-    """Object IDs (H,W) of an image (H,W,3) after a correction.
-
-    Args:
-        ids: object IDs before the correction, (H,W).
-    """
+    """The object IDs (H,W) of an image (H,W,3) after a correction."""
     if correction.objects is not None:
         ids = np.where(np.isin(ids, correction.objects), ids, np.uint16(0))
     clicks = [Click(*point) for point in correction.hint]
-    clicks += [Click(*point, on_object=False) for point in correction.exclude]
+    clicks += [Click(*point, on_object=False) for point in correction.exclude if clicks or ids.any()]
     return apply_clicks(network, image, ids, clicks, replace=correction.replace)

@@ -2,41 +2,42 @@
 
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing
+from fractions import Fraction
 from functools import cache, partial
-from itertools import islice
-from math import inf
+from math import ceil, inf
 from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Any
 
 import cv2
 import numpy as np
-from numpy.typing import NDArray
 from PIL import Image, ImageColor
 
 from gsanet.results import render
-from gsanet.results.background import Background, composite, open_background
+from gsanet.results.background import BLUR, GRAYSCALE, Background, composite, open_background
 from gsanet.results.writer import ClipWriter
 from gsanet.runtime.interface import Runtime
 from gsanet.segment import FrameResult, Segmenter
 from gsanet.segment.matting.overlay import TINT_WEIGHT
 from gsanet.segment.result import result_from_masks
-from gsanet.serve.framing import crops_around
+from gsanet.serve.framing import SOCIAL_SIDES, crops_around
 from gsanet.serve.job import RESULTS, ServedJob
 from gsanet.serve.preview_options import ExportOptions
-from gsanet.serve.previews import read_masks
+from gsanet.serve.previews import SOUND, Box, decode_mask, read_mask, write_sound
 from gsanet.serve.worker import pack, run_jobs
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip
 from gsanet.video.open_clip import open_clip
-from gsanet.video.resize import limit_size, limited_size, resize
+from gsanet.video.resize import limited_size, resize
+from gsanet.video.trim import TimeRange, TrimmedClip
 from gsanet.video.writers.output_file import OutputFile
 
 _OUTLINE = 1 / 300
 """Width of the outline, as a fraction of the long side. The shader of the page uses the same value."""
 
-_ASPECTS = {"9:16": 9 / 16, "1:1": 1.0}
+_SOCIAL_FPS = 23, 60
+"""Minimum and maximum frame rate for Instagram and TikTok."""
 
 _MIN_SIDE = 64
 """Long side in pixels below which an image gets no smaller to save bytes."""
@@ -67,68 +68,84 @@ def _write(job: ServedJob, export: ExportOptions, folder: Path, on_frame: Callab
     span = job.request.span
     end = min((end for end in (export.end, span.end) if end is not None), default=None)
     clip = open_clip(job.clip, start=job.views[0].time, end=end, every=span.every)
-    results = _results(job, export, clip, on_frame)
     if export.format in ("masks", "coco"):
         (folder / "clip").mkdir()
         with ClipWriter(folder / "clip", clip, (export.format,)) as writer:
-            for result in results:
+            for result in _results(job, export, clip, on_frame):
                 writer.add(result)
         pack(job, folder / "clip")
         return
     name = "cutout" if export.background == "transparent" else "composite"
     path = folder / f"{name}.{'mov' if export.format == 'prores' else export.format}"
-    aspect = None if export.aspect is None else _ASPECTS[export.aspect] / float(clip.pixel_aspect)
-    size = (clip.height, clip.width)
-    crops = aspect and crops_around((mask for mask, _ in _masks(job, export)), size, aspect, float(clip.fps))
-    side, max_bytes = export.size or max(size), (export.max_megabytes or inf) * 1e6
+    crops = crops_around(job.views, export, (clip.height, clip.width), float(clip.pixel_aspect), float(clip.fps))
+    size, start, fps = (crops[0][3], crops[0][2]), 0.0, None
+    if export.social:
+        sides = np.array([size[0], size[1] * float(clip.pixel_aspect)])
+        sides *= min(max(1, SOCIAL_SIDES[0] / sides.min()), SOCIAL_SIDES[1] / sides.max())
+        size = tuple((2 * np.round(sides / 2)).clip(*SOCIAL_SIDES).astype(int).tolist())
+        start, fps = job.views[0].time, min(clip.fps * ceil(_SOCIAL_FPS[0] / clip.fps), Fraction(_SOCIAL_FPS[1]))
+        clip = TrimmedClip(clip, TimeRange())  # a copy, whose file has the converted sound
+        clip.path = Path(SOUND) if write_sound(job.clip, start, job.views[-1].time + clip.last_duration) else None
+    side, max_bytes = min(export.size or inf, max(size)), (export.max_megabytes or inf) * 1e6
     while True:
         text = job.background or export.background
         background = None if text == "original" else open_background(text, clip.pixel_aspect)
-        with OutputFile(path, clip) as file:
-            for result in islice(_results(job, export, clip, on_frame), len(job.views)):
-                image = styled(result, export, background)
-                image = limit_size(image[crops[result.index]] if crops else image, side)
-                file.write(np.ascontiguousarray(image), result.time)
+        with OutputFile(path, clip, fps=fps, keep_aspect=not export.social) as file:
+            for result, crop in zip(_results(job, export, clip, on_frame), crops, strict=False):
+                image = resize(styled(result, export, background, crop), limited_size(size, int(side)))
+                file.write(image, result.time - start)
         if (written := path.stat().st_size) <= max_bytes or side <= _MIN_SIDE:
             return
-        side = max(_MIN_SIDE, int(0.95 * max(image.shape) * (max_bytes / written) ** 0.5))
-
-
-def _masks(job: ServedJob, export: ExportOptions) -> Iterator[tuple[NDArray[np.float32], NDArray[np.uint16]]]:
-    """Probability of the chosen objects and ID of the nearest one, for each frame."""
-    for probability, nearest_ids in read_masks(Path(), job.views):
-        if export.objects is not None:
-            probability = np.where(np.isin(nearest_ids, (0, *export.objects)), probability, np.float32(0))
-        yield probability, nearest_ids
+        side = max(_MIN_SIDE, 0.95 * side * (max_bytes / written) ** 0.5)
 
 
 def _results(
     job: ServedJob, export: ExportOptions, clip: Clip, on_frame: Callable[[int], object]
 ) -> Iterator[FrameResult]:
-    """Frames of the clip with the masks from the preview file."""
+    """Frames of the clip with the masks of the chosen objects from the preview file."""
     on_frame(0)
-    for done, (frame, (probability, nearest_ids)) in enumerate(zip(clip, _masks(job, export), strict=False), 1):
+    for done, (view, frame) in enumerate(zip(job.views, clip, strict=False), 1):
+        probability, nearest_ids = decode_mask(read_mask(Path(), view))
+        if export.objects is not None:
+            probability[~np.isin(nearest_ids, (0, *export.objects))] = 0
         yield result_from_masks(frame, probability, nearest_ids if export.format == "coco" else None, export.threshold)
         on_frame(done)
 
 
-def styled(result: FrameResult, export: ExportOptions, background: Background | None) -> ImageArray:
-    """The frame as the page shows it: RGBA if the background is transparent, else RGB."""
-    image = result.cutout
+def styled(result: FrameResult, export: ExportOptions, background: Background | None, crop: Box) -> ImageArray:
+    """A *crop* of the frame as the page shows it: RGBA if the background is transparent, else RGB."""
+    cutout = result.cutout
+    image = _cut(cutout, crop)
     if export.tint is not None:
         tint = np.array(ImageColor.getrgb(export.tint)[:3], np.float32)
-        mixed = image[..., :3] * np.float32(1 - TINT_WEIGHT) + tint * np.float32(TINT_WEIGHT)
-        image[..., :3] = mixed.astype(np.uint8)
+        image[..., :3] = image[..., :3] * np.float32(1 - TINT_WEIGHT) + tint * np.float32(TINT_WEIGHT)
     if export.outline is not None:
-        radius = max(1, round(max(result.mask.shape) * _OUTLINE))
-        kernel = cv2.getStructuringElement(cv2.MORPH_ELLIPSE, (2 * radius + 1, 2 * radius + 1))
-        mask = result.mask.astype(np.uint8)
-        line = cv2.dilate(mask, kernel) > mask
-        image[line] = (*ImageColor.getrgb(export.outline)[:3], 255)
+        _draw_outline(image, ImageColor.getrgb(export.outline)[:3], max(cutout.shape[:2]) * _OUTLINE)
     if export.background == "transparent":
         return image
-    background_image = result.image if background is None else background(result, image[..., 3])
-    return composite(image, background_image)
+    if background is not None and export.background not in (BLUR, GRAYSCALE):  # it fills the crop
+        return composite(image, background(result.copy_with(image=image[..., :3]), image[..., 3]))
+    behind = result.image if background is None else background(result, cutout[..., 3])
+    return composite(image, _cut(behind, crop, cv2.BORDER_REPLICATE if export.background == BLUR else 0))
+
+
+def _cut(image: ImageArray, crop: Box, border: int = cv2.BORDER_CONSTANT) -> ImageArray:
+    """A copy of a part of an image (H,W,C), which may reach beyond it."""
+    x, y, width, height = crop
+    part, top, left = image[max(y, 0) : y + height, max(x, 0) : x + width], max(-y, 0), max(-x, 0)
+    return cv2.copyMakeBorder(part, top, height - top - part.shape[0], left, width - left - part.shape[1], border)
+
+
+def _draw_outline(image: ImageArray, color: tuple[int, ...], width: float) -> None:
+    """Draw a soft line around the alpha of an RGBA image (H,W,4). Its *width* may be a fraction of pixels."""
+    alpha, radius = np.ascontiguousarray(image[..., 3]), int(width)
+    distance = np.hypot(*np.mgrid[-radius - 1 : radius + 2, -radius - 1 : radius + 2])
+    inner, outer = (cv2.dilate(alpha, (distance < reach + 0.3).view(np.uint8)) for reach in (radius, radius + 1))
+    at = (outer > 0) & (alpha < 255)
+    line = (inner[at] + (outer[at] - inner[at]) * (width - radius)) / 255 * (1 - alpha[at] / 255)
+    own = alpha[at] / 255 * (1 - line)
+    mixed = (image[at, :3] * own[:, None] + np.outer(line, color)) / np.maximum(own + line, 1e-6)[:, None]
+    image[at] = np.rint(np.column_stack([mixed, 255 * (own + line)]))
 
 
 def _write_maps(job: ServedJob, network: Runtime, folder: Path) -> None:

@@ -1,14 +1,20 @@
 """State of one job, from its upload to its end."""
 
 import time
+from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import cached_property
 from pathlib import Path
 from typing import Any, Literal
 
-from gsanet.serve.job_request import JobRequest
-from gsanet.serve.preview_options import ExportOptions
-from gsanet.serve.previews import PREVIEW, PreviewFrame
+from pydantic import TypeAdapter
+
+from gsanet.serve.job_request import JobRequest, validate_request
+from gsanet.serve.preview_options import Correction, ExportOptions
+from gsanet.serve.previews import PreviewFrame
 from gsanet.serve.probe import MediaInfo
+from gsanet.utils.errors import GsanetError
+from gsanet.utils.files import write_text
 
 State = Literal["waiting", "running", "done", "failed", "cancelled"]
 Kind = Literal["segmentation", "export", "correction"]
@@ -16,6 +22,12 @@ Kind = Literal["segmentation", "export", "correction"]
 
 RESULTS = "results"
 """Name of the folder for result files, in the folder of a job."""
+
+STATE = "job.json"
+"""File from which the next server reads the job."""
+
+MASKS, EARLIER_MASKS, BEFORE, AFTER = "masks.npz", "earlier.npz", "before.png", "after.png"
+"""Files of a correction: the masks of its corrected frames, those of its source, and its first new frame."""
 
 _MEASURED_FRAMES = 8
 _MEASURED_SECONDS = 2.0
@@ -34,16 +46,17 @@ class ServedJob:
     """Display name of the upload. It is never part of a path."""
     media: MediaInfo = field(default=MediaInfo("", 0, 0, 0.0))
     """Metadata of the upload."""
-    request: JobRequest = field(default_factory=JobRequest)
+    options: dict[str, Any] = field(default_factory=dict)
     background: str | None = None
     """Name of an uploaded background image or video in the folder."""
     watch: bool = False
     """Whether the job writes a preview for the page instead of result files."""
     export: ExportOptions | None = None
     """Options of a download that is rendered from the preview of another job."""
-    corrected: tuple[int, PreviewFrame, PreviewFrame] | None = None
-    """Index, after :attr:`views`, of the frame with the objects to follow. In the preview file, the frame after the
-    correction, and before it."""
+    corrections: list[tuple[int, Correction]] = field(default_factory=list)
+    """All corrections of the clip, the oldest first, each with the index of its frame."""
+    applied: int = 0
+    """Number of corrections that come from earlier jobs."""
     state: State = "waiting"
     frames: int = 0
     """Number of finished frames."""
@@ -56,24 +69,24 @@ class ServedJob:
     """Frames of the preview."""
     clip_info: dict[str, Any] = field(default_factory=dict)
     """Frame rate and pixel aspect ratio of the clip, and whether it has sound."""
-    began: float | None = None
-    """Time of the first message with a number of frames (monotonic clock)."""
+    began: float = 0.0
+    """Start time (monotonic clock)."""
     first_frames: tuple[int, float] = (0, 0.0)
     """Number of finished frames and the time, at the first message with a finished frame."""
     updated: float = 0.0
     """Time of the last message with a number of frames."""
     ended: float | None = None
-    """End time. None also for the sample, which never expires."""
+    """End time (system clock). None also for the sample, which never expires."""
 
     @property
     def clip(self) -> str:
         """Name of the upload in the folder. It contains nothing from the client."""
         return f"clip{self.media.suffix}"
 
-    @property
-    def preview(self) -> Path:
-        """File with the frames and masks for the page."""
-        return self.folder / PREVIEW
+    @cached_property
+    def request(self) -> JobRequest:
+        """The options of the client, validated (:func:`validate_request`)."""
+        return validate_request(self.options, background_file=bool(self.background) and not self.export)
 
     @property
     def over(self) -> bool:
@@ -85,7 +98,6 @@ class ServedJob:
         if kind == "frames":
             self.frames, self.total = payload
             self.updated = time.monotonic()
-            self.began = self.began or self.updated
             if self.frames and not self.first_frames[0]:
                 self.first_frames = (self.frames, self.updated)
         elif kind == "clip":
@@ -97,11 +109,18 @@ class ServedJob:
             self.end("done")
         else:
             self.end("failed", *payload)
+        if self.over:
+            self.save()
+
+    def save(self) -> None:
+        """Store the job for the next server: when it is submitted, and when its process reports its end."""
+        with suppress(GsanetError):  # the disk is full: this server still has the job
+            write_text(self.folder / STATE, JOB_JSON.dump_json(self).decode())
 
     def end(self, state: State, error: str | None = None) -> None:
         """Set the final state, if the job has none."""
         if not self.over:
-            self.state, self.error, self.ended = state, error, time.monotonic()
+            self.state, self.error, self.ended = state, error, time.time()
 
     @property
     def speed(self) -> float | None:
@@ -120,27 +139,5 @@ class ServedJob:
         """Replace the internal file name in a message with the name of the upload."""
         return text.replace(self.clip, self.name)
 
-    def to_dict(self) -> dict[str, Any]:
-        """State of the job as the REST service returns it, without its place in the queue."""
-        speed, seconds_left = self.speed, self.seconds_left
-        return {
-            "id": self.id,
-            "name": self.name,
-            "state": self.state,
-            "progress": {
-                "frames": self.frames,
-                "total": self.total,
-                "frames_per_second": None if speed is None else round(speed, 2),
-                "seconds_left": None if seconds_left is None else round(seconds_left, 1),
-            },
-            "options": self.request.values,
-            "warnings": self.warnings,
-            "error": self.error,
-            "width": self.media.width,
-            "height": self.media.height,
-            "results": [
-                {"name": name, "bytes": size, "url": f"/v1/jobs/{self.id}/results/{name}"}
-                for name, size in self.results.items()
-            ],
-            "media": self.media.kind,
-        }
+
+JOB_JSON = TypeAdapter(ServedJob)

@@ -1,4 +1,4 @@
-"""Job queue: stores jobs and their files, and deletes them after a time limit."""
+"""Job queue: keeps jobs and their files until a time limit, also across restarts."""
 
 import os
 import secrets
@@ -8,17 +8,19 @@ import time
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from gsanet.serve.clicks import ClickedMasks
 from gsanet.serve.exports import run_exports
-from gsanet.serve.job import Kind, ServedJob
+from gsanet.serve.job import JOB_JSON, RESULTS, STATE, Kind, ServedJob
 from gsanet.serve.limits import Limits, RequestError
+from gsanet.serve.openapi import JobStatus, Progress, ResultFile
 from gsanet.serve.probe import MediaProbe
 from gsanet.serve.worker import run_worker
 from gsanet.serve.worker_group import WorkerGroup
-from gsanet.utils.files import TempFolder
+from gsanet.utils.errors import GsanetError
 
 _EXPIRY_INTERVAL = 2.0
 """Seconds between two checks for expired jobs."""
@@ -31,33 +33,32 @@ class JobQueue:
     """Job queue of a server. All methods are thread-safe.
 
     Args:
+        root: private folder for the files of all jobs. The queue continues with the jobs in it, and deletes the rest.
         arguments: of :meth:`gsanet.Segmenter.from_pretrained`, for the workers.
 
     Attributes:
-        root: private folder for the files of all jobs. :meth:`close` deletes it.
         probe: reads the metadata of uploads.
         clicked_masks: corrects masks of single frames. Its process starts with the first click.
     """
 
-    def __init__(self, limits: Limits | None = None, arguments: Mapping[str, Any] | None = None) -> None:
-        self.limits, arguments = limits or Limits(), arguments or {}
-        self._folder = TempFolder("serve")
-        self.root = self._folder.path
+    def __init__(self, root: Path, limits: Limits | None = None, arguments: Mapping[str, Any] | None = None) -> None:
+        self.root, self.limits, arguments = root, limits or Limits(), arguments or {}
         self.probe = MediaProbe(self.limits)
         self.clicked_masks = ClickedMasks(arguments.get("device", "auto"))
-        self._jobs: dict[str, ServedJob] = {}
+        self._jobs = {job.id: job for job in _stored_jobs(root)}
         self._closed = threading.Event()
         self._lock = threading.RLock()
         self._arriving: Counter[Kind] = Counter()  # uploads in progress
         shared = self._lock, self.limits.worker_timeout
+        segment = run_worker, arguments, int(self.limits.max_seconds * 240)  # frames, at 240 per second
         self._groups: dict[Kind, WorkerGroup] = {
-            "segmentation": WorkerGroup(*shared, run_worker, arguments, self.limits.frames, count=self.limits.jobs),
+            "segmentation": WorkerGroup(*shared, *segment, count=self.limits.jobs),
             "export": WorkerGroup(*shared, run_exports, arguments),
-            "correction": WorkerGroup(*shared, run_worker, arguments, self.limits.frames),
+            "correction": WorkerGroup(*shared, *segment),
         }
 
     def start(self) -> None:
-        """Load the model in the first worker process, and start to read uploads and to delete expired jobs.
+        """Load the model in the first worker process, and start unfinished jobs again.
 
         Raises:
             GsanetError: the model cannot be loaded.
@@ -65,6 +66,9 @@ class JobQueue:
         self.probe.start()
         threading.Thread(target=self._expire_jobs, daemon=True).start()
         self._groups["segmentation"].start()
+        for job in [job for job in self._jobs.copy().values() if not job.over]:
+            shutil.rmtree(job.folder / RESULTS, ignore_errors=True)
+            self.submit(job)
 
     @contextmanager
     def reserve(self, kind: Kind = "segmentation") -> Iterator[ServedJob]:
@@ -96,36 +100,36 @@ class JobQueue:
                 shutil.rmtree(job.folder, ignore_errors=True)
 
     def submit(self, job: ServedJob) -> None:
-        """Add a job from :meth:`reserve`, whose files are complete.
-
-        Raises:
-            RequestError: 429, the server is stopping.
-        """
+        """Add a job from :meth:`reserve`, whose files are complete, or a finished one that never expires."""
         with self._lock:
-            self._groups[job.kind].submit(job)
-            self._jobs[job.id] = job
-
-    def add_finished(self, job: ServedJob) -> None:
-        """Add a job that every client may read and none can delete."""
-        job.state = "done"
-        with self._lock:
+            if not job.over:
+                job.save()
+                self._groups[job.kind].submit(job)
             self._jobs[job.id] = job
 
     def find(self, id: str) -> ServedJob | None:
         """Find a job by its ID. None if it does not exist or was deleted."""
-        with self._lock:
-            return self._jobs.get(id)
+        return self._jobs.get(id)
 
-    def status(self, job: ServedJob) -> dict[str, Any]:
-        """Current state of a job (:meth:`ServedJob.to_dict`)."""
+    def status(self, job: ServedJob) -> JobStatus:
+        """Current state of a job, as the REST service returns it."""
         with self._lock:
             position = self._waiting(job.kind).index(job) if job.state == "waiting" else None
-            return {
-                **job.to_dict(),
-                "waiting_before": position,
-                "starts_in": None if position is None else round(self._groups[job.kind].seconds_to_start(position)),
-                "expires_in": None if job.ended is None else round(self._seconds_kept(job)),
-            }
+            speed, left, url = job.speed, job.seconds_left, f"/v1/jobs/{job.id}/results"
+            speed, left = speed and round(speed, 2), left and round(left, 1)
+            return JobStatus(
+                **{name: getattr(job, name) for name in ("id", "name", "state", "warnings", "error")},
+                waiting_before=position,
+                starts_in=None if position is None else round(self._groups[job.kind].seconds_to_start(position)),
+                progress=Progress(frames=job.frames, total=job.total, frames_per_second=speed, seconds_left=left),
+                options=job.request.values,
+                width=job.media.width,
+                height=job.media.height,
+                results=[ResultFile(name=name, bytes=size, url=f"{url}/{name}") for name, size in job.results.items()],
+                expires_in=None if job.ended is None else round(self._seconds_kept(job)),
+                media=job.media.kind,
+                corrections=[correction for _, correction in job.corrections],
+            )
 
     def remove(self, job: ServedJob) -> None:
         """Stop a job and delete its files."""
@@ -145,13 +149,12 @@ class JobQueue:
             }
 
     def close(self) -> None:
-        """Stop all jobs and delete all files."""
+        """Stop all processes. The files of the jobs stay."""
         self._closed.set()
         for group in self._groups.values():
             group.close()
         self.probe.close()
         self.clicked_masks.close()
-        self._folder.close()
 
     def _waiting(self, kind: Kind) -> list[ServedJob]:
         return [job for job in self._jobs.values() if job.kind == kind and job.state == "waiting"]
@@ -163,10 +166,9 @@ class JobQueue:
             RequestError: 429, unfinished jobs use all of the space.
         """
         while True:
-            with self._lock:
-                jobs = list(self._jobs.values())
+            jobs = self._jobs.copy().values()
             finished = [job for job in jobs if job.ended is not None]
-            is_full = _folder_bytes(self.root) > self.limits.max_disk * 1e9 - self.limits.bytes
+            is_full = _folder_bytes(self.root) > self.limits.max_disk * 1e9 - self.limits.max_size * 1e6
             if not finished:
                 if is_full and not all(job.over for job in jobs):
                     raise RequestError("unfinished jobs use all disk space: try again later", 429, 30)
@@ -177,18 +179,27 @@ class JobQueue:
 
     def _seconds_kept(self, job: ServedJob) -> float:
         """Time until a finished job is deleted."""
-        return max(0.0, (job.ended or 0) + 60 * self.limits.keep - time.monotonic())
+        return max(0.0, (job.ended or 0) + 60 * self.limits.keep - time.time())
 
     def _expire_jobs(self) -> None:
         while not self._closed.wait(_EXPIRY_INTERVAL):
-            with self._lock:
-                expired = [job for job in self._jobs.values() if job.ended is not None and not self._seconds_kept(job)]
-            for job in expired:
-                self.remove(job)
+            for job in self._jobs.copy().values():
+                if job.ended is not None and not self._seconds_kept(job):
+                    self.remove(job)
+
+
+def _stored_jobs(root: Path) -> Iterator[ServedJob]:
+    """Jobs of an earlier server, the oldest first. Folders without one, such as incomplete uploads, are deleted."""
+    for folder in sorted(filter(Path.is_dir, root.iterdir()), key=os.path.getmtime):
+        try:
+            job = JOB_JSON.validate_json((folder / STATE).read_bytes())
+            if job.request:  # it raises an error for options that are no longer valid
+                yield replace(job, folder=folder)
+        except (OSError, ValueError, GsanetError):
+            shutil.rmtree(folder, ignore_errors=True)
 
 
 def _folder_bytes(folder: Path) -> int:
-    """Size of all files in *folder*."""
     size = 0
     for parent, _, names in os.walk(folder):
         for name in names:

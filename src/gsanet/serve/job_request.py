@@ -63,15 +63,15 @@ JobOptions: Any = config_dataclass(
 class JobRequest:
     """Validated options of one request."""
 
-    options: Options = field(default_factory=Options)
+    options: Options
     """Options of the segmenter."""
-    span: TimeRange = field(default_factory=TimeRange)
+    span: TimeRange
     """Time range of the clip."""
-    save: tuple[str, ...] = ()
+    save: tuple[str, ...]
     """Kinds of results to write."""
-    background: str | None = None
+    background: str | None
     """Background of the result ``composite``, if the request contains no file for it."""
-    values: dict[str, Any] = field(default_factory=dict)
+    values: dict[str, Any]
     """All options with their values, as JSON types."""
 
 
@@ -92,20 +92,10 @@ def validate_request(values: Mapping[str, Any], *, background_file: bool = False
 
 
 def schema(option_help: Mapping[str, str]) -> dict[str, Any]:
-    """JSON schema of the options.
-
-    Args:
-        option_help: help text of each option from the command line.
-    """
+    """JSON schema of the options, with the help text of each from the command line."""
     json_schema = TypeAdapter(JobOptions).json_schema()
-    summaries = []
     for name, option in json_schema["properties"].items():
         first_line, *other_lines = option_help.get(name, "").split("\n")
-        first_line = _FIRST_LINES.get(name, first_line)
-        if first_line:
-            option["description"] = "\n".join((first_line, *other_lines))
-            summaries.append(f"- `{name}`: {first_line}")
-    # The documentation page does not show the properties of a form field. Without an example, it fills in all of them.
-    json_schema["description"] = "\n".join(summaries)
+        option["description"] = "\n".join((_FIRST_LINES.get(name, first_line), *other_lines))
     json_schema["example"] = {"quality": "best", "save": ["overlay", "alpha"]}
     return json_schema

@@ -13,7 +13,9 @@ class Limits:
     max_seconds: PositiveFloat = 300
     """Maximum length of a clip, or of its selected time range, in seconds."""
     max_pixels: PositiveFloat = 9
-    """Maximum frame size in million pixels. 4K has 8.3."""
+    """Maximum frame size of a video in million pixels. 4K has 8.3."""
+    max_photo_pixels: PositiveFloat = 51
+    """Maximum size of a photo in million pixels. Cameras with "50 megapixels" have slightly more than 50."""
     jobs: PositiveInt = 1
     """Number of jobs that run in parallel. A single job already uses all CPU cores."""
     queue: PositiveInt = 32
@@ -26,16 +28,6 @@ class Limits:
     """Seconds without data after which an upload is rejected."""
     worker_timeout: PositiveFloat = 300
     """Seconds without a message after which a worker process is killed and its job fails."""
-
-    @property
-    def bytes(self) -> int:
-        """Maximum size of an upload in bytes."""
-        return int(self.max_size * 1_000_000)
-
-    @property
-    def frames(self) -> int:
-        """Maximum number of frames of a job, at 240 frames per second. A file header may claim any length."""
-        return int(self.max_seconds * 240)
 
 
 class RequestError(GsanetError):

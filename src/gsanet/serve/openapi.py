@@ -6,6 +6,9 @@ from typing import Any, Literal
 from pydantic import BaseModel, Field, TypeAdapter
 
 from gsanet.serve.job_request import schema
+from gsanet.serve.limits import Limits
+from gsanet.serve.preview_options import Correction
+from gsanet.utils.config import config_dataclass
 
 FILE = {"type": "string", "contentMediaType": "application/octet-stream", "format": "binary"}
 
@@ -31,14 +34,12 @@ class Health(BaseModel):
     kept: int
 
 
-class ServerLimits(BaseModel):
+@config_dataclass
+class ServerLimits(Limits):
     """Limits that the server was started with."""
 
-    max_size: float = Field(description="Megabytes of an upload.")
-    max_seconds: float = Field(description="Length of a clip, or of the part between `start` and `end`.")
-    max_pixels: float = Field(description="Million pixels of a frame.")
-    keep: float = Field(description="Minutes until the results of a finished job are deleted.")
-    corrections: bool = Field(description="Always true: clicks can correct the masks of a preview.")
+    corrections: bool = True
+    """Always true: clicks can correct the masks of a preview."""
 
 
 class Progress(BaseModel):
@@ -75,6 +76,7 @@ class JobStatus(BaseModel):
     results: list[ResultFile]
     expires_in: int | None = Field(description="Seconds until the job and its files are deleted.")
     media: Literal["image", "animation", "video"] = Field(description="Kind of the upload.")
+    corrections: list[Correction] = Field(description="All corrections that the masks follow, the oldest first.")
 
 
 PreviewPosition = tuple[float, int, int, int, list[int]]
@@ -106,7 +108,8 @@ def job_form(option_help: Mapping[str, str]) -> dict[str, Any]:
 
 def options_form(kind: type, example: dict[str, Any], **parts: dict[str, Any]) -> dict[str, Any]:
     """Request body with the options of a config class, and other parts."""
-    return _form(["options"], options={**TypeAdapter(kind).json_schema(), "example": example}, **parts)
+    options = TypeAdapter(kind).json_schema(ref_template="#/components/schemas/{model}")
+    return _form(["options"], options={**options, "example": example}, **parts)
 
 
 def _form(required: list[str], **parts: dict[str, Any]) -> dict[str, Any]:

@@ -6,13 +6,11 @@ from typing import Annotated, Any, Literal
 from pydantic import Field
 
 from gsanet.results.background import parse_color
+from gsanet.segment.options import Quality
 from gsanet.utils.config import NonNegativeFloat, NonNegativeInt, PositiveFloat, config_dataclass, parse_config
 from gsanet.utils.errors import GsanetError
 
 Format = Literal["png", "jpg", "gif", "webp", "webm", "prores", "mp4", "masks", "coco", "maps"]
-
-OPAQUE = ("jpg", "mp4")
-"""Formats without transparency."""
 
 ONE_FRAME = ("png", "jpg", "maps")
 """Formats that show only the frame at the start."""
@@ -38,7 +36,9 @@ class ExportOptions:
     outline: str | None = None
     """Color of a line around the object."""
     aspect: Literal["9:16", "1:1"] | None = None
-    """Width to height of the result. It shows the part of the frame around the object."""
+    """Width to height of the result. It holds the objects, and reaches beyond the frame if they need it."""
+    social: bool = False
+    """Keep an `mp4` within the limits of Instagram and TikTok: 23 to 60 fps, sides of 360 to 1920, stereo AAC."""
     size: Annotated[int, Field(ge=16)] | None = None
     """Maximum long side, in pixels."""
     max_megabytes: PositiveFloat | None = None
@@ -51,7 +51,7 @@ class ExportOptions:
 
 @config_dataclass
 class Correction:
-    """Options of ``POST /v1/jobs/{id}/masks`` and ``POST /v1/jobs/{id}/corrections``."""
+    """Options of ``POST /v1/jobs/{id}/masks``: a correction of one frame."""
 
     time: NonNegativeFloat = 0.0
     """Time of the frame, in seconds."""
@@ -62,7 +62,17 @@ class Correction:
     objects: ObjectIds | None = None
     """IDs of the objects to keep; all if missing."""
     replace: bool = False
-    """Whether the correction holds for the whole clip, not only from this frame on. Points then show another object."""
+    """Whether `hint` shows another object, which replaces the objects and their corrections."""
+
+
+@config_dataclass
+class Corrections(Correction):
+    """Options of ``POST /v1/jobs/{id}/corrections``."""
+
+    more: Annotated[tuple[Correction, ...], Field(max_length=100)] = ()
+    """Points in other frames, which are applied after these. Only their `time`, `hint` and `exclude` count."""
+    quality: Quality | None = None
+    """Preset of the new job; that of the corrected job if missing."""
 
 
 def export_options(values: Mapping[str, Any], *, background_file: bool = False) -> ExportOptions:
@@ -71,14 +81,14 @@ def export_options(values: Mapping[str, Any], *, background_file: bool = False) 
     Raises:
         GsanetError: an option is unknown or has a wrong value.
     """
-    if background_file:
-        values = {**values, "background": "file"}
-    options = parse_config(ExportOptions, values)
+    options = parse_config(ExportOptions, {**values, "background": "file"} if background_file else values)
     if not background_file:
         check_color("background", options.background, "transparent", "original", "blur", "grayscale")
     for name in ("tint", "outline"):
         check_color(name, getattr(options, name))
-    if options.format in OPAQUE and options.background == "transparent":
+    if options.social and options.format != "mp4":
+        raise GsanetError(f"social needs the format mp4, got {options.format}")
+    if options.format in ("jpg", "mp4") and options.background == "transparent":
         others = "png" if options.format == "jpg" else "webm or prores"
         raise GsanetError(f"{options.format} cannot be transparent: choose {others}, or another background")
     return options

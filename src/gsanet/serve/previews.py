@@ -1,10 +1,9 @@
 """Writes the frames and masks that the page plays: one file of images for each job."""
 
-from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from math import inf
 from pathlib import Path
-from typing import NamedTuple
+from typing import BinaryIO, NamedTuple
 
 import av
 import cv2
@@ -16,7 +15,7 @@ from gsanet.segment.result import nearest_label
 from gsanet.utils.masks import object_mask
 from gsanet.video.resize import limit_size, resize
 from gsanet.video.writers.audio import WRONG_SOUND, AudioSource, attach_sound
-from gsanet.video.writers.formats import H264
+from gsanet.video.writers.formats import AudioFormat
 
 PREVIEW = "preview.bin"
 """Name of the file: for each frame a JPEG image and the PNG of its mask, one after the other."""
@@ -29,6 +28,11 @@ _SIZES = ((1, 2560), (600, 1280), (3000, 960), (inf, 640))
 
 _MASK_SIZE = 960
 """Maximum long side of a mask."""
+
+_STEREO_AAC = AudioFormat(frozenset(), "aac", rate=48_000, bits_per_channel=64_000)
+
+Box = tuple[int, int, int, int]
+"""x, y, width and height in pixels of the frame."""
 
 _JPEG = (cv2.IMWRITE_JPEG_QUALITY, 85)
 _PNG = (cv2.IMWRITE_PNG_COMPRESSION, 2)
@@ -43,70 +47,34 @@ class PreviewFrame(NamedTuple):
     """Position of its JPEG image, in bytes."""
     image_bytes: int
     mask_bytes: int
-    objects: tuple[int, ...]
-    """IDs of its objects."""
-
-    @property
-    def end(self) -> int:
-        """Position after its mask, in bytes."""
-        return self.offset + self.image_bytes + self.mask_bytes
+    boxes: tuple[tuple[int, Box], ...]
+    """ID and bounding box of each object in its mask."""
 
 
-class PreviewWriter:
-    """Appends frames to ``preview.bin``.
-
-    Args:
-        folder: folder of the job.
-        frames: expected number of frames, or None.
-        offset: end of the frames to keep, in bytes.
-    """
-
-    def __init__(self, folder: Path, frames: int | None, offset: int = 0) -> None:
-        self._size = next(size for count, size in _SIZES if (frames or inf) <= count)
-        self._file = (folder / PREVIEW).open("r+b" if offset else "wb")
-        self._file.truncate(offset)
-        self._file.seek(offset)
-
-    def add(self, result: FrameResult) -> PreviewFrame:
-        """Write one frame, and return its position."""
-        image = encode(".jpg", limit_size(result.image, self._size)[..., ::-1], _JPEG)
-        mask = encode_mask(result)
-        offset = self._file.tell()
-        self._file.write(image + mask)
-        self._file.flush()  # the page may read it immediately
-        objects = tuple(tracked.id for tracked in result.objects)
-        return PreviewFrame(round(result.time, 4), offset, len(image), len(mask), objects)
-
-    def close(self) -> None:
-        """Close the file."""
-        self._file.close()
+def write_frame(file: BinaryIO, result: FrameResult, frames: int | None) -> PreviewFrame:
+    """Append a frame to the preview of a clip with this number of *frames*, and return its position."""
+    size = next(size for count, size in _SIZES if (frames or inf) <= count)
+    image, mask = cv2.imencode(".jpg", limit_size(result.image, size)[..., ::-1], _JPEG)[1], encode_mask(result)
+    file.write(bytes(image) + mask)
+    file.flush()  # the page may read it immediately
+    boxes = tuple((tracked.id, tracked.box) for tracked in result.objects if tracked.picked)
+    return PreviewFrame(round(result.time, 4), file.tell() - len(image) - len(mask), len(image), len(mask), boxes)
 
 
-def write_sound(clip: Path, folder: Path, start: float, end: float) -> bool:
-    """Write the sound between two times of a clip for browsers. Returns whether it has any."""
-    file = folder / SOUND
-    with suppress(*WRONG_SOUND), av.open(str(file), "w") as output:
-        tracks = attach_sound(AudioSource(clip, start, lambda warning: None), output, H264.sound)
+def write_sound(clip: str, start: float, end: float) -> bool:
+    """Write the sound between two times of a clip for browsers and social media. Returns whether it has any."""
+    with suppress(*WRONG_SOUND), av.open(SOUND, "w") as output:
+        tracks = attach_sound(AudioSource(Path(clip), start, lambda warning: None, stereo=True), output, _STEREO_AAC)
         for track in tracks:
             track.finish(end - start)
         if tracks:
             return True
-    file.unlink(missing_ok=True)
+    Path(SOUND).unlink(missing_ok=True)
     return False
 
 
-def encode(suffix: str, image: NDArray[np.uint8], options: Sequence[int]) -> bytes:
-    """Encode a BGR or grayscale image as a file."""
-    return bytes(cv2.imencode(suffix, np.ascontiguousarray(image), options)[1])
-
-
 def encode_mask(result: FrameResult) -> bytes:
-    """The mask of a frame as a PNG file, as the page reads it (:func:`mask_image`)."""
-    return encode(".png", mask_image(result), _PNG)
-
-
-def mask_image(result: FrameResult) -> NDArray[np.uint8]:
-    """Probability, object IDs and opacity as one BGRA image, (h,w,4).
+    """Probability, object IDs and opacity as one PNG file, as the page reads it.
 
     Red is the probability. Green and blue are the low and the high byte of the ID of the nearest object, so that the
     threshold can be lowered later. Alpha is the opacity of the cut-out, from 0 to 254. Images of earlier releases have
@@ -122,26 +90,27 @@ def mask_image(result: FrameResult) -> NDArray[np.uint8]:
     if result.ids is not None and result.ids.any():
         small = cv2.resize(result.ids, size[::-1], interpolation=cv2.INTER_NEAREST_EXACT)
         ids = nearest_label(small) if small.any() else np.full(size, result.ids.max(), np.uint16)
-    return np.dstack(((ids >> 8).astype(np.uint8), (ids & 255).astype(np.uint8), red, np.rint(alpha).astype(np.uint8)))
+    image = np.dstack(((ids >> 8).astype(np.uint8), (ids & 255).astype(np.uint8), red, np.rint(alpha).astype(np.uint8)))
+    return bytes(cv2.imencode(".png", image, _PNG)[1])
 
 
-def read_masks(
-    folder: Path, frames: Sequence[PreviewFrame]
-) -> Iterator[tuple[NDArray[np.float32], NDArray[np.uint16]]]:
-    """Probability and ID of the nearest object, each (h,w), of *frames*."""
+def read_mask(folder: Path, frame: PreviewFrame) -> bytes:
+    """The PNG file with the mask of a frame."""
     with (folder / PREVIEW).open("rb") as file:
-        for frame in frames:
-            file.seek(frame.offset + frame.image_bytes)
-            data = np.frombuffer(file.read(frame.mask_bytes), np.uint8)
-            image = cv2.imdecode(data, cv2.IMREAD_COLOR)
-            assert image is not None
-            ids = image[..., 0].astype(np.uint16) << 8 | image[..., 1]
-            yield image[..., 2].astype(np.float32) / np.float32(255), ids
+        file.seek(frame.offset + frame.image_bytes)
+        return file.read(frame.mask_bytes)
 
 
-def read_ids(folder: Path, frame: PreviewFrame, size: tuple[int, int]) -> NDArray[np.uint16]:
-    """Object IDs of one frame with the *size* (H,W)."""
-    ((probability, nearest_ids),) = read_masks(folder, [frame])
+def decode_mask(png: bytes) -> tuple[NDArray[np.float32], NDArray[np.uint16]]:
+    """Probability and ID of the nearest object, each (h,w)."""
+    image = cv2.imdecode(np.frombuffer(png, np.uint8), cv2.IMREAD_COLOR)
+    assert image is not None
+    return image[..., 2].astype(np.float32) / np.float32(255), image[..., 0].astype(np.uint16) << 8 | image[..., 1]
+
+
+def decode_ids(png: bytes, size: tuple[int, int]) -> NDArray[np.uint16]:
+    """Object IDs of a mask with the *size* (H,W)."""
+    probability, nearest_ids = decode_mask(png)
     nearest = cv2.resize(nearest_ids, size[::-1], interpolation=cv2.INTER_NEAREST_EXACT)
     mask = object_mask(cv2.resize(probability, size[::-1]).astype(np.float32))
     return np.where(mask, np.maximum(nearest, np.uint16(1)), np.uint16(0))

@@ -5,7 +5,7 @@ from contextlib import suppress
 from importlib import import_module
 from multiprocessing.connection import Connection
 from pathlib import Path
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 from gsanet.serve.answers import AnsweringProcess
 from gsanet.serve.limits import Limits, RequestError
@@ -41,8 +41,7 @@ class MediaInfo(NamedTuple):
     height: int
     """Frame size after rotation. Phones may store upright videos sideways."""
     seconds: float
-    kind: str = "video"
-    """``image``, ``animation`` or ``video``."""
+    kind: Literal["image", "animation", "video"] = "video"
 
 
 class MediaProbe(AnsweringProcess):
@@ -53,24 +52,15 @@ class MediaProbe(AnsweringProcess):
         self._limits = limits
 
     def __call__(self, file: Path, *, allow_mjpeg: bool = False) -> MediaInfo:
-        """Read the metadata of *file* and check its frame size.
-
-        The caller checks the length, which depends on the selected time range.
-
-        Args:
-            allow_mjpeg: as for :func:`probe`.
+        """Read the metadata of *file* (:func:`probe`) and check its frame size. The caller checks the length.
 
         Raises:
             RequestError: 422, the file cannot be read; 413, its frames are too large.
         """
         info: MediaInfo = self.ask((str(file), allow_mjpeg))
-        max_megapixels = self._limits.max_pixels
-        if info.width * info.height > max_megapixels * 1e6:
-            raise RequestError(
-                f"frames are {info.width}x{info.height}, more than the limit of {max_megapixels:g} million pixels: "
-                "make them smaller",
-                413,
-            )
+        limit = self._limits.max_photo_pixels if info.kind == "image" else self._limits.max_pixels
+        if info.width * info.height > limit * 1e6:
+            raise RequestError(f"{info.width}x{info.height} is more than {limit:g} million pixels: scale it down", 413)
         return info
 
 
@@ -103,8 +93,12 @@ def probe(file: Path, *, allow_mjpeg: bool = False) -> MediaInfo:
     Raises:
         GsanetError: the file is damaged or has no allowed format.
     """
-    if not file.stat().st_size:
+    with file.open("rb") as stream:
+        header = stream.read(16)
+    if not header:
         raise GsanetError("the upload is empty (0 bytes)")
+    if b"%PDF-" in header:  # FFmpeg takes its images for a video
+        raise GsanetError("the upload is a PDF document: save its image as JPEG or PNG")
     return _probe_image(file, allow_mjpeg) or _probe_video(file)
 
 
@@ -131,8 +125,8 @@ def _probe_image(file: Path, allow_mjpeg: bool) -> MediaInfo | None:
         return None
     if format not in _IMAGE_SUFFIXES or (format == "JPEG" and allow_mjpeg and VideoFile(file).length > 1):
         return None
-    kind, seconds = ("animation", count / 10) if count > 1 else ("image", 0.0)
-    return MediaInfo(_IMAGE_SUFFIXES[format], width, height, seconds, kind)
+    seconds = count / 10 if count > 1 else 0.0
+    return MediaInfo(_IMAGE_SUFFIXES[format], width, height, seconds, "animation" if seconds else "image")
 
 
 def _probe_video(file: Path) -> MediaInfo:

@@ -1,8 +1,8 @@
 """Routes of the REST service. ``/docs`` describes them."""
 
-import mimetypes
 from collections.abc import Callable, Mapping
 from functools import partial
+from mimetypes import guess_type
 from typing import Annotated, Any
 
 from anyio import to_thread
@@ -14,8 +14,8 @@ from gsanet.serve.job import RESULTS, Kind, ServedJob
 from gsanet.serve.job_queue import JobQueue
 from gsanet.serve.limits import RequestError
 from gsanet.serve.openapi import ERRORS, FILE, Health, JobStatus, PreviewIndex, ServerLimits, job_form, options_form
-from gsanet.serve.preview_options import Correction, ExportOptions
-from gsanet.serve.previews import SOUND
+from gsanet.serve.preview_options import Correction, Corrections, ExportOptions
+from gsanet.serve.previews import PREVIEW, SOUND, Box
 from gsanet.serve.submissions import find_job
 from gsanet.serve.uploads import RequestBody, UploadForm, receive_form
 from gsanet.utils.errors import GsanetError
@@ -24,35 +24,31 @@ from gsanet.utils.version import __version__
 _FORM_OVERHEAD = 100_000
 """Extra bytes of a form, in addition to the maximum size of an upload."""
 
+_Submit = Callable[[ServedJob, UploadForm], None]
+
 _MAX_IDS = 200
 """Maximum number of jobs in one list."""
 
-_INLINE_SUFFIXES = ".mp4", ".webm", ".jpg", ".json"
-"""Suffixes of results that browsers display. They save all other results."""
-
 
 def create_routes(queue: JobQueue, option_help: Mapping[str, str]) -> APIRouter:
-    """Create the routes of ``/v1``.
-
-    Args:
-        option_help: help text of each option, for the documentation page.
-    """
+    """Create the routes of ``/v1``. *option_help* has the help text of each option, for the documentation page."""
     router = APIRouter(prefix="/v1", responses=ERRORS)
-    post_job = partial(router.post, status_code=202, response_model=JobStatus)
-    correction_form = options_form(Correction, {"time": 2.4, "hint": [[320, 180]]})
+    post_job = partial(router.post, status_code=202)
+    click_form = partial(options_form, example={"time": 2.4, "hint": [[320, 180]]})
+    export_form = options_form(ExportOptions, {"format": "webm"}, background=FILE)
 
     @router.get("/health", tags=["service"], response_model=Health)
     async def health() -> dict[str, Any]:
         """Whether the service is up, and how many jobs wait, run and are kept."""
         return {"status": "ok", "version": __version__, **queue.counts()}
 
-    @router.get("/limits", tags=["service"], response_model=ServerLimits)
-    async def get_limits() -> dict[str, Any]:
+    @router.get("/limits", tags=["service"])
+    async def get_limits() -> ServerLimits:
         """Limits for uploads."""
-        return {**vars(queue.limits), "corrections": True}
+        return ServerLimits(**vars(queue.limits))
 
     @post_job("/jobs", tags=["jobs"], openapi_extra=job_form(option_help))
-    async def submit_job(request: Request, response: Response) -> dict[str, Any]:
+    async def submit_job(request: Request, response: Response) -> JobStatus:
         """Submit a clip.
 
         The form has a part `file`, a video or an image. Optional parts are `options`, which is JSON; `background`, an
@@ -62,8 +58,8 @@ def create_routes(queue: JobQueue, option_help: Mapping[str, str]) -> APIRouter:
         """
         return await _receive(queue, request, response, "segmentation", partial(submissions.submit_clip, queue))
 
-    @router.get("/jobs", tags=["jobs"], response_model=list[JobStatus])
-    async def list_jobs(id: Annotated[list[str], Query(max_length=_MAX_IDS)] = []) -> list[dict[str, Any]]:  # noqa: B006
+    @router.get("/jobs", tags=["jobs"])
+    async def list_jobs(id: Annotated[list[str], Query(max_length=_MAX_IDS)] = []) -> list[JobStatus]:  # noqa: B006
         """State of several jobs: `/v1/jobs?id=ID&id=ID`. Deleted jobs are left out.
 
         Only a client that knows the ID of a job may see it, so there is no list of all jobs.
@@ -72,8 +68,8 @@ def create_routes(queue: JobQueue, option_help: Mapping[str, str]) -> APIRouter:
             raise RequestError("no job ID in the URL: use /v1/jobs?id=ID&id=ID", 422)
         return [queue.status(job) for job in map(queue.find, id) if job is not None]
 
-    @router.get("/jobs/{id}", tags=["jobs"], response_model=JobStatus)
-    async def get_job(id: str) -> dict[str, Any]:
+    @router.get("/jobs/{id}", tags=["jobs"])
+    async def get_job(id: str) -> JobStatus:
         """State, progress, options, warnings, and the names of the results when it is done."""
         return queue.status(find_job(queue, id))
 
@@ -95,20 +91,19 @@ def create_routes(queue: JobQueue, option_help: Mapping[str, str]) -> APIRouter:
             if not job.over:
                 raise RequestError(f"the job is {job.state}: fetch its results when it is done", 409)
             raise RequestError(f"the job has no result with this name; it has {', '.join(job.results) or 'none'}", 404)
-        file = job.folder / RESULTS / name
-        kind = mimetypes.guess_type(name)[0] or "application/octet-stream"
-        stem = job.name.rpartition(".")[0] or job.name
-        disposition = "inline" if name.endswith(_INLINE_SUFFIXES) else "attachment"
-        return FileResponse(file, media_type=kind, filename=f"{stem}-{name}", content_disposition_type=disposition)
+        file, kind = job.folder / RESULTS / name, guess_type(name)[0] or "application/octet-stream"
+        disposition = "inline" if file.suffix in (".mp4", ".webm", ".jpg", ".json") else "attachment"
+        shown = f"{job.name.rpartition('.')[0] or job.name}-{name}"
+        return FileResponse(file, media_type=kind, filename=shown, content_disposition_type=disposition)
 
     @router.get("/jobs/{id}/preview", tags=["preview"], response_model=PreviewIndex)
     async def get_preview(id: str, after: Annotated[int, Query(ge=0)] = 0) -> dict[str, Any]:
         """Frames and masks that are ready, without the first `after`."""
         job = _found_preview(queue, id)
-        info = {"fps": 24.0, "pixel_aspect": 1.0, "draft": None, **job.clip_info}
-        url = f"/v1/jobs/{id}/preview"
+        info, url = {"fps": 24.0, "pixel_aspect": 1.0, "draft": None, **job.clip_info}, f"/v1/jobs/{id}/preview"
         sound = f"{url}/sound" if info.get("sound") else None
-        return {**info, "url": f"{url}/file", "sound": sound, "frames": job.views[after:]}
+        frames = [(*view[:4], [id for id, _ in view.boxes]) for view in job.views[after:]]
+        return {**info, "url": f"{url}/file", "sound": sound, "frames": frames}
 
     @router.get("/jobs/{id}/preview/file", tags=["preview"], response_class=FileResponse)
     async def get_preview_file(id: str) -> FileResponse:
@@ -116,7 +111,7 @@ def create_routes(queue: JobQueue, option_help: Mapping[str, str]) -> APIRouter:
         job = _found_preview(queue, id)
         if not job.views and job.clip_info.get("draft") is None:
             raise RequestError("the first frame is not ready yet", 404)
-        return FileResponse(job.preview, media_type="application/octet-stream")
+        return FileResponse(job.folder / PREVIEW, media_type="application/octet-stream")
 
     @router.get("/jobs/{id}/preview/sound", tags=["preview"], response_class=FileResponse)
     async def get_preview_sound(id: str) -> FileResponse:
@@ -126,12 +121,8 @@ def create_routes(queue: JobQueue, option_help: Mapping[str, str]) -> APIRouter:
             raise RequestError("the clip has no sound, or the job is not done yet", 404)
         return FileResponse(job.folder / SOUND, media_type="audio/mp4")
 
-    @post_job(
-        "/jobs/{id}/exports",
-        tags=["preview"],
-        openapi_extra=options_form(ExportOptions, {"format": "webm"}, background=FILE),
-    )
-    async def submit_export(id: str, request: Request, response: Response) -> dict[str, Any]:
+    @post_job("/jobs/{id}/exports", tags=["preview"], openapi_extra=export_form)
+    async def submit_export(id: str, request: Request, response: Response) -> JobStatus:
         """Render a file from the masks of a job with a preview.
 
         The answer is a new job. Its result is the file.
@@ -139,23 +130,28 @@ def create_routes(queue: JobQueue, option_help: Mapping[str, str]) -> APIRouter:
         submit = partial(submissions.submit_export, queue, _found_preview(queue, id))
         return await _receive(queue, request, response, "export", submit)
 
-    @router.post("/jobs/{id}/masks", tags=["preview"], response_class=Response, openapi_extra=correction_form)
+    @router.post("/jobs/{id}/crops", tags=["preview"], openapi_extra=export_form)
+    async def get_crops(id: str, request: Request) -> list[Box]:
+        """The part of each frame that an export with these options shows: x, y, width and height in pixels."""
+        job = _found_preview(queue, id)
+        return await to_thread.run_sync(submissions.export_crops, job, await _small_form(queue, request, job))
+
+    @router.post("/jobs/{id}/masks", tags=["preview"], response_class=Response, openapi_extra=click_form(Correction))
     async def correct_frame(id: str, request: Request) -> Response:
         """The mask of one frame of a preview after a correction, as a PNG image like those of the preview.
 
         The job stays as it is. Without points, the answer is the stored mask, and the next answer is faster.
         """
         job = _found_preview(queue, id)
-        body = RequestBody(request.receive, _FORM_OVERHEAD, queue.limits.upload_timeout)
-        form = await receive_form(body, request.headers, job.folder)
-        mask = await to_thread.run_sync(submissions.correct_frame, queue, job, form)
+        mask = await to_thread.run_sync(submissions.correct_frame, queue, job, await _small_form(queue, request, job))
         return Response(mask, media_type="image/png")
 
-    @post_job("/jobs/{id}/corrections", tags=["preview"], openapi_extra=correction_form)
-    async def submit_correction(id: str, request: Request, response: Response) -> dict[str, Any]:
-        """Correct the object in one frame of a preview, and follow it to the end of the clip.
+    @post_job("/jobs/{id}/corrections", tags=["preview"], openapi_extra=click_form(Corrections))
+    async def submit_correction(id: str, request: Request, response: Response) -> JobStatus:
+        """Correct the objects of a preview. These and all earlier corrections hold for the whole clip.
 
-        The answer is a new job with its own preview. The job with this ID stays as it is.
+        The answer is a new job with its own preview. The job with this ID stays as it is. With `quality` and
+        without points, the clip runs again with its corrections.
         """
         submit = partial(submissions.submit_correction, queue, _found_preview(queue, id))
         return await _receive(queue, request, response, "correction", submit)
@@ -170,15 +166,14 @@ def _found_preview(queue: JobQueue, id: str) -> ServedJob:
     return job
 
 
-async def _receive(
-    queue: JobQueue,
-    request: Request,
-    response: Response,
-    kind: Kind,
-    submit: Callable[[ServedJob, UploadForm], None],
-) -> dict[str, Any]:
+async def _small_form(queue: JobQueue, request: Request, job: ServedJob) -> UploadForm:
+    body = RequestBody(request.receive, _FORM_OVERHEAD, queue.limits.upload_timeout)
+    return await receive_form(body, request.headers, job.folder)
+
+
+async def _receive(queue: JobQueue, request: Request, response: Response, kind: Kind, submit: _Submit) -> JobStatus:
     """Write the form of a request into the folder of a new job, and submit the job. Returns its state."""
-    body = RequestBody(request.receive, queue.limits.bytes + _FORM_OVERHEAD, queue.limits.upload_timeout)
+    body = RequestBody(request.receive, queue.limits.max_size * 1e6 + _FORM_OVERHEAD, queue.limits.upload_timeout)
     try:
         with queue.reserve(kind) as job:
             form = await receive_form(body, request.headers, job.folder)

@@ -2,7 +2,6 @@
 
 import shutil
 from collections.abc import Iterator
-from contextlib import closing
 from typing import Any, Final
 
 import numpy as np
@@ -11,8 +10,7 @@ from gsanet.segment import FrameResult
 from gsanet.segment.result import result_from_masks
 from gsanet.serve.job import ServedJob
 from gsanet.serve.job_queue import JobQueue
-from gsanet.serve.job_request import validate_request
-from gsanet.serve.previews import PreviewWriter
+from gsanet.serve.previews import PREVIEW, write_frame
 from gsanet.serve.probe import probe
 from gsanet.video.open_clip import open_clip
 from gsanet.video.sample_clip import sample_clip
@@ -41,9 +39,9 @@ def add_sample(queue: JobQueue) -> None:
     job = ServedJob(ID, queue.root / ID, name="Big Buck Bunny.mp4", media=probe(sample_clip()), watch=True)
     job.folder.mkdir()
     shutil.copyfile(sample_clip(), job.folder / job.clip)
-    with closing(PreviewWriter(job.folder, None)) as writer:
-        job.views = [writer.add(result) for result in sample_results()]
-    job.request = validate_request({"quality": QUALITY, **TIMES})
+    with (job.folder / PREVIEW).open("wb") as file:
+        job.views = [write_frame(file, result, None) for result in sample_results()]
+    job.options = {"quality": QUALITY, **TIMES}
     job.clip_info = {"fps": float(open_clip(sample_clip()).fps), "pixel_aspect": 1.0}
-    job.frames = job.total = len(job.views)
-    queue.add_finished(job)
+    job.state, job.frames, job.total = "done", len(job.views), len(job.views)
+    queue.submit(job)

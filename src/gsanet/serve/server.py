@@ -1,10 +1,12 @@
 """ASGI application with the web page and the REST service, and the server that runs it."""
 
 import mimetypes
+import os
 import socket
-from collections.abc import AsyncIterator, Callable, Mapping
+import tempfile
+from collections.abc import AsyncIterator, Callable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import asynccontextmanager
+from contextlib import ExitStack, asynccontextmanager, closing, contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -22,6 +24,7 @@ from gsanet.serve.rest import create_routes
 from gsanet.serve.sample import add_sample
 from gsanet.serve.security import SHORTEST_TOKEN, SecurityMiddleware, error_response, is_loopback
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.files import TempFolder, try_lock
 from gsanet.utils.version import __version__
 
 _ABOUT = (
@@ -109,7 +112,7 @@ def serve(
     option_help: Mapping[str, str] | None = None,
     on_ready: Callable[[str], object] = print,
 ) -> None:
-    """Run the server until Ctrl-C or SIGTERM. Then stop all jobs and delete all files.
+    """Run the server until Ctrl-C or SIGTERM. The next server on this port continues with its jobs.
 
     Args:
         limits, arguments: as for :class:`~gsanet.serve.job_queue.JobQueue`.
@@ -123,30 +126,42 @@ def serve(
     import uvicorn
 
     check_host(host, token)
-    try:
-        queue = JobQueue(limits, arguments)
-    except OSError as error:
-        raise GsanetError(
-            f"cannot create a folder for uploads and results: {error.strerror}. Set TMPDIR to another folder"
-        ) from None
-    try:
-        with _listening(host, port) as server_socket:
-            address = address_of(host, server_socket.getsockname()[1])
-            with ThreadPoolExecutor(1) as pool:
-                sample = pool.submit(add_sample, queue) if page else None
-                queue.start()
-            if sample is not None:
-                sample.result()
-            app = application(queue, lambda: on_ready(address), token=token, page=page, option_help=option_help)
-            if page:
-                queue.clicked_masks.start()  # the first click then takes no longer than others
-            config = uvicorn.Config(
-                app, log_level="critical", server_header=False, http="h11", ws="none",
-                timeout_graceful_shutdown=3, timeout_keep_alive=20,
-            )  # fmt: skip
-            uvicorn.Server(config).run([server_socket])
-    finally:
-        queue.close()
+    with (
+        _listening(host, port) as server_socket,
+        _jobs_folder(port) as root,
+        closing(JobQueue(root, limits, arguments)) as queue,
+    ):
+        address = address_of(host, server_socket.getsockname()[1])
+        with ThreadPoolExecutor(1) as pool:
+            sample = pool.submit(add_sample, queue) if page else None
+            queue.start()
+        if sample is not None:
+            sample.result()
+            queue.clicked_masks.start()  # the first click then takes no longer than others
+        app = application(queue, lambda: on_ready(address), token=token, page=page, option_help=option_help)
+        config = uvicorn.Config(
+            app, log_level="critical", server_header=False, http="h11", ws="none",
+            timeout_graceful_shutdown=3, timeout_keep_alive=20,
+        )  # fmt: skip
+        uvicorn.Server(config).run([server_socket])
+
+
+@contextmanager
+def _jobs_folder(port: int) -> Iterator[Path]:
+    """Private folder for the jobs of this user and port. That of a random port is deleted at the end."""
+    with ExitStack() as stack:
+        try:
+            user = os.getuid() if hasattr(os, "getuid") else 0  # on Windows, each user has a temporary folder
+            root = Path(tempfile.gettempdir(), f"gsanet-jobs-{user}-{port}")
+            root = root if port else stack.enter_context(closing(TempFolder("serve"))).path
+            root.mkdir(mode=0o700, exist_ok=True)
+            if root.lstat().st_uid != user or try_lock(stack.enter_context((root / "lock").open("ab"))) is False:
+                raise OSError(0, f"{root} belongs to another user or server")
+        except OSError as error:
+            raise GsanetError(
+                f"cannot create a folder for uploads and results: {error.strerror}. Set TMPDIR to another folder"
+            ) from None
+        yield root
 
 
 def _listening(host: str, port: int) -> socket.socket:

@@ -2,15 +2,18 @@
 
 import json
 import time
+from dataclasses import fields
+from math import inf
 from pathlib import Path
 from typing import Any
 
 from gsanet.results.folders import link_or_copy
-from gsanet.serve.job import ServedJob
+from gsanet.serve.framing import crops_around
+from gsanet.serve.job import AFTER, BEFORE, EARLIER_MASKS, MASKS, ServedJob
 from gsanet.serve.job_queue import JobQueue
-from gsanet.serve.job_request import validate_request
 from gsanet.serve.limits import RequestError
-from gsanet.serve.preview_options import ONE_FRAME, Correction, export_options
+from gsanet.serve.preview_options import ONE_FRAME, Correction, Corrections, ExportOptions, export_options
+from gsanet.serve.previews import PREVIEW, Box, PreviewFrame, read_mask
 from gsanet.serve.uploads import EXAMPLE, UploadForm
 from gsanet.utils.config import parse_config
 from gsanet.video.images.io import SUFFIXES
@@ -30,7 +33,7 @@ def submit_clip(queue: JobQueue, job: ServedJob, form: UploadForm) -> None:
         GsanetError: the upload cannot be read or exceeds a limit, an option is wrong, or the time range is outside the
             clip.
     """
-    job.request = validate_request(_options(form), background_file="background" in form.files)
+    job.options = _options(form)
     job.watch = form.fields.get("preview", "").lower() in ("true", "1", "on")
     if "job" in form.fields:
         _take_clip(job, find_job(queue, form.fields["job"]))
@@ -43,8 +46,8 @@ def submit_clip(queue: JobQueue, job: ServedJob, form: UploadForm) -> None:
         file.replace(job.folder / job.clip)
     else:
         raise RequestError(f"the form has no clip: send it as the part file, such as {EXAMPLE}", 422)
-    _check_length(job, queue.limits.max_seconds)
     _take_background(queue, job, form)
+    _check_length(job, queue.limits.max_seconds)  # it validates the options, too
     queue.submit(job)
 
 
@@ -54,19 +57,10 @@ def submit_export(queue: JobQueue, source: ServedJob, job: ServedJob, form: Uplo
     Raises:
         GsanetError: *source* has no masks yet, no frame is in the time range, or an option is wrong.
     """
-    job.export = options = export_options(_options(form), background_file="background" in form.files)
-    needs_one_frame = options.format in ONE_FRAME
-    if source.state != "done" and not (needs_one_frame and source.views):
-        raise RequestError("an export needs a finished job", 409)
-    end = options.end or float("inf")
-    job.views = [frame for frame in source.views if options.start - _TOLERANCE <= frame.time < end]
-    if not job.views:
-        raise RequestError("there is no frame between start and end", 422)
-    if needs_one_frame:
-        del job.views[1:]
-    job.request = source.request
+    job.export = export_options(_options(form), background_file="background" in form.files)
+    job.options, job.views = source.options, _exported_frames(source, job.export)
     _take_clip(job, source)
-    link_or_copy(source.preview, job.preview)
+    link_or_copy(source.folder / PREVIEW, job.folder / PREVIEW)
     _take_background(queue, job, form)
     queue.submit(job)
 
@@ -77,21 +71,27 @@ def submit_correction(queue: JobQueue, source: ServedJob, job: ServedJob, form: 
     Raises:
         GsanetError: *source* has no mask at this time yet, an option is wrong, or a point is outside the frame.
     """
-    correction, index = _read_correction(source, form)
-    if not (correction.hint or correction.exclude) and correction.objects is None:
+    options = parse_config(Corrections, _options(form))
+    first = Correction(**{field.name: getattr(options, field.name) for field in fields(Correction)})
+    is_new = bool(first.hint or first.exclude) or first.objects is not None
+    if not is_new and (options.more or not options.quality):
         raise RequestError("hint or exclude must have a point", 422)
-    frame = source.views[index]
-    mask = queue.clicked_masks(source, frame, correction)
-    with source.preview.open("rb") as old, job.preview.open("wb") as new:
-        new.write(old.read(frame.offset + frame.image_bytes) + mask + old.read(frame.mask_bytes))
-    job.views = [] if correction.replace else source.views[:index]
-    before = frame._replace(image_bytes=frame.image_bytes + len(mask))
-    job.corrected = index - len(job.views), frame._replace(mask_bytes=len(mask)), before
-    job.watch, job.request = True, source.request
-    job.frames, job.total = len(job.views), source.total
+    if new := [(_frame_index(source, step), step) for step in (first, *options.more) if is_new]:
+        frame = source.views[new[0][0]]
+        (job.folder / BEFORE).write_bytes(read_mask(source.folder, frame))
+        (job.folder / AFTER).write_bytes(queue.clicked_masks(source, frame, first))
+    if source.corrections and not (first.replace and first.hint):
+        if not source.views:
+            raise RequestError("the job has no masks yet: try again later", 409)
+        link_or_copy(source.folder / MASKS, job.folder / EARLIER_MASKS)
+        job.applied = len(source.corrections)
+    job.corrections = source.corrections[: job.applied] + new
+    job.options = source.options | ({"quality": options.quality} if options.quality else {})
+    job.watch, job.total = True, source.total
     _take_clip(job, source)
     if source.ended is not None:
-        source.ended = time.monotonic()  # the client may return to it
+        source.ended = time.time()  # the client may return to it
+        source.save()
     queue.submit(job)
 
 
@@ -101,13 +101,28 @@ def correct_frame(queue: JobQueue, source: ServedJob, form: UploadForm) -> bytes
     Raises:
         GsanetError: as for :func:`submit_correction`.
     """
-    correction, index = _read_correction(source, form)
-    return queue.clicked_masks(source, source.views[index], correction)
-
-
-def _read_correction(source: ServedJob, form: UploadForm) -> tuple[Correction, int]:
-    """The options of a correction, and the number of its frame."""
     correction = parse_config(Correction, _options(form))
+    return queue.clicked_masks(source, source.views[_frame_index(source, correction)], correction)
+
+
+def export_crops(source: ServedJob, form: UploadForm) -> list[Box]:
+    """The crop of each frame in a download. Raises the errors of :func:`submit_export`."""
+    options, info = parse_config(ExportOptions, _options(form)), source.clip_info
+    size = source.media.height, source.media.width
+    return crops_around(_exported_frames(source, options), options, size, info["pixel_aspect"], info["fps"])
+
+
+def _exported_frames(source: ServedJob, options: ExportOptions) -> list[PreviewFrame]:
+    needs_one_frame = options.format in ONE_FRAME
+    if source.state != "done" and not (needs_one_frame and source.views):
+        raise RequestError("an export needs a finished job", 409)
+    frames = [frame for frame in source.views if options.start - _TOLERANCE <= frame.time < (options.end or inf)]
+    if not frames:
+        raise RequestError("there is no frame between start and end", 422)
+    return frames[:1] if needs_one_frame else frames
+
+
+def _frame_index(source: ServedJob, correction: Correction) -> int:
     count = sum(frame.time <= correction.time + _TOLERANCE for frame in source.views)
     if not count or (source.state != "done" and count == len(source.views)):
         raise RequestError("this frame has no mask yet: try again later", 409)
@@ -117,7 +132,7 @@ def _read_correction(source: ServedJob, form: UploadForm) -> tuple[Correction, i
     for x, y in (*correction.hint, *correction.exclude):
         if x > width or y > height:
             raise RequestError(f"{x:g},{y:g} is outside the frame, which has {width}x{height} pixels", 422)
-    return correction, count - 1
+    return count - 1
 
 
 def find_job(queue: JobQueue, id: str) -> ServedJob:

@@ -89,7 +89,7 @@ class RequestBody:
         timeout: seconds without data after which it is rejected.
     """
 
-    def __init__(self, receive: Receive, max_bytes: int, timeout: float = 60) -> None:
+    def __init__(self, receive: Receive, max_bytes: float, timeout: float = 60) -> None:
         self._receive, self._max_bytes, self._timeout = receive, max_bytes, timeout
         self._received, self._ended = 0, False
 

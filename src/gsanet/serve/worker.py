@@ -15,9 +15,10 @@ from typing import Any
 from gsanet.results.annotations import CocoWriter, CvatWriter
 from gsanet.results.clip_folder import segment_to_folder
 from gsanet.segment import Segmenter
-from gsanet.segment.prompts.follow import load_mask_network, with_removed
+from gsanet.segment.prompts.follow import load_mask_network
+from gsanet.serve.corrections import corrected_masks
 from gsanet.serve.job import RESULTS, ServedJob
-from gsanet.serve.previews import PreviewWriter, read_ids, write_sound
+from gsanet.serve.previews import PREVIEW, write_frame, write_sound
 from gsanet.utils.errors import GsanetError
 from gsanet.video.inputs.file_kinds import SUMMARY
 from gsanet.video.open_clip import open_clip
@@ -58,7 +59,7 @@ def run_jobs(pipe: Connection, run: Callable[[ServedJob], list[str]]) -> None:
         try:
             os.chdir(folder)  # relative names keep the paths of the server out of messages and summaries
             warnings = [job.with_upload_name(line) for line in run(job)]
-            files = sorted(file for file in Path(RESULTS).glob("*") if file.is_file())
+            files = sorted(filter(Path.is_file, Path(RESULTS).glob("*")))
             pipe.send(("done", warnings, {file.name: file.stat().st_size for file in files}))
         except GsanetError as error:
             # A cancelled job has no folder any more, so the system cannot tell the current one.
@@ -105,34 +106,27 @@ def _segment(pipe: Connection, segmenter: Segmenter, max_frames: int, job: Serve
 def _write_preview(
     pipe: Connection, segmenter: Segmenter, job: ServedJob, progress: Callable[[int, int | None], None]
 ) -> list[str]:
-    """Segment the clip and write its preview; no result files.
-
-    The preview of a correction begins with the frames before it. Its objects are followed from there.
-    """
-    span, times = job.request.span, [view.time for view in job.views]
-    start = job.corrected[1].time if job.corrected and times else span.start
-    clip = open_clip(job.clip, start=start, end=span.end, every=span.every)
-    total = clip.length and len(times) + clip.length
+    """Segment the clip, or follow its corrected objects, and write its preview; no result files."""
+    clip, times = open_clip(job.clip, **job.request.span.to_dict()), []
     pipe.send(("clip", {"fps": float(clip.fps), "pixel_aspect": float(clip.pixel_aspect)}))
-    progress(len(times), total)
-    if job.corrected:
-        index, *views = job.corrected
-        ids, ids_before = (read_ids(Path(), view, (clip.height, clip.width)) for view in views)
-        masks = {index: with_removed(ids, ids_before > 0)}
-        segmenter = segmenter.with_options(masks=masks, object=None, hint=None, exclude=None)
-    with closing(PreviewWriter(Path(), total, job.views[-1].end if times else 0)) as writer:
+    progress(0, clip.length)
+    if job.corrections:
+        segmenter = segmenter.with_options(object=None, hint=None, exclude=None)
+        segmenter = segmenter.with_options(masks=corrected_masks(segmenter, clip, job))
+    with Path(PREVIEW).open("wb") as file:
         if not (segmenter.options.choice or segmenter.options.has_prompts):
             segmenter = segmenter.with_options(object="all")
             for frame in clip.frames_at([0]) if clip.length != 1 else ():  # as a photo, until the clip has frames
                 for result in Segmenter(segmenter.runtime, quality="fast", object="all").stream(frame.image):
-                    pipe.send(("clip", {"draft": writer.add(result)._replace(time=frame.time)}))
+                    position = write_frame(file, result, clip.length)[1:4]
+                    pipe.send(("clip", {"draft": (frame.time, *position, [item.id for item in result.objects])}))
         with closing(segmenter.stream(clip)) as results:
             for result in results:
-                pipe.send(("view", writer.add(result)))
+                pipe.send(("view", write_frame(file, result, clip.length)))
                 times.append(result.time)
-                progress(len(times), total)
+                progress(len(times), clip.length)
     if len(times) > 1:
-        pipe.send(("clip", {"sound": write_sound(Path(job.clip), Path(), times[0], times[-1] + float(1 / clip.fps))}))
+        pipe.send(("clip", {"sound": write_sound(job.clip, times[0], times[-1] + float(1 / clip.fps))}))
     return clip.warnings
 
 
@@ -147,9 +141,8 @@ def pack(job: ServedJob, folder: Path) -> None:
     for child in sorted(folder.iterdir()):
         if child.is_dir():
             with zipfile.ZipFile(folder.with_name(f"{child.name}.zip"), "w") as archive:
-                for file in sorted(child.rglob("*")):
-                    if file.is_file():
-                        archive.write(file, file.relative_to(folder))
+                for file in sorted(filter(Path.is_file, child.rglob("*"))):
+                    archive.write(file, file.relative_to(folder))
         else:
             child.replace(folder.with_name(child.name))
     shutil.rmtree(folder)

@@ -10,7 +10,6 @@ from contextlib import suppress
 from typing import Any
 
 from gsanet.serve.job import RESULTS, ServedJob
-from gsanet.serve.limits import RequestError
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.worker_process import WorkerDiedError, WorkerProcess
 
@@ -39,15 +38,9 @@ class WorkerGroup:
         self._closed = threading.Event()
 
     def submit(self, job: ServedJob) -> None:
-        """Run a job as soon as a process is idle.
-
-        Raises:
-            RequestError: 429, the server is stopping.
-        """
-        try:
+        """Run a job as soon as a process is idle. If the server is stopping, the next server runs it."""
+        with suppress(RuntimeError):
             self._threads.submit(self._run, job)
-        except RuntimeError:
-            raise RequestError("the server is stopping", 429, 10) from None
 
     def cancel(self, job: ServedJob) -> None:
         """Stop a job immediately."""
@@ -72,16 +65,15 @@ class WorkerGroup:
             worker.close()
 
     def _seconds_left(self, job: ServedJob) -> float:
-        if job.seconds_left is not None:
-            return job.seconds_left
-        return max(0.0, self._mean_seconds - (0 if job.began is None else time.monotonic() - job.began))
+        usual = max(0.0, self._mean_seconds - (time.monotonic() - job.began))
+        return usual if job.seconds_left is None else job.seconds_left
 
     def _run(self, job: ServedJob) -> None:
         """Run a job in an idle process, unless it was cancelled."""
         with self._lock:
             if job.over:
                 return
-            job.state = "running"
+            job.state, job.began = "running", time.monotonic()
             worker = self._running[job] = self._idle.pop()
         self._follow(worker, job)
         with suppress(GsanetError):  # the next job reports it
@@ -94,9 +86,10 @@ class WorkerGroup:
         try:
             self.start(worker)
             worker.send(job)
-            kind = ""
+            # Objects that are followed backwards give no result for a long time: a second for each frame is added.
+            kind, timeout = "", self._timeout + len(job.corrections) * (job.total or 0)
             while kind not in ("done", "failed"):
-                kind, *payload = worker.receive(self._timeout)
+                kind, *payload = worker.receive(timeout)
                 with self._lock:
                     if not job.over:
                         job.update(kind, *payload)
@@ -106,8 +99,8 @@ class WorkerGroup:
                 if not job.over and not self._closed.is_set():
                     log.warning("job %s: %s", job.id, message)
                 job.end("failed", message)
-        if job.state == "done" and job.began is not None and job.ended is not None:
-            self._mean_seconds = 0.7 * self._mean_seconds + 0.3 * (job.ended - job.began)
+        if job.state == "done":
+            self._mean_seconds = 0.7 * self._mean_seconds + 0.3 * (time.monotonic() - job.began)
         if job.state == "failed":
             shutil.rmtree(job.folder / RESULTS, ignore_errors=True)
         if job.state == "cancelled":

@@ -1,5 +1,7 @@
 // Calls of the REST service.
 
+const MAX_IDS = 200; // of jobs in one request
+
 /** An error with the HTTP status and the JSON answer; 0 and {} if there is none. */
 function failure(status = 0, text = '') {
   if (status === 401) location.reload(); // the login page
@@ -26,7 +28,12 @@ function form(options, files) {
 
 export const getLimits = () => json('/v1/limits');
 export const getJob = id => json(`/v1/jobs/${id}`);
-export const getJobs = ids => json(`/v1/jobs?${ids.map(id => `id=${id}`).join('&')}`);
+export async function getJobs(ids) {
+  const jobs = [];
+  for (let i = 0; i < ids.length; i += MAX_IDS) jobs.push(...await json(`/v1/jobs?id=${ids.slice(i, i + MAX_IDS).map(encodeURIComponent).join('&id=')}`));
+  return jobs;
+}
+export const getCrops = (id, options) => json(`/v1/jobs/${id}/crops`, form(options, {}));
 export const getPreview = (id, after) => json(`/v1/jobs/${id}/preview?after=${after}`);
 export const getMask = async (id, options) => (await call(`/v1/jobs/${id}/masks`, form(options, {}))).blob();
 /** `onProgress` gets the part of the file that is sent, from 0 to 1. `fetch` cannot tell that. */

@@ -18,11 +18,10 @@ $('sample').onclick = () => {
   clearNotices();
   files.open(SAMPLE);
 };
-$('again').onclick = () => files.runAgain('best');
 $('home').onclick = () => files.close();
 $('cancel').onclick = () => files.cancel();
 addEventListener('click', event => { // the second click of a double click would delete what the first one has opened
-  if (event.detail > 1 && event.target.closest('#cancel, #restore, #jobs')) event.stopPropagation();
+  if (event.detail > 1 && event.target.closest('#cancel, #jobs')) event.stopPropagation();
 }, true);
 
 const dragging = now => document.body.classList.toggle('dragging', now);

@@ -5,14 +5,12 @@ import { COMPOSITE, MATTE } from './shader.js';
 const BACKGROUNDS = ['transparent', 'original', 'blur', 'color', 'file', 'grayscale'];
 const UNITS = ['frame', 'mask', 'kept', 'backdrop', 'matte'];
 
-export const TINT = '#ff5a3c';
-
 const rgb = hex => [1, 3, 5].map(i => parseInt(hex.slice(i, i + 2), 16) / 255);
 
 export class Compositor {
   constructor(canvas) {
     this.canvas = canvas;
-    this.look = { background: 'transparent', color: '#20a060', tint: false, outline: false, threshold: 0.5, split: 0 };
+    this.look = { background: 'transparent', color: '#20a060', tint: false, tintColor: '#8a3cff', outline: false, threshold: 0.5, split: 0 };
     this.override = {}; // replaces parts of the look, and the removed objects, for a while
     this.removed = new Set(); // IDs of objects
     this.backdrop = null; // image or playing video behind the object
@@ -36,14 +34,19 @@ export class Compositor {
     this.maskSize = this.uploaded = null;
   }
 
-  /** Shows a frame. `pixelAspect` is the width of its pixels divided by their height. */
-  show({ image, mask }, pixelAspect) {
-    this.shown = [{ image, mask }, pixelAspect];
+  /**
+   * Shows a frame. `crop` is x, y, width and height as fractions of the frame, and may reach beyond it. `pixelAspect` is the
+   * width of its pixels divided by their height.
+   */
+  show({ image, mask, crop = [0, 0, 1, 1] }, pixelAspect) {
+    this.shown = [{ image, mask, crop }, pixelAspect];
+    this.crop = crop;
     if (!this.gl || this.gl.isContextLost()) return;
     const { gl, canvas } = this, width = Math.round(image.width * pixelAspect);
-    if (canvas.width !== width || canvas.height !== image.height || !this.maskSize) {
-      canvas.width = width;
-      canvas.height = image.height;
+    const [shownWidth, shownHeight] = [width * crop[2], image.height * crop[3]].map(Math.round);
+    if (canvas.width !== shownWidth || canvas.height !== shownHeight) [canvas.width, canvas.height] = [shownWidth, shownHeight];
+    if (!this.maskSize || this.size[0] !== width || this.size[1] !== image.height) {
+      this.size = [width, image.height];
       gl.activeTexture(gl.TEXTURE0 + UNITS.indexOf('matte'));
       gl.texImage2D(gl.TEXTURE_2D, 0, gl.R8, width, image.height, 0, gl.RED, gl.UNSIGNED_BYTE, null);
     }
@@ -59,16 +62,19 @@ export class Compositor {
     this.#setMipmaps(look.background === 'blur');
     const removed = this.override.removed ?? this.removed;
     this.#uploadKept(removed);
-    gl.viewport(0, 0, canvas.width, canvas.height);
+    gl.viewport(0, 0, ...this.size);
     this.#attach('matte');
     this.#run(this.matte, at => gl.uniform1i(at('complete'), removed.size ? 0 : 1));
     gl.bindFramebuffer(gl.FRAMEBUFFER, null);
+    gl.viewport(0, 0, canvas.width, canvas.height);
     this.#run(this.composite, at => {
+      gl.uniform4fv(at('crop'), this.crop);
       const background = look.background === 'file' && !this.backdrop ? 'transparent' : look.background;
       if (background === 'file') gl.uniform2f(at('backdropSize'), ...this.#uploadBackdrop());
       gl.uniform1i(at('background'), BACKGROUNDS.indexOf(background));
       gl.uniform3fv(at('color'), rgb(look.color));
-      gl.uniform3fv(at('tint'), rgb(TINT));
+      gl.uniform3fv(at('tint'), rgb(look.tintColor));
+      gl.uniform1f(at('dimmed'), look.dim ? 1 : 0);
       gl.uniform1f(at('tinted'), look.tint ? 1 : 0);
       gl.uniform1f(at('outlined'), look.outline ? 1 : 0);
       gl.uniform1f(at('split'), look.split);
@@ -76,13 +82,15 @@ export class Compositor {
     });
   }
 
-  /** ID of the object at a place of the image, from 0 to 1 in both directions; 0 if there is none. */
+  /** ID of the object at a place of the canvas, from 0 to 1 in both directions; 0 if there is none. */
   objectAt(x, y) {
     const { gl } = this;
     if (!this.maskSize || gl.isContextLost()) return 0;
+    const place = [x, y].map((part, i) => this.crop[i] + part * this.crop[i + 2]);
+    if (place.some(part => part < 0 || part > 1)) return 0;
     this.#attach('mask');
     const pixel = new Uint8Array(4);
-    const [column, row] = [x, y].map((part, i) => Math.min(this.maskSize[i] - 1, Math.floor(part * this.maskSize[i])));
+    const [column, row] = place.map((part, i) => Math.min(this.maskSize[i] - 1, Math.floor(part * this.maskSize[i])));
     gl.readPixels(column, row, 1, 1, gl.RGBA, gl.UNSIGNED_BYTE, pixel);
     gl.bindFramebuffer(gl.FRAMEBUFFER, null);
     return pixel[0] / 255 > this.look.threshold ? pixel[1] + 256 * pixel[2] : 0;
@@ -112,10 +120,10 @@ export class Compositor {
   }
 
   #run(program, setUniforms) {
-    const { gl, canvas } = this, at = name => gl.getUniformLocation(program, name);
+    const { gl } = this, at = name => gl.getUniformLocation(program, name);
     gl.useProgram(program);
     UNITS.forEach((name, unit) => gl.uniform1i(at(name), unit));
-    gl.uniform2f(at('size'), canvas.width, canvas.height);
+    gl.uniform2f(at('size'), ...this.size);
     gl.uniform1f(at('threshold'), this.look.threshold);
     setUniforms(at);
     gl.drawArrays(gl.TRIANGLES, 0, 3);

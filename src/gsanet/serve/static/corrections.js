@@ -1,128 +1,190 @@
-// Corrections: clicks change the mask of the frame that is shown, which the server returns at once. "Apply" then follows
-// the object through the clip, in a new job. The job before it stays until the file is deleted.
+// Corrections: a click changes the mask of the frame that is shown, which the server returns at once. "Apply" makes the
+// clicks of all frames hold for the whole clip, in a new job. The server keeps earlier clicks with each job.
 
-import { deleteJob, getMask, submitCorrection } from './api.js';
-import { $, element, notice, placeOf } from './page.js';
+import { deleteJob, getMask, submitAgain, submitCorrection } from './api.js';
+import { $, clearNotices, clock, element, notice, placeOf } from './page.js';
 import { decodeMask } from './preview.js';
+import { stepOf } from './store.js';
 
 const LOOK = { background: 'original', split: 0 };
 
 const HINTS = {
   correct: 'Click what is missing, or what should go.',
   replace: 'Click the person or thing that you want.',
-  more: 'Click again to add or remove parts.',
+  more: 'Click again, here or in other frames.',
   nothing: 'Nothing was found there. Click its middle.',
 };
 
 export class Corrections {
   constructor(editor) {
     this.editor = editor;
-    this.clicks = null; // in the frame that is shown, or null if it is not corrected: {x, y, adds}
-    this.mask = null; // of this frame
-    $('correct').onclick = () => this.#begin(false);
-    $('replace').onclick = () => this.#begin(true);
+    this.mode = null; // 'correct' or 'replace' while the person points
+    this.answers = new Map(); // time of a frame -> {request, mask}
+    $('correct').onclick = () => this.#begin('correct');
+    $('replace').onclick = () => this.#begin('replace');
     $('clicks').onclick = event => this.#click(...placeOf(event));
-    $('undo').onclick = () => this.#set(this.clicks.slice(0, -1));
-    $('discard').onclick = () => this.end();
-    addEventListener('keydown', event => { if (event.key === 'Escape') this.end(); });
-    $('apply').onclick = () => this.#submit(this.#options());
-    $('separate').onclick = () => this.#submit({ time: editor.objects.frameOfAll[0], objects: editor.objects.kept, replace: true });
-    $('restore').onclick = () => editor.files.undo();
+    $('discard').onclick = () => this.#discard();
+    addEventListener('keydown', event => { if (event.key === 'Escape' && !$('trim').open) this.#discard(); });
+    $('apply').onclick = () => {
+      const [first, ...more] = [...new Set(this.#clicks.map(({ time }) => time))].map(time => this.#options(time));
+      this.#submit(id => submitCorrection(id, { ...first, more }));
+    };
+    $('separate').onclick = () => this.#submit(id => submitCorrection(id, this.#keptObjects()));
+    $('again').onclick = () => {
+      const { job: { options: { start, end }, corrections }, objects: { kept } } = editor, quality = 'best';
+      if (kept || corrections.length) this.#submit(id => submitCorrection(id, { ...this.#keptObjects(), quality }));
+      else this.#submit(id => submitAgain(id, { quality, start, end }));
+    };
   }
 
-  get active() { return this.clicks !== null; }
+  get active() { return this.mode !== null; }
 
-  /** Shows the original of this frame, with its object tinted. */
-  #begin(replaces) {
-    const { editor } = this;
-    editor.player.play(false);
-    this.replaces = replaces;
-    this.answered = [];
-    this.time = editor.preview.time(editor.player.index);
-    this.#set([]);
+  /** Clicks that are not applied yet. */
+  get #clicks() { return this.editor.history.step.clicks; }
+
+  get #time() { return this.editor.preview.time(this.editor.player.index); }
+
+  /** The mask of the frame that is shown after its clicks, if it has any. */
+  get mask() { return this.#clicks.some(({ time }) => time === this.#time) ? this.answers.get(this.#time)?.mask : undefined; }
+
+  /** Begins with another job. */
+  open() {
+    this.mode = null;
+    this.answers = new Map();
   }
 
-  /** Returns to the result. */
-  end() {
+  /** Shows the clicks of the current step, in the frame where they differ from the step before. */
+  showStep() {
+    const { history: { step: { clicks, replaces } }, preview, player } = this.editor, before = this.shownClicks ?? [];
+    const changed = (clicks.length < before.length ? before : clicks).at(-1);
+    if (clicks.length) this.mode = replaces ? 'replace' : 'correct';
+    if (this.active && changed && clicks.length !== before.length && preview.length) player.seek(preview.indexAt(changed.time));
+    this.shownClicks = clicks;
+    this.failed = false;
+    player.redraw();
+  }
+
+  /** Shows the original, with its objects tinted. */
+  #begin(mode) {
+    this.mode = mode;
+    this.failed = false;
+    this.editor.player.play(false);
+    this.editor.player.redraw();
+    this.editor.draw();
+  }
+
+  /** Returns to the result. Undo brings the clicks back. */
+  #discard() {
     if (!this.active) return;
-    this.clicks = this.mask = null;
-    this.#draw();
+    this.mode = null;
+    if (this.#clicks.length) this.editor.history.add({ clicks: [] }); else this.editor.showStep();
   }
 
   #click(x, y) {
-    const { compositor, objects } = this.editor, id = compositor.objectAt(x, y), chooses = this.replaces && !this.clicks.length;
-    const isShown = id && (this.replaces || !compositor.removed.has(id));
-    if (chooses && id && objects.ids.length > 1) { // it has a mask in all frames already
-      this.end();
-      return objects.remove(objects.ids.filter(other => other !== id));
+    const { compositor, objects, history, player } = this.editor, id = compositor.objectAt(x, y), time = this.#time;
+    const replaces = this.mode === 'replace', chooses = replaces && !this.#clicks.some(click => click.time === time);
+    player.play(false);
+    if (chooses && !this.#clicks.length && id && objects.ids.length > 1) { // it has a mask in all frames already
+      this.mode = null;
+      return history.add({ removed: objects.ids.filter(other => other !== id) });
     }
-    this.#set([...this.clicks, { x, y, adds: !isShown || chooses }]);
+    const isShown = id && (replaces || !compositor.removed.has(id));
+    history.add({ clicks: [...this.#clicks, { time, x, y, adds: !isShown || chooses }], replaces });
   }
 
-  /** Changes the clicks and asks for their mask. A slow answer is followed by one request for all later clicks. */
-  async #set(clicks) {
-    this.clicks = clicks;
-    this.failed = false;
-    this.#draw();
-    if (this.asking) return;
+  /** The clicks of a frame as the server takes them, in pixels. */
+  #options(time) {
+    const { job: { width, height }, objects } = this.editor, clicks = this.#clicks.filter(click => click.time === time);
+    const points = adds => clicks.filter(click => click.adds === adds).map(({ x, y }) => [x * width, y * height]);
+    const replace = this.mode === 'replace';
+    return { time, hint: points(true), exclude: points(false), replace: replace && clicks.length > 0, objects: replace ? undefined : objects.kept };
+  }
+
+  /** The correction that follows only the objects that are not removed; none if all are kept. */
+  #keptObjects() {
+    const { kept, frameOfKept } = this.editor.objects;
+    return kept && { time: frameOfKept[0], objects: kept };
+  }
+
+  /** The request for the frame that is shown, unless it is answered. One without clicks makes the first click faster. */
+  #request() {
+    if (!this.active || !this.editor.job || this.editor.player.playing) return null;
+    const request = JSON.stringify(this.#options(this.#time));
+    return request === this.answers.get(this.#time)?.request ? null : request;
+  }
+
+  /** Asks for masks, one at a time. A slow answer is followed by one request for all later clicks. */
+  async #ask() {
+    const request = this.#request(), { answers, editor, editor: { id } } = this;
+    if (!request || this.asking) return;
+    const options = JSON.parse(request), { time } = options;
     this.asking = true;
     try {
-      for (let asked; this.active && asked !== this.clicks;) {
-        asked = this.clicks;
-        const mask = await decodeMask(await getMask(this.editor.id, this.#options()));
-        if (!this.active) break;
-        this.mask = asked.length ? mask : null;
-        this.answered = asked;
-        this.#draw();
-      }
+      const file = await getMask(id, options);
+      answers.set(time, { request, mask: options.hint.length || options.exclude.length ? await decodeMask(file) : undefined });
     } catch (error) {
-      if (this.active) { // the last mask stays
-        this.clicks = this.answered;
-        this.failed = error.status === 422;
-        if (!this.failed) notice('files', error.message);
-        this.#draw();
+      answers.set(time, { ...answers.get(time), request }); // the last mask stays
+      if (error.status !== 422) notice('files', error.message);
+      else if (editor.id === id && options.hint.length && request === JSON.stringify(this.#options(time))) {
+        editor.history.drop((step, i) => i === editor.history.clip.at);
+        this.failed = true;
       }
     }
     this.asking = false;
+    editor.player.redraw();
+    editor.draw();
   }
 
-  /** The clicks as the server takes them, in pixels of the frame. */
-  #options() {
-    const { job: { width, height }, objects } = this.editor;
-    const points = adds => this.clicks.filter(click => click.adds === adds).map(({ x, y }) => [x * width, y * height]);
-    return { time: this.time, hint: points(true), exclude: points(false), replace: this.replaces, objects: this.replaces ? undefined : objects.kept };
-  }
-
-  /** Opens the result of a correction. */
-  async #submit(options) {
-    const { editor, active } = this, { id } = editor;
-    $('apply').disabled = $('corrections').inert = true;
+  /** Opens the job that `send(id)` submits, as a new step. */
+  async #submit(send) {
+    const { editor, editor: { history } } = this, step = JSON.stringify(history.step);
+    clearNotices();
+    this.sending = true;
+    editor.draw();
     try {
-      const job = await submitCorrection(id, options);
-      if (this.active !== active || editor.id !== id) return await deleteJob(job.id); // the person has left the correction
-      editor.files.replace(job, id, options.objects && [...editor.compositor.removed]);
+      const job = await send(editor.id);
+      if (step === JSON.stringify(history.step)) history.add(stepOf(job.id));
+      else await deleteJob(job.id); // the person has changed something since
     } catch (error) {
       notice('files', error.message);
-      this.#draw();
     }
+    this.sending = false;
+    if (editor.id) editor.draw();
   }
 
-  #draw() {
-    const { compositor, player } = this.editor, { active, clicks, answered } = this;
-    const tint = !this.replaces || clicks?.length > 0;
-    compositor.override = active ? { ...LOOK, tint, outline: tint, ...(this.replaces ? { removed: new Set() } : {}) } : {};
-    compositor.draw();
-    player.redraw();
+  /** Draws the tools and the marks on the time line. */
+  draw() {
+    const { job, preview, player } = this.editor, clicks = this.#clicks;
+    $('pointing-hint').textContent = HINTS[this.failed ? 'nothing' : clicks.length ? 'more' : this.mode ?? 'correct'];
+    const applied = (job?.corrections ?? []).filter(({ hint, exclude }) => hint.length || exclude.length);
+    const frames = [...new Set([...applied, ...clicks].map(({ time }) => preview.indexAt(time)))].sort((a, b) => a - b);
+    const shown = job?.state === 'done' ? frames : [], last = Math.max(1, preview.length - 1);
+    if (this.marks !== `${shown}/${last}`) { // new buttons would lose the keyboard focus
+      this.marks = `${shown}/${last}`;
+      $('marks').replaceChildren(...shown.map(index => {
+        const label = `Clicks at ${clock(preview.time(index) - preview.time(0))}`;
+        return element('button', { ariaLabel: label, title: label, style: `left: ${100 * index / last}%`, onclick: () => player.seek(index) });
+      }));
+    }
+    this.drawFrame();
+    this.editor.compositor.draw();
+  }
+
+  /** Draws the clicks of the frame that is shown, and sets its look. */
+  drawFrame() {
+    const { compositor, job, preview, player } = this.editor, { active } = this, replaces = this.mode === 'replace';
+    const clicks = this.#clicks.filter(({ time }) => time === this.#time), asked = clicks.length > 0 && Boolean(this.#request());
+    const tint = !replaces || Boolean(this.mask);
+    compositor.override = active ? { ...LOOK, tint, outline: tint, dim: tint, ...(replaces ? { removed: new Set() } : {}) } : {};
+    const applied = (this.mode === 'correct' && job ? job.corrections : []).filter(({ time }) => preview.indexAt(time) === player.index)
+      .flatMap(({ hint, exclude }) => [...hint, ...exclude].map(([x, y], i) => ({ x: x / job.width, y: y / job.height, adds: i < hint.length })));
     $('clicks').classList.toggle('active', active);
-    $('clicks').replaceChildren(...(clicks ?? []).map(({ x, y, adds }) => {
-      const dot = element('span', { textContent: adds ? '+' : '−', className: adds ? 'adds' : 'removes' });
-      dot.classList.toggle('asked', answered !== clicks);
-      Object.assign(dot.style, { left: `${100 * x}%`, top: `${100 * y}%` });
-      return dot;
-    }));
-    $('pointing-hint').textContent = HINTS[this.failed ? 'nothing' : clicks?.length ? 'more' : this.replaces ? 'replace' : 'correct'];
-    $('undo').disabled = !clicks?.length;
-    $('apply').disabled = !clicks?.length || answered !== clicks;
-    this.editor.draw();
+    $('clicks').replaceChildren(...applied.map(click => dot(click, 'applied')), ...clicks.map(click => dot(click, asked ? 'asked' : '')));
+    $('apply').disabled = !this.#clicks.length || asked || !job || this.sending;
+    this.#ask();
   }
 }
+
+const dot = ({ x, y, adds }, state) => element('span', {
+  textContent: adds ? '+' : '−', className: `${adds ? 'adds' : 'removes'} ${state}`, style: `left: ${100 * x}%; top: ${100 * y}%`,
+});

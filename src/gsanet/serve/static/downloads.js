@@ -1,7 +1,6 @@
 // Downloads, named by what they are for. The server renders each file with the look that the page shows.
 
-import { finished, submitExport } from './api.js';
-import { TINT } from './compositor.js';
+import { finished, getCrops, submitExport } from './api.js';
 import { $, element, notice } from './page.js';
 
 const WHITE = '#ffffff';
@@ -44,6 +43,27 @@ export class Downloads {
     $('download').disabled = this.running.has(job.id) || job.state !== 'done';
     const text = this.#options().background === WHITE && transparent ? 'Download on white' : 'Download';
     $('download').textContent = this.running.get(job.id) ?? text;
+    this.#loadCrops();
+  }
+
+  /** The part of a frame that the download shows: x, y, width and height as fractions of the frame. Undefined for all of it. */
+  cropAt(index) {
+    const { job, player: { part: [first] } } = this.editor, { crops } = this;
+    if (!crops || !job || JSON.parse(this.request)[0] !== job.id) return undefined;
+    return crops[Math.max(0, Math.min(crops.length - 1, index - first))].map((pixels, i) => pixels / (i % 2 ? job.height : job.width));
+  }
+
+  /** Asks the server for the crops of the chosen kind of file, one request at a time. */
+  async #loadCrops() {
+    const { job, player } = this.editor, { format, aspect, social, start, end, objects } = this.#options();
+    const options = job.state === 'done' && (aspect || social) ? { format, aspect, social, start, end, objects } : null;
+    const request = JSON.stringify([job.id, options]);
+    if (request === this.request || this.loading) return;
+    this.loading = true;
+    const crops = options && await getCrops(job.id, options).catch(error => notice('download', `The crop cannot be shown: ${error.message}`));
+    Object.assign(this, { request, crops, loading: false });
+    player.redraw();
+    this.draw();
   }
 
   /** Options of the export, for what the page shows now. */
@@ -59,7 +79,7 @@ export class Downloads {
       start: preview.time(start),
       end: end < preview.length ? preview.time(end) : undefined,
       background: background === 'file' ? undefined : background,
-      tint: look.tint ? TINT : undefined,
+      tint: look.tint ? look.tintColor : undefined,
       outline: look.outline ? WHITE : undefined,
       objects: objects.kept,
     };

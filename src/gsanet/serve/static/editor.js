@@ -3,6 +3,7 @@
 import { Compositor } from './compositor.js';
 import { Corrections } from './corrections.js';
 import { Downloads } from './downloads.js';
+import { History } from './history.js';
 import { Look } from './look.js';
 import { showMaps } from './maps.js';
 import { Objects } from './objects.js';
@@ -19,11 +20,16 @@ export class Editor {
     this.id = null; // of the open job; a file that is uploaded has none yet
     this.job = null; // its last status
     this.compositor = new Compositor($('canvas'));
-    this.player = new Player(frame => this.#showFrame(frame), () => this.downloads.draw());
-    this.objects = new Objects(this.compositor);
+    this.history = new History(() => this.showStep());
+    this.player = new Player(frame => this.#showFrame(frame), part => {
+      this.history.keep({ part });
+      this.downloads.draw();
+    });
+    this.objects = new Objects(this);
     this.downloads = new Downloads(this);
     this.look = new Look(this.compositor, () => this.downloads.draw());
     this.corrections = new Corrections(this);
+    $('edge').addEventListener('input', () => this.history.keep({ edge: $('edge').value }));
     $('maps-update').onclick = () => showMaps(this.id, this.preview.time(this.player.index));
     $('maps').ontoggle = () => {
       if ($('maps').open && !$('maps-images').children.length) $('maps-update').click();
@@ -39,21 +45,39 @@ export class Editor {
     document.title = 'gsanet';
   }
 
-  /**
-   * Opens a job, or a file that is uploaded, without an ID. `file` is the clip, if it comes from this page. With `index`,
-   * the job replaces the open one, whose image stays until this frame is ready.
-   */
-  open(id, file, index) {
-    this.corrections.end();
+  /** Opens the clip with a key, or a file that is uploaded, without one. `file` is the clip, if it comes from this page. */
+  open(key, file) {
+    this.history.key = key;
+    const { part, edge = $('edge').defaultValue } = this.history.clip;
+    this.#load();
+    this.player.setPart(part);
+    this.look.setEdge(edge);
+    this.#showOriginal(file);
+    this.showStep();
+  }
+
+  /** Shows the current step of the history. */
+  showStep() {
+    if (this.history.step.id !== this.id) this.reload();
+    this.objects.showStep();
+    this.corrections.showStep();
+    this.draw();
+  }
+
+  /** Loads the job of the current step. The image stays until its frame is ready. */
+  reload() { this.#load(this.player.index); }
+
+  #load(index) {
+    const { id } = this.history.step;
     this.preview?.pause();
     Object.assign(this, { id, preview: new Preview(id), job: null, replaces: index !== undefined });
+    this.corrections.open();
     this.player.open(this.preview, index);
-    this.objects.open(id);
-    this.#showOriginal(file);
+    this.objects.update(this.preview);
     $('maps').open = false;
     $('maps-images').replaceChildren();
     notice('job', this.compositor.gl ? '' : 'This browser cannot show the result: it has no WebGL 2. Downloads work.');
-    this.draw();
+    if (id) this.files.follow(id);
   }
 
   /** Whether the open job changes. */
@@ -67,6 +91,8 @@ export class Editor {
     this.job = job;
     this.player.update(job.progress.total, isOver(job));
     this.objects.update(preview);
+    const click = this.history.step.clicks.at(-1);
+    if (click) this.player.seek(preview.indexAt(click.time));
     if (!preview.length && !this.replaces) $('editor').style.setProperty('--aspect', job.width / job.height);
     if (job.state === 'failed') notice('job', `${job.name}: ${job.error}`);
     if (job.state === 'done') notice('job', this.objects.ids.length ? job.warnings.join(' ') : 'No object was found. Choose "Cut out something else", and click what you want.');
@@ -75,7 +101,7 @@ export class Editor {
 
   /** Shows the progress of the job or upload, and the tools that have an effect now. */
   draw() {
-    const { job, original, corrections: { active }, files: { earlier, shownUpload } } = this;
+    const { job, original, corrections: { active, sending }, files: { shownUpload } } = this;
     const isImage = job ? job.media === 'image' : Boolean(original?.type.startsWith('image/'));
     const over = Boolean(job) && isOver(job), hasImage = this.preview.length > 0 || this.replaces;
     if ($('editor').hidden) $('tools').append($('results'));
@@ -87,15 +113,17 @@ export class Editor {
     $('progress').hidden = active || over;
     $('pointing').hidden = !active;
     $('downloads').hidden = active || !over;
-    $('settings').inert = $('timeline').inert = $('transport').inert = active || !hasImage;
-    $('corrections').inert = !over;
+    $('settings').inert = active || !hasImage;
+    $('timeline').inert = $('transport').inert = !hasImage;
+    $('corrections').inert = job?.state !== 'done' || Boolean(sending);
     for (const part of ['timeline', 'previous', 'play', 'next', 'clock']) $(part).hidden = isImage;
-    $('again').hidden = job?.options.quality === 'best';
-    $('restore').hidden = !earlier;
+    $('again').hidden = job?.options.quality === 'best' || (isImage && job?.corrections.length > 0); // its only mask would stay
     const { frames, total } = job?.progress ?? {}, done = shownUpload?.sent ?? (total && frames / total);
     if (done == null) $('bar').removeAttribute('value'); else $('bar').value = done;
-    const sending = done < 1 ? `Uploading ${original?.name}, ${Math.round(100 * done)} %` : `Checking ${original?.name}`;
-    $('progress-text').textContent = job ? progressText(job) : shownUpload ? sending : 'Reading the file';
+    const uploading = done < 1 ? `Uploading ${original?.name}, ${Math.round(100 * done)} %` : `Checking ${original?.name}`;
+    $('progress-text').textContent = job ? progressText(job) : shownUpload ? uploading : 'Reading the file';
+    this.history.draw();
+    this.corrections.draw();
     this.downloads.draw();
   }
 
@@ -111,7 +139,9 @@ export class Editor {
   #showFrame(frame) {
     $('canvas').hidden = false;
     this.#showOriginal(null);
-    this.compositor.show({ ...frame, mask: this.corrections.mask ?? frame.mask }, this.preview.pixel_aspect);
+    this.corrections.drawFrame();
+    const crop = this.corrections.active ? undefined : this.downloads.cropAt(this.player.index);
+    this.compositor.show({ ...frame, mask: this.corrections.mask ?? frame.mask, crop }, this.preview.pixel_aspect);
     $('editor').style.setProperty('--aspect', this.compositor.canvas.width / this.compositor.canvas.height);
   }
 }

@@ -1,9 +1,9 @@
 // The files of this browser: uploads one after the other, and the list of results until they expire.
 
-import { deleteJob, getJobs, getLimits, submitAgain, submitClip, wait } from './api.js';
+import { deleteJob, getJobs, getLimits, submitClip, wait } from './api.js';
 import { isOver } from './editor.js';
 import { $, clearNotices, duration, element, notice, progressText } from './page.js';
-import { forget, remember, results } from './store.js';
+import { change, clip, clipOfJob, clips, forget, remember } from './store.js';
 import { chooseRange } from './trim.js';
 
 export const SAMPLE = 'sample'; // ID of its result on the server
@@ -14,16 +14,14 @@ export class Files {
   constructor() {
     this.uploads = []; // {file, sent, abort}, newest first
     this.lastUpload = Promise.resolve();
-    this.statuses = new Map(); // of results, by ID
-    this.rows = new Map(); // of the list, by upload or ID
+    this.statuses = new Map(); // of jobs, by ID
+    this.rows = new Map(); // of the list, by upload or key of a clip
     addEventListener('beforeunload', event => { if (this.uploads.length) event.preventDefault(); });
     addEventListener('popstate', () => this.#openAddress());
   }
 
   /** The upload that the editor shows. */
   get shownUpload() { return this.editor.id ? undefined : this.uploads.find(({ file }) => file === this.editor.original); }
-
-  #find(id) { return results().find(result => result.id === id); }
 
   /** Uploads files. The first one is opened as soon as the server has it. */
   add(files) {
@@ -90,15 +88,15 @@ export class Files {
   /** Opens the result in the address, or the welcome page. */
   #openAddress() {
     const id = location.hash.slice(1);
-    if (id === SAMPLE || this.#find(id)) this.open(id); else this.close();
+    if (id === SAMPLE || clipOfJob(id)) this.open(id); else this.close();
   }
 
   /** Opens the last result, or the one in the address, which others may have sent. Then follows all results. */
   async restore() {
     const linked = location.hash.slice(1);
-    if (linked && linked !== SAMPLE && !this.#find(linked)) remember({ id: linked, name: 'The linked file' });
+    if (linked && linked !== SAMPLE && !clipOfJob(linked)) remember({ id: linked, name: 'The linked file' });
     await this.#update();
-    const last = linked === SAMPLE || this.#find(linked) ? linked : results()[0]?.id;
+    const last = linked === SAMPLE || clipOfJob(linked) ? linked : listed()[0]?.key;
     if (last && $('editor').hidden) this.open(last);
     for (;;) {
       await Promise.race([wait(POLL[this.editor.follows ? 0 : 1]), new Promise(done => { this.poll = done; })]);
@@ -106,52 +104,25 @@ export class Files {
     }
   }
 
-  /** Opens a result. The button Back returns to the page before it. `index` is the frame of the result that it replaces. */
-  open(id, file, index) {
-    if (location.hash !== `#${id}`) history[index === undefined ? 'pushState' : 'replaceState'](null, '', `#${id}`);
-    this.editor.open(id, file, index);
+  /** Opens the clip of a job, at its current step. The button Back returns to the page before it. */
+  open(id, file) {
+    const { key, steps } = clipOfJob(id) ?? remember({ id, name: 'The sample' });
+    if (!steps.some(step => location.hash === `#${step.id}`)) history.pushState(null, '', `#${id}`);
+    this.editor.open(key, file);
+  }
+
+  /** Shows that the editor has another job, and fetches its status. */
+  follow(id) {
+    history.replaceState(null, '', `#${id}`);
     this.#draw();
     this.poll?.();
   }
 
-  /** Opens a new result in place of the result `from`, which stays on the server. `removed` are IDs of objects. */
-  replace(job, from, removed) {
-    remember({ ...job, from, removed });
-    this.open(job.id, undefined, this.editor.player.index);
-  }
-
-  /** Runs the open clip again with another quality. */
-  async runAgain(quality) {
-    const { id, options: { start, end } } = this.editor.job;
-    clearNotices();
-    $('corrections').inert = true; // until the next `draw`
-    try {
-      this.replace(await submitAgain(id, { quality, start, end }), id);
-    } catch (error) {
-      notice('files', error.message);
-      this.editor.draw();
-    }
-  }
-
-  /** ID of the result that the open one has replaced, if the server still has it. */
-  get earlier() {
-    const from = this.#find(this.editor.id)?.from;
-    return from === SAMPLE || this.#find(from) ? from : undefined;
-  }
-
-  /** Returns to that result. The open one is stopped and deleted. */
-  undo() {
-    const { earlier, editor: { id, player: { index } } } = this;
-    forget(id);
-    this.open(earlier, undefined, index);
-    return deleteJob(id).catch(() => {});
-  }
-
-  /** Stops what the person waits for: an upload, or a job. Earlier results stay. */
+  /** Stops what the person waits for: an upload, or a job. Earlier results and the clicks stay. */
   cancel() {
+    const { id, history } = this.editor;
     if (this.shownUpload) this.shownUpload.abort.abort();
-    else if (this.earlier) this.undo();
-    else this.#remove(this.editor.id);
+    else if (!history.drop(step => step.id === id)) this.#remove(history.key);
   }
 
   /** Returns to the welcome page. */
@@ -161,44 +132,51 @@ export class Files {
     this.#draw();
   }
 
-  /** Fetches the status of all results and of the open one, which may be the sample. */
+  /** Fetches the status of all jobs, and removes the steps of those that the server has deleted. */
   async #update() {
-    const known = results(), { editor } = this, ids = new Set([...known.map(({ id }) => id), ...(editor.id ? [editor.id] : [])]);
-    if (!ids.size) return;
+    const { editor } = this, ids = [...new Set(clips().flatMap(({ steps }) => steps.map(({ id }) => id)))];
+    if (!ids.length) return;
     try {
-      this.statuses = new Map((await getJobs([...ids])).map(job => [job.id, job]));
+      this.statuses = new Map((await getJobs(ids)).map(job => [job.id, job]));
+      if (this.wasAway && editor.follows) editor.reload(); // a new server runs the job from its start
+      this.wasAway = false;
       if (editor.follows && this.statuses.has(editor.id)) await editor.update(this.statuses.get(editor.id));
       notice('server');
     } catch (error) {
+      this.wasAway = true;
       return notice('server', `${error.message} Trying again.`);
     }
-    const expired = known.filter(({ id }) => !this.statuses.has(id) && this.#find(id));
-    const shown = expired.filter(({ id }) => !known.some(({ from }) => from === id)).map(({ name }) => name);
-    for (const { id } of expired) this.#forget(id);
-    if (shown.length) notice('files', `Deleted from the server: ${shown.join(', ')}. Open the file again to cut it out again.`);
+    const exists = ({ id }) => this.statuses.has(id) || !ids.includes(id), lost = [];
+    for (const { key, name, steps, at } of clips().filter(({ steps }) => !steps.every(exists))) {
+      if (!exists(steps[at])) lost.push(name);
+      if (steps.some(exists)) change(key, { steps: steps.filter(exists), at: Math.max(0, steps.slice(0, at + 1).filter(exists).length - 1) });
+      else this.#forget(key);
+      if (key === editor.history.key) editor.showStep();
+    }
+    if (lost.length) notice('files', `Deleted from the server: ${lost.join(', ')}. Open the file again to cut it out again.`);
     this.#draw();
   }
 
-  #forget(id) {
-    forget(id);
-    if (id === this.editor.id) this.close();
+  #forget(key) {
+    forget(key);
+    if (key === this.editor.history.key) this.close();
   }
 
-  /** Stops a job and deletes its files, with those of the results that it has replaced. */
-  #remove(id) {
-    const from = this.#find(id)?.from;
-    this.#forget(id);
-    deleteJob(id).catch(() => {});
-    if (this.#find(from)) this.#remove(from);
+  /** Stops the jobs of a clip and deletes their files. */
+  #remove(key) {
+    for (const id of new Set(clip(key)?.steps.map(step => step.id))) if (id !== SAMPLE) deleteJob(id).catch(() => {});
+    this.#forget(key);
     this.#draw();
   }
 
-  /** Shows uploads, and each result that no other one has replaced. */
+  /** Shows uploads and clips. */
   #draw() {
-    const all = results(), shown = all.filter(({ id }) => !all.some(({ from }) => from === id));
     const rows = [
       ...this.uploads.map(upload => this.#row(upload, upload.file.name, upload.sent ? `Uploading, ${Math.round(100 * upload.sent)} %` : 'Waiting')),
-      ...shown.map(({ id, name }) => this.#row(id, this.statuses.get(id)?.name ?? name, describe(this.statuses.get(id)))),
+      ...listed().map(({ key, name, steps, at }) => {
+        const job = this.statuses.get(steps[at].id);
+        return this.#row(key, job?.name ?? name, describe(job));
+      }),
     ];
     $('results').hidden = !rows.length;
     // Elements that stay are not moved, or they would lose the keyboard focus.
@@ -206,7 +184,7 @@ export class Files {
     if (rows.length !== list.children.length || rows.some((row, i) => row !== list.children[i])) list.replaceChildren(...rows);
   }
 
-  /** The row of an upload or of the result with an ID, up to date. */
+  /** The row of an upload or of the clip with a key, up to date. */
   #row(key, name, text) {
     if (!this.rows.has(key)) {
       const open = element('button', { className: 'open', disabled: Boolean(key.file) }), remove = element('button', { textContent: '×' });
@@ -218,13 +196,16 @@ export class Files {
       this.rows.set(key, element('li', {}, open, element('span'), remove));
     }
     const row = this.rows.get(key), [open, status, remove] = row.children;
-    open.textContent = name;
-    open.ariaCurrent = key === this.editor.id ? 'true' : null;
+    open.textContent = open.title = name;
+    open.ariaCurrent = key === this.editor.history.key ? 'true' : null;
     status.textContent = text;
     remove.ariaLabel = remove.title = `Delete ${name}`;
     return row;
   }
 }
+
+/** The clips in the list of files. The sample is one of them when it has a job of its own. */
+const listed = () => clips().filter(({ steps }) => steps.some(({ id }) => id !== SAMPLE));
 
 function describe(job) {
   if (!job) return '';

@@ -3,7 +3,7 @@
 import { $, element, notice } from './page.js';
 import { settings, store } from './store.js';
 
-const KEPT = ['color', 'tint', 'outline', 'quality']; // settings that the next visit begins with, with the background
+const KEPT = ['color', 'tint', 'tint-color', 'outline', 'quality']; // settings that the next visit begins with, with the background
 
 export class Look {
   /** `onChange()` is called after each change. */
@@ -24,6 +24,11 @@ export class Look {
     $('background-file').onchange = event => {
       if (event.target.files.length) this.#load(event.target.files[0]);
     };
+    this.#update();
+  }
+
+  setEdge(value) {
+    $('edge').value = value;
     this.#update();
   }
 
@@ -49,10 +54,12 @@ export class Look {
     look.background = scene ? 'file' : chosen.value;
     look.color = $('color').value;
     look.tint = $('tint').checked;
+    look.tintColor = $('tint-color').value;
     look.outline = $('outline').checked;
     look.threshold = (100 - $('edge').value) / 100;
     look.split = $('compare').checked ? $('compare-slider').value / 1000 : 0;
     $('color').hidden = look.background !== 'color';
+    $('tint-color').hidden = !look.tint;
     $('compare-slider').hidden = !$('compare').checked;
     $('color-swatch').style.background = look.color;
     compositor.backdrop = scene ? scene.complete && scene : own?.source;

@@ -1,27 +1,27 @@
-// Objects of the clip: a click on one, or on its small image, removes it or brings it back.
+// Objects of the clip: a click on a small image removes one or brings it back. So does a click on one in a paused frame.
 
 import { $, element, placeOf } from './page.js';
 import { decodeMask } from './preview.js';
-import { change, results } from './store.js';
 
 const SIDE = 96; // of a small image, in pixels
 
 export class Objects {
-  constructor(compositor) {
-    this.compositor = compositor;
-    this.ids = [];
-    const canvas = $('canvas'), at = event => compositor.objectAt(...placeOf(event));
+  constructor(editor) {
+    const { compositor, history, player } = editor, canvas = $('canvas');
+    Object.assign(this, { compositor, history, ids: [] });
+    const at = event => { // the object that a click changes; 0 if the click plays or pauses
+      const id = compositor.objectAt(...placeOf(event));
+      return (player.playing && editor.job?.media !== 'image') || this.#isLast(id) ? 0 : id;
+    };
     canvas.onpointermove = event => this.#point(at(event));
     canvas.onpointerleave = () => this.#point(0);
-    canvas.onclick = event => { if (at(event)) this.#toggle(at(event)); };
+    canvas.onclick = event => { if (at(event)) this.#toggle(at(event)); else player.play(!player.playing); };
   }
 
-  /** Begins with the objects that the person has removed from this result before. */
-  open(id) {
-    this.result = id;
-    this.compositor.removed = new Set(results().find(result => result.id === id)?.removed);
-    this.ids = [];
-    this.#draw();
+  /** Shows which objects the current step removes. */
+  showStep() {
+    this.compositor.removed = new Set(this.history.step.removed);
+    this.#press();
   }
 
   /** IDs of the objects that are not removed; undefined for all. */
@@ -30,22 +30,18 @@ export class Objects {
     return kept.length < this.ids.length ? kept : undefined;
   }
 
-  /** First frame with all objects of the clip, or undefined. They are apart there, or they would be one object. */
-  get frameOfAll() { return this.preview.frames.find(frame => frame[4].length === this.ids.length); }
+  /** First frame with the most kept objects, and then the most others. They are apart there, or they would be one object. */
+  get frameOfKept() {
+    const { removed } = this.compositor, score = ({ 4: ids }) => ids.reduce((sum, id) => sum + (removed.has(id) ? 1 : this.ids.length), 0);
+    return this.preview.frames.reduce((best, frame) => (score(frame) > score(best) ? frame : best));
+  }
 
   /** Finds the objects in the frames of a preview. */
   update(preview) {
     const ids = [...new Set(preview.frames.flatMap(frame => frame[4]))].sort((a, b) => a - b);
-    if (ids.join() === this.ids.join()) return; // new buttons would lose the keyboard focus
+    if (preview === this.preview && ids.join() === this.ids.join()) return this.#press(); // new buttons would lose the keyboard focus
     Object.assign(this, { ids, preview });
     this.#draw();
-  }
-
-  /** Removes these objects, and no others. */
-  remove(ids) {
-    this.compositor.removed = new Set(ids);
-    change(this.result, { removed: ids });
-    this.#press();
   }
 
   #draw() {
@@ -62,8 +58,8 @@ export class Objects {
 
   #press() {
     this.ids.forEach((id, i) => { $('objects').children[i].ariaPressed = String(!this.compositor.removed.has(id)); });
-    $('separate').hidden = !this.kept?.length || !(this.preview.length > 1 && this.frameOfAll);
-    this.compositor.pointed = 0;
+    $('separate').hidden = !this.kept?.length || this.preview.length < 2;
+    $('again').disabled = this.kept?.length === 0;
     this.compositor.draw();
   }
 
@@ -74,9 +70,13 @@ export class Objects {
     this.compositor.draw();
   }
 
+  /** Whether the image would be empty without this object. */
+  #isLast(id) { return !this.compositor.removed.has(id) && (this.kept ?? this.ids).length < 2; }
+
   #toggle(id) {
-    const removed = [...this.compositor.removed];
-    this.remove(removed.includes(id) ? removed.filter(other => other !== id) : [...removed, id]);
+    const { removed } = this.history.step;
+    this.#point(0);
+    this.history.add({ removed: removed.includes(id) ? removed.filter(other => other !== id) : [...removed, id] });
   }
 }
 

@@ -41,13 +41,13 @@ export function clock(seconds) {
   return `${minutes}:${(seconds - 60 * minutes).toFixed(2).padStart(5, '0')}`;
 }
 
-export function progressText({ state, waiting_before: before, starts_in: startsIn, progress }) {
+export function progressText({ state, waiting_before: before, starts_in: startsIn, progress, corrections }) {
   if (state === 'waiting') {
     const jobs = before ? `Waiting for ${before} other job${before > 1 ? 's' : ''}` : 'Next in the queue';
     return startsIn ? `${jobs}, starts in about ${duration(startsIn)}` : jobs;
   }
   const { frames, total, seconds_left: left } = progress;
-  if (!frames) return 'Cutting out the object';
+  if (!frames) return corrections.length ? 'Following your clicks through the clip' : 'Cutting out the object';
   const rest = left === null ? '' : `, ${duration(left)} left`;
   return total ? `Frame ${frames} of ${total}${rest}` : `Frame ${frames}`;
 }

@@ -6,7 +6,7 @@ const PREFETCH = 12; // frames
 const TOLERANCE = 0.12; // seconds between the sound and the image
 
 export class Player {
-  /** `onFrame(index, frame)` draws a frame. `onPart()` is called when the part of the clip changes. */
+  /** `onFrame(frame)` draws a frame. `onPart(part)` is called when the person trims the clip. */
   constructor(onFrame, onPart) {
     this.onFrame = onFrame;
     this.onPart = onPart;
@@ -40,8 +40,13 @@ export class Player {
     this.index = index ?? 0;
     this.shown = -1;
     this.clock = 0;
-    if (index === undefined) [$('part-start').value, $('part-end').value] = [0, $('part-end').max];
     this.play(index === undefined);
+  }
+
+  /** Chooses the first and the last frame, also before the length is known. Null is the end of the clip. */
+  setPart(part = [0, null]) {
+    this.chosen = part;
+    [$('part-start').value, $('part-end').value] = [part[0], part[1] ?? $('part-end').max];
   }
 
   /** First and last frame that are played and downloaded. */
@@ -52,9 +57,9 @@ export class Player {
     const { preview, audio } = this, ready = preview.draft ? 0 : preview.length;
     this.complete = complete;
     // The slider has the length of the whole clip from the start, so it does not move under the pointer.
-    const last = Math.max(total, ready, 1) - 1, isWhole = $('part-end').value === $('part-end').max;
+    const last = Math.max(total, ready, 1) - 1;
     for (const id of ['scrubber', 'part-start', 'part-end']) $(id).max = last;
-    if (isWhole) $('part-end').value = last;
+    this.setPart(this.chosen);
     $('scrubber').style.setProperty('--ready', `${100 * ready / (last + 1)}%`);
     $('sound').hidden = !preview.sound;
     if (preview.sound && !audio.src.endsWith(preview.sound)) audio.src = preview.sound;
@@ -62,6 +67,7 @@ export class Player {
   }
 
   play(playing) {
+    if (this.playing !== playing) this.redraw();
     this.playing = playing;
     this.#draw();
   }
@@ -119,7 +125,9 @@ export class Player {
     const [start, end] = this.part;
     if (start > end) moved.value = moved.id === 'part-start' ? end : start;
     this.seek(Number(moved.value));
-    this.onPart();
+    const [first, last] = this.part;
+    this.setPart([first, last < Number(moved.max) ? last : null]);
+    this.onPart(this.chosen);
   }
 
   #draw() {

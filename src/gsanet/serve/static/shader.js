@@ -1,16 +1,19 @@
 // GLSL in two passes: the opacity of the object, then the object on its background.
 
-const vertex = top => `#version 300 es
-out vec2 place; // in the image, whose first row is the top
+const vertex = (top, place) => `#version 300 es
+uniform vec4 crop; // x, y, width and height, as fractions of the image
+out vec2 spot;     // in the result, whose first row is the top
+out vec2 place;    // in the image
 void main() {
   vec2 corner = vec2(gl_VertexID & 1, gl_VertexID >> 1) * 2.0;
-  place = vec2(corner.x, ${top});
+  spot = vec2(corner.x, ${top});
+  place = ${place};
   gl_Position = vec4(corner * 2.0 - 1.0, 0.0, 1.0);
 }`;
 
 const COMMON = `#version 300 es
 precision highp float;
-in vec2 place;
+in vec2 spot, place;
 out vec4 result;
 uniform sampler2D frame, mask, kept, backdrop, matte;
 uniform vec2 size;         // of the image, in pixels
@@ -58,8 +61,10 @@ const composite = `${COMMON}
 uniform vec2 backdropSize; // part of the backdrop that is shown
 uniform int background;    // 0 transparent, 1 original, 2 blur, 3 color, 4 image or video, 5 grayscale
 uniform vec3 color, tint;
-uniform float tinted, outlined, split;
+uniform float tinted, outlined, dimmed, split;
 uniform ivec2 pointed;     // ID of the object under the pointer
+
+float inside(vec2 at) { return at == clamp(at, 0.0, 1.0) ? 1.0 : 0.0; } // a crop may reach beyond the image
 
 vec2 spiral(int i, float count) { return sqrt(float(i) / count) * vec2(cos(float(i) * 2.39996), sin(float(i) * 2.39996)); }
 
@@ -82,7 +87,8 @@ float nearby(vec2 at, float radius) {
   float most = 0.0;
   for (int i = 0; i < 16; i++) {
     float angle = float(i) * 0.3927;
-    most = max(most, texture(matte, at + radius * vec2(cos(angle), sin(angle)) / size).r);
+    vec2 near = at + radius * vec2(cos(angle), sin(angle)) / size;
+    most = max(most, texture(matte, near).r * inside(near));
   }
   return most;
 }
@@ -96,30 +102,30 @@ vec3 blurred(vec2 at) { // without the object, which would glow around its edges
   return sum.rgb / sum.a;
 }
 
-vec3 behind() {
-  if (background == 1) return texture(frame, place).rgb;
-  if (background == 2) return blurred(place);
+vec3 behind(vec3 original) {
+  if (background == 1) return original * (1.0 - 0.45 * dimmed); // then the tint also shows on things of its own color
+  if (background == 2) return blurred(clamp(place, 0.0, 1.0));
   if (background == 3) return color;
-  if (background == 5) return vec3(dot(texture(frame, place).rgb, vec3(0.299, 0.587, 0.114))); // as in OpenCV
-  if (background == 4) return texture(backdrop, 0.5 + (place - 0.5) * backdropSize).rgb;
-  ivec2 square = ivec2(place * size / max(size.x, size.y) * 60.0);
+  if (background == 5) return vec3(dot(original, vec3(0.299, 0.587, 0.114))); // as in OpenCV
+  if (background == 4) return texture(backdrop, 0.5 + (spot - 0.5) * backdropSize).rgb;
+  ivec2 square = ivec2(gl_FragCoord.xy / max(size.x, size.y) * 60.0);
   return vec3(((square.x + square.y) & 1) == 0 ? 0.93 : 0.80);
 }
 
 void main() {
-  vec3 original = texture(frame, place).rgb;
-  if (split > 0.0 && abs(place.x - split) * size.x < max(1.0, size.x / 900.0)) { result = vec4(1.0); return; }
-  if (place.x < split) { result = vec4(original, 1.0); return; }
-  float alpha = texture(matte, place).r;
+  vec3 original = texture(frame, place).rgb * inside(place);
+  if (split > 0.0 && abs(spot.x - split) < max(fwidth(spot.x), 1.0 / 900.0)) { result = vec4(1.0); return; }
+  if (spot.x < split) { result = vec4(original, 1.0); return; }
+  float alpha = texture(matte, place).r * inside(place);
   vec3 shown = mix(objectColor(original, alpha), tint, 0.45 * tinted);
-  if (alpha < 1.0) shown = mix(behind(), shown, alpha);
+  if (alpha < 1.0) shown = mix(behind(original), shown, alpha);
   float line = max(size.x, size.y) / 300.0;
   if (outlined > 0.0) shown = mix(shown, vec3(1.0), nearby(place, line) * (1.0 - alpha));
-  if (pointed != ivec2(0) && objectOf(nearest(place)) == pointed) {
+  if (pointed != ivec2(0) && objectOf(nearest(place)) == pointed && inside(place) > 0.0) {
     shown = mix(shown, mix(original, vec3(1.0, 0.75, 0.3), 0.45), opacity(texture(mask, place).r));
   }
   result = vec4(shown, 1.0);
 }`;
 
-export const MATTE = [vertex('corner.y'), matte]; // into a texture, which has the rows of the image
-export const COMPOSITE = [vertex('1.0 - corner.y'), composite]; // onto the canvas, which begins at the bottom
+export const MATTE = [vertex('corner.y', 'spot'), matte]; // into a texture, which has the rows of the image
+export const COMPOSITE = [vertex('1.0 - corner.y', 'crop.xy + spot * crop.zw'), composite]; // onto the canvas, which begins at the bottom

@@ -1,29 +1,47 @@
-// What the browser keeps: the results of this person, and the settings of the page. All tabs share them.
+// What the browser keeps: the clips of this person with their history, and the settings of the page. All tabs share them.
 
-const RESULT = 'gsanet.result.'; // and an ID. A common list would lose results of tabs that write at the same time.
+const CLIP = 'gsanet.clip.'; // and the ID of its first job. A common list would lose clips of tabs that write at the same time.
 const SETTINGS = 'gsanet.settings';
 
-const read = (key, otherwise) => { try { return JSON.parse(localStorage[key]) ?? otherwise; } catch { return otherwise; } };
+const parsed = new Map(); // key -> [text, value]. The history is read for each frame that is drawn.
 
-/**
- * Results as {id, name, from, removed}, newest first. `from` is the ID of the result that was corrected or run again,
- * `removed` the IDs of objects that the person has removed.
- */
-export const results = () => Object.keys(localStorage).filter(key => key.startsWith(RESULT))
-  .map(key => ({ ...read(key), id: key.slice(RESULT.length) })).sort((a, b) => b.order - a.order);
-
-/** Adds a result, in front of the one that it replaces. */
-export function remember({ id, name, from, removed }) {
-  const replaced = results().find(result => result.id === from);
-  localStorage[RESULT + id] = JSON.stringify({ name, from, removed, order: replaced ? replaced.order + 0.001 : Date.now() });
+function read(key, otherwise) {
+  const text = localStorage[key];
+  try {
+    if (parsed.get(key)?.[0] !== text) parsed.set(key, [text, JSON.parse(text)]);
+    return parsed.get(key)[1] ?? otherwise;
+  } catch {
+    return otherwise;
+  }
 }
 
-export const forget = id => localStorage.removeItem(RESULT + id);
+/**
+ * A clip is {key, name, steps, at, part, edge}. `steps[at]` is what the editor shows; Undo and Redo change `at`.
+ * A step is {id, removed, clicks, replaces}: a job, the IDs of its removed objects, the clicks that are not applied yet,
+ * and whether these show another object. A click is {time, x, y, adds}, with x and y from 0 to 1.
+ */
+export const clip = key => read(CLIP + key);
 
-/** Changes a result, unless it was deleted. */
-export function change(id, values) {
-  const result = read(RESULT + id);
-  if (result) localStorage[RESULT + id] = JSON.stringify({ ...result, ...values });
+/** All clips, newest first. */
+export const clips = () => Object.keys(localStorage).filter(key => key.startsWith(CLIP)).map(key => read(key)).filter(Boolean)
+  .sort((a, b) => b.order - a.order);
+
+export const clipOfJob = id => clips().find(({ key, steps }) => key === id || steps.some(step => step.id === id));
+
+/** The step that shows a job as it is. */
+export const stepOf = id => ({ id, removed: [], clicks: [], replaces: false });
+
+/** Adds a clip with its first job. */
+export function remember({ id, name }) {
+  localStorage[CLIP + id] = JSON.stringify({ key: id, name, order: Date.now(), steps: [stepOf(id)], at: 0 });
+  return clip(id);
+}
+
+export const forget = key => localStorage.removeItem(CLIP + key);
+
+/** Changes a clip, unless it was deleted. */
+export function change(key, values) {
+  if (clip(key)) localStorage[CLIP + key] = JSON.stringify({ ...clip(key), ...values });
 }
 
 export const settings = () => read(SETTINGS, {});

@@ -1,0 +1,64 @@
+// History of the open clip. Each click, removed object and run is a step. Undo and Redo delete nothing.
+
+import { deleteJob } from './api.js';
+import { $ } from './page.js';
+import { change, clip, stepOf } from './store.js';
+
+export class History {
+  /** `onStep()` shows the current step. */
+  constructor(onStep) {
+    this.onStep = onStep;
+    this.key = null; // of the open clip
+    $('undo').onclick = () => this.#move(-1);
+    $('redo').onclick = () => this.#move(1);
+    addEventListener('keydown', event => {
+      const key = event.key?.toLowerCase();
+      if (!(event.ctrlKey || event.metaKey) || !['z', 'y'].includes(key) || !this.key || event.target.closest('dialog')) return;
+      event.preventDefault();
+      this.#move(key === 'y' || event.shiftKey ? 1 : -1);
+    });
+    addEventListener('storage', () => { if (clip(this.key)) onStep(); }); // another tab shows the same clip
+  }
+
+  /** The open clip, as in store.js. */
+  get clip() { return clip(this.key) ?? { steps: [stepOf(null)], at: 0 }; }
+
+  get step() { return this.clip.steps[this.clip.at]; }
+
+  /** Stores values with the clip that are no steps. */
+  keep(values) { change(this.key, values); }
+
+  /** Adds a step that differs from the current one by `changes`. It replaces the steps that were undone. */
+  add(changes) {
+    const { steps, at } = this.clip;
+    this.#end([...steps.slice(0, at + 1), { ...steps[at], ...changes }]);
+  }
+
+  /** Deletes the first step that `isWrong`, and all after it. Returns false, and deletes nothing, if none would remain. */
+  drop(isWrong) {
+    const { steps } = this.clip, first = steps.findIndex(isWrong);
+    if (first > 0) this.#end(steps.slice(0, first));
+    return first > 0;
+  }
+
+  draw() {
+    const { steps, at } = this.clip;
+    $('undo').disabled = !at;
+    $('redo').disabled = at === steps.length - 1;
+  }
+
+  #move(by) {
+    const { steps, at } = this.clip;
+    if (!steps[at + by]) return;
+    this.keep({ at: at + by });
+    this.onStep();
+  }
+
+  /** Stores the steps and shows the last one. Jobs without a step are deleted. */
+  #end(steps) {
+    const unused = this.clip.steps.map(({ id }) => id).filter(id => !steps.some(step => step.id === id));
+    this.keep({ steps, at: steps.length - 1 });
+    this.onStep();
+    for (const id of new Set(unused)) deleteJob(id).catch(() => {});
+  }
+}
