@@ -17,7 +17,6 @@ from gsanet.data.layout import sequences
 from gsanet.flow import FlowMethod, flow_method, flow_to_picture, sequence_flow
 from gsanet.flow.flo_files import read_vectors
 from gsanet.flow.methods import METHODS, FlowMethodSpec
-from gsanet.utils import processes
 from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import read_rgb, write_rgb
 
@@ -189,15 +188,10 @@ class BatchedFlow(FlowMethod):
 
 
 def test_batches_do_not_cross_sequences(flat, monkeypatch):
-    monkeypatch.setattr(flow_folder, "_CHUNK", 32)
     method = BatchedFlow()
     pools = []
-    executor = processes.ThreadPoolExecutor
-    monkeypatch.setattr(
-        processes,
-        "ThreadPoolExecutor",
-        lambda max_workers, *options: (pools.append(max_workers), executor(max_workers, *options))[1],
-    )
+    run = flow_folder.parallel_map
+    monkeypatch.setattr(flow_folder, "parallel_map", lambda tasks, count, **_: pools.append(count) or run(tasks, count))
     monkeypatch.setitem(METHODS, "turns", FlowMethodSpec(lambda **_: method, ("batch",)))
     assert fill_flow(flat, method="turns", batch=3).written == 10
     assert pools == [3]
@@ -223,14 +217,14 @@ def test_progress_counts_every_frame(flat):
 
 def test_interrupted_run_leaves_complete_files_and_resumes(flat):
     def interrupt(done, total):
-        if done == 3:
+        if done == 4:  # two chunks
             raise KeyboardInterrupt
 
     with pytest.raises(KeyboardInterrupt):
         fill_flow(flat, method="dis-fast", jobs=1, progress=interrupt)
-    assert len(list((flat / "FLOW").glob("*.png"))) == 3
+    assert len(list((flat / "FLOW").glob("*.png"))) == 4
     assert not [thread for thread in threading.enumerate() if thread.name.startswith("gsanet-work")]
-    assert fill_flow(flat, method="dis-fast") == FlowReport(7, 3, 3)
+    assert fill_flow(flat, method="dis-fast") == FlowReport(6, 4, 3)
     assert sequences(flat, need_flow=True)
 
 
@@ -297,11 +291,11 @@ def test_flow_of_another_method_needs_overwrite(flat):
 def test_interrupted_overwrite_must_be_repeated(flat, monkeypatch):
     fill_flow(flat, method="dis-fast")
 
-    def stop(*_):
+    def stop(*_, **__):
         raise KeyboardInterrupt
 
     with monkeypatch.context() as patch:
-        patch.setattr(flow_folder, "run_in_threads", stop)
+        patch.setattr(flow_folder, "parallel_map", stop)
         with pytest.raises(KeyboardInterrupt):
             fill_flow(flat, method="dis", overwrite=True)
     with pytest.raises(GsanetError, match="dis, partly of another method, not dis: replace it with --overwrite"):

@@ -7,7 +7,8 @@ cache replaces an outdated one.
 import hashlib
 import json
 from collections.abc import Callable, Iterable, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -16,6 +17,7 @@ from numpy.typing import NDArray
 
 from gsanet.utils.files import atomic_write, remove_leftovers, write_text
 from gsanet.utils.processes import Progress, cpu_count
+from gsanet.utils.threads import parallel_map
 
 Arrays = tuple[NDArray[np.uint8], ...]
 
@@ -84,20 +86,13 @@ def open_cache(
         return cached
     for cache_folder in root.glob("*"):  # an incomplete file of a killed run can have several gigabytes
         remove_leftovers(cache_folder)
-    shapes, offsets, position = [], [], 0
-    with (
-        atomic_write(folder / data, parents=True) as temp_file,
-        temp_file.open("wb") as file,
-        ThreadPoolExecutor(max_workers=cpu_count()) as pool,
-    ):
-        # map() alone would decode all items ahead of the disk and fill the memory.
-        for start in range(0, len(items), 256):
-            for arrays in pool.map(load, items[start : start + 256]):
-                shapes.append([list(a.shape) for a in arrays])
-                offsets.append(position)
-                for array in arrays:
-                    file.write(np.ascontiguousarray(array, dtype=np.uint8).tobytes())
-                    position += array.size
+    shapes, offsets = [], []
+    decoded = parallel_map((partial(load, item) for item in items), cpu_count(), queued=cpu_count())
+    with atomic_write(folder / data, parents=True) as temp_file, temp_file.open("wb") as file, closing(decoded):
+        for arrays in decoded:
+            shapes.append([list(a.shape) for a in arrays])
+            offsets.append(file.tell())
+            file.writelines(np.ascontiguousarray(array, dtype=np.uint8).tobytes() for array in arrays)
             if progress:
                 progress(len(shapes), len(items))
     # Write the index last, so that its data file always exists.

@@ -2,14 +2,15 @@
 
 import logging
 import os
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
+from contextlib import closing
 from dataclasses import dataclass
-from functools import cache
-from itertools import groupby
+from functools import cache, partial
+from itertools import chain, groupby
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
-from gsanet.data.flow_info import begin_flow, flow_info, read_flow_info, require_same_flow, write_flow_info
+from gsanet.data.flow_info import flow_info, read_flow_info, require_same_flow, write_flow_info
 from gsanet.data.layout import FLOW, FLOW_BACKWARD, RAW, FrameFiles, sequences
 from gsanet.flow.base import FlowMethod
 from gsanet.flow.color_wheel import Flow, flow_to_picture
@@ -19,7 +20,8 @@ from gsanet.flow.sequence import Direction, sequence_flow
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import make_folder, remove_leftovers
 from gsanet.utils.input_files import check_not_input, protect_inputs
-from gsanet.utils.processes import Progress, cpu_count, run_in_threads
+from gsanet.utils.processes import Progress, cpu_count
+from gsanet.utils.threads import parallel_map
 from gsanet.video.images.io import read_rgb, read_size, write_rgb
 from gsanet.video.inputs.image_sequence import list_images
 
@@ -34,8 +36,8 @@ DIRECTIONS: dict[str, tuple[Direction, ...]] = {
     "both": ("forward", "backward"),
 }
 
-_CHUNK = 32
-"""Maximum frames per task of a thread, so that a single long sequence uses all threads."""
+_CHUNK = 8
+"""Frames per task of a thread, for DIS. A network gets one batch, because Ctrl-C waits for running tasks."""
 
 _OUT_HINT = "to write the flow to another folder, pass --out DIR"
 
@@ -50,14 +52,8 @@ class FlowReport:
     sequences: int
 
 
-class _Chunk(NamedTuple):
-    """Nearby frames of one sequence that lack files."""
-
-    frames: list[FrameFiles]
-    """All frames of the sequence."""
-    direction: Direction
-    outputs: dict[int, list[tuple[Path, Path | None]]]
-    """Index of each incomplete frame -> its files to write, each with the existing file that it replaces."""
+_Outputs = dict[int, list[tuple[Path, Path | None]]]
+"""Index of each incomplete frame -> its files to write, each with the existing file that it replaces."""
 
 
 def fill_flow(
@@ -126,41 +122,51 @@ def fill_flow(
             log.warning(
                 "%s holds flow of an unknown method, which is kept: --overwrite replaces it with %s", unknown[0], method
             )
-    chunks = [
-        chunk
+    tasks = [
+        (frames[start::gap], each, _missing_files(frames[start::gap], by_suffix, overwrite, list_files))
         for frames, each, by_suffix in targets
         for start in range(gap)  # every gap-th frame forms a sequence of its own
-        for chunk in _missing_chunks(frames[start::gap], each, by_suffix, overwrite, list_files)
     ]
-    todo = sum(len(chunk.outputs) for chunk in chunks)
+    todo = sum(len(outputs) for *_, outputs in tasks)
     report = FlowReport(todo, sum(len(frames) for frames, _, _ in targets) - todo, len(videos))
-    if not chunks:
-        if progress is not None:
-            progress(0, 0)
+    progress = progress or (lambda done, total: None)
+    progress(0, todo)
+    if not todo:
         return report
     # Create the method only now, because this may load or download a network.
     compute = flow_method(method, long_side=long_side, **settings)
-    for folder in dict.fromkeys(file.parent for c in chunks for files in c.outputs.values() for file, _ in files):
+    for folder in dict.fromkeys(
+        file.parent for *_, outputs in tasks for files in outputs.values() for file, _ in files
+    ):
         _require_writable(folder)
-        begin_flow(folder, info, has_files=bool(existing[folder]), overwrite=overwrite)
-    threads = jobs or (cpu_count() if compute.parallel else 3)  # two read, render and write while one computes
-    with protect_inputs(frame.rgb for video in videos for frame in video.frames):
-        run_in_threads([_fill(chunk, compute) for chunk in chunks], todo, threads, progress)
+        # Flow without a record keeps none, because its method is unknown.
+        if not existing[folder] or (overwrite and read_flow_info(folder) != info):
+            write_flow_info(folder, info, replacing=bool(existing[folder]))
+    # With a network, two threads read, render and write while one computes.
+    threads, size = (jobs or cpu_count(), _CHUNK) if compute.parallel else (jobs or 3, compute.batch)
+    chunks = (
+        partial(_fill, compute, frames, each, dict(chunk))
+        for frames, each, outputs in tasks
+        for _, chunk in groupby(outputs.items(), lambda item: item[0] // size)
+    )
+    inputs = (frame.rgb for video in videos for frame in video.frames)
+    with protect_inputs(inputs), closing(parallel_map(chunks, threads, queued=threads)) as filled:
+        for done, _ in enumerate(chain.from_iterable(filled), 1):
+            progress(done, todo)
     for folder in folders:
         if overwrite and existing[folder] <= set(save):
             write_flow_info(folder, info)
     return report
 
 
-def _missing_chunks(
+def _missing_files(
     frames: list[FrameFiles],
-    direction: Direction,
     folders: dict[str, Path],
     overwrite: bool,
     list_files: Callable[[Path, str], dict[str, Path]],
-) -> Iterator[_Chunk]:
-    """Chunks of the frames that lack a file. *folders* has the folder of each suffix."""
-    outputs: dict[int, list[tuple[Path, Path | None]]] = {}
+) -> _Outputs:
+    """Files to write for the frames of one sequence. *folders* has the folder of each suffix."""
+    outputs: _Outputs = {}
     for index, frame in enumerate(frames):
         for suffix, folder in folders.items():
             old = list_files(folder, suffix).get(frame.name)
@@ -168,8 +174,7 @@ def _missing_chunks(
                 outputs.setdefault(index, []).append((folder / f"{frame.name}{suffix}", old))
     if outputs:
         _require_one_size(frames)
-    for _, indices in groupby(outputs, lambda index: index // _CHUNK):
-        yield _Chunk(frames, direction, {index: outputs[index] for index in indices})
+    return outputs
 
 
 def _output_folders(folder: Path, direction: Direction, gap: int, save: Sequence[str]) -> dict[str, Path]:
@@ -185,15 +190,16 @@ def _list_files(folder: Path, suffix: str) -> dict[str, Path]:
     return {file.stem: file for file in folder.glob(f"[!.]*{suffix}")}
 
 
-def _fill(chunk: _Chunk, method: FlowMethod) -> Iterator[None]:
+def _fill(method: FlowMethod, frames: list[FrameFiles], direction: Direction, chunk: _Outputs) -> list[int]:
+    """Writes the files of nearby frames, and returns their indices."""
     # Also read the frames next to the chunk. The flow of its first or last frame needs them.
-    start = max(0, min(chunk.outputs) - 1)
-    frames = (read_rgb(frame.rgb) for frame in chunk.frames[start : max(chunk.outputs) + 2])
-    flows = sequence_flow(frames, method, chunk.direction, [index - start for index in chunk.outputs])
-    for outputs, flow in zip(chunk.outputs.values(), flows, strict=True):
+    start = max(0, min(chunk) - 1)
+    images = (read_rgb(frame.rgb) for frame in frames[start : max(chunk) + 2])
+    flows = sequence_flow(images, method, direction, [index - start for index in chunk])
+    for outputs, flow in zip(chunk.values(), flows, strict=True):
         for file, old in outputs:
             _write(file, old, flow)
-        yield
+    return list(chunk)
 
 
 def _write(file: Path, old: Path | None, flow: Flow) -> None:

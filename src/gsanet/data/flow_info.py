@@ -105,21 +105,6 @@ def describe_flow(folder: Path) -> str:
     return f"{info['method']}{settings}{mixed}"
 
 
-def begin_flow(folder: Path, info: FlowInfo, *, has_files: bool, overwrite: bool) -> None:
-    """Record *info* in *folder* before the first file is written.
-
-    Flow without a record keeps none, because its method is unknown.
-
-    Args:
-        has_files: the folder holds flow already.
-        overwrite: that flow will be replaced.
-    """
-    if has_files and overwrite and read_flow_info(folder) != info:
-        write_flow_info(folder, {**info, _REPLACING: True})
-    elif not has_files:
-        write_flow_info(folder, info)
-
-
 def require_same_flow(folder: Path, info: FlowInfo) -> None:
     """Check that flow in *folder* can be kept beside new flow.
 
@@ -135,5 +120,6 @@ def require_same_flow(folder: Path, info: FlowInfo) -> None:
         )
 
 
-def write_flow_info(folder: Path, info: FlowInfo) -> None:
-    write_text(folder / FILE, json.dumps(info) + "\n")
+def write_flow_info(folder: Path, info: FlowInfo, *, replacing: bool = False) -> None:
+    """Record *info* in *folder*. With *replacing*, the folder still holds flow of another method."""
+    write_text(folder / FILE, json.dumps({**info, _REPLACING: True} if replacing else info) + "\n")

@@ -50,8 +50,8 @@ def boundary_accuracy(pred: Mask, gt: Mask, bound: float = 0.008) -> float:
     if not pred_count or not gt_count:
         return float(pred_count == gt_count)
     disk = _disk(math.ceil(bound * math.hypot(*pred.shape)))
-    matched_pred = np.count_nonzero(pred_edge & _dilate(gt_edge, disk))
-    matched_gt = np.count_nonzero(gt_edge & _dilate(pred_edge, disk))
+    matched_pred = np.count_nonzero(cv2.dilate(gt_edge.view(np.uint8), disk)[pred_edge])
+    matched_gt = np.count_nonzero(cv2.dilate(pred_edge.view(np.uint8), disk)[gt_edge])
     precision, recall = matched_pred / pred_count, matched_gt / gt_count
     return 2 * precision * recall / (precision + recall) if matched_pred or matched_gt else 0.0
 
@@ -62,14 +62,8 @@ def boundary(mask: Mask) -> Mask:
     A contour pixel differs from its right, lower or lower-right neighbor. Edge pixels are replicated outwards, so the
     image border is never a contour.
     """
-    edge: NDArray[np.uint8] = cv2.morphologyEx(
-        np.ascontiguousarray(mask).view(np.uint8),
-        cv2.MORPH_GRADIENT,
-        np.ones((2, 2), np.uint8),
-        anchor=(0, 0),
-        borderType=cv2.BORDER_REPLICATE,
-    )
-    return edge.view(np.bool_)
+    values, kernel = np.ascontiguousarray(mask).view(np.uint8), np.ones((2, 2), np.uint8)
+    return cv2.morphologyEx(values, cv2.MORPH_GRADIENT, kernel, anchor=(0, 0), borderType=cv2.BORDER_REPLICATE) > 0
 
 
 def statistics(values: Mapping[str, Sequence[float]]) -> dict[str, float]:
@@ -130,8 +124,3 @@ def _check(pred: Mask, gt: Mask) -> None:
 def _disk(radius: int) -> NDArray[np.uint8]:
     offset = np.arange(-radius, radius + 1)
     return (offset[:, None] ** 2 + offset**2 <= radius**2).astype(np.uint8)
-
-
-def _dilate(edge: Mask, disk: NDArray[np.uint8]) -> Mask:
-    dilated: NDArray[np.uint8] = cv2.dilate(edge.view(np.uint8), disk)
-    return dilated.view(np.bool_)

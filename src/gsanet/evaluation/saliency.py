@@ -11,52 +11,22 @@ from numpy.typing import NDArray
 from gsanet.data.mask_file import MaskValues
 from gsanet.evaluation.result import Scores
 from gsanet.utils.errors import GsanetError
-from gsanet.video.images.io import Mask
 
 
-class SaliencyMeasures:
-    """Computes the metrics of one sequence, frame by frame."""
+def saliency_measures() -> tuple[Any, Any, Any, Any]:
+    """Empty F-measure, E-measure, S-measure and MAE, for the frames of one sequence.
 
-    def __init__(self, stretch: bool = True) -> None:
-        """Creates empty metrics.
+    Raises:
+        GsanetError: ``pysodmetrics`` is not installed.
+    """
+    try:
+        with warnings.catch_warnings():
+            warnings.simplefilter("ignore")
+            from py_sod_metrics.sod_metrics import MAE, Emeasure, Fmeasure, Smeasure
 
-        Args:
-            stretch: normalize each map to 0..1 first, as the common toolboxes do.
-
-        Raises:
-            GsanetError: ``pysodmetrics`` is not installed.
-        """
-        try:
-            with warnings.catch_warnings():
-                warnings.simplefilter("ignore")
-                from py_sod_metrics.sod_metrics import MAE, Emeasure, Fmeasure, Smeasure
-
-                self._f, self._e, self._s, self._mae = Fmeasure(), Emeasure(), Smeasure(), MAE()
-        except ImportError:
-            raise GsanetError("--protocol vsod needs pysodmetrics: pip install 'gsanet[eval]'") from None
-        self.stretch = stretch
-
-    def add(self, saliency: NDArray[np.uint8], gt: Mask) -> None:
-        """Adds a frame: saliency map (H,W) uint8 and ground truth (H,W) bool."""
-        pred: Any = saliency if self.stretch else saliency / 255.0
-        truth: Any = gt.astype(np.uint8) * 255 if self.stretch else gt
-        for measure in (self._f, self._e, self._s, self._mae):
-            measure.step(pred, truth, normalize=self.stretch)
-
-    def values(self) -> dict[str, list[float]]:
-        """Values per frame: S, MAE, and F and E at the adaptive threshold."""
-        series = {
-            "S": self._s.sms,
-            "MAE": self._mae.maes,
-            "F_adaptive": self._f.adaptive_fms,
-            "E_adaptive": self._e.adaptive_ems,
-        }
-        return {name: [float(v) for v in values] for name, values in series.items()}
-
-    def curves(self) -> dict[str, list[float]]:
-        """F and E at each of 256 thresholds, averaged over the frames."""
-        series = {"F": self._f.changeable_fms, "E": self._e.changeable_ems}
-        return {name: np.mean(np.asarray(values, np.float64), axis=0).tolist() for name, values in series.items()}
+            return Fmeasure(), Emeasure(), Smeasure(), MAE()
+    except ImportError:
+        raise GsanetError("--protocol vsod needs pysodmetrics: pip install 'gsanet[eval]'") from None
 
 
 def curve_scores(curves: Mapping[str, Sequence[float] | NDArray[np.float64]]) -> Scores:

@@ -66,11 +66,7 @@ def _render_mask(height: Any, width: Any, shapes: list[Any]) -> bytes:
 
 
 def _decode(shape: Any, height: int, width: int) -> Mask:
-    """Mask (H,W) of a segmentation.
-
-    Raises:
-        ValueError: it is neither polygons nor an RLE mask of this size.
-    """
+    """Mask (H,W) of a segmentation."""
     if isinstance(shape, dict):
         size = check_schema(shape.get("size"), "the size of its run-length code", list[int])
         if size != [height, width]:
@@ -209,11 +205,7 @@ def _read(entry: Entry) -> dict[str, Any] | None:
 
 
 def _images_with_masks(entry: Entry, content: dict[str, Any]) -> tuple[list[tuple[PurePosixPath, Entry]], int]:
-    """Images of a COCO file with their masks, and the number of annotations without a mask.
-
-    Raises:
-        GsanetError: a required key is missing or invalid.
-    """
+    """Images of a COCO file with their masks, and the number of annotations without a mask."""
     images, boxes = [], 0
     try:
         shapes: dict[Any, list[Any]] = {}
@@ -265,9 +257,6 @@ def _find_photo(file: PurePosixPath, entry: Entry, photos: list[Entry]) -> Entry
 
     The best match shares the most parent folders with the listed path. After that, folders named like the COCO file or
     its parent folders decide, and then the extension.
-
-    Raises:
-        GsanetError: several images match equally well.
     """
     nearby = {*entry.parts[:-1], entry.stem.removeprefix(_INSTANCES)}
 

@@ -61,11 +61,7 @@ def _plan(download: Archive, choices: PrepareOptions) -> Plan:
 
 
 def _by_clip(download: Archive) -> tuple[Clips, Clips]:
-    """Images and masks, grouped by the folders that name their clip.
-
-    Raises:
-        GsanetError: several archives or folders have clips of the same name.
-    """
+    """Images and masks, grouped by the folders that name their clip."""
     # The name of an input counts if nothing in it says what it holds: "gsanet prepare folder frames masks".
     described = {entry.parts[0] for entry in download.entries if _kind_index(entry.parts[1:-1]) is not None}
     # Roboflow writes 0001_mask.png beside 0001.jpg.

@@ -11,6 +11,7 @@ from gsanet.prepare.archive import ENDINGS, Archive, open_archives
 from gsanet.prepare.datasets import DATASETS
 from gsanet.prepare.plan import DatasetFormat, Part, Plan, PrepareOptions
 from gsanet.prepare.write import WriteJob, WriteReport, jobs_of, require_space, write_jobs
+from gsanet.utils.deprecation import renamed_arguments
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import make_folder
 from gsanet.utils.processes import Progress, cpu_count
@@ -55,6 +56,7 @@ class Report:
         return {**asdict(self), "root": str(self.root)}
 
 
+@renamed_arguments(options="choices")
 def prepare_dataset(
     name: str,
     paths: Sequence[Path | str],

@@ -6,8 +6,9 @@ All writes are atomic, so an interrupted run can simply be repeated.
 import io
 import os
 import shutil
-from collections.abc import Iterator
+from contextlib import closing
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from threading import Lock
 
@@ -21,7 +22,8 @@ from gsanet.prepare.plan import Item, Part, Rule, flat_names
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import atomic_write, make_folder, remove_leftovers
 from gsanet.utils.input_files import protect_inputs
-from gsanet.utils.processes import Progress, run_in_threads
+from gsanet.utils.processes import Progress
+from gsanet.utils.threads import parallel_map
 from gsanet.video.color.orientation import UPRIGHT
 from gsanet.video.images.display import orientation_of_image
 from gsanet.video.images.io import Mask, open_bytes, read_mask
@@ -32,8 +34,6 @@ _KEPT_FORMATS = (".jpg", ".jpeg", ".png", ".webp")
 """Image formats that are copied byte for byte. Other formats (PPM, BMP, TIFF) are converted to PNG without loss."""
 _MAX_NAME_BYTES = 255
 """Maximum bytes of a file name in common file systems."""
-_CHUNK = 16
-"""Images per task of a thread."""
 _COMPARED_MASKS = 16
 """Approximate number of existing masks per part that are compared with the download. They are evenly spaced."""
 _MAX_ASPECT_DIFFERENCE = 0.02
@@ -113,9 +113,6 @@ def _require_same(jobs: list[WriteJob]) -> None:
     """Checks that existing files come from this download.
 
     Other years, resolutions and releases may have the same file names.
-
-    Raises:
-        GsanetError: an existing file is different.
     """
     copies = [job for job in jobs if not job.need_rgb and job.rgb.suffix == job.item.photo.suffix]
     different = next((job.rgb for job in copies if job.rgb.stat().st_size != job.item.photo.size), None)
@@ -166,16 +163,14 @@ def write_jobs(
     for folder in dict.fromkeys(path.parent for _, job in todo for path in (job.rgb, job.gt)):
         make_folder(folder, "choose another -o")
         remove_leftovers(folder)
+    progress = progress or (lambda done, total: None)
+    progress(0, len(todo))
     lock = Lock()
-
-    def work(chunk: list[tuple[WriteReport, WriteJob]]) -> Iterator[None]:
-        for report, job in chunk:
-            _convert(job, report, lock)
-            yield
-
-    chunks = [work(todo[i : i + _CHUNK]) for i in range(0, len(todo), _CHUNK)]
-    with protect_inputs(entry.path for _, job in todo for entry in (job.item.photo, *job.item.masks)):
-        run_in_threads(chunks, len(todo), threads, progress)
+    tasks = (partial(_convert, job, report, lock) for report, job in todo)
+    inputs = (entry.path for _, job in todo for entry in (job.item.photo, *job.item.masks))
+    with protect_inputs(inputs), closing(parallel_map(tasks, threads, queued=threads)) as converted:
+        for done, _ in enumerate(converted, 1):
+            progress(done, len(todo))
     for report in reports.values():
         for names in (report.empty, report.resized, report.stretched, report.unreadable, *report.assumed.values()):
             names.sort()

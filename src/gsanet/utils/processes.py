@@ -1,10 +1,9 @@
-"""CPU count, signals, worker threads and child processes. Does not import NumPy."""
+"""CPU count, signals and child processes. Does not import NumPy."""
 
 import os
 import signal
 import threading
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from concurrent.futures import FIRST_EXCEPTION, ThreadPoolExecutor, wait
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from math import ceil
 from multiprocessing import connection, parent_process
@@ -84,48 +83,6 @@ def exit_reason(code: int | None) -> str:
 
 Progress = Callable[[int, int], None]
 """Called with the number of finished items and the total, from one thread at a time."""
-
-
-def run_in_threads(
-    runs: Sequence[Iterable[object]], total: int, threads: int, progress: Progress | None = None
-) -> None:
-    """Iterates over all *runs* in parallel, each in one thread. The iterators do the work.
-
-    After an error or Ctrl-C, every thread finishes its current item. The function returns when all threads have
-    stopped.
-
-    Args:
-        total: number of items in all runs.
-        progress: called before the first item and after each item.
-    """
-    lock, stop, done = threading.Lock(), threading.Event(), 0
-    if progress is not None:
-        progress(0, total)
-
-    def iterate(run: Iterable[object]) -> None:
-        nonlocal done
-        if stop.is_set():
-            return
-        try:
-            for _ in run:
-                with lock:
-                    done += 1
-                    if progress is not None:
-                        progress(done, total)
-                if stop.is_set():
-                    return
-        except BaseException:
-            stop.set()  # immediately, or this thread starts the next run before the caller gets the error
-            raise
-
-    pool = ThreadPoolExecutor(threads, "gsanet-work")
-    try:
-        finished, _ = wait([pool.submit(iterate, run) for run in runs], return_when=FIRST_EXCEPTION)
-        for future in finished:
-            future.result()
-    finally:
-        stop.set()
-        pool.shutdown(cancel_futures=True)
 
 
 @contextmanager
