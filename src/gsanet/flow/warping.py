@@ -38,28 +38,19 @@ def invert_flow(flow: Flow) -> Flow:
 
 def warp(values: Array, flow: Flow) -> Array:
     """Warps *values* (h,w) or (h,w,K) of another frame to this frame. *flow* (h,w,2) leads from here to there."""
-    x, y = _pixel_grid(flow)
-    warped: Array = cv2.remap(
-        values, x + flow[..., 0], y + flow[..., 1], cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE
-    )
-    return warped
+    return cv2.remap(values, *_targets(flow), cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
 
 
 def warp_labels(labels: NDArray[np.uint16], flow: Flow) -> NDArray[np.uint16]:
     """Warps a label image (h,w) like :func:`warp`, without interpolation. Pixels from outside the image are 0."""
-    x, y = _pixel_grid(flow)
-    warped: NDArray[np.uint16] = cv2.remap(
-        labels, x + flow[..., 0], y + flow[..., 1], cv2.INTER_NEAREST, borderMode=cv2.BORDER_CONSTANT
-    )
-    return warped
+    return cv2.remap(labels, *_targets(flow), cv2.INTER_NEAREST, borderMode=cv2.BORDER_CONSTANT)
 
 
 def photometric_similarity(image: ImageArray, other: ImageArray, flow: Flow) -> ProbMap:
     """Compares *image* (h,w,3) with *other* warped by *flow*. Returns a value from 0 to 1 for each pixel, (h,w)."""
     difference = cv2.transform(cv2.absdiff(image, warp(other, flow)), np.full((1, 3), 1 / 3, np.float32))
     squared = np.square(cv2.blur(difference, (5, 5)), dtype=np.float32)
-    similarity: ProbMap = cv2.exp(np.float32(-0.5 / _COLOR_DIFFERENCE**2) * squared)
-    return similarity
+    return cv2.exp(np.float32(-0.5 / _COLOR_DIFFERENCE**2) * squared)
 
 
 class AccumulatedFlow(NamedTuple):
@@ -93,7 +84,7 @@ def accumulate_flow(steps: Iterable[tuple[Flow | None, ProbMap | None]]) -> Iter
         yield total
 
 
-def _pixel_grid(flow: Flow) -> tuple[ProbMap, ProbMap]:
-    """x and y of each pixel, each (h,w)."""
+def _targets(flow: Flow) -> tuple[ProbMap, ProbMap]:
+    """x and y to which each pixel moves, each (h,w)."""
     h, w = flow.shape[:2]
-    return np.arange(w, dtype=np.float32)[None].repeat(h, 0), np.arange(h, dtype=np.float32)[:, None].repeat(w, 1)
+    return np.arange(w, dtype=np.float32) + flow[..., 0], np.arange(h, dtype=np.float32)[:, None] + flow[..., 1]

@@ -144,22 +144,14 @@ def load_runtime(
 
 
 def _require_onnx_can(device: str, precision: str) -> None:
-    """Checks that ONNX Runtime supports the device and the precision.
-
-    Raises:
-        GsanetError: the installed ONNX Runtime does not support the device, or the precision is bfloat16.
-    """
+    """Checks that ONNX Runtime supports the device and the precision."""
     session_providers(device)
     if precision not in ("auto", "float32", "int8"):
         raise GsanetError(f"ONNX Runtime computes in float32 or int8: precision {precision!r} needs the runtime torch")
 
 
 def _exported_file(name_or_path: str | os.PathLike[str]) -> Path | None:
-    """ONNX file of an exported model. None if *name_or_path* is something else.
-
-    Raises:
-        GsanetError: a folder holds several exported models.
-    """
+    """ONNX file of an exported model. None if *name_or_path* is something else."""
     path = Path(name_or_path)
     if path.suffix == ".onnx":
         step = path.with_name(path.name.replace("references_", "step_"))

@@ -42,8 +42,7 @@ def compute_in_float32(layer: nn.Module) -> None:
 
     def forward(x: Tensor) -> Tensor:
         with full_precision(x):
-            result: Tensor = own_forward(x.float())
-        return result
+            return own_forward(x.float())
 
     layer.forward = forward
 

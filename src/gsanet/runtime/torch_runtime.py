@@ -106,10 +106,7 @@ class TorchRuntime(Runtime):
         whole batch, equal up to rounding.
         """
         if not references:
-            predictions = []
-            for frame in inputs:
-                predictions += self([frame], self.encode_references([frame]), slots)
-            return predictions
+            return [self._run([frame], self._encode([frame])[0], slots)[0] for frame in inputs]
         joined = ReferenceFeatures.join([part for part in references if isinstance(part, ReferenceFeatures)])
         if self._device.type == "cpu":
             return [self._run([frame], joined, slots)[0] for frame in inputs]

@@ -112,11 +112,7 @@ def load_state(path: Path, parts: dict[str, Any], config: dict[str, Any]) -> Tra
 
 
 def _read(path: Path, parts: Collection[str]) -> Checkpoint:
-    """Read the content of a checkpoint in any format. It must have all *parts* of a run.
-
-    Raises:
-        GsanetError: the file is damaged, or is not the checkpoint of a training run.
-    """
+    """Read the content of a checkpoint in any format. It must have all *parts* of a run."""
     try:
         saved = torch.load(path, map_location="cpu", weights_only=True)
     except PermissionError as error:

@@ -1,5 +1,4 @@
-"""Training loss (docs/method.md, section 8): soft IoU plus binary cross-entropy, weighted by the error of each
-pixel."""
+"""Training loss (docs/method.md, section 8): soft IoU plus binary cross-entropy, weighted by each pixel's error."""
 
 import torch
 import torch.nn.functional as F

@@ -13,6 +13,7 @@ from torch import Tensor
 from gsanet.data.datasets import SaliencyDataset
 from gsanet.data.layout import image_pairs
 from gsanet.data.sample import Sample, SampleSpec
+from gsanet.evaluation.metrics import region_similarity
 from gsanet.model.network import SaliencyNet
 from gsanet.training.config import TrainingConfig
 from gsanet.training.log import image_grid
@@ -70,9 +71,7 @@ class ImageStage(Stage):
     def validate_part(self, model: Any, part: int) -> dict[str, float]:
         """IoU and mean absolute error on one image of ``DUTS_val``."""
         _, p, gt = self._predict(model, part)
-        mask = object_mask(p)
-        union = float((mask | gt).sum())
-        return {"score": float((mask & gt).sum()) / union if union else 1.0, "mae": float(np.abs(p - gt).mean())}
+        return {"score": region_similarity(object_mask(p), gt), "mae": float(np.abs(p - gt).mean())}
 
     def image_grid(self, model: Any) -> ImageArray:
         """Image grid of eight held-out images, each with ground truth and prediction."""

@@ -189,11 +189,7 @@ def cpus_per_actor(actors: int, gpus: int, machines: Sequence[Mapping[str, float
 
 
 def _connect(ray: Any, address: str | None) -> Any:
-    """Connect to the cluster at an address, or start Ray on this machine.
-
-    Raises:
-        GsanetError: there is no cluster at that address, or Ray cannot start.
-    """
+    """Connect to the cluster at an address, or start Ray on this machine."""
     handler = signal.getsignal(signal.SIGTERM)
     try:
         if match := _HOST.fullmatch(address or ""):

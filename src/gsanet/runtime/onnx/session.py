@@ -56,7 +56,6 @@ def new_session(source: str | bytes, name: str, threads: int = 1, device: str = 
         GsanetError: ONNX Runtime is not installed, does not support the device, or cannot open the graph.
     """
     onnxruntime = import_onnxruntime()
-    # Tried without gain: denormals as zero, no arena, an arena that grows on demand. OpenVINO is no faster in float32.
     options = onnxruntime.SessionOptions()
     options.intra_op_num_threads = threads
     options.log_severity_level = 3  # errors only, which are also raised as exceptions
@@ -253,12 +252,11 @@ class OnnxSession(Runtime):
             )
         session, inputs = self._session, (rgb[None], flow[None], *(references or self._unused_references))
         try:
-            outputs: list[NDArray[np.float32]] = session.run(names, dict(zip(INPUTS, inputs, strict=True)))
+            return session.run(names, dict(zip(INPUTS, inputs, strict=True)))
         except MemoryError:
             raise
         except Exception as error:  # onnxruntime's exceptions have no common base class
             raise GsanetError(f"{self._name} failed on the device {self.device} ({error_reason(error)})") from error
-        return outputs
 
     def _read_info(self, graph: bytes) -> OnnxMetadata:
         try:

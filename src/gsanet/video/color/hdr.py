@@ -106,10 +106,9 @@ class ToneMap:
 def _look_up(image: NDArray[np.uint16], table: NDArray[Number]) -> NDArray[Number]:
     """Applies a lookup table to every value."""
     try:
-        result: NDArray[Number] = cv2.LUT(image, table)
+        return cv2.LUT(image, table)
     except cv2.error:  # OpenCV before 5 supports only 8 bits; NumPy takes three times as long
-        result = table.take(image, mode="clip")
-    return result
+        return table.take(image, mode="clip")
 
 
 def _pq(signal: NDArray[np.float64]) -> NDArray[np.float64]:
