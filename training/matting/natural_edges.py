@@ -32,11 +32,11 @@ def has_plain_background(image: ImageArray, mask: NDArray[np.bool_]) -> bool:
 
 def cut_out(image: ImageArray, mask: NDArray[np.bool_]) -> Layer:
     """The object of an *image* (h,w,3), by closed-form matting (Levin et al. 2008) around its *mask* (h,w)."""
-    from pymatting import estimate_alpha_cf, estimate_foreground_ml
+    import pymatting  # type: ignore[import-not-found, import-untyped, unused-ignore]
 
     trimap = np.where(distance_to(~mask) > 3, 1.0, np.where(distance_to(mask) > 5, 0.0, 0.5))
-    alpha = estimate_alpha_cf(image / 255, trimap, laplacian_kwargs={"epsilon": 1e-5})
-    color = estimate_foreground_ml(image / 255, alpha)
+    alpha = pymatting.estimate_alpha_cf(image / 255, trimap, laplacian_kwargs={"epsilon": 1e-5})
+    color = pymatting.estimate_foreground_ml(image / 255, alpha)
     alpha = np.clip(1.1 * alpha - 0.05, 0, 1)  # the method leaves a faint haze on both sides
     return Layer(cv2.convertScaleAbs(color, alpha=255), cv2.convertScaleAbs(alpha, alpha=255))
 

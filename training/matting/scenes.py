@@ -104,8 +104,8 @@ def _draw_object(rng: np.random.Generator, files: list[FrameFiles], subject: Fra
     scale = rng.uniform(1, 2.6 if edge == "natural" else 1.8)
     center = np.argwhere(mask).mean(0)[::-1] if mask.any() else np.zeros(2)
     matrix = np.column_stack((scale * np.eye(2), SIDE / 2 - scale * center))
-    settings = {"dsize": (SIDE, SIDE), "flags": cv2.INTER_CUBIC, "borderMode": cv2.BORDER_REFLECT}
-    return Layer(*(np.asarray(cv2.warpAffine(values, matrix, **settings)) for values in layer))
+    warped = (cv2.warpAffine(v, matrix, (SIDE, SIDE), None, cv2.INTER_CUBIC, cv2.BORDER_REFLECT) for v in layer)
+    return Layer(*map(np.asarray, warped))
 
 
 def _random_image(rng: np.random.Generator, files: list[FrameFiles], smallest: float, largest: float) -> ImageArray:
@@ -184,7 +184,7 @@ def draw_sample(rng: np.random.Generator, scenes: list[ImageArray]) -> tuple[NDA
     if is_photo:
         alpha = np.where(alpha > 127, np.uint8(255), np.uint8(0))
         weights[_near_outline(alpha, ANNOTATION_ERROR)] = 0
-    turns, mirror = rng.integers(4), rng.random() < 0.5
+    turns, mirror = int(rng.integers(4)), rng.random() < 0.5
     return tuple(np.rot90(v[:, ::-1] if mirror else v, turns) for v in (frame, probability, alpha, weights))
 
 
@@ -214,7 +214,7 @@ def _photograph(rng: np.random.Generator, frame: ImageArray) -> ImageArray:
     frame = cv2.add(frame, cv2.merge([noise] * 3), dtype=cv2.CV_8U)
     if rng.random() < 0.8:
         _, compressed = cv2.imencode(".jpg", frame, (cv2.IMWRITE_JPEG_QUALITY, int(rng.integers(50, 98))))
-        frame = cv2.imdecode(compressed, cv2.IMREAD_COLOR)
+        frame = np.asarray(cv2.imdecode(compressed, cv2.IMREAD_COLOR))
     return np.asarray(cv2.resize(frame, (CROP, CROP), interpolation=cv2.INTER_LINEAR) if small else frame)
 
 

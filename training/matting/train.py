@@ -1,4 +1,4 @@
-"""Trains the network for the edges of cut-outs, on objects with known alpha (matting_scenes.py).
+"""Trains the network for the edges of cut-outs, on objects with known alpha (scenes.py).
 
     pip install pymatting
     python -m training.matting.train DATA/DUTS_train -o runs/matting
@@ -41,7 +41,8 @@ class MattingNetwork(nn.Module):
         self.split = nn.Conv2d(middle, 4 * fine, 1)
         self.last = nn.Conv2d(fine, 7 + CELL**2, 1)
         nn.init.zeros_(self.last.weight)
-        self.last.bias.data = torch.tensor([1, 0.5, 0] + [0.0] * (4 + CELL**2))  # more contrast than the estimates
+        bias = torch.tensor([1, 0.5, 0] + [0.0] * (4 + CELL**2))  # more contrast than the estimates
+        self.last.bias = nn.Parameter(bias)
 
     def forward(self, image: Tensor, probability: Tensor) -> tuple[Tensor, Tensor]:
         """Alpha as a function of color: slope and intercept of each cell (N,h,w,4), and corrections (N,4h,4w).
@@ -92,11 +93,11 @@ def _estimate(pixels: Tensor, probability: Tensor) -> tuple[Tensor, list[Tensor]
     foreground, background = _near_colors(cells, probability)
     between = _between(foreground, background)
     start = ((probability - 0.5) * 4 + 0.5).clamp(0, 1)
-    red, green, blue = cells.split(1, 1)
+    red, green, blue = torch.split(cells, 1, 1)
     moments = torch.cat([cells, cells * red, cells[:, 1:] * green, blue * blue, start, start * cells], 1)
     pooled = F.avg_pool2d(torch.cat([moments, cells], 1), 2)[:, :-3]  # ONNX Runtime is faster with 16 channels
     filtered = F.interpolate(_local_fit(pooled), scale_factor=2, mode="bilinear")
-    fine = (between[:, None, :3] * pixels.unflatten(1, (-1, 3))).sum(2) + between[:, 3:]
+    fine = (between[:, None, :3] * torch.unflatten(pixels, 1, (-1, 3))).sum(2) + between[:, 3:]
     rough = [(m[:, :3] * cells).sum(1, keepdim=True) + m[:, 3:] for m in (between, filtered)]
     contrast = (foreground - background).square().sum(1, keepdim=True).sqrt()
     alphas = torch.cat([fine, *rough], 1).clamp(-1, 2)
@@ -112,7 +113,7 @@ def _local_fit(moments: Tensor, epsilon: float = 1e-3) -> Tensor:
         moments: color, products of two channels, alpha, and its products with the color (N,13,h,w).
         epsilon: variance of color below which there is no edge.
     """
-    x, y, z, xx, xy, xz, yy, yz, zz, alpha, *products = _blur(moments).split(1, 1)
+    x, y, z, xx, xy, xz, yy, yz, zz, alpha, *products = torch.split(_blur(moments), 1, 1)
     a, b, c = xx - x * x + epsilon, xy - x * y, xz - x * z
     d, e, f = yy - y * y + epsilon, yz - y * z, zz - z * z + epsilon
     p, q, r = (product - color * alpha for product, color in zip(products, (x, y, z), strict=True))
@@ -213,7 +214,7 @@ def train(network: nn.Module, scenes: list[ImageArray], steps: int, peak_lr: flo
         optimizer.param_groups[0]["lr"] = peak_lr * min(1, step / 200, (steps - step + 1) / (0.7 * steps))
         loss, error = loss_of(network, *draw_batch(rng, scenes, 16))
         optimizer.zero_grad()
-        loss.backward()
+        torch.autograd.backward(loss)
         nn.utils.clip_grad_norm_(network.parameters(), 1.0)
         optimizer.step()
         total += error.item()
