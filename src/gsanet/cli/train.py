@@ -50,7 +50,7 @@ def read_recipe(
     """
     from gsanet.training.config import load_config
 
-    options = {"devices": devices, "nodes": nodes, "accelerator": accelerator, "data": data and str(data)}
+    options = {"devices": devices, "nodes": nodes, "accelerator": accelerator, "data": str(data) if data else None}
     return load_config(config, changes or [], {name: value for name, value in options.items() if value is not None})
 
 

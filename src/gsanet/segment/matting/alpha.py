@@ -162,7 +162,7 @@ def _object_colors(region: _Region) -> ImageArray:
     foreground *= cv2.dilate(weight, np.ones((2 * _COLORED + 1,) * 2, np.uint8)) > 0
     colors, behind = (resize(cv2.convertScaleAbs(side), alpha.shape[:2]) for side in (foreground, background))
     soft = np.flatnonzero((alpha > 0) & (alpha < 1))  # faster than a mask as the index
-    own, *sides = (image.reshape(-1, 3).take(soft, 0) for image in (region.image, colors, behind))
+    own, *sides = (rgb.reshape(-1, 3).take(soft, 0).astype(np.float32) for rgb in (region.image, colors, behind))
     colors.reshape(-1, 3)[soft] = np.rint(_without_background(own, alpha.take(soft)[:, None], *sides))
     return np.asarray(cv2.copyTo(region.image, (alpha == 1).view(np.uint8), colors))
 

@@ -54,8 +54,8 @@ def _guided_filter(cells: ImageArray, probability: ProbMap) -> ProbMap:
     colors = np.dstack((cells / np.float32(255), np.ones_like(probability)))
     products = colors[..., None] * np.dstack((colors, probability > 0.5))[..., None, :]
     means = cv2.blur(products.reshape(*probability.shape, -1), (5, 5)).reshape(products.shape)
-    fit = np.linalg.solve(means[..., :4] + np.diag(np.float32([1e-3, 1e-3, 1e-3, 0])), means[..., 4:])[..., 0]
-    return np.asarray(cv2.blur(fit, (3, 3)) * 1.5 - np.float32([0, 0, 0, 0.25]))  # more contrast removes haze
+    fit = np.linalg.solve(means[..., :4] + np.diag(np.array([1e-3] * 3 + [0], np.float32)), means[..., 4:])[..., 0]
+    return np.asarray(cv2.blur(fit, (3, 3)) * 1.5 - np.array([0, 0, 0, 0.25], np.float32))  # contrast removes haze
 
 
 @cache

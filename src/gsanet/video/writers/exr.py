@@ -2,11 +2,9 @@
 
 from fractions import Fraction
 from pathlib import Path
-from typing import cast
 
 import av
 import numpy as np
-from av.video.codeccontext import VideoCodecContext
 from numpy.typing import NDArray
 
 from gsanet.utils.files import atomic_write
@@ -21,7 +19,7 @@ def write_exr(path: Path, image: NDArray[np.uint16], pixel_aspect: Fraction = Fr
     alpha = image[..., 3:] / np.float32(65535)
     # FFmpeg truncates to half floats, and NumPy rounds.
     rgba = np.dstack((_LINEAR[image[..., :3]] * alpha, alpha)).astype(np.float16).astype(np.float32)
-    encoder = cast(VideoCodecContext, av.CodecContext.create("exr", "w"))
+    encoder = av.CodecContext.create("exr", "w")
     encoder.height, encoder.width, encoder.pix_fmt = image.shape[0], image.shape[1], "gbrapf32le"
     encoder.sample_aspect_ratio, encoder.options = pixel_aspect, {"format": "half", "compression": "zip1"}
     (packet,) = encoder.encode(av.VideoFrame.from_ndarray(rgba, format="gbrapf32le")) + encoder.encode(None)

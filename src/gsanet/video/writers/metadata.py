@@ -48,7 +48,7 @@ def video_metadata(clip: Clip, start: float) -> VideoMetadata:
         return VideoMetadata({}, [])  # an image
     with container:
         stored = {name.lower(): text.strip("\0 ") for name, text in container.metadata.items()}
-        chapters = getattr(container, "chapters", list)()  # PyAV 15 has none
+        chapters: list[Chapter] = getattr(container, "chapters", list)()  # PyAV 15 has none
     tags = {name: stored.get(name, "") for name in ("creation_time", "date", "title", "artist", "copyright")}
     tags["creation_time"] = tags["creation_time"] or stored.get("modification_date", "")  # MXF has no other date
     if date := stored.get(f"{_APPLE}creationdate"):
