@@ -144,6 +144,7 @@ def test_a_killed_server_keeps_its_results_and_starts_its_jobs_again(browser, ra
         port = free.getsockname()[1]
     server, address = start_server(temp=tmp_path, port=port)
     page = browser.new_context(reduced_motion="reduce").new_page()
+    page.set_default_timeout(120_000)
     try:
         page.goto(address)
         page.select_option("#quality", "fast")

@@ -20,7 +20,7 @@ from gsanet.runtime.interface import Runtime
 from gsanet.segment import FrameResult, Segmenter
 from gsanet.segment.matting.overlay import TINT_WEIGHT
 from gsanet.segment.result import result_from_masks
-from gsanet.serve.framing import SOCIAL_SIDES, crops_around
+from gsanet.serve.framing import ASPECTS, SOCIAL_SIDES, crops_around
 from gsanet.serve.job import RESULTS, ServedJob
 from gsanet.serve.preview_options import ExportOptions
 from gsanet.serve.previews import SOUND, Box, decode_mask, read_mask, write_sound
@@ -80,7 +80,7 @@ def _write(job: ServedJob, export: ExportOptions, folder: Path, on_frame: Callab
     crops = crops_around(job.views, export, (clip.height, clip.width), float(clip.pixel_aspect), float(clip.fps))
     size, start, fps = (crops[0][3], crops[0][2]), 0.0, None
     if export.social:
-        sides = np.array([size[0], size[1] * float(clip.pixel_aspect)])
+        sides = size[0] * np.array([1, ASPECTS.get(export.aspect or "", size[1] / size[0] * float(clip.pixel_aspect))])
         sides *= min(max(1, SOCIAL_SIDES[0] / sides.min()), SOCIAL_SIDES[1] / sides.max())
         size = tuple((2 * np.round(sides / 2)).clip(*SOCIAL_SIDES).astype(int).tolist())
         start, fps = job.views[0].time, min(clip.fps * ceil(_SOCIAL_FPS[0] / clip.fps), Fraction(_SOCIAL_FPS[1]))

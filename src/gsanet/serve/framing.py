@@ -9,7 +9,7 @@ import numpy as np
 from gsanet.serve.preview_options import ExportOptions
 from gsanet.serve.previews import Box, PreviewFrame
 
-_ASPECTS = {"9:16": 9 / 16, "1:1": 1.0}
+ASPECTS = {"9:16": 9 / 16, "1:1": 1.0}
 
 SOCIAL_SIDES = 360, 1920
 """Minimum and maximum side of a video for Instagram and TikTok, in pixels."""
@@ -29,7 +29,7 @@ def crops_around(
     the smallest that holds the objects. It then reaches beyond the frame."""
     height, width = size
     aspect, widest = width / height * pixel_aspect, SOCIAL_SIDES[1] / SOCIAL_SIDES[0]
-    aspect = _ASPECTS.get(export.aspect or "", min(max(aspect, 1 / widest), widest) if export.social else aspect)
+    aspect = ASPECTS.get(export.aspect or "", min(max(aspect, 1 / widest), widest) if export.social else aspect)
     aspect /= pixel_aspect
     boxes = np.array([_bounds(frame, export.objects) for frame in frames])
     found = ~np.isnan(boxes[:, 0])

@@ -50,11 +50,11 @@ class JobQueue:
         self._lock = threading.RLock()
         self._arriving: Counter[Kind] = Counter()  # uploads in progress
         shared = self._lock, self.limits.worker_timeout
-        segment = run_worker, arguments, int(self.limits.max_seconds * 240)  # frames, at 240 per second
+        max_frames = int(self.limits.max_seconds * 240)  # at 240 frames per second
         self._groups: dict[Kind, WorkerGroup] = {
-            "segmentation": WorkerGroup(*shared, *segment, count=self.limits.jobs),
+            "segmentation": WorkerGroup(*shared, run_worker, arguments, max_frames, count=self.limits.jobs),
             "export": WorkerGroup(*shared, run_exports, arguments),
-            "correction": WorkerGroup(*shared, *segment),
+            "correction": WorkerGroup(*shared, run_worker, arguments, max_frames),
         }
 
     def start(self) -> None:
