@@ -129,8 +129,8 @@ def test_clicks_in_several_frames_hold_backwards(page, rabbit):
     assert page.inner_text("#clicks") == ""
     point(page, HEAD)
     page.reload()
-    wait_until(page, ANSWERED)
-    assert page.inner_text("#clicks") == "−" and page.locator("#marks button").count() == 2
+    wait_until(page, f"document.querySelector('#clicks').innerText === '−' && {ANSWERED}")
+    assert page.locator("#marks button").count() == 2
     run(page, "#apply")
     assert cut_out(page)[1], "the stone is also in the frames before its click"
     seek(page, 0)
