@@ -1,0 +1,230 @@
+"""Scores the masks of all clips with labels, and compares each clip with a stored run. `make quality` calls this.
+
+    python benchmarks/quality.py [--sets subjects,moving] [--set online=true] [--store]
+
+The sets are in `../shared`, or in the folder GSANET_SHARED:
+
+- subjects, moving, everyday: J of the labelled frames. A clip is right if no such frame has a J below 90.
+- scenes: rendered clips with a second object (objects.py). In `entering`, there is no prompt, and both objects count.
+  In the others, the pasted object is followed from its true first mask. J is of all frames together.
+- dissolves: J after one video has dissolved into another one.
+- davis: J&F of 15 videos of DAVIS train.
+
+The last three use networks that have not seen these videos. The outputs of all networks stay in `runs/quality`, so a
+second run computes only what has changed.
+"""
+
+from __future__ import annotations
+
+import argparse
+import hashlib
+import json
+import os
+import pickle
+from collections.abc import Callable, Iterator
+from contextlib import closing
+from functools import cache, partial
+from itertools import pairwise
+from pathlib import Path
+from typing import Any, NamedTuple
+from zlib import crc32
+
+import cv2
+import numpy as np
+import onnxruntime
+from objects import ObjectSequence, load_sequence, render_clip
+
+from gsanet import Segmenter
+from gsanet.data.layout import Video, sequences
+from gsanet.data.mask_rules import read_mask_annotation
+from gsanet.evaluation import boundary_accuracy, region_similarity
+from gsanet.evaluation.compare import bootstrap
+from gsanet.segment.engine.settings import SETTINGS
+from gsanet.utils.files import atomic_write
+from gsanet.video.images.io import read_rgb
+from gsanet.weights.packaged import find_weights
+
+HERE = Path(__file__).parent
+SHARED = Path(os.environ.get("GSANET_SHARED", HERE.parents[1] / "shared"))
+STORED = HERE / "quality.json"
+
+HELD_OUT_NETWORKS = str(HERE / "lite-fold1.safetensors"), str(HERE / "lite-fold1.refiner.onnx")
+IN_SCENES = ["car-turn", "elephant", "hike", "lucia", "mallard-water", "motorbike", "rhino", "stroller", "swing"]
+HELD_OUT = sorted(
+    [*IN_SCENES, "bmx-bumps", "breakdance-flare", "dog-agility", "horsejump-low", "scooter-gray", "train"]
+)
+SCENES, CLIPS_PER_SCENE = ("touching", "front", "behind", "leaving", "entering"), 3
+
+DISSOLVED = ("hike", "car-turn", "train", "scooter-gray", "rhino")
+
+RIGHT = 90
+IGNORED = 128
+"""Value of pixels in a label that do not count."""
+
+
+class Score(NamedTuple):
+    """Of a clip, in percent."""
+
+    mean: float
+    lowest: float
+    """Of a frame."""
+
+
+Clips = Iterator[tuple[str, Callable[[Segmenter], Score]]]
+"""The name of each clip, and a function that scores it."""
+
+
+def labelled_clips(folder: str) -> Clips:
+    """Clips with labels for some frames."""
+    for labels in sorted((SHARED / folder / "labels").iterdir()):
+        yield labels.name, partial(score_labelled, SHARED / folder / "clips" / f"{labels.name}.mp4", labels)
+
+
+def score_labelled(clip: Path, labels: Path, segmenter: Segmenter) -> Score:
+    """J of the frames that have a file in the folder *labels*."""
+    files, scores = {int(file.stem): file for file in labels.glob("*.png")}, []
+    with closing(segmenter.stream(clip)) as results:
+        for result in results:
+            if file := files.pop(result.index, None):
+                label = cv2.imread(str(file), cv2.IMREAD_GRAYSCALE)
+                mask = cv2.resize(result.mask.view(np.uint8), label.shape[::-1], interpolation=cv2.INTER_NEAREST) > 0
+                scores.append(100 * region_similarity(mask & (label != IGNORED), label == 255))
+            if not files:
+                break
+    return Score(float(np.mean(scores)), min(scores))
+
+
+@cache
+def davis_videos() -> dict[str, Video]:
+    """The videos of DAVIS train by name."""
+    return {video.name: video for video in sequences(SHARED / "data/DAVIS_train", need_gt=True, check_sizes=False)}
+
+
+def score_video(name: str, segmenter: Segmenter) -> Score:
+    """J&F of a video, without its first and last frame."""
+    frames = davis_videos()[name].frames
+    masks = segmenter.segment([read_rgb(frame.rgb) for frame in frames])
+    truths = (read_mask_annotation(frame.gt) for frame in frames)
+    scores = [50 * (region_similarity(*pair) + boundary_accuracy(*pair)) for pair in zip(masks, truths, strict=True)]
+    return Score(float(np.mean(scores[1:-1])), min(scores[1:-1]))
+
+
+@cache
+def scene_objects() -> list[ObjectSequence]:
+    """The videos of which scenes are made."""
+    return [load_sequence(davis_videos()[name]) for name in IN_SCENES]
+
+
+def score_scene(scene: str, number: int, segmenter: Segmenter) -> Score:
+    """J of a rendered clip. Random ones are drawn until the pasted object is large and at least half visible."""
+    rng, videos = np.random.default_rng(crc32(f"{scene} {number}".encode())), scene_objects()
+    for _ in range(20):
+        base, other = (videos[index] for index in rng.choice(len(videos), 2, replace=False))
+        frames, labels = render_clip(scene, base, [other], rng)
+        shown = labels[-1 if scene == "entering" else 0]
+        largest = max(np.count_nonzero(label == 2) for label in labels)
+        if np.count_nonzero(shown == 2) > max(0.5 * largest, 0.2 * np.count_nonzero(shown == 1)):
+            break
+    truth = np.stack(labels) > 0 if scene == "entering" else np.stack(labels) == 2
+    masks = segmenter.segment(np.stack(frames), masks=() if scene == "entering" else {0: truth[0]})
+    together = region_similarity(np.concatenate(masks), np.concatenate(truth))
+    return Score(100 * together, 100 * min(map(region_similarity, masks, truth)))
+
+
+def score_dissolve(first: str, second: str, segmenter: Segmenter) -> Score:
+    """J of the 48 frames after one video has dissolved into another one."""
+    before, after = (davis_videos()[name].frames for name in (first, second))
+    frames = [read_rgb(frame.rgb) for frame in (*before[:24], *after[8:56])]
+    for number, share in enumerate(np.linspace(0, 1, 10)[1:-1]):
+        frames[16 + number] = cv2.addWeighted(frames[16 + number], 1 - share, read_rgb(after[number].rgb), share, 0)
+    truths = (read_mask_annotation(frame.gt) for frame in after[8:56])
+    scores = [100 * score for score in map(region_similarity, segmenter.segment(frames)[24:], truths)]
+    return Score(float(np.mean(scores)), min(scores))
+
+
+SETS: dict[str, Callable[[], Clips]] = {
+    "subjects": partial(labelled_clips, "subjects"),
+    "moving": partial(labelled_clips, "subjects/moving"),
+    "everyday": partial(labelled_clips, "everyday"),
+    "scenes": lambda: (
+        (f"{scene}-{number}", partial(score_scene, scene, number))
+        for scene in SCENES
+        for number in range(CLIPS_PER_SCENE)
+    ),
+    "dissolves": lambda: (("-".join(pair), partial(score_dissolve, *pair)) for pair in pairwise(DISSOLVED)),
+    "davis": lambda: ((name, partial(score_video, name)) for name in HELD_OUT),
+}
+
+
+class CachedSession(onnxruntime.InferenceSession):
+    """Stores each output on disk, by the hash of the model and the input."""
+
+    folder: Path
+    """One for each first network: its weights are no part of its graph."""
+
+    def __init__(self, source: str | bytes, *arguments: Any, **options: Any) -> None:
+        super().__init__(source, *arguments, **options)
+        self._hash = hashlib.sha1(source if isinstance(source, bytes) else Path(source).read_bytes())
+
+    def run(self, names: list[str] | None, inputs: dict[str, Any]) -> Any:
+        """As that of ONNX Runtime."""
+        key = self._hash.copy()
+        key.update(repr([names, *(value.shape for value in inputs.values())]).encode())
+        for value in inputs.values():
+            key.update(np.ascontiguousarray(value).data if value.size else b"")
+        file = self.folder / key.hexdigest()
+        if not file.is_file():
+            with atomic_write(file, parents=True) as temporary:
+                temporary.write_bytes(pickle.dumps(super().run(names, inputs)))
+        return pickle.loads(file.read_bytes())
+
+
+def print_set(name: str, scores: dict[str, Score], stored: dict[str, list[float]]) -> None:
+    """Prints the mean of a set, and its difference to the *stored* scores with a 95 % interval."""
+    right = sum(score.lowest >= RIGHT for score in scores.values())
+    mean = np.mean([score.mean for score in scores.values()])
+    differences = [score.mean - stored[clip][0] for clip, score in scores.items() if clip in stored]
+    change = f"{bootstrap(np.array(differences)):+.1f}" if differences else ""
+    print(f"| **{name}** | mean | **{mean:.1f}** | {right} of {len(scores)} right | {change} |", flush=True)
+
+
+def main() -> None:
+    """Prints a row for each clip and for each set."""
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--sets", default=",".join(SETS), help="names, separated by commas")
+    parser.add_argument("--clips", default="", help="only these, separated by commas")
+    parser.add_argument("--quality", default="balanced")
+    parser.add_argument(
+        "--set", action="append", default=[], metavar="NAME=JSON", help="change an option or a setting of the engine"
+    )
+    parser.add_argument("--stored", type=Path, default=STORED, help="scores to compare with")
+    parser.add_argument("--store", action="store_true", help="replace the stored scores")
+    parser.add_argument("--cache", type=Path, default=HERE.parent / "runs" / "quality")
+    arguments = parser.parse_args()
+    if not SHARED.is_dir():
+        parser.error(f"there are no clips in {SHARED}: set GSANET_SHARED to their folder")
+    changes = {name: json.loads(value) for name, _, value in (text.partition("=") for text in arguments.set)}
+    vars(SETTINGS).update({name: changes.pop(name) for name in vars(SETTINGS).keys() & changes.keys()})
+    stored = json.loads(arguments.stored.read_text()) if arguments.stored.is_file() else {}
+    onnxruntime.InferenceSession = CachedSession
+    print("| set | clip | score | lowest | difference |\n|---|---|---|---|---|")
+    for name in arguments.sets.split(","):
+        model, refine = HELD_OUT_NETWORKS if name in ("scenes", "dissolves", "davis") else ("lite", "lite")
+        with find_weights(model) as weights:
+            CachedSession.folder = arguments.cache / hashlib.sha1(weights.read_bytes()).hexdigest()
+        segmenter = Segmenter.from_pretrained(model, quality=arguments.quality, runtime="onnx", refine=refine)
+        before, scores = stored.get(name, {}), {}
+        for clip, score in SETS[name]():
+            if not arguments.clips or clip in arguments.clips.split(","):
+                mean, lowest = scores[clip] = score(segmenter.with_options(**changes))
+                change = f"{mean - before[clip][0]:+.1f}" if clip in before else ""
+                print(f"| {name} | {clip} | {mean:.1f} | {lowest:.1f} | {change} |", flush=True)
+        if scores:
+            print_set(name, scores, before)
+        if arguments.store:
+            stored[name] = before | {clip: [round(value, 2) for value in score] for clip, score in scores.items()}
+            arguments.stored.write_text(json.dumps(stored).replace("], ", "],\n  ").replace("}, ", "},\n ") + "\n")
+
+
+if __name__ == "__main__":
+    main()
