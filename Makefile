@@ -2,7 +2,7 @@
 #   make demo       segment the bundled clip and say where the result is (the light installation: no PyTorch)
 #   make test       lint, types and tests: run it before a commit (installs everything, several GB)
 #   make test-all   the same with the slow tests and the lowest allowed versions: run it before a release
-#   make fast       about 1,400 quick tests, in a minute: files, images, videos, datasets and scores
+#   make fast       the quick tests: files, images, videos, datasets, scores and the engine
 #   make quality    score the masks of all clips with labels, and compare them with the stored run
 #   make docs       build the site with the manual and the Python API into build/site
 
@@ -75,7 +75,7 @@ chromium:
 
 fast: $(READY)
 	OMP_NUM_THREADS=1 $(BIN)/pytest -m 'not slow and not process' -x -n 3 \
-	    tests/utils tests/video tests/data tests/evaluation tests/prepare --ignore tests/video/writers
+	    tests/utils tests/video tests/data tests/evaluation tests/prepare tests/segment --ignore tests/video/writers
 
 # TRIAL="--sets subjects" passes options to the script.
 quality: $(LIGHT)

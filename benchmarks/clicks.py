@@ -24,9 +24,9 @@ from gsanet.data.layout import FrameFiles, image_pairs
 from gsanet.data.mask_file import list_masks, read_raw
 from gsanet.data.mask_rules import read_mask_annotation, to_object_ids
 from gsanet.evaluation import region_similarity
+from gsanet.segment.networks.load import load_mask_network
 from gsanet.segment.networks.mask_network import Click, MaskNetwork
 from gsanet.segment.prompts.clicks import apply_clicks
-from gsanet.segment.prompts.follow import load_mask_network
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask, read_rgb
 

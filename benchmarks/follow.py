@@ -23,10 +23,11 @@ from gsanet.data.layout import sequences
 from gsanet.evaluation import boundary_accuracy, region_similarity
 from gsanet.runtime.load import load_runtime
 from gsanet.segment.engine.pipeline import Pipeline
+from gsanet.segment.networks.load import load_mask_network
 from gsanet.segment.networks.mask_network import Click, MaskNetwork
 from gsanet.segment.options import preset
 from gsanet.segment.prompts.clicks import segment_at_clicks
-from gsanet.segment.prompts.follow import follow_objects, load_mask_network
+from gsanet.segment.prompts.follow import follow_objects
 from gsanet.utils.masks import object_mask
 from gsanet.video.images.io import read_mask, read_rgb
 
@@ -53,12 +54,12 @@ def main() -> None:
         opened = open_clip(clip)
         pipeline = None if runtime is None else Pipeline(runtime, opened, options)
         given = {0: first.astype(np.uint16)}
-        find = (
-            {}
-            if pipeline is None
-            else {"link": pipeline.find, "overlap": options.keyframe_overlap, "input_side": pipeline.refiner_side}
-        )
-        return [result.mask for result in follow_objects(opened, given, network, clicks=clicks or {}, **find)]
+        link, changed = None, options
+        if pipeline is not None:
+            link, changed = pipeline.find, options.change({"refine_size": pipeline.refiner_side})
+        return [
+            result.mask for result in follow_objects(opened, given, network, changed, clicks=clicks or {}, link=link)
+        ]
 
     names = arguments.sequences.split(",")
     found = {video.name: video.frames for video in sequences(arguments.data, need_gt=True, check_sizes=False)}

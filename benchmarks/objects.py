@@ -38,8 +38,8 @@ from gsanet.data.layout import Video, sequences
 from gsanet.data.mask_rules import read_mask_annotation
 from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
 from gsanet.segment.motion.links import FlowLinker
+from gsanet.segment.networks.load import load_mask_network
 from gsanet.segment.options import FlowKey, InputView, Options
-from gsanet.segment.prompts.follow import load_mask_network
 from gsanet.segment.tracking.tracker import Tracker
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import read_rgb

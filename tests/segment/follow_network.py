@@ -16,14 +16,14 @@ class Network(MaskNetwork):
     def _features(self, rgb, merged):
         return np.ones((rgb.shape[0] // 14, rgb.shape[1] // 14, 2), np.float32)
 
-    def segment(self, crop, mask, clicks=(), memory=(), steady=False):
+    def segment(self, crop, mask, clicks=(), memory=()):
         return (mask > 0.5).astype(np.float32)
 
 
 class ClickNetwork(Network):
     """Adds or removes the clicked pixels."""
 
-    def segment(self, crop, mask, clicks=(), memory=(), steady=False):
+    def segment(self, crop, mask, clicks=(), memory=()):
         drawn = crop.draw(clicks)
         return np.where(drawn, drawn > 0, mask > 0.5).astype(np.float32)
 

@@ -1,27 +1,91 @@
-"""The presets find the rabbit of the sample clip. Its masks are model-labelled: ``gsanet segment`` made them."""
+"""The packaged networks on clips with known masks."""
 
 from pathlib import Path
 
+import cv2
 import numpy as np
 import pytest
 
 import gsanet
 from gsanet import Segmenter, open_clip
 from gsanet.evaluation import region_similarity
+from gsanet.segment.networks.load import load_mask_network
+from gsanet.segment.networks.mask_network import Click
+from gsanet.segment.prompts.clicks import apply_clicks
+
+pytestmark = pytest.mark.process
 
 ASSETS = Path(gsanet.__file__).parent / "assets"
 
 
-@pytest.mark.process
+@pytest.fixture
+def segmenter(two_networks):
+    return Segmenter.from_pretrained(runtime="onnx", device="cpu")
+
+
+@pytest.fixture(scope="module")
+def pasted_rabbit():
+    """The rabbit of the sample clip hops over another part of the meadow. Its masks are exact."""
+    clip, masks = open_clip(ASSETS / "bunny.mp4", start=1.2, end=1.6), open_clip(ASSETS / "bunny-masks.mp4", end=0.4)
+    images = [frame.image for frame in clip]
+    meadow = cv2.resize(images[0][:180, 460:], (640, 360))
+    truth = np.stack([np.roll(frame.image[..., 0] > 127, 3 * frame.index, 1) for frame in masks])
+    moved = np.stack([np.roll(image, 3 * index, 1) for index, image in enumerate(images)])
+    return np.where(truth[..., None], moved, meadow), truth
+
+
 @pytest.mark.parametrize(
     ("quality", "online", "minimum"),
     [("fast", False, 0.9), ("balanced", False, 0.93), ("best", False, 0.93), ("balanced", True, 0.9)],
 )
-def test_masks_agree_with_the_stored_ones(two_networks, quality, online, minimum):
-    clip, truth = open_clip(ASSETS / "bunny.mp4", start=1.2, end=1.6), open_clip(ASSETS / "bunny-masks.mp4", end=0.4)
-    masks = Segmenter.from_pretrained(quality=quality, runtime="onnx", device="cpu").segment(clip, online=online)
-    expected = [frame.image[..., 0] > 127 for frame in truth]
-    assert np.mean([region_similarity(*pair) for pair in zip(masks, expected, strict=True)]) > minimum
+def test_each_preset_finds_the_rabbit(two_networks, pasted_rabbit, quality, online, minimum):
+    frames, truth = pasted_rabbit
+    masks = Segmenter.from_pretrained(quality=quality, runtime="onnx", device="cpu").segment(frames, online=online)
+    assert np.mean([*map(region_similarity, masks, truth)]) > minimum
+
+
+@pytest.mark.parametrize("name", ["hood", "dog_and_legs", "hide_and_seek", "bystanders"])
+def test_subjects_are_whole_and_bystanders_stay_out(shared, segmenter, name):
+    label = cv2.imread(str(shared / f"subjects/labels/{name}/00000.png"), cv2.IMREAD_GRAYSCALE)
+    mask = next(segmenter.stream(open_clip(shared / f"subjects/clips/{name}.mp4", end=0.7))).mask
+    assert region_similarity(mask & (label != 128), label == 255) > 0.92
+
+
+@pytest.mark.parametrize(
+    ("clip", "options", "frame", "inside", "outside"),
+    [
+        ("65_enters_empty_room/clip.mp4", {}, 30, [(410, 300)], [(120, 290)]),
+        ("66_listener_dropped/clip.mp4", {}, 16, [(170, 290), (450, 290)], [(320, 60)]),
+        ("67_after_dissolve/clip.mp4", {}, 28, [(275, 190)], [(520, 60)]),
+        ("68_hint_after_return/clip.mp4", {"hint": "340,260"}, 39, [(340, 260)], [(120, 290)]),
+        ("69_box_takes_neighbor/mug.mp4", {"hint": "396,200,86,104"}, 8, [(435, 260)], [(340, 60)]),
+        (
+            "73_second_mask_replaces/clip.mp4",
+            {"masks": ["man.png@0", "woman.png@0.5"]},
+            20,
+            [(170, 290), (450, 290)],
+            [],
+        ),
+        ("74_game_sky/clip.mp4", {}, 0, [(305, 245)], [(100, 100), (550, 100)]),
+    ],
+    ids=lambda value: value[:2] if isinstance(value, str) else "",
+)
+def test_clips_that_went_wrong(shared, segmenter, monkeypatch, clip, options, frame, inside, outside):
+    monkeypatch.chdir((shared / "cases" / clip).parent)
+    mask = next(result.mask for result in segmenter.stream(Path(clip).name, **options) if result.index == frame)
+    assert all(mask[y, x] for x, y in inside) and not any(mask[y, x] for x, y in outside)
+
+
+def test_a_click_on_a_shoe_takes_the_whole_person_and_a_kind_takes_only_its_own(shared, segmenter):
+    clip = open_clip(shared / "subjects/clips/dog_and_legs.mp4", end=0.1)
+    people, animals = (segmenter.segment(clip, object=kind)[0] for kind in ("people", "animals"))
+    label = cv2.imread(str(shared / "subjects/labels/dog_and_legs/00000.png"), cv2.IMREAD_GRAYSCALE)
+    assert region_similarity(people | animals, label == 255) > 0.85 and region_similarity(people, animals) < 0.05
+    (frame,), (rows, columns) = clip.frames_at([0]), np.nonzero(cv2.erode(people.view(np.uint8), np.ones((11, 11))))
+    clicked = apply_clicks(
+        load_mask_network(), frame.image, np.zeros_like(label, np.uint16), [Click(columns[-1], rows[-1])]
+    )
+    assert region_similarity(clicked > 0, people) > 0.8
 
 
 def test_live_frames_between_key_frames_do_not_wait(two_networks, tiny_runtime, tiny_frames):

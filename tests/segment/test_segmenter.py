@@ -258,7 +258,7 @@ def test_refine_size_is_the_input_of_the_second_network(tiny_runtime, tiny_frame
             pixels.append(rgb.shape[0] * rgb.shape[1])
             return np.zeros((rgb.shape[0] // 14, rgb.shape[1] // 14, 2), np.float32)
 
-        def segment(self, crop, mask, clicks=(), memory=(), steady=False):
+        def segment(self, crop, mask, clicks=(), memory=()):
             return mask
 
     monkeypatch.setattr("gsanet.segment.networks.load.MaskNetwork", Network)

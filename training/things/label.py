@@ -1,9 +1,9 @@
 """Labels whole things in DUTS and DAVIS with DETR and SAM 2.1. The labels are model-labelled.
 
-    python -m training.things.label DATA -o runs/things/labels --count 3000
+    python -m training.things.label DATA -o runs/things/labels
 
-DETR finds and names the things. The mask of the data set is the outline of a thing that has the same box. SAM draws
-the other outlines. Existing files stay, so a second call continues the first one.
+DETR finds and names the things. SAM draws their outlines, in images with a person or an animal. Existing files stay, so
+a second call continues the first one.
 """
 
 import argparse
@@ -16,14 +16,15 @@ import torch
 from numpy.typing import NDArray
 from transformers import DetrForObjectDetection, Sam2Config, Sam2Model
 
-from gsanet.data.layout import FrameFiles, image_pairs, sequences
 from gsanet.data.mask_rules import read_mask_annotation
 from gsanet.runtime.allocator import keep_freed_memory
-from gsanet.utils.masks import distance_to, large_components
+from gsanet.segment.networks.image_network import normalized_input
+from gsanet.segment.networks.things import Kind
+from gsanet.utils.masks import distance_to
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask, read_rgb
 from gsanet.video.resize import resize
-from training.things.labels import HELD_OUT, OTHER, UNLABELLED, Labels, kind_of
+from training.things.labels import SURROUNDINGS, UNLABELLED, Labels, images_to_label, kind_of
 
 DETECTOR, DETECTOR_SIDE = "facebook/detr-resnet-50", 384
 """With the side of a square that has as many pixels as its input."""
@@ -39,13 +40,7 @@ MIN_AREA = 0.004
 MAX_THINGS = 10
 
 SAME_BOX, SIMILAR_BOX = 0.85, 0.65
-"""IoU of DETR's box with that of the data set's mask, and with that of a mask of SAM that is accepted."""
-
-FURNITURE = {"dining table", "bed", "couch", "bench", "tie", "oven", "sink", "refrigerator", "book"}
-"""Classes of DETR that are surroundings, or part of a person."""
-
-FRAME_STEP = 10
-"""Distance of the labelled frames of a video."""
+"""IoU of two boxes of the same thing, and of a box with that of a mask of SAM that is accepted."""
 
 Box = NDArray[np.float32]
 """Left, top, right and bottom in pixels."""
@@ -73,29 +68,20 @@ class Labeller:
         """Labels of an *image* (H,W,3), with the mask (H,W) of its data set."""
         detections = self._detect(image)
         sure = [found for found in detections if found.score >= SURE and _area(found.box) >= MIN_AREA * prominent.size]
-        sure = sorted(sure, key=lambda found: (found.kind == OTHER, -_area(found.box)))[:MAX_THINGS]
-        masks = [_own_component(found, sure, prominent) for found in sure]
-        if any(mask is None and found.kind != OTHER for found, mask in zip(sure, masks, strict=True)):
-            outlines = self._outline(image, sure, prominent)
-            masks = [outline if mask is None else mask for mask, outline in zip(masks, outlines, strict=True)]
+        sure = sorted(sure, key=lambda found: (found.kind == Kind.OTHER, -_area(found.box)))[:MAX_THINGS]
+        has_living = any(found.kind != Kind.OTHER for found in sure)
+        masks = self._outline(image, sure, prominent) if has_living else [None] * len(sure)
         things = [(mask, found.kind) for found, mask in zip(sure, masks, strict=True) if mask is not None]
         outlined = [found for found, mask in zip(sure, masks, strict=True) if mask is not None]
         ids = np.zeros(prominent.shape, np.uint8)
         for found in detections:
-            if found.kind != OTHER and not any(found is other for other in outlined):
+            if found.kind != Kind.OTHER and not any(found is other for other in outlined):
                 left, top, right, bottom = found.box.round().astype(int)
                 ids[top:bottom, left:right] = UNLABELLED
         things.sort(key=lambda thing: -np.count_nonzero(thing[0]))  # small things lie on top
         for number, (mask, _) in enumerate(things, 1):
             ids[mask] = number
-        kinds = [kind for _, kind in things]
-        rest = cv2.morphologyEx((prominent & (ids == 0)).view(np.uint8), cv2.MORPH_OPEN, np.ones((7, 7), np.uint8))
-        for mask in large_components(rest > 0, 0.25 * np.count_nonzero(prominent)):
-            kinds.append(OTHER)
-            ids[cv2.dilate(mask.view(np.uint8), np.ones((15, 15), np.uint8)).astype(bool) & prominent & (ids == 0)] = (
-                len(kinds)
-            )
-        return Labels(ids, np.array(kinds, np.uint8), prominent)
+        return Labels(ids, np.array([kind for _, kind in things], np.uint8), prominent)
 
     @torch.inference_mode()
     def _detect(self, image: ImageArray) -> list[Detection]:
@@ -109,7 +95,7 @@ class Labeller:
         for number in scores.argsort(descending=True):
             name, box = self._detector.config.id2label[int(classes[number])], boxes[number].numpy()
             is_new = all(_box_iou(box, other.box) < SAME_BOX for other in detections)
-            if scores[number] >= POSSIBLE and name not in FURNITURE and is_new:
+            if scores[number] >= POSSIBLE and name not in SURROUNDINGS and is_new:
                 detections.append(Detection(box, kind_of(name), float(scores[number])))
         return detections
 
@@ -138,16 +124,6 @@ class Labeller:
         return outlines
 
 
-def _own_component(found: Detection, detections: list[Detection], prominent: Mask) -> Mask | None:
-    """The component of the *prominent* mask that has the box of this thing, and holds no other large thing."""
-    for mask in large_components(prominent, MIN_AREA * prominent.size):
-        others = [other for other in detections if other is not found and _area(other.box) > 0.1 * _area(found.box)]
-        is_alone = all(_inside(other.box, mask).mean() < 0.4 for other in others)
-        if is_alone and _box_iou(found.box, _box(mask)) >= SAME_BOX:
-            return mask
-    return None
-
-
 def _inner_point(found: Detection, detections: list[Detection], prominent: Mask) -> tuple[int, int] | None:
     """Column and row of a prominent pixel that lies deep in the box of this thing, and in no other box."""
     own = np.zeros_like(prominent)
@@ -162,8 +138,7 @@ def _inner_point(found: Detection, detections: list[Detection], prominent: Mask)
 
 
 def _normalized(image: ImageArray, size: tuple[int, int]) -> torch.Tensor:
-    pixels = torch.from_numpy(resize(image, size)) / 255
-    return ((pixels - torch.tensor([0.485, 0.456, 0.406])) / torch.tensor([0.229, 0.224, 0.225])).permute(2, 0, 1)[None]
+    return torch.from_numpy(normalized_input(image, size))
 
 
 def _inside(box: Box, mask: Mask) -> Mask:
@@ -185,22 +160,12 @@ def _box_iou(a: Box, b: Box) -> float:
     return shared / max(1.0, _area(a) + _area(b) - shared)
 
 
-def images_to_label(data: Path, count: int) -> list[FrameFiles]:
-    """Frames of the training videos, and *count* images of DUTS. Scenes come first: they show more people."""
-    videos = sequences(data / "DAVIS_train", need_gt=True, check_sizes=False)
-    frames = [frame for video in videos if video.name not in HELD_OUT for frame in video.frames[::FRAME_STEP]]
-    pairs = image_pairs(data / "DUTS_train", check_sizes=False)
-    shuffled = [pairs[number] for number in np.random.default_rng(0).permutation(len(pairs))]
-    shuffled.sort(key=lambda pair: not pair.name.startswith(("sun_", "ILSVRC2013", "ILSVRC2014")))
-    return frames + shuffled[:count]
-
-
 def main() -> None:
     """Writes one file of labels for each image."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("data", type=Path)
     parser.add_argument("-o", "--out", type=Path, required=True)
-    parser.add_argument("--count", type=int, default=3000, help="images of DUTS")
+    parser.add_argument("--count", type=int, default=1304, help="images of DUTS")
     arguments = parser.parse_args()
     keep_freed_memory()
     labeller = Labeller()

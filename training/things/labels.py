@@ -1,4 +1,4 @@
-"""Labels of the whole things in one image."""
+"""The images that are labelled, and the file with the labels of one image."""
 
 from pathlib import Path
 from typing import NamedTuple
@@ -6,13 +6,19 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet.data.layout import FrameFiles, image_pairs, sequences
+from gsanet.segment.networks.things import Kind
 from gsanet.utils.files import atomic_write
 from gsanet.video.images.io import Mask
 
-PERSON, ANIMAL, OTHER = range(3)
-
 ANIMALS = {"bird", "cat", "dog", "horse", "sheep", "cow", "elephant", "bear", "zebra", "giraffe"}
 """Classes of COCO."""
+
+SURROUNDINGS = {"dining table", "bed", "couch", "bench", "tie", "oven", "sink", "refrigerator", "book"}
+"""Classes that are no things of their own."""
+
+FRAME_STEP = 10
+"""Distance of the labelled frames of a video."""
 
 UNLABELLED = 255
 """ID of pixels that may show a person or an animal without a mask."""
@@ -24,9 +30,19 @@ HELD_OUT = (
 """Videos of DAVIS train that ``make quality`` scores."""
 
 
+def images_to_label(data: Path, count: int) -> list[FrameFiles]:
+    """Frames of the training videos, and *count* images of DUTS. Scenes come first: they show more people."""
+    videos = sequences(data / "DAVIS_train", need_gt=True, check_sizes=False)
+    frames = [frame for video in videos if video.name not in HELD_OUT for frame in video.frames[::FRAME_STEP]]
+    pairs = image_pairs(data / "DUTS_train", check_sizes=False)
+    shuffled = [pairs[number] for number in np.random.default_rng(0).permutation(len(pairs))]
+    shuffled.sort(key=lambda pair: not pair.name.startswith(("sun_", "ILSVRC2013", "ILSVRC2014")))
+    return frames + shuffled[:count]
+
+
 def kind_of(name: str) -> int:
     """Kind of a class of COCO."""
-    return PERSON if name == "person" else ANIMAL if name in ANIMALS else OTHER
+    return Kind.PERSON if name == "person" else Kind.ANIMAL if name in ANIMALS else Kind.OTHER
 
 
 class Labels(NamedTuple):
@@ -36,12 +52,11 @@ class Labels(NamedTuple):
     """(H,W): 0 is the background, and things count from 1."""
     kinds: NDArray[np.uint8]
     """Of each thing, (K,)."""
-    prominent: Mask | None
+    prominent: Mask
     """The mask of a data set for prominent objects, (H,W)."""
 
     def save(self, file: Path) -> None:
         """Writes a ``.npz`` file."""
-        assert self.prominent is not None
         with atomic_write(file, parents=True) as temporary, temporary.open("wb") as stream:
             np.savez_compressed(stream, ids=self.ids, kinds=self.kinds, prominent=self.prominent)
 

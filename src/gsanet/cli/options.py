@@ -146,7 +146,8 @@ _CHOICES = {
 }
 _METAVARS = {
     "exclude": "X,Y[@TIME]", "flow": "NAME|FOLDER", "flow_weights": "FILE", "hint": "X,Y[@TIME]",
-    "keyframe_overlap": "0..1", "masks": "FILE[@TIME]", "object": "largest|all|ID,...", "refine": "lite|sam2|none|FILE",
+    "keyframe_overlap": "0..1", "masks": "FILE[@TIME]", "object": "largest|all|people|animals|ID,...",
+    "refine": "lite|sam2|none|FILE",
     "scales": "X,X,...", "threshold": "0..1",
 }  # fmt: skip
 _NONE = {

@@ -222,13 +222,16 @@ def correct(
         frames: Frames whose masks you edited, separated by commas. Only changed IDs and results of earlier
             releases need it.
     """
-    from gsanet.results.correct import correct_results
+    from gsanet.results.correct import correct_results, find_results
+    from gsanet.results.stored_masks import find_masks, read_stored_mask
     from gsanet.video.inputs.image_sequence import shorten_list
 
     names = [name.strip() for name in (frames or "").split(",") if name.strip()]
     with handle_stop(f"stopped; {folder} is as it was"), frame_progress(Path(folder).resolve().name) as progress:
         edited = correct_results(folder, clip=clip, frames=names, background=background, progress=progress, **arguments)
-    typer.echo(f"{folder}: followed from {shorten_list(edited)}" if edited else f"{folder}: has the new background")
+    files = find_masks(find_results(Path(folder)))
+    done = "followed from" if any(read_stored_mask(files[name]).any() for name in edited) else "emptied only"
+    typer.echo(f"{folder}: {done} {shorten_list(edited)}" if edited else f"{folder}: has the new background")
 
 
 @command("gsanet demo", "gsanet demo --quality fast -o out")

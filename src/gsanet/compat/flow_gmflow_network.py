@@ -8,7 +8,6 @@ Maps are (B,C,H,W). Flow is (B,2,H,W) in cells of its map, (u, v), u to the righ
 
 import math
 from collections.abc import Iterator, Sequence
-from contextlib import AbstractContextManager
 
 import torch
 from torch import Tensor, nn
@@ -16,6 +15,7 @@ from torch.nn import functional
 from torchvision.models.optical_flow.raft import grid_sample, make_coords_grid, upsample_flow
 
 from gsanet.model.config import IMAGENET_MEAN, IMAGENET_STD
+from gsanet.utils.device import autocast
 
 _FACTOR = 4
 """Stride of the finer features."""
@@ -180,7 +180,7 @@ class GMFlow(nn.Module):
         """
         both = torch.cat([first, second])
         mean, std = (both.new_tensor(values).view(1, 3, 1, 1) for values in (IMAGENET_MEAN, IMAGENET_STD))
-        with _lowered(both, lower):
+        with autocast(both.device, lower):
             coarse, fine = self.backbone((both - mean) / std)
         features, other_features = self._aware(coarse.float(), windows[0], lower)
         flow = self.feature_flow_attn.everywhere(features, match_everywhere(features, other_features))
@@ -195,7 +195,7 @@ class GMFlow(nn.Module):
         """Features of both images after position encoding and transformer."""
         height, width = (side // count for side in maps.shape[2:])
         maps = maps + positions(height, width, maps.shape[1], maps).repeat(1, 1, count, count)
-        with _lowered(maps, lower):
+        with autocast(maps.device, lower):
             maps = self.transformer(maps, count)
         features, other_features = maps.float().chunk(2)
         return features, other_features
@@ -204,10 +204,6 @@ class GMFlow(nn.Module):
 def _each_cell(linear: nn.Module, maps: Tensor) -> Tensor:
     """Applies a linear layer to the channels of every cell."""
     return linear(maps.permute(0, 2, 3, 1)).permute(0, 3, 1, 2)
-
-
-def _lowered(tensor: Tensor, dtype: torch.dtype | None) -> AbstractContextManager[object]:
-    return torch.autocast(tensor.device.type, dtype or torch.bfloat16, enabled=dtype is not None)
 
 
 def positions(height: int, width: int, channels: int, like: Tensor) -> Tensor:

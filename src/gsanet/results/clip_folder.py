@@ -220,7 +220,7 @@ def _summary(
         clip.add_warning(NOTHING_FOUND)
     values = frames.to_dict()
     masks, device = segmenter.options.masks, segmenter.runtime.device
-    refine_device = refiner_device(segmenter.options, device, clip)
+    refine_device = refiner_device(segmenter.options, device)
     if refine_device == "cpu" != device:
         clip.add_warning(
             f"the second network ran on the CPU, not on {device}: to use a GPU, --refine lite needs gsanet[torch], and "

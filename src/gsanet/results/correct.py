@@ -21,17 +21,16 @@ from gsanet.results.ground_truth import PANELS
 from gsanet.results.jobs import input_files, read_summary
 from gsanet.results.stored_masks import FROM_OBJECTS, find_masks, read_results, read_stored_mask
 from gsanet.results.summary import hash_mask
-from gsanet.results.writer import ClipWriter
-from gsanet.segment.engine.loop import link_frames
+from gsanet.results.writer import CUTOUTS, ClipWriter
+from gsanet.segment.matting.network import PACKAGED, matting_name
 from gsanet.segment.motion.frames import FrameInfo
-from gsanet.segment.networks.mask_network import INPUT_SIDE
+from gsanet.segment.networks.load import load_mask_network
 from gsanet.segment.options import Options
-from gsanet.segment.prompts.follow import follow_objects, load_mask_network, with_removed
+from gsanet.segment.prompts.follow import follow_objects, link_frames, with_removed
 from gsanet.segment.prompts.mask_frames import frame_index
 from gsanet.segment.result import FrameResult
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.input_files import protect_inputs
-from gsanet.utils.masks import THRESHOLD
 from gsanet.utils.types import ProbMap
 from gsanet.video.clip import Clip
 from gsanet.video.inputs.clip_spec import ClipSpec, parse_clip
@@ -43,6 +42,9 @@ from gsanet.video.trim import TimeRange, TrimmedClip, parse_time
 from gsanet.weights.packaged import REFINER, find_sam2
 
 log = logging.getLogger("gsanet")
+
+_FOLLOWING = ("threshold", "clean", "keyframes", "keyframe_interval", "keyframe_overlap", "flow_size", "refine_size")
+"""Options of the first run that hold for a correction, too."""
 
 
 def correct_results(
@@ -73,7 +75,7 @@ def correct_results(
     Raises:
         GsanetError: the folder has no results with masks, no mask was edited, or the clip or the background is missing.
     """
-    out = _find_results(Path(folder))
+    out = find_results(Path(folder))
     summary, files = read_summary(out), find_masks(out)
     if summary is None or not files:
         raise GsanetError(f"{out} has no masks of gsanet segment: save them with `--save masks`")
@@ -97,6 +99,8 @@ def correct_results(
     if unchanged:
         opened.add_warning(f"{', '.join(sorted(unchanged))} cannot be corrected: still with the masks of the first run")
     outputs = sorted(saved - unchanged - {"flow", "slots"})  # neither flow nor slot maps depend on the masks
+    if CUTOUTS & {*outputs} and matting_name() == PACKAGED != summary.get("matting", PACKAGED):
+        raise GsanetError(f"the cut-outs of {out} were made with another --matting: give it again")
     if background is not None:
         if "composite" not in outputs:
             raise GsanetError(f"{out} has no composite: `gsanet segment --resume --save composite` adds it")
@@ -119,7 +123,7 @@ def correct_results(
     return edited
 
 
-def _find_results(folder: Path) -> Path:
+def find_results(folder: Path) -> Path:
     """The folder of the results in, around or below *folder*, which may also be a mask."""
     out = folder.parent if folder.is_file() else folder
     if out.name in ("", ".."):
@@ -212,9 +216,13 @@ def _follow_shots(
     Args:
         corrected: frames whose masks hold exactly: those in *edited*, and those of earlier corrections.
     """
-    options = summary.get("options") or {}
-    threshold = options.get("threshold", THRESHOLD)
-    refine = find_sam2(options.get("refine") or REFINER)  # files of other networks may be gone
+    stored = summary.get("options") or {}
+    options = Options(**{name: stored[name] for name in _FOLLOWING if name in stored})
+    threshold = options.threshold
+    refine = stored.get("refine") or REFINER
+    if refine != REFINER and not (find_sam2(refine) or Path(refine).is_file()):
+        clip.add_warning(f"{refine}, the second network of the first run, is not there: the packaged one replaces it")
+        refine = REFINER
     starts = [shot["start"] for shot in summary.get("shots", ())][1:]
     without_ids = {} if (out / "ids").is_dir() else {"ids": None, "objects": ()}
     files = find_masks(out)
@@ -239,18 +247,17 @@ def _follow_shots(
                 nearest = min(unchanged, key=lambda other: abs(indices[other] - index))
                 masks[index] = with_removed(masks[index], read_stored_mask(files[nearest]))
         if any(mask.any() for mask in masks.values()):
-            network = load_mask_network(refine, device, options.get("refine_size"))
+            network = load_mask_network(refine, device, options.refine_size)
             results = follow_objects(
-                shot,
-                masks,
-                network,
-                threshold=threshold,
-                link=partial(link_frames, known=last_mask),
-                overlap=options.get("keyframe_overlap", Options().keyframe_overlap),
-                input_side=max(INPUT_SIDE, options.get("refine_size") or 0),
+                shot, masks, network, options, link=partial(link_frames, options=options, known=last_mask)
             )
-        else:  # a mask without an object shows nothing to follow
+        else:
             results = read_results(shot, out, threshold)
+            if masks:
+                clip.add_warning(
+                    "an empty mask changes only its own frame: paint the right object into a mask, or run "
+                    "`gsanet segment` with --hint or --exclude"
+                )
         for result in results:
             yield result.copy_with(index=first + result.index, shot=number, **without_ids)
         first += shot.length or 0

@@ -17,7 +17,7 @@ def keep_freed_memory() -> bool:
     """Makes glibc reuse large blocks instead of returning them to the kernel.
 
     Each step of a network allocates the same few hundred megabytes. By default, the kernel maps and clears new pages
-    each time, which takes a fifth of a training step on a CPU (``benchmarks/depthwise.py --malloc``).
+    each time, which takes a fifth of a training step on a CPU.
 
     Returns:
         False without glibc; then nothing changes.

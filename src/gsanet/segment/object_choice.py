@@ -9,6 +9,9 @@ from gsanet.utils.errors import GsanetError
 
 ALL, LARGEST = "all", "largest"
 
+KINDS = ("people", "animals")
+"""Choices of all things of a kind, in the order of :class:`gsanet.segment.networks.things.Kind`."""
+
 _FORM = "x,y or x,y,width,height in pixels, and @time if it is not for the first frame: 320,180@1.5"
 
 
@@ -38,6 +41,8 @@ class ObjectChoice:
     """:data:`ALL`, :data:`LARGEST`, or None if IDs or hints choose the objects."""
     ids: frozenset[int] = frozenset()
     hints: tuple[PointOrBox, ...] = ()
+    kind: int | None = None
+    """Index in :data:`KINDS`."""
 
 
 def prompt_text(value: Any) -> Any:
@@ -51,7 +56,7 @@ def parse_object_choice(object: str | None, hint: str | None) -> ObjectChoice | 
     """Parses the options; None if neither is given.
 
     Args:
-        object: ``largest``, ``all``, or object IDs separated by commas: ``1,3``.
+        object: ``largest``, ``all``, ``people``, ``animals``, or object IDs separated by commas: ``1,3``.
         hint: a point ``x,y`` or a box ``x,y,width,height``, with or without ``@time``. Several hints, for several
             objects, are separated by spaces.
 
@@ -67,9 +72,11 @@ def parse_object_choice(object: str | None, hint: str | None) -> ObjectChoice | 
     choice = object.strip().lower()
     if choice in (ALL, LARGEST):
         return ObjectChoice(choice)
+    if choice in KINDS:
+        return ObjectChoice(ALL, kind=KINDS.index(choice))
     ids = [id.strip() for id in choice.split(",")]
     if not all(id.isascii() and id.isdigit() and int(id) for id in ids):
-        raise GsanetError(f"object is largest, all, or numbers of objects such as 1,3; got {object!r}")
+        raise GsanetError(f"object is largest, all, people, animals, or numbers of objects such as 1,3; got {object!r}")
     return ObjectChoice(ids=frozenset(map(int, ids)))
 
 

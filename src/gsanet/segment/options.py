@@ -117,7 +117,7 @@ class Options:
     """Skip the networks for frames whose masks follow from those around them: up to three times as fast where little
     happens.
 
-    With ``online``, this needs the second network (:mod:`gsanet.segment.engine.online`)."""
+    With ``online``, this needs the second network (:mod:`gsanet.segment.engine.loop`)."""
     keyframe_interval: Annotated[int, Field(ge=2, le=32)] = 4
     """Every N-th frame is a key frame: the networks always run on it.
 
@@ -136,8 +136,8 @@ class Options:
 
     See :mod:`gsanet.segment.engine.cleaning`."""
     refine: Annotated[str | None, BeforeValidator(_refiner_name)] = None
-    """Refine the masks with a second network: lite (inside the package), none, or sam2 (SAM 2.1, for GPUs). For photos
-    also a file of IS-Net, BiRefNet or U2-Net, as rembg stores them in ~/.u2net.
+    """Refine the masks with a second network: lite (inside the package), none, or sam2 (SAM 2.1, for GPUs). Also a file
+    of IS-Net, BiRefNet or U2-Net, as rembg stores them in ~/.u2net.
 
     Larger versions of SAM 2.1 have the names of their repositories, such as ``facebook/sam2.1-hiera-large``.
     Without ``keyframes``, it runs on every frame (:mod:`gsanet.segment.engine.follower`)."""
@@ -149,7 +149,7 @@ class Options:
     """Minimum probability of a pixel in the mask. A lower value finds more."""
     object: Annotated[str | None, BeforeValidator(prompt_text)] = None
     """Track each object, and keep the largest of each shot, all of them, or those with these IDs (1,3; see `--save ids`
-    or summary.json).
+    or summary.json). people and animals take everyone of this kind, also if they sit still.
 
     None: no tracking; the mask is one object (:mod:`gsanet.segment.tracking.selection`)."""
     hint: Annotated[str | None, BeforeValidator(prompt_text)] = None
@@ -181,6 +181,8 @@ class Options:
             parse_points(self.exclude)
         if self.has_prompts and self.object not in (None, ALL):
             raise GsanetError(f"masks and exclude show the object: leave out object {self.object}")
+        if self.choice and self.choice.kind is not None and self.refine is None:
+            raise GsanetError(f"object {self.object} needs the second network: add refine {REFINER}")
         if self.refine is not None and find_sam2(self.refine) is None:
             find_refiner(self.refine)
         from gsanet.flow.methods import METHODS, check_methods

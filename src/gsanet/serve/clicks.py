@@ -2,24 +2,27 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from functools import lru_cache
 from multiprocessing.connection import Connection
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.segment.motion.inputs import CropBox
-from gsanet.segment.networks.mask_network import FULL_FRAME, Click, EncodedCrop, MaskNetwork, box_around
+from gsanet.segment.networks.load import load_mask_network
+from gsanet.segment.networks.mask_network import FULL_FRAME, Click, EncodedCrop, SecondNetwork, box_around
+from gsanet.segment.networks.things import Thing
 from gsanet.segment.prompts.clicks import apply_clicks
-from gsanet.segment.prompts.follow import load_mask_network
 from gsanet.segment.result import result_from_masks
 from gsanet.serve.answers import AnsweringProcess
 from gsanet.serve.job import ServedJob
 from gsanet.serve.preview_options import Correction
 from gsanet.serve.previews import PreviewFrame, decode_ids, encode_mask, read_mask
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.types import ImageArray, Maps
+from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.clip import Frame
 from gsanet.video.open_clip import open_clip
 
@@ -27,7 +30,7 @@ _TIMEOUT = 60.0
 """Time limit for one answer, in seconds."""
 
 _CLICK_SIDE = 224
-"""Size of crops that are encoded after a click (:meth:`MaskNetwork.encode`). They take a quarter of the time."""
+"""Size of crops that are encoded after a click (:meth:`SecondNetwork.encode`). They take a quarter of the time."""
 
 _MIN_SHARE = 0.3
 """Minimum share of an encoded crop that a smaller one must have to use its features. Otherwise, they are too coarse."""
@@ -74,14 +77,28 @@ def answer_clicks(pipe: Connection, device: str) -> None:
             pipe.send("this frame cannot be read any more: open the file again")
 
 
-class FrameNetwork(MaskNetwork):
+class FrameNetwork(SecondNetwork):
     """The network for clicks in one image (H,W,3). It encodes few crops, because this takes most of the time."""
 
-    def __init__(self, network: MaskNetwork, image: ImageArray) -> None:
-        super().__init__(None, None)
-        self.segment = network.segment  # type: ignore[method-assign]
+    def __init__(self, network: SecondNetwork, image: ImageArray) -> None:
         self._network, self._image = network, image
         self._crops = {FULL_FRAME: network.encode(image, FULL_FRAME)}
+        self._things = network.find_things(image)
+
+    @property
+    def device(self) -> str:
+        return self._network.device
+
+    def segment(
+        self, crop: EncodedCrop, mask: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[Any] = ()
+    ) -> ProbMap:
+        return self._network.segment(crop, mask, clicks, memory)
+
+    def remember(self, crop: EncodedCrop, mask: ProbMap) -> Any:
+        return self._network.remember(crop, mask)
+
+    def find_things(self, image: ImageArray) -> list[Thing]:
+        return self._things
 
     def encode_object(self, mask: NDArray[np.bool_]) -> None:
         """Encode the object (H,W) in more detail than the full frame."""
@@ -92,7 +109,7 @@ class FrameNetwork(MaskNetwork):
     def encode(
         self, image: ImageArray, box: CropBox, side: int = _CLICK_SIDE, expected: Maps | None = None
     ) -> EncodedCrop:
-        """Like :meth:`MaskNetwork.encode`. The smallest encoded crop around *box* serves, if it has enough detail."""
+        """Like :meth:`SecondNetwork.encode`. The smallest encoded crop around *box* serves, if it has enough detail."""
         around = [
             other
             for other in self._crops
@@ -111,7 +128,7 @@ def _area(box: CropBox) -> float:
 
 
 def corrected_ids(
-    network: MaskNetwork, image: ImageArray, ids: NDArray[np.uint16], correction: Correction
+    network: SecondNetwork, image: ImageArray, ids: NDArray[np.uint16], correction: Correction
 ) -> NDArray[np.uint16]:
     """The object IDs (H,W) of an image (H,W,3) after a correction."""
     if correction.objects is not None:

@@ -8,8 +8,9 @@ from pathlib import Path
 import numpy as np
 
 from gsanet.segment import Segmenter
+from gsanet.segment.networks.load import load_mask_network
 from gsanet.segment.networks.mask_network import Click
-from gsanet.segment.prompts.follow import OTHER, load_mask_network, with_removed
+from gsanet.segment.prompts.follow import OTHER, with_removed
 from gsanet.segment.result import Ids
 from gsanet.serve.clicks import corrected_ids
 from gsanet.serve.job import AFTER, BEFORE, EARLIER_MASKS, MASKS, ServedJob

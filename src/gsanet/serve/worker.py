@@ -15,7 +15,7 @@ from typing import Any
 from gsanet.results.annotations import CocoWriter, CvatWriter
 from gsanet.results.clip_folder import segment_to_folder
 from gsanet.segment import Segmenter
-from gsanet.segment.prompts.follow import load_mask_network
+from gsanet.segment.networks.load import load_mask_network
 from gsanet.serve.corrections import corrected_masks
 from gsanet.serve.job import RESULTS, ServedJob
 from gsanet.serve.previews import PREVIEW, write_frame, write_sound

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from gsanet.segment import Segmenter
-from gsanet.segment.engine.cleaning import fill_textureless_gaps, remove_specks
+from gsanet.segment.engine.cleaning import remove_specks
 
 SIZE = (60, 90)
 OBJECT = (slice(10, 50), slice(10, 60))
@@ -67,18 +67,3 @@ def test_option_clean(tiny_runtime, tiny_frames):
     segmenter = Segmenter(tiny_runtime)
     cleaned, plain = segmenter.segment(tiny_frames), segmenter.segment(tiny_frames, clean=False)
     assert (cleaned != plain).any()
-
-
-@pytest.mark.parametrize(
-    ("gap", "gray", "is_filled"),
-    [(np.s_[50:70, 60:70], 240, True), (np.s_[50:70, 60:70], 90, False), (np.s_[20:28, 20:140], 240, False)],
-    ids=["the same surface", "another one shows through", "beside the object"],
-)
-def test_gaps_in_a_plain_surface_are_filled(gap, gray, is_filled):
-    image, whole = np.zeros((140, 160, 3), np.uint8), np.zeros((140, 160), np.float32)
-    image[20:120, 20:140], whole[20:120, 20:140] = 240, 1
-    probability = whole.copy()
-    image[gap], probability[gap] = gray, 0
-    np.testing.assert_array_equal(
-        fill_textureless_gaps(image, probability) > 0.5, (whole if is_filled else probability) > 0
-    )

@@ -11,9 +11,9 @@ import pytest
 from bright import Bright, red_square
 from states import SHAPE, frame_state, moving, square
 
-from gsanet.segment import Segmenter
+from gsanet.segment import Options, Segmenter
 from gsanet.segment.engine.frame_by_frame import FrameByFrame
-from gsanet.segment.engine.loop import propagate
+from gsanet.segment.engine.loop import follow
 from gsanet.segment.engine.pipeline import plan_frames
 from gsanet.segment.motion.frames import FlowLink
 from gsanet.segment.motion.keyframes import flows_to_keyframes, interpolate_maps, masks_agree, split_at_keyframes
@@ -106,7 +106,8 @@ def fill_all(positions, cuts=(0,)):
     asked = []
 
     def find(frame):
-        asked.append(frame.info.index)
+        if frame.found is None:
+            asked.append(frame.info.index)
         return square(positions[frame.info.index])
 
     def frames():
@@ -114,7 +115,7 @@ def fill_all(positions, cuts=(0,)):
             frame.found = find(frame) if frame.is_keyframe else None
             yield frame
 
-    filled = list(propagate(frames(), FrameByFrame(find), overlap=OVERLAP))
+    filled = list(follow(frames(), FrameByFrame(find), Options(keyframe_overlap=OVERLAP)))
     assert [frame.info.index for frame, _ in filled] == list(range(len(positions)))
     return [maps[0] for _, maps in filled], sorted(asked)
 

@@ -79,7 +79,7 @@ def test_clip_that_changes_while_it_is_read(tiny_frames):
     clip = Shrinking(tiny_frames)
     last = list(ArrayClip(tiny_frames))[4]
     with reread_images(clip) as read_image, pytest.raises(GsanetError, match="changed while it was read: frame 4"):
-        read_image(FrameInfo.of(last, keep_image=False))
+        read_image(FrameInfo.of(last, image_side=0))
 
 
 def test_closed_stream_closes_the_second_reader(tiny_runtime, tiny_clip, large):
@@ -119,3 +119,18 @@ def test_background_writer_without_a_queue():
 
     with pytest.raises(ValueError, match="3"), BackgroundWriter(fail, 0) as writer:
         writer.put(3)
+
+
+def test_frames_between_key_frames_are_segmented_from_reduced_images(tiny_runtime, tiny_frames, large, monkeypatch):
+    sizes = []
+
+    def segment_between(self, frame, expected):
+        sizes.append(frame.image.shape[:2])
+        return expected
+
+    monkeypatch.setattr("gsanet.segment.engine.pipeline.NETWORK_SIDE", 48)
+    monkeypatch.setattr("gsanet.segment.engine.loop.masks_agree", lambda *arguments: not arguments[3])
+    monkeypatch.setattr("gsanet.segment.engine.follower.ObjectFollower.segment_between", segment_between)
+    results = list(Segmenter(tiny_runtime, refine="lite", refine_size=64, keyframe_interval=4).stream(tiny_frames[:5]))
+    assert sizes == [(32, 48)] * 3
+    np.testing.assert_array_equal([result.image for result in results], tiny_frames[:5])

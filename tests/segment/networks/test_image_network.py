@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from bright import Bright, red_square
 
-from gsanet import Segmenter, open_clip
+from gsanet import Segmenter
 from gsanet.segment.networks.image_network import ImageNetwork
 from gsanet.utils.errors import GsanetError
 from gsanet.video.resize import resize
@@ -44,14 +44,12 @@ def test_option_refine(brightness, tiny_model, tiny_frames, tmp_path):
         Segmenter(tiny_model, refine=tmp_path / "missing.onnx")
 
 
-def test_second_network_refines_videos(brightness, tiny_runtime, monkeypatch):
-    monkeypatch.setattr(ImageNetwork, "__call__", None)
-    segmenter = Segmenter(tiny_runtime)
+def test_in_videos_its_mask_is_an_input_of_the_second_network(brightness, tiny_runtime):
+    segmenter = Segmenter(tiny_runtime, refine_size=112)
     segmenter.runtime = Bright(segmenter.runtime)
-    clip = open_clip(red_square(3, 1))
-    masks = segmenter.segment(clip, refine=str(brightness))
-    np.testing.assert_array_equal(masks, segmenter.segment(clip, refine=REFINER))
-    assert any("segments photos only" in warning for warning in clip.warnings)
+    frames = red_square(3, 1)
+    alone, with_file = (segmenter.segment(frames, refine=name) for name in (REFINER, str(brightness)))
+    assert alone.any() and (alone != with_file).any()
 
 
 def test_single_images_get_the_mask_of_the_network(brightness, tiny_model, tiny_frames):

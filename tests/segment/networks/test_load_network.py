@@ -8,29 +8,9 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 
-from gsanet.segment.engine.frame_by_frame import make_follower
 from gsanet.segment.networks import load as refinement
-from gsanet.segment.networks.mask_network import FULL_FRAME, Click, MaskNetwork
+from gsanet.segment.networks.mask_network import FULL_FRAME, Click
 from gsanet.weights.packaged import REFINER, find_refiner
-
-
-@pytest.mark.parametrize("is_photo", [True, False])
-def test_photos_show_objects_that_the_first_network_misses(monkeypatch, is_photo):
-    image = np.zeros((84, 112, 3), np.uint8)
-    image[30:60, 40:80] = 255
-
-    def segment(self, crop, mask, clicks=(), memory=(), steady=False):
-        return ((crop.rgb[..., 0] > 127) & (mask > 0.4)).astype(np.float32)
-
-    monkeypatch.setattr(MaskNetwork, "segment", segment)
-    monkeypatch.setattr(
-        MaskNetwork, "_features", lambda self, rgb, merged: np.ones((rgb.shape[0] // 14, rgb.shape[1] // 14, 2))
-    )
-    follower = make_follower(MaskNetwork(None, None), lambda frame: None, 112, is_photo=is_photo)
-    nothing = np.zeros((1, 84, 112), np.float32)
-    refined = follower.step(image, nothing, nothing[0])[0]
-    expected = (image[..., 0] > 0) & is_photo
-    assert ((refined > 0.5) == expected).mean() > 0.97
 
 
 @pytest.mark.process

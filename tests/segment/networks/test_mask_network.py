@@ -50,20 +50,6 @@ def test_clicks_are_drawn_where_they_are_in_the_crop():
     assert np.count_nonzero(drawn > 0) == np.count_nonzero(drawn < 0)  # the third one is outside
 
 
-def test_steady_masks_are_decided_by_both_sets_of_weights():
-    class Constant(float):
-        def run(self, names, inputs):
-            return [np.full(inputs["mask"].shape, self, np.float32)]
-
-    network, mask = MaskNetwork(Constant(0.2), None), np.zeros((28, 28), np.float32)
-    network._click_session = Constant(0.99)
-    crop = crop_of(CropBox(0, 1, 0, 1), (28, 28), (28, 28))
-    memory = [network.remember(crop, mask)]
-    np.testing.assert_allclose(network.segment(crop, mask, memory=memory, steady=True), 0.8326, atol=1e-4)
-    np.testing.assert_allclose(network.segment(crop, mask, memory=memory), 0.2)
-    np.testing.assert_allclose(network.segment(crop, mask, steady=True), 0.2)
-
-
 def test_the_memory_has_the_share_of_each_quarter_of_a_patch():
     mask = np.zeros((28, 28), np.float32)
     mask[:7, :14] = 1  # upper half of the first patch

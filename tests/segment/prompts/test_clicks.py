@@ -31,7 +31,7 @@ def test_a_click_finds_an_object_without_a_mask(frames):
 class BrightNetwork(ClickNetwork):
     """Finds everything bright where nothing is known."""
 
-    def segment(self, crop, mask, clicks=(), memory=(), steady=False):
+    def segment(self, crop, mask, clicks=(), memory=()):
         known = np.where(mask == 0.5, crop.rgb[..., 0] > 127, mask)
         return super().segment(crop, known.astype(np.float32), clicks)
 
@@ -56,7 +56,7 @@ def test_a_click_on_a_separate_object_adds_all_of_it():
 @pytest.mark.parametrize("kept", [[], [Click(125, 45)]])
 def test_a_removed_part_takes_with_it_what_it_cuts_off(kept):
     class Removing(Network):
-        def segment(self, crop, mask, clicks=(), memory=(), steady=False):
+        def segment(self, crop, mask, clicks=(), memory=()):
             return crop.take(rest.astype(np.float32))
 
     mask = np.zeros(SIZE, bool)
@@ -71,7 +71,7 @@ def test_a_removed_part_takes_with_it_what_it_cuts_off(kept):
 class WideNetwork(ClickNetwork):
     """Adds a border of two pixels to the mask that it gets."""
 
-    def segment(self, crop, mask, clicks=(), memory=(), steady=False):
+    def segment(self, crop, mask, clicks=(), memory=()):
         return cv2.dilate(mask, np.ones((5, 5), np.uint8))
 
 
@@ -84,7 +84,7 @@ def test_an_excluded_object_leaves_no_border():
 
 def test_a_click_changes_only_the_region_that_it_is_in():
     class Filling(Network):
-        def segment(self, crop, mask, clicks=(), memory=(), steady=False):
+        def segment(self, crop, mask, clicks=(), memory=()):
             return crop.take(whole.astype(np.float32))
 
     whole = np.zeros(SIZE, bool)
@@ -98,7 +98,7 @@ def test_a_click_changes_only_the_region_that_it_is_in():
 
 def test_a_click_on_the_object_holds_if_another_one_removes_its_place():
     class Removing(ClickNetwork):
-        def segment(self, crop, mask, clicks=(), memory=(), steady=False):
+        def segment(self, crop, mask, clicks=(), memory=()):
             return super().segment(crop, mask, clicks) if clicks[-1].on_object else crop.take(left)
 
     mask, left = np.zeros(SIZE, bool), np.zeros(SIZE, np.float32)
@@ -115,7 +115,7 @@ def test_a_clicked_object_leaves_out_another_one_that_it_only_touches(left, is_k
     class Spilling(Network):
         """Finds too much where nothing is known."""
 
-        def segment(self, crop, mask, clicks=(), memory=(), steady=False):
+        def segment(self, crop, mask, clicks=(), memory=()):
             return crop.take(found) if (mask == 0.5).mean() > 0.5 else super().segment(crop, mask)
 
     found, other = np.zeros(SIZE, np.float32), np.zeros(SIZE, bool)

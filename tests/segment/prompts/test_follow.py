@@ -8,14 +8,21 @@ import pytest
 from follow_network import SIZE, ClickNetwork, Network, moving_square, overlap, square_at
 
 import gsanet
-from gsanet import open_clip
-from gsanet.segment.engine.loop import link_frames
-from gsanet.segment.engine.other_objects import find_distractors
+from gsanet import Options, open_clip
+from gsanet.segment.networks.load import load_mask_network
 from gsanet.segment.networks.mask_network import Click
-from gsanet.segment.prompts.follow import OTHER, follow_objects, load_mask_network, with_removed
+from gsanet.segment.prompts import follow
+from gsanet.segment.prompts.follow import OTHER, with_removed
+from gsanet.segment.prompts.other_objects import find_distractors
 from gsanet.utils.errors import GsanetError
 
 ASSETS = Path(gsanet.__file__).parent / "assets"
+OPTIONS = Options(keyframe_interval=2, keyframe_overlap=0)
+link_frames = partial(follow.link_frames, options=OPTIONS)
+
+
+def follow_objects(clip, masks, network, clean=False, **arguments):
+    return follow.follow_objects(clip, masks, network, OPTIONS.change({"clean": clean}), **arguments)
 
 
 @pytest.fixture(scope="module")
@@ -54,7 +61,7 @@ def test_the_packaged_network_follows_an_object():
 @pytest.mark.parametrize("clean", [True, False])
 def test_specks_are_removed_from_followed_masks_but_not_from_given_ones(frames, clean):
     class Speckled(Network):
-        def segment(self, crop, mask, clicks=(), memory=(), steady=False):
+        def segment(self, crop, mask, clicks=(), memory=()):
             return crop.take(given.astype(np.float32))
 
     given = np.zeros(SIZE, np.uint16)
@@ -124,7 +131,7 @@ def test_a_click_removes_one_of_several_objects_from_its_frame_on(frames, first)
 
 def test_a_click_brings_back_a_lost_object_with_its_id(frames):
     class Losing(Network):
-        def segment(self, crop, mask, clicks=(), memory=(), steady=False):
+        def segment(self, crop, mask, clicks=(), memory=()):
             return crop.take(np.float32(square_at(5))) if clicks else np.zeros_like(mask)
 
     given, clicks = {0: square_at(0) * np.uint16(7)}, {5: [Click(66, 46)]}
@@ -140,7 +147,7 @@ def test_the_first_mask_does_not_bring_back_what_was_removed_later(frames, by_cl
         def remember(self, crop, mask):
             return (mask * crop.take(corner)).max() > 0.5
 
-        def segment(self, crop, mask, clicks=(), memory=(), steady=False):
+        def segment(self, crop, mask, clicks=(), memory=()):
             return np.maximum(super().segment(crop, mask, clicks), any(memory) * crop.take(corner))
 
     corner = np.zeros(SIZE, np.float32)
@@ -157,7 +164,7 @@ def test_a_hidden_object_is_found_again_by_an_earlier_mask(frames):
         def remember(self, crop, mask):
             return mask.any()
 
-        def segment(self, crop, mask, clicks=(), memory=(), steady=False):
+        def segment(self, crop, mask, clicks=(), memory=()):
             return any(memory) * crop.take(np.float32(square_at(0)))
 
     given = {0: np.uint16(square_at(0)), 3: np.zeros(SIZE, np.uint16)}
@@ -173,7 +180,7 @@ def test_an_object_that_leaves_does_not_jump_to_another_one_that_was_found(frame
         def remember(self, crop, mask):
             return (mask * crop.take(second)).max() > 0.5
 
-        def segment(self, crop, mask, clicks=(), memory=(), steady=False):
+        def segment(self, crop, mask, clicks=(), memory=()):
             return crop.take(second) * np.float32(0.9 if memory and not any(memory) else 0.99)
 
     second = np.zeros(SIZE, np.float32)

@@ -1,5 +1,6 @@
 """Objects that masks, hints and excluded points show. The network is a fake one."""
 
+from functools import partial
 from typing import NamedTuple
 
 import numpy as np
@@ -9,9 +10,8 @@ from PIL import Image
 
 from gsanet import open_clip
 from gsanet.segment import Options
-from gsanet.segment.engine.loop import link_frames
 from gsanet.segment.networks.mask_network import INPUT_SIDE
-from gsanet.segment.prompts import guidance
+from gsanet.segment.prompts import follow, guidance
 from gsanet.segment.result import FrameResult
 from gsanet.segment.tracking.selection import NothingAtHintError
 from gsanet.utils.errors import GsanetError
@@ -24,7 +24,7 @@ NO_IDS = np.zeros(SIZE, np.uint16)
 class ClickNetwork(Network):
     """Returns the expected mask. Where nothing is expected, it finds the square at a click."""
 
-    def segment(self, crop, mask, clicks=(), memory=(), steady=False):
+    def segment(self, crop, mask, clicks=(), memory=()):
         found = mask > 0.5
         for click in clicks:
             x, y = int(click.x) - 16, int(click.y) - 16
@@ -32,6 +32,9 @@ class ClickNetwork(Network):
             square[max(0, y) : y + 32, max(0, x) : x + 32] = 1
             found = found | (crop.take(square) > 0.5) if click.on_object else found & ~(crop.take(square) > 0.5)
         return found.astype(np.float32)
+
+
+link_frames = partial(follow.link_frames, options=Options(keyframe_interval=2))
 
 
 @pytest.fixture(scope="module")
@@ -199,7 +202,7 @@ def test_an_excluded_object_does_not_return_where_it_touches_the_other_one(frame
     class Greedy(ClickNetwork):
         """Returns everything that may belong to the object."""
 
-        def segment(self, crop, mask, clicks=(), memory=(), steady=False):
+        def segment(self, crop, mask, clicks=(), memory=()):
             return super().segment(crop, mask + np.float32(0.1), clicks)
 
     class Finding(FakePipeline):

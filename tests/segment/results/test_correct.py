@@ -74,7 +74,7 @@ def test_a_removed_object_does_not_return_in_other_frames(results, monkeypatch):
     class Greedy(Network):
         """Returns everything that may belong to the object."""
 
-        def segment(self, crop, mask, clicks=(), memory=(), steady=False):
+        def segment(self, crop, mask, clicks=(), memory=()):
             return super().segment(crop, mask + np.float32(0.1))
 
     monkeypatch.setattr(correct, "load_mask_network", lambda *_: Greedy())
@@ -323,3 +323,25 @@ def test_the_folder_around_the_results(results):
         correct_results(results.parent)
     with pytest.raises(GsanetError, match="no such folder"):
         correct_results(results / "nothing")
+
+
+def test_an_empty_mask_changes_only_its_frame_and_says_so(results, monkeypatch, capsys):
+    write_mask(results / "masks" / "00004.png", np.zeros(SIZE, bool))
+    monkeypatch.setattr(sys, "argv", ["gsanet", "correct", str(results)])
+    with pytest.raises(SystemExit, match="0"):
+        main()
+    assert "emptied only 00004" in capsys.readouterr().out
+    assert "an empty mask changes only its own frame" in (results / "summary.json").read_text()
+    assert [mask.any() for mask in masks(results)[3:6]] == [True, False, True]
+
+
+def test_the_options_and_the_network_of_the_first_run_hold(results, monkeypatch):
+    file, used = results / "summary.json", []
+    options = {"clean": False, "keyframe_interval": 3, "refine": str(file)}
+    file.write_text(json.dumps({**json.loads(file.read_text()), "options": options}))
+    monkeypatch.setattr(correct, "load_mask_network", lambda name, *_: used.append(name) or Network())
+    follow = correct.follow_objects
+    monkeypatch.setattr(correct, "follow_objects", lambda *args, **more: used.append(args[3]) or follow(*args, **more))
+    paint(results, 4)
+    correct_results(results)
+    assert (used[0], used[1].clean, used[1].keyframe_interval) == (str(file), False, 3)

@@ -10,10 +10,10 @@ import numpy as np
 import pytest
 from movers import FPS, SIZE, draw, linked
 
+from gsanet.segment.networks.load import load_mask_network
 from gsanet.segment.object_choice import PointOrBox, parse_object_choice
 from gsanet.segment.options import Options
-from gsanet.segment.prompts.follow import load_mask_network
-from gsanet.segment.tracking.selection import select_objects
+from gsanet.segment.tracking.selection import objects_at, select_objects
 from gsanet.segment.tracking.tracker import Tracker
 from gsanet.utils.errors import GsanetError
 from gsanet.video.open_clip import open_clip
@@ -56,13 +56,13 @@ def test_object_keeps_its_id_behind_a_post():
     assert seen[0] == seen[-1] == 1 and set(seen) == {1, None}
 
 
-def test_object_missing_for_long_gets_a_new_id():
-    frames, label_maps = draw(60, [lambda t: (30 if t < 5 else -40 if t < 45 else 150, 54)])
-    tracker = Tracker(448, load_mask_network)
-    ids = set()
-    for item, link in linked(frames, [labels > 0 for labels in label_maps]):
-        ids |= set(np.unique(tracker(item.mask, item.image, item.time, link, item.shot)).tolist())
-    assert ids == {0, 1, 2}
+@pytest.mark.parametrize(("returning", "id"), [(0, 1), (1, 2)])
+def test_object_that_returns_after_two_seconds_keeps_its_id_and_another_one_gets_a_new_one(returning, id):
+    centers = [
+        lambda t, k=k: (30 if t < 5 and not k else 150 if t >= 55 and k == returning else -40, 54) for k in (0, 1)
+    ]
+    seen = track_discs(60, centers)
+    assert (main_id(seen[0][0]), main_id(seen[-1][returning])) == (1, id)
 
 
 def test_other_object_at_the_place_of_a_lost_one_gets_a_new_id():
@@ -314,8 +314,8 @@ def test_parse_hints(text):
         ({"hint": "1,2,0,4"}, "has no area"),
         ({"hint": "1,-2"}, "a hint is x,y"),
         ({"hint": "1,2@soon"}, "a time is in seconds"),
-        ({"object": "biggest"}, "object is largest, all, or numbers"),
-        ({"object": "0"}, "object is largest, all, or numbers"),
+        ({"object": "biggest"}, "object is largest, all, people, animals, or numbers"),
+        ({"object": "0"}, "object is largest, all, people, animals, or numbers"),
         ({"object": "all", "hint": "1,2"}, "exclude each other"),
     ],
 )
@@ -327,3 +327,17 @@ def test_invalid_choice_is_an_error(choice, message):
 def test_options_omit_unset_choices():
     assert not {"object", "hint"} & Options().to_dict().keys()
     assert Options(object="all").to_dict()["object"] == "all"
+
+
+def test_a_box_with_a_small_part_of_an_object_does_not_choose_it():
+    (result,) = choose(scene(1)[0], object="all")
+    x, y, width, height = result.objects[0].box
+    assert objects_at(PointOrBox(x, y, width, 0.4 * height), result) == {result.objects[0].id}
+    assert not objects_at(PointOrBox(x, y, width, 0.2 * height), result)
+
+
+def test_shots_without_a_hint_are_named(caplog):
+    (first, first_labels), (second, second_labels) = draw(4, [RIGHT]), draw(4, [RIGHT], seed=7)
+    links = linked(first + [255 - frame for frame in second], [labels > 0 for labels in first_labels + second_labels])
+    assert [result.mask.any() for result in choose(links, hint="30,40")] == [True] * 4 + [False] * 4
+    assert f"the shots from {4 / FPS:.2f} s have no hint" in caplog.text

@@ -14,6 +14,7 @@ from gsanet.video.writers.output_file import OutputFile
 
 DATE = "2024-05-31T12:30:45.000000Z"
 PLACE = "+52.5200+013.4050/"
+HAS_CHAPTERS = hasattr(av.container.Container, "chapters")
 
 
 def write_tagged(path, tags, chapters=(), options=None):
@@ -22,12 +23,13 @@ def write_tagged(path, tags, chapters=(), options=None):
         stream = container.add_stream("mpeg2video" if path.suffix == ".mxf" else "mpeg4", rate=25)
         stream.width, stream.height = 96, 64
         container.metadata.update(tags)
-        container.set_chapters(
-            [
-                {"id": i, "start": start, "end": end, "time_base": Fraction(1), "metadata": {"title": title}}
-                for i, (start, end, title) in enumerate(chapters)
-            ]
-        )
+        if chapters:
+            container.set_chapters(
+                [
+                    {"id": i, "start": start, "end": end, "time_base": Fraction(1), "metadata": {"title": title}}
+                    for i, (start, end, title) in enumerate(chapters)
+                ]
+            )
         for image in gray_ramp(50):
             container.mux(stream.encode(av.VideoFrame.from_ndarray(image, format="rgb24")))
         container.mux(stream.encode(None))
@@ -42,7 +44,7 @@ def copy(clip, path, **options):
     with av.open(str(path)) as container:
         chapters = [
             (*(float(chapter[side] * chapter["time_base"]) for side in ("start", "end")), chapter["metadata"]["title"])
-            for chapter in container.chapters()
+            for chapter in (container.chapters() if HAS_CHAPTERS else ())
         ]
         return {name.lower(): text for name, text in container.metadata.items()}, chapters
 
@@ -95,6 +97,7 @@ def test_the_location_is_copied_on_request_only(tmp_path, target):
         ({"end": 0.8, "every": 2}, [(0, 0.8, "One")]),
     ],
 )
+@pytest.mark.skipif(not HAS_CHAPTERS, reason="PyAV 15 has no chapters")
 def test_chapters_of_a_time_range(tmp_path, target, part, expected):
     source = write_tagged(tmp_path / "film.mkv", {}, [(0, 1, "One"), (1, 2, "Two")])
     _, chapters = copy(open_clip(source, **part), tmp_path / target)

@@ -52,6 +52,11 @@ def clicks_file(refiner: Path) -> Path:
     return refiner.with_suffix(".clicks.onnx")
 
 
+def things_file(refiner: Path) -> Path:
+    """File of the head that sees whole things in the features of *refiner*. It need not exist."""
+    return refiner.with_suffix(".things.onnx")
+
+
 PROBABILITY = "probability"
 """First output, (1,H,W); between it and :data:`OWN` are slot maps by name, (1,H/16,W/16) each."""
 

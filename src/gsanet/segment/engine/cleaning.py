@@ -1,10 +1,10 @@
-"""Removes specks from the masks and fills small holes and gaps."""
+"""Removes specks from the masks and fills small holes."""
 
 import cv2
 import numpy as np
 
 from gsanet.utils.masks import object_mask
-from gsanet.utils.types import ImageArray, ProbMap
+from gsanet.utils.types import ProbMap
 
 MAX_SPECK = 0.005
 """Maximum area of a speck, relative to the largest component of the mask. Larger parts are often real, such as an ear
@@ -12,31 +12,6 @@ behind a hand."""
 
 MAX_HOLE = 0.002
 """Maximum area of a hole that is filled, likewise."""
-
-_MAX_GRADIENT = 6
-"""Maximum difference between neighboring pixels of a plain surface, of 255."""
-
-_IN_MASK = 0.9
-"""Minimum part of a surface in the mask, for the rest to be a gap."""
-
-_FILLED = 0.9
-"""Probability in a filled gap."""
-
-_GAP = np.ones((29, 29), np.uint8)
-"""A gap is narrower than two patches of the second network."""
-
-
-def fill_textureless_gaps(image: ImageArray, probability: ProbMap) -> ProbMap:
-    """Fills narrow gaps in the map (h,w) of an *image* (h,w,3) where a plain surface of the object continues.
-
-    The second network leaves such gaps in a white shirt, around a thing in front of it.
-    """
-    mask, neighbors = object_mask(probability).view(np.uint8), np.ones((3, 3), np.uint8)
-    is_plain = cv2.morphologyEx(image, cv2.MORPH_GRADIENT, neighbors).max(2) < _MAX_GRADIENT
-    _, surfaces = cv2.connectedComponents(is_plain.view(np.uint8), connectivity=4)
-    in_mask = np.bincount(surfaces.ravel(), mask.ravel()) / np.bincount(surfaces.ravel()).clip(1)
-    gaps = is_plain & (in_mask > _IN_MASK)[surfaces] & (cv2.morphologyEx(mask, cv2.MORPH_CLOSE, _GAP) > mask)
-    return np.where(cv2.dilate(gaps.view(np.uint8), neighbors), np.maximum(probability, _FILLED), probability)
 
 
 def remove_specks(probability: ProbMap, threshold: float) -> ProbMap:

@@ -9,20 +9,21 @@ from contextlib import ExitStack, closing, contextmanager
 from functools import cached_property, partial
 from typing import TypeAlias
 
-import numpy as np
-
 from gsanet.runtime.interface import Runtime, Timer, untimed
 from gsanet.segment.engine.cleaning import remove_specks
-from gsanet.segment.engine.frame_by_frame import make_follower
-from gsanet.segment.engine.loop import propagate
-from gsanet.segment.engine.online import propagate_online
+from gsanet.segment.engine.follower import Follower, ObjectFollower
+from gsanet.segment.engine.frame_by_frame import FrameByFrame
+from gsanet.segment.engine.loop import follow
+from gsanet.segment.engine.settings import SETTINGS
 from gsanet.segment.engine.smoothing import LOOKAHEAD, smooth_over_time
+from gsanet.segment.engine.subjects import choose_subjects, with_mask_of
 from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
 from gsanet.segment.motion.frames import FlowLink, FrameInfo, FrameState
-from gsanet.segment.motion.large_frames import queue_size, reread_images
+from gsanet.segment.motion.large_frames import NETWORK_SIDE, queue_size, reread_images
 from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.networks.finder import FramePredictor
-from gsanet.segment.networks.load import load_refinement_network
+from gsanet.segment.networks.image_network import ImageNetwork
+from gsanet.segment.networks.load import ImageRefiner, load_mask_network, load_refinement_network
 from gsanet.segment.networks.references import ReferenceBank, assign_references, build_reference_bank
 from gsanet.segment.options import Options
 from gsanet.segment.result import FrameResult, no_image
@@ -82,19 +83,17 @@ class Pipeline:
         self._runtime, self._threads, self._timer = runtime, threads, timer
         pixels = clip.height * clip.width
         self.device = runtime.device
-        self._refiner = (
-            None
-            if options.refine is None
-            else load_refinement_network(options.refine, self.device, options.refine_size, clip)
-        )
+        self._refiner = options.refine and load_refinement_network(options.refine, self.device, options.refine_size)
         self.refiner_side = options.refine_size or min(max(self.views[0].size), MAX_REFINE_SIDE)
-        """Size of the second network's input (:meth:`MaskNetwork.encode`)."""
-        self._brighten = self._refiner is not None
+        """Size of the second network's input (:meth:`SecondNetwork.encode`)."""
+        self._brighten = bool(self._refiner)
         """Whether the first network sees dark frames brighter, too. Its own scores are of frames as they are."""
-        # Objects are also recognized by their colors.
-        images = images or options.choice is not None or self._refiner is not None
-        self._reread_images = images and pixels > LARGE and not clip.live
-        self._keep_images = images and not self._reread_images
+        is_large = pixels > LARGE and not clip.live
+        self._reread_images = is_large and (images or options.choice is not None)
+        """Whether results get their images from a second decoder."""
+        self._image_side: int | None = None
+        if is_large or not (images or options.choice or self._refiner):
+            self._image_side = NETWORK_SIDE if self._refiner else 0
         self._queue_size = max(1, queue_size(pixels, 2 * batch))
         self._predictor = FramePredictor(
             runtime,
@@ -110,12 +109,12 @@ class Pipeline:
     def run(self) -> Generator[LinkedResult, None, None]:
         """Yields the results in frame order. Closing this generator stops all threads and closes the clip."""
         linker = FlowLinker(lookahead=not self.options.online)
-        states = self._find(self._decode(), linker, self._keep_images)
-        if self._threads and self._refiner is not None and self.device != "cpu" and not self.clip.live:
+        states = self._find(self._decode(), linker, self._image_side)
+        if self._threads and self._refiner and self.device != "cpu" and not self.clip.live:
             states = prefetch(states, 1)  # on a GPU, both networks then run at the same time
         with closing(states) as found:
             frames = self._follow(found)
-            if self.options.smooth and self._refiner is None:
+            if self.options.smooth and not self._refiner:
                 size = limited_size((self.clip.height, self.clip.width), self.flow_source.size)
                 frames = smooth_over_time(frames, size, 0 if self.options.online else LOOKAHEAD, self._timer)
             yield from self._results(frames, linker)
@@ -125,10 +124,10 @@ class Pipeline:
 
         Frames have images, and forward flow in their links.
         """
-        return self._find(frames, FlowLinker(lookahead=True), keep_images=True)
+        return self._find(frames, FlowLinker(lookahead=True), image_side=None)
 
     def _find(
-        self, frames: Iterable[Frame], linker: FlowLinker, keep_images: bool
+        self, frames: Iterable[Frame], linker: FlowLinker, image_side: int | None
     ) -> Generator[FrameState, None, None]:
         interval = self.options.keyframe_interval if self.options.sparse else 1
         with ExitStack() as stack:  # closed in reverse order: a stage may still read from the one before it
@@ -137,14 +136,14 @@ class Pipeline:
                 self.views,
                 self.flow_source,
                 linker,
-                keep_images=keep_images,
+                image_side=image_side,
                 brighten=self._brighten,
                 timer=self._timer,
             )
             if self._threads:
                 states = prefetch(states, self._queue_size, CLOSE_TIMEOUT if self.clip.live else None)
             stack.enter_context(closing(states))
-            planned = plan_frames(states, interval, own_references=self._lazy_references)
+            planned = plan_frames(states, interval, own_references=self._lazy_references, online=self.options.online)
             states = self._predictor.predict_frames(assign_references(planned, self.references, self.views))
             stack.enter_context(closing(states))
             yield from states
@@ -198,34 +197,32 @@ class Pipeline:
 
     def _follow(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
         """Sets the final map of each frame."""
-        options, refiner = self.options, self._refiner
-        timer = untimed if refiner is None else self._timer
-        follower = make_follower(refiner, self._predictor.find, self.refiner_side, is_photo=self.clip.length == 1)
-        with self._frame_images() as get_image:
-
-            def image_of(info: FrameInfo) -> ImageArray:
-                image = None if refiner is None else get_image(info)
-                return np.zeros((0, 0, 3), np.uint8) if image is None else image
-
-            if options.online:
-                followed = propagate_online(
-                    frames, follower, self._predictor.find, image_of, options.keyframe_overlap, timer
-                )
+        options, refiner, is_photo = self.options, self._refiner, self.clip.length == 1
+        kind = options.choice.kind if options.choice else None
+        follower: Follower
+        if not refiner:
+            follower = FrameByFrame(self._predictor.find)
+        elif isinstance(refiner, ImageRefiner) and (is_photo or not isinstance(refiner, ImageNetwork)):
+            follower = FrameByFrame(self._predictor.find, refiner)
+        else:
+            network = load_mask_network(device=self.device) if isinstance(refiner, ImageNetwork) else refiner
+            follower = ObjectFollower(network, input_side=self.refiner_side)
+            if isinstance(refiner, ImageNetwork):
+                frames = (with_mask_of(frame, refiner) for frame in frames)
+            elif is_photo and kind is None:
+                frames = (with_mask_of(frame, network.find_prominent) for frame in frames)
             else:
-                # Large images are read in frame order, so no frame between key frames can be looked at again.
-                overlap = 0 if refiner is not None and self._reread_images else options.keyframe_overlap
-                followed = propagate(
-                    frames, follower, overlap=overlap, threshold=options.threshold, image_of=image_of, timer=timer
-                )
-            for frame, maps in followed:
-                frame.finish(maps[0])
-                yield frame
+                lookahead = 0 if options.online else SETTINGS.lookahead
+                frames = choose_subjects(frames, network, lookahead, kind, self._timer)
+        for frame, maps in follow(frames, follower, options, timer=self._timer if refiner else untimed):
+            frame.finish(maps[0])
+            yield frame
 
     @contextmanager
     def _frame_images(self) -> Iterator[Callable[[FrameInfo], ImageArray | None]]:
         """Yields a function that returns the image of each result's frame, called in frame order."""
         if not self._reread_images:
-            yield lambda info: info.image
+            yield lambda info: info.image if self._image_side is None else None
             return
         with reread_images(self.clip) as image_of:
 
@@ -236,7 +233,9 @@ class Pipeline:
             yield timed
 
 
-def plan_frames(frames: Iterable[FrameState], interval: int, *, own_references: bool) -> Iterator[FrameState]:
+def plan_frames(
+    frames: Iterable[FrameState], interval: int, *, own_references: bool, online: bool = False
+) -> Iterator[FrameState]:
     """Decides what each frame needs.
 
     One frame of each interval and the first frame of each shot are key frames. They depend only on frame indices and
@@ -244,13 +243,16 @@ def plan_frames(frames: Iterable[FrameState], interval: int, *, own_references: 
 
     Args:
         own_references: the first interval of the clip does not wait for references from the whole clip.
+        online: the first frame of a shot shows no motion, so the second one is a key frame, too.
     """
     previous_block = -1
+    has_motion = True
     starts_clip = False
     for number, frame in enumerate(frames):
         block = frame.info.index // interval
         starts_clip = starts_clip or frame.info.index == 0
-        frame.is_keyframe = block != previous_block or frame.link is None
+        frame.is_keyframe = block != previous_block or frame.link is None or not has_motion
+        frame.shows_motion = has_motion = not (online and frame.link is None)
         frame.is_own_reference = own_references and starts_clip and number <= interval
         previous_block = block
         yield frame

@@ -162,7 +162,7 @@ def compute_flow(
     linker: FlowLinker | None = None,
     *,
     only: Container[int] | None = None,
-    keep_images: bool = False,
+    image_side: int | None = 0,
     brighten: bool = False,
     timer: Timer = untimed,
 ) -> Generator[FrameState, None, None]:
@@ -171,12 +171,12 @@ def compute_flow(
     Args:
         linker: without it, frames have no links.
         only: indices of the frames to yield. The others only serve as neighbors.
-        keep_images: whether frames keep their original images.
+        image_side: as for :meth:`FrameInfo.of`.
         brighten: whether to brighten dark frames.
         timer: for the stage ``flow``.
     """
     sizes = [view.size for view in views]
-    for frame in with_neighbors(frames, source.lookahead, source.size, sizes, keep_images):
+    for frame in with_neighbors(frames, source.lookahead, source.size, sizes, image_side):
         if only is not None and not any(info.index in only for info in (frame.info, *frame.duplicates)):
             continue
         with timer("flow"):

@@ -11,6 +11,7 @@ from gsanet.runtime.interface import Reference
 from gsanet.segment.motion.inputs import FrameInputs
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.clip import Frame
+from gsanet.video.resize import limit_size
 
 References: TypeAlias = Callable[[], Sequence[Sequence[Reference]]]
 """Returns the encoded reference frames, for each view. The first call may wait until they are encoded."""
@@ -31,13 +32,13 @@ class FrameInfo:
     size: tuple[int, int]
     """(H,W)"""
     image: ImageArray | None = None
-    """RGB (H,W,3)."""
+    """RGB (H,W,3). That of a large frame may be reduced."""
 
     @classmethod
-    def of(cls, frame: Frame, *, keep_image: bool) -> FrameInfo:
-        """Metadata of a decoded frame."""
-        height, width = frame.image.shape[:2]
-        return cls(frame.index, frame.time, frame.name, (height, width), frame.image if keep_image else None)
+    def of(cls, frame: Frame, image_side: int | None = None) -> FrameInfo:
+        """Metadata of a decoded frame. Its image is reduced to the long side *image_side*; 0 keeps no image."""
+        image = frame.image if image_side is None else limit_size(frame.image, image_side) if image_side else None
+        return cls(frame.index, frame.time, frame.name, (frame.image.shape[0], frame.image.shape[1]), image)
 
 
 class FlowLink(NamedTuple):
@@ -72,17 +73,29 @@ class FrameState:
     """Following frames with the same image. They get the same result."""
     is_keyframe: bool = True
     """The object is segmented anew in this frame, and not warped from the frames around it."""
+    shows_motion: bool = True
+    """False for the first frame of a shot, online. Its object is a guess, and is not remembered."""
     is_own_reference: bool = False
     """The first masks do not wait until references from the whole clip are read."""
     references: References = _no_references
     found: ProbMap | None = None
-    """What the first network finds, if it was asked."""
+    """What the first network finds, if it was asked, with the :attr:`subjects`."""
+    subjects: ProbMap | None = None
+    """The whole people and animals that were chosen."""
+    previews: Sequence[FrameState] = ()
+    """Of the first frame of a shot: the next key frames."""
     probability: ProbMap | None = None
     """The final map."""
     slots: dict[str, ProbMap] = field(default_factory=dict)
     """Slot maps by name, if they were requested."""
     render_flow: Callable[[], ImageArray] | None = None
     """Draws the flow image."""
+
+    @property
+    def image(self) -> ImageArray:
+        """The image (H,W,3). Only valid if the second network runs."""
+        assert self.info.image is not None, "the pipeline keeps no images"
+        return self.info.image
 
     def get_inputs(self) -> FrameInputs:
         """The network inputs. Only valid before :meth:`finish`."""
@@ -97,5 +110,5 @@ class FrameState:
     def finish(self, probability: ProbMap) -> None:
         """Stores the map and frees what only further predictions would need."""
         self.probability = probability
-        self.inputs = self.found = None
-        self.references = _no_references
+        self.inputs = self.found = self.subjects = None
+        self.references, self.previews = _no_references, ()

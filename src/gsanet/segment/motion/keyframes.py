@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from operator import attrgetter
 from typing import NamedTuple
 
+import cv2
 import numpy as np
 
 from gsanet.flow.warping import AccumulatedFlow, accumulate_flow, warp
@@ -44,23 +45,6 @@ def split_at_keyframes(
             between.append(frame)
     if between:
         yield KeyframeInterval(between[:-1], between[-1])
-    source.raise_deferred()
-
-
-def group_start_of_shots(intervals: Iterable[KeyframeInterval], count: int) -> Iterator[list[KeyframeInterval]]:
-    """Yields the first *count* intervals of each shot together, and all others one by one."""
-    group: list[KeyframeInterval] = []
-    source = DeferredErrors(intervals)
-    for interval in source:
-        if group and not interval.links:
-            yield group
-            group = []
-        group.append(interval)
-        if group[0].links or len(group) == count:
-            yield group
-            group = []
-    if group:
-        yield group
     source.raise_deferred()
 
 
@@ -121,10 +105,11 @@ def total_backward_flow(links: Sequence[FlowLink]) -> AccumulatedFlow:
     return total
 
 
-def total_forward_flow(links: Sequence[FlowLink]) -> AccumulatedFlow:
-    """Flow from the frame before *links* to the last of them."""
-    *_, total = accumulate_flow((link.forward_flow, link.forward_confidence) for link in reversed(links))
-    return total
+def reliable_part(probability: ProbMap, flow: AccumulatedFlow) -> float:
+    """The part of an object in which the *flow* that has warped its map (h,w) is reliable, from 0 to 1."""
+    mask = object_mask(resize(probability, (flow.confidence.shape[0], flow.confidence.shape[1]))).view(np.uint8)
+    around = cv2.dilate(mask, np.ones((9, 9), np.uint8)) > 0  # a part that the flow has missed shows beside the mask
+    return max(0, 1 - float((1 - flow.confidence)[around].sum()) / max(1, cv2.countNonZero(mask)))
 
 
 def _weighted_mean(past: tuple[ProbMap, ProbMap], future: tuple[ProbMap, ProbMap]) -> ProbMap:

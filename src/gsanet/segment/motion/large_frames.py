@@ -1,7 +1,7 @@
 """Memory limits for large frames: shorter queues, and images that are decoded a second time.
 
 A result follows many frames after its image was decoded. Above 2560x1440 the waiting images would take most of the
-memory. A second decoder reads them again instead, which needs far less.
+memory. A second decoder reads them again instead, and the second network gets reduced images.
 """
 
 from collections.abc import Callable, Generator, Iterator
@@ -12,6 +12,9 @@ from gsanet.utils.errors import GsanetError
 from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip
 from gsanet.video.writers.formats import HUGE, LARGE
+
+NETWORK_SIDE = 1920
+"""Long side of the reduced images that wait for the second network."""
 
 
 def queue_size(pixels: int, count: int) -> int:

@@ -37,7 +37,11 @@ class FrameNeighbors(NamedTuple):
 
 
 def with_neighbors(
-    frames: Iterable[Frame], lookahead: bool, size: int, sizes: Iterable[tuple[int, int]] = (), images: bool = True
+    frames: Iterable[Frame],
+    lookahead: bool,
+    size: int,
+    sizes: Iterable[tuple[int, int]] = (),
+    image_side: int | None = None,
 ) -> Iterator[FrameNeighbors]:
     """Pairs each frame with its neighbors. With *lookahead* it yields one frame late.
 
@@ -51,7 +55,7 @@ def with_neighbors(
     Args:
         size: long side of the images for the flow, at most.
         sizes: of :attr:`FrameNeighbors.images`.
-        images: whether :class:`FrameInfo` keeps the original images.
+        image_side: as for :meth:`FrameInfo.of`.
     """
     pending: FrameNeighbors | None = None
     duplicates = 0
@@ -68,7 +72,7 @@ def with_neighbors(
             is_duplicate = mergeable and is_same_image(small, pending.current)
             duplicates = duplicates + 1 if is_duplicate else 0
             if is_duplicate and lookahead:
-                info = FrameInfo.of(frame, keep_image=images)
+                info = FrameInfo.of(frame, image_side)
                 pending = pending._replace(duplicates=(*pending.duplicates, info))
                 continue
             if lookahead:
@@ -78,7 +82,7 @@ def with_neighbors(
             elif follows:
                 previous = pending.current
         resized = {image_size: resize(frame.image, image_size) for image_size in image_sizes}
-        info = FrameInfo.of(frame, keep_image=images)
+        info = FrameInfo.of(frame, image_side)
         pending = FrameNeighbors(info, small, previous, None, images=resized, is_duplicate=is_duplicate)
         del frame  # frees its image before the next one is decoded
         if not lookahead:

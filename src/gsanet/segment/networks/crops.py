@@ -18,6 +18,9 @@ MIN_CROP = 0.3
 _MIN_COMPONENT = 0.1
 """Connected components below this fraction of the largest one do not enlarge the crop."""
 
+_GRID = 32
+"""Steps of :func:`on_grid` along each side of the frame."""
+
 _EDGE_CONTACT = 0.02
 """An object continues outside the crop if it covers this fraction of an edge."""
 
@@ -74,6 +77,11 @@ def crop_around(objects: Iterable[CropBox | None], margin: float) -> CropBox | N
     top = min(max((top + bottom - height) / 2, 0.0), 1 - height)
     left = min(max((left + right - width) / 2, 0.0), 1 - width)
     return CropBox(top, top + height, left, left + width)
+
+
+def on_grid(box: CropBox) -> CropBox:
+    """The nearest crop on a grid. Masks that differ by a few pixels then give the same crop, and the same features."""
+    return CropBox(*(round(_GRID * side) / _GRID for side in box))
 
 
 def touches_crop_edge(crop_prob: ProbMap, box: CropBox) -> bool:

@@ -1,7 +1,7 @@
 """Networks that segment single images, which the user provides: IS-Net, BiRefNet and U2-Net.
 
-They see no motion, and often choose another object than in the frame before, or only a part of it. So they segment
-photos only.
+They see no motion, and often choose another object than in the frame before, or only a part of it. So in a video,
+their mask is only an input of the second network.
 """
 
 from collections.abc import Sequence

@@ -6,34 +6,32 @@ from pathlib import Path
 from typing import Any
 
 from gsanet.compat.segment_refiner import CorrectionNetwork
-from gsanet.runtime.load import has_int8_dot_product, has_torch
+from gsanet.runtime.load import has_int8_dot_product, has_torch, resolve_device
 from gsanet.runtime.onnx.int8_encoder import multiply_in_int8
-from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS, clicks_file
+from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS
 from gsanet.runtime.onnx.providers import CPU, has_provider
 from gsanet.runtime.onnx.session import new_session
 from gsanet.runtime.onnx.weights import find_encoder
 from gsanet.segment.networks.image_network import ImageNetwork
-from gsanet.segment.networks.mask_network import MaskNetwork
+from gsanet.segment.networks.mask_network import MaskNetwork, SecondNetwork
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.processes import thread_count
-from gsanet.video.clip import Clip
 from gsanet.weights.packaged import REFINER, find_refiner, find_sam2
 
 log = logging.getLogger("gsanet")
 
-SecondNetwork = MaskNetwork | ImageNetwork | CorrectionNetwork
-"""Only a :class:`MaskNetwork` follows objects. The others correct the map of one image."""
+ImageRefiner = ImageNetwork | CorrectionNetwork
+"""Corrects the map of one image, and cannot follow objects."""
 
 
 def load_refinement_network(
-    name_or_file: str, device: str = "cpu", side: int | None = None, clip: Clip | None = None
-) -> SecondNetwork:
-    """The second network by its name or file. All clips of a process share it, because opening it takes a second.
+    name_or_file: str, device: str = "cpu", side: int | None = None
+) -> SecondNetwork | ImageRefiner:
+    """The network of ``--refine``. All clips of a process share it, because opening it takes a second.
 
     Args:
-        device: of the first network. The second one uses it, too, if it is a GPU that ONNX Runtime or PyTorch supports.
+        device: of the first network. This one uses it, too, if it is a GPU that ONNX Runtime or PyTorch supports.
         side: of the input of SAM 2. Other networks get theirs with each image.
-        clip: that the network refines. None: it follows objects. The packaged network replaces one that cannot do it.
 
     Raises:
         GsanetError: there is no such network, or a library that it needs is missing.
@@ -41,27 +39,30 @@ def load_refinement_network(
     device = device if device.startswith(("cuda", "mps")) else "cpu"
     if (name := find_sam2(name_or_file)) is not None:
         return _open_sam2(name, device, side)
-    network = _open_network(name_or_file, device)
-    if isinstance(network, ImageNetwork) and clip is not None and clip.length != 1:
-        clip.add_warning(f"{name_or_file} segments photos only: the second network of gsanet refines this clip")
-    elif isinstance(network, MaskNetwork) or clip is not None:
-        return network
-    return _open_network(REFINER, device)
+    return _open_network(name_or_file, device)
+
+
+def load_mask_network(refine: str | None = None, device: str = "auto", side: int | None = None) -> SecondNetwork:
+    """The network *refine* if it can follow objects, otherwise the packaged one.
+
+    Args:
+        device: ``auto``, or as for :func:`load_refinement_network`.
+    """
+    network = load_refinement_network(refine or REFINER, resolve_device(device), side)
+    return load_mask_network(REFINER, device) if isinstance(network, ImageRefiner) else network
 
 
 @cache
-def _open_sam2(name: str, device: str, side: int | None) -> MaskNetwork:
+def _open_sam2(name: str, device: str, side: int | None) -> SecondNetwork:
     try:
         from gsanet.segment.networks.sam2 import Sam2Network
     except ImportError as error:
         raise GsanetError(f"SAM 2 needs more packages ({error}): run `pip install 'gsanet[sam2]'`") from None
-    first = _open_network(REFINER, device)
-    assert isinstance(first, MaskNetwork)
-    return Sam2Network(name, device, side, first)
+    return Sam2Network(name, device, side, load_mask_network(REFINER, device))
 
 
 @cache
-def _open_network(name_or_file: str, device: str) -> SecondNetwork:
+def _open_network(name_or_file: str, device: str) -> MaskNetwork | ImageRefiner:
     def open_session(file: Path, content: bytes | None = None) -> Any:
         return new_session(content or str(file), str(file), thread_count(), device if has_provider(device) else "cpu")
 
@@ -73,7 +74,7 @@ def _open_network(name_or_file: str, device: str) -> SecondNetwork:
             from gsanet.runtime.torch_refiner import open_refiner
 
             try:
-                return MaskNetwork(*open_refiner(file, device), click_weights=clicks_file(file))
+                return MaskNetwork(*open_refiner(file, device), file=file)
             except GsanetError as error:
                 log.warning("%s: running the second network on the CPU", error)
         encoder, content = find_encoder(file), None
@@ -81,7 +82,7 @@ def _open_network(name_or_file: str, device: str) -> SecondNetwork:
             content = multiply_in_int8(encoder.read_bytes(), signed=has_int8_dot_product())
         opened = open_session(encoder, content)
         can_merge = len(opened.get_inputs()) == len(ENCODER_INPUTS)
-        return MaskNetwork(session, opened, can_merge=can_merge, click_weights=clicks_file(file))
+        return MaskNetwork(session, opened, can_merge=can_merge, file=file)
     if inputs == REFINER_INPUTS[:2]:
         return CorrectionNetwork(session)
     return ImageNetwork(file, session)

@@ -3,10 +3,10 @@
 ``gsanet refiner`` trains it, and ``gsanet export`` writes its files.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from functools import cached_property
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Protocol
 
 import cv2
 import numpy as np
@@ -14,12 +14,13 @@ from numpy.typing import NDArray
 
 from gsanet.data.prompts import add_click, draw_clicks
 from gsanet.model.input_size import REFINER_MULTIPLE
-from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS
+from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS, clicks_file, things_file
 from gsanet.runtime.onnx.providers import device_of
 from gsanet.runtime.onnx.session import new_session
 from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.crops import crop_around, crop_input_size, object_box, paste_crop
 from gsanet.segment.networks.merged_patches import MergedPatches, merge_patches, single_patches
+from gsanet.segment.networks.things import Thing, find_things
 from gsanet.utils.processes import thread_count
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.color.brightness import brighten_shadows
@@ -30,6 +31,9 @@ INPUT_SIDE = 364
 
 _PROMINENT_SIDE = 196
 """The same where the network looks for the prominent object. More pixels find no more."""
+
+_THINGS_SIDE = 280
+"""The same where it looks for whole things, as in their training."""
 
 _QUARTER = REFINER_MULTIPLE // 4
 """Side of a quarter of a patch, in pixels."""
@@ -124,36 +128,45 @@ class MemoryFrame(NamedTuple):
     """(n,4)"""
 
 
-class MaskNetwork:
-    """Segments the object that a soft mask, clicks or earlier frames show.
-
-    Args:
-        session: of ONNX Runtime.
-        encoder: session of the encoder.
-        can_merge: whether patches can share a token. In files of earlier releases, they cannot.
-        click_weights: file of a network with the same encoder. If it exists, it segments at clicks, on the CPU.
-    """
-
-    def __init__(
-        self, session: Any, encoder: Any, *, can_merge: bool = True, click_weights: Path | None = None
-    ) -> None:
-        self._session, self._encoder, self._can_merge = session, encoder, can_merge
-        self._click_weights = click_weights
-
-    @cached_property
-    def _click_session(self) -> Any:
-        file = self._click_weights
-        return new_session(str(file), str(file), thread_count()) if file and file.is_file() else self._session
-
-    @property
-    def click_network(self) -> "MaskNetwork":
-        """The network that segments without a memory."""
-        return self
+class SecondNetwork(Protocol):
+    """Segments the object that a soft mask, clicks or earlier frames show. It decides nothing."""
 
     @property
     def device(self) -> str:
         """Device that it runs on, such as ``cpu`` or ``cuda``."""
-        return device_of(self._session)
+
+    def encode(
+        self, image: ImageArray, box: CropBox, side: int = INPUT_SIDE, expected: Maps | None = None
+    ) -> EncodedCrop:
+        """Computes the features of a crop of *image* (H,W,3). This takes most of the time.
+
+        Args:
+            side: of a square with as many pixels as the input.
+            expected: maps of the full frame, (K,h,w). The network may see less detail where they are certain.
+        """
+
+    def segment(
+        self, crop: EncodedCrop, mask: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[Any] = ()
+    ) -> ProbMap:
+        """Probability that a pixel of *crop* belongs to the object, (h,w).
+
+        Args:
+            mask: what is known about the object, (h,w); 0.5 where nothing is known.
+            clicks: in pixels of the frame.
+            memory: earlier frames with the object, from :meth:`remember`.
+        """
+
+    def remember(self, crop: EncodedCrop, mask: ProbMap) -> Any:
+        """The crop as an earlier frame of others, with the *mask* (h,w) of the object."""
+
+    def find_things(self, image: ImageArray) -> list[Thing]:
+        """The whole things in an *image* (H,W,3). A network without this ability finds none."""
+        return []
+
+    def find_prominent(self, image: ImageArray) -> ProbMap:
+        """Map (h,w) of what stands out in an *image* (H,W,3). It needs no motion, but may take a whole group."""
+        crop = self.encode(image, FULL_FRAME, _PROMINENT_SIDE)
+        return self.segment(crop, np.full(crop.rgb.shape[:2], 0.5, np.float32))
 
     def __call__(
         self,
@@ -175,15 +188,39 @@ class MaskNetwork:
         paste_crop(corrected, self.segment(crop, crop.take(probability), clicks, memory), crop.box)
         return corrected
 
+
+class MaskNetwork(SecondNetwork):
+    """The second network of gsanet.
+
+    Args:
+        session: of ONNX Runtime.
+        encoder: session of the encoder.
+        can_merge: whether patches can share a token. In files of earlier releases, they cannot.
+        file: of the *session*. Files beside it may have weights for clicks and for things, which run on the CPU.
+    """
+
+    def __init__(self, session: Any, encoder: Any, *, can_merge: bool = True, file: Path | None = None) -> None:
+        self._session, self._encoder, self._can_merge, self._file = session, encoder, can_merge, file
+
+    @cached_property
+    def _click_session(self) -> Any:
+        return self._open_beside(clicks_file) or self._session
+
+    @cached_property
+    def _things_session(self) -> Any:
+        return self._open_beside(things_file)
+
+    def _open_beside(self, name: Callable[[Path], Path]) -> Any:
+        file = self._file and name(self._file)
+        return new_session(str(file), str(file), thread_count()) if file and file.is_file() else None
+
+    @property
+    def device(self) -> str:
+        return device_of(self._session)
+
     def encode(
         self, image: ImageArray, box: CropBox, side: int = INPUT_SIDE, expected: Maps | None = None
     ) -> EncodedCrop:
-        """Computes the features of a crop of *image* (H,W,3). This takes most of the time.
-
-        Args:
-            side: of a square with as many pixels as the input.
-            expected: maps of the full frame, (K,h,w). The network sees less detail where they are certain.
-        """
         frame_size = (image.shape[0], image.shape[1])
         rows, columns = box.pixels(frame_size)
         size = crop_input_size(box, frame_size, side, REFINER_MULTIPLE)
@@ -198,22 +235,8 @@ class MaskNetwork:
         return features
 
     def segment(
-        self,
-        crop: EncodedCrop,
-        mask: ProbMap,
-        clicks: Sequence[Click] = (),
-        memory: Sequence[MemoryFrame] = (),
-        *,
-        steady: bool = False,
+        self, crop: EncodedCrop, mask: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[MemoryFrame] = ()
     ) -> ProbMap:
-        """Probability that a pixel of *crop* belongs to the object, (h,w).
-
-        Args:
-            mask: what is known about the object, (h,w); 0.5 where nothing is known.
-            clicks: in pixels of the frame.
-            memory: earlier frames with the object.
-            steady: the weights for clicks decide, too. They keep more of what the memory shows, also by mistake.
-        """
         drawn = crop.draw(clicks)
         earlier = MemoryFrame(
             np.concatenate([crop.patch_features[0, :0], *(frame.features for frame in memory)]),
@@ -223,29 +246,19 @@ class MaskNetwork:
         inputs: tuple[NDArray[Any], ...] = (crop.rgb, known, drawn.astype(np.float32), crop.features, *earlier)
         named = {name: value[None] for name, value in zip(REFINER_INPUTS, inputs, strict=True)}
         output: ProbMap = (self._click_session if clicks else self._session).run(None, named)[0][0]
-        if steady and memory and self._click_session is not self._session:
-            return _mean_of_logits(output, self._click_session.run(None, named)[0][0])
         return output
 
-    def find_prominent(self, image: ImageArray) -> ProbMap:
-        """Map (h,w) of what stands out in an *image* (H,W,3). It needs no motion, but may take a whole group."""
-        crop = self.encode(image, FULL_FRAME, _PROMINENT_SIDE)
-        return self.segment(crop, np.full(crop.rgb.shape[:2], 0.5, np.float32))
+    def find_things(self, image: ImageArray) -> list[Thing]:
+        if self._things_session is None:
+            return []
+        return find_things(self._things_session, self.encode(image, FULL_FRAME, _THINGS_SIDE).features)
 
     def remember(self, crop: EncodedCrop, mask: ProbMap) -> MemoryFrame:
-        """The crop as an earlier frame of others, with the *mask* (h,w) of the object."""
         height, width = mask.shape[0] // _QUARTER, mask.shape[1] // _QUARTER
         quarters = cv2.resize(mask, (width, height), interpolation=cv2.INTER_AREA)
         patches = quarters.reshape(height // 2, 2, width // 2, 2).transpose(0, 2, 1, 3)
         features = crop.patch_features
         return MemoryFrame(features.reshape(-1, features.shape[-1]), patches.reshape(-1, 4))
-
-
-def _mean_of_logits(first: ProbMap, second: ProbMap) -> ProbMap:
-    """Mean of two maps (h,w), in which the more certain one counts more."""
-    inside, outside = np.sqrt(first * second + 1e-10), np.sqrt((1 - first) * (1 - second) + 1e-10)
-    mean: ProbMap = inside / (inside + outside)
-    return mean
 
 
 def box_around(

@@ -15,7 +15,8 @@ from transformers import AutoConfig, Sam2VideoConfig, Sam2VideoInferenceSession,
 
 from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.image_network import normalized_input
-from gsanet.segment.networks.mask_network import FULL_FRAME, INPUT_SIDE, Click, EncodedCrop, MaskNetwork
+from gsanet.segment.networks.mask_network import FULL_FRAME, INPUT_SIDE, Click, EncodedCrop, SecondNetwork
+from gsanet.segment.networks.things import Thing
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ImageArray, Maps, ProbMap
@@ -33,7 +34,7 @@ _MEMORY = ("maskmem_features", "maskmem_pos_enc", "object_pointer")
 """What SAM 2 reads of an earlier frame."""
 
 
-class Sam2Network(MaskNetwork):
+class Sam2Network(SecondNetwork):
     """Segments the object that earlier frames show.
 
     Args:
@@ -45,7 +46,7 @@ class Sam2Network(MaskNetwork):
         GsanetError: there is no such model, or it cannot be downloaded.
     """
 
-    def __init__(self, name: str, device: str, side: int | None, first: MaskNetwork) -> None:
+    def __init__(self, name: str, device: str, side: int | None, first: SecondNetwork) -> None:
         if device == "cpu" and side is None:
             log.warning("SAM 2 is slow on a CPU: --refine-size 512 makes it ten times as fast")
         self._device, self._first = device, first
@@ -66,9 +67,8 @@ class Sam2Network(MaskNetwork):
                 "folder with the model"
             ) from None
 
-    @property
-    def click_network(self) -> MaskNetwork:
-        return self._first
+    def find_things(self, image: ImageArray) -> list[Thing]:
+        return self._first.find_things(image)
 
     @property
     def device(self) -> str:
@@ -92,15 +92,9 @@ class Sam2Network(MaskNetwork):
         return EncodedCrop(box, frame_size, rgb, session)
 
     def segment(
-        self,
-        crop: EncodedCrop,
-        mask: ProbMap,
-        clicks: Sequence[Click] = (),
-        memory: Sequence[Any] = (),
-        *,
-        steady: bool = False,
+        self, crop: EncodedCrop, mask: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[Any] = ()
     ) -> ProbMap:
-        """Arguments as for :meth:`MaskNetwork.segment`. The *mask* and *clicks* only count without *memory*."""
+        """Arguments as for :meth:`SecondNetwork.segment`. The *mask* and *clicks* only count without *memory*."""
         if memory:
             output, _ = self._run(crop, memory)
             return resize(output.pred_masks[0, 0].float().sigmoid().cpu().numpy(), mask.shape)

@@ -7,11 +7,13 @@ import numpy as np
 
 from gsanet.data.prompts import draw_box
 from gsanet.segment.motion.inputs import CropBox
-from gsanet.segment.networks.mask_network import FULL_FRAME, Click, MaskNetwork, box_around
+from gsanet.segment.networks.mask_network import FULL_FRAME, Click, SecondNetwork, box_around
+from gsanet.segment.networks.things import Kind, Thing
 from gsanet.segment.result import Ids, nearest_label
-from gsanet.utils.masks import iou_at_least, object_mask, overlapping_components
+from gsanet.utils.masks import THRESHOLD, iou_at_least, object_mask, overlapping_components
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import Mask
+from gsanet.video.resize import resize
 
 _MAX_REMOVED = 0.7
 """A connected component with a larger part of the mask is the object itself. A click removes only a part of it."""
@@ -21,7 +23,7 @@ _LEFTOVER = 0.3
 
 
 def apply_clicks(
-    network: MaskNetwork, image: ImageArray, ids: Ids, clicks: Sequence[Click], *, replace: bool = False
+    network: SecondNetwork, image: ImageArray, ids: Ids, clicks: Sequence[Click], *, replace: bool = False
 ) -> Ids:
     """The object IDs (H,W) of an *image* (H,W,3) after clicks.
 
@@ -46,16 +48,26 @@ def apply_clicks(
     return np.where(correct_mask(network, image, ids > 0, corrections), nearest_label(ids), np.uint16(0))
 
 
-def _object_at(network: MaskNetwork, image: ImageArray, ids: Ids, clicks: Sequence[Click]) -> Mask:
+def _object_at(network: SecondNetwork, image: ImageArray, ids: Ids, clicks: Sequence[Click]) -> Mask:
     """Mask (H,W) of the object at *clicks*, without the other objects in *ids* (H,W)."""
     shown = [click for click in clicks if click.on_object]
     other = (ids > 0) & ~np.isin(ids, [ids[click.pixel(ids.shape)] for click in shown])
-    mask = object_mask(segment_at_clicks(network, image, clicks, other))
+    thing = _thing_at(network.find_things(image), shown, ids.shape)
+    mask = object_mask(
+        segment_at_clicks(network, image, clicks, other) if thing is None else network(image, thing, clicks)
+    )
     pixels = [click.pixel(ids.shape) for click in shown if not click.width]
     return mask & (not pixels or any(mask[pixel] for pixel in pixels))
 
 
-def correct_mask(network: MaskNetwork, image: ImageArray, mask: Mask, clicks: Sequence[Click]) -> Mask:
+def _thing_at(things: Sequence[Thing], clicks: Sequence[Click], size: tuple[int, ...]) -> ProbMap | None:
+    """Map (H,W) of the whole people and animals at the *clicks*. None unless each one is a point on such a thing."""
+    maps = [resize(thing.probability, (size[0], size[1])) for thing in things if thing.kind != Kind.OTHER]
+    clicked = [[own for own in maps if not click.width and own[click.pixel(size)] > THRESHOLD] for click in clicks]
+    return np.max([own for at_click in clicked for own in at_click], axis=0) if clicks and all(clicked) else None
+
+
+def correct_mask(network: SecondNetwork, image: ImageArray, mask: Mask, clicks: Sequence[Click]) -> Mask:
     """Corrects the *mask* (H,W) of an object in *image* (H,W,3) by clicks.
 
     Each click changes one connected region, and keeps what earlier clicks have done elsewhere (Chen et al.,
@@ -69,7 +81,7 @@ def correct_mask(network: MaskNetwork, image: ImageArray, mask: Mask, clicks: Se
     return mask
 
 
-def _added_part(network: MaskNetwork, image: ImageArray, mask: Mask, clicks: Sequence[Click]) -> Mask:
+def _added_part(network: SecondNetwork, image: ImageArray, mask: Mask, clicks: Sequence[Click]) -> Mask:
     """What the last of the *clicks* adds to the *mask* (H,W): a part of the object, or a separate object."""
     click, part = clicks[-1], _changed_region(network, image, mask, clicks)
     if (_components_at(mask | part, [click]) & mask).any():
@@ -80,7 +92,7 @@ def _added_part(network: MaskNetwork, image: ImageArray, mask: Mask, clicks: Seq
     return part | _components_at(whole & ~mask, [click])
 
 
-def _removed_part(network: MaskNetwork, image: ImageArray, mask: Mask, clicks: Sequence[Click]) -> Mask:
+def _removed_part(network: SecondNetwork, image: ImageArray, mask: Mask, clicks: Sequence[Click]) -> Mask:
     """What the last of the *clicks* removes from the *mask* (H,W): a separate object, or a part of the object."""
     click, kept = clicks[-1], [other for other in clicks if other.on_object and mask[other.pixel(mask.shape)]]
     component = _components_at(mask, [click])
@@ -95,7 +107,7 @@ def _removed_part(network: MaskNetwork, image: ImageArray, mask: Mask, clicks: S
     return removed
 
 
-def _changed_region(network: MaskNetwork, image: ImageArray, mask: Mask, clicks: Sequence[Click]) -> Mask:
+def _changed_region(network: SecondNetwork, image: ImageArray, mask: Mask, clicks: Sequence[Click]) -> Mask:
     """The region at the last of the *clicks* in which the network changes the *mask* (H,W).
 
     The second pass completes a change that the first one has begun, also outside its crop.
@@ -106,7 +118,7 @@ def _changed_region(network: MaskNetwork, image: ImageArray, mask: Mask, clicks:
 
 
 def segment_at_clicks(
-    network: MaskNetwork,
+    network: SecondNetwork,
     image: ImageArray,
     clicks: Sequence[Click],
     other: Mask | None = None,

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing
 from dataclasses import dataclass, replace
+from functools import partial
 from itertools import chain, islice, pairwise
 from types import MappingProxyType
 from typing import NamedTuple
@@ -10,20 +11,21 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.runtime.load import resolve_device
 from gsanet.segment.engine.cleaning import remove_specks
 from gsanet.segment.engine.follower import KnownFrame, ObjectFollower
-from gsanet.segment.engine.loop import link_frames, propagate
-from gsanet.segment.engine.other_objects import find_distractors
-from gsanet.segment.motion.frames import FrameState
-from gsanet.segment.networks.load import load_refinement_network
-from gsanet.segment.networks.mask_network import INPUT_SIDE, Click, MaskNetwork
+from gsanet.segment.engine.loop import follow
+from gsanet.segment.motion.frames import FrameInfo, FrameState
+from gsanet.segment.motion.links import FlowLinker
+from gsanet.segment.motion.neighbors import with_neighbors
+from gsanet.segment.networks.load import load_mask_network, load_refinement_network
+from gsanet.segment.networks.mask_network import INPUT_SIDE, Click, SecondNetwork
 from gsanet.segment.options import Options
 from gsanet.segment.prompts.clicks import apply_clicks
+from gsanet.segment.prompts.other_objects import find_distractors
 from gsanet.segment.result import FrameResult, result_from_masks
 from gsanet.segment.tracking.result_buffer import ResultBuffer
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.masks import THRESHOLD, object_mask, wide_parts
+from gsanet.utils.masks import object_mask, wide_parts
 from gsanet.utils.types import Maps, ProbMap
 from gsanet.video.clip import Clip, Frame
 from gsanet.video.resize import resize
@@ -52,41 +54,23 @@ _CHUNK = 32
 """Frames that are decoded at once to follow an object backwards."""
 
 
-def load_mask_network(refine: str | None = None, device: str = "auto", side: int | None = None) -> MaskNetwork:
-    """The network *refine* if it can follow objects, otherwise the packaged one.
-
-    Args:
-        device: as for :class:`gsanet.Segmenter`.
-        side: as for :func:`load_refinement_network`.
-
-    Raises:
-        GsanetError: the device is unknown or unavailable.
-    """
-    network = load_refinement_network(refine or REFINER, resolve_device(device), side)
-    assert isinstance(network, MaskNetwork)
-    return network
-
-
-def refiner_device(options: Options, device: str, clip: Clip | None = None) -> str | None:
+def refiner_device(options: Options, device: str) -> str | None:
     """Device of the second network, if the first one runs on *device*. None if only the first one runs."""
     if options.refine is None and not options.has_prompts:
         return None
-    shown = None if options.has_prompts else clip
-    return load_refinement_network(options.refine or REFINER, device, options.refine_size, shown).device
+    load = load_mask_network if options.has_prompts else load_refinement_network
+    return load(options.refine or REFINER, device, options.refine_size).device
 
 
 def follow_objects(
     clip: Clip,
     masks: Masks,
-    network: MaskNetwork,
+    network: SecondNetwork,
+    options: Options,
     *,
     clicks: Clicks = MappingProxyType({}),
-    threshold: float = THRESHOLD,
     start: int = 0,
-    link: LinkFrames = link_frames,
-    overlap: float = 0,
-    input_side: int = INPUT_SIDE,
-    clean: bool = False,
+    link: LinkFrames | None = None,
 ) -> Iterator[FrameResult]:
     """Yields a result for each frame of *clip* from number *start* on, in order.
 
@@ -94,10 +78,7 @@ def follow_objects(
 
     Args:
         link: links consecutive frames, and says what is known about the object in them. :meth:`Pipeline.find` asks the
-            first network.
-        overlap: as for :func:`propagate`.
-        input_side: of the network's input (:meth:`MaskNetwork.encode`).
-        clean: whether to remove specks from the masks that were not given.
+            first network. None: :func:`link_frames`.
 
     Raises:
         GsanetError: the clip has no random access or lacks a frame.
@@ -105,7 +86,7 @@ def follow_objects(
     indices = {*masks, *clicks}
     if missing := indices - {frame.index for frame in clip.frames_at(indices)}:
         raise GsanetError(f"{clip.path or clip.name} has no frame {min(missing)} to follow an object from")
-    follow = _MaskPropagator(network, threshold, clean, link, overlap, input_side)
+    propagate = _MaskPropagator(network, options, link or partial(link_frames, options=options))
     ids, first = object_ids(masks.values()), min(masks)
 
     def other_memory_frames(begin: int, end: int) -> list[_MaskedFrame]:
@@ -119,7 +100,9 @@ def follow_objects(
         frames: Iterator[Frame] = _backwards(clip, start, first)
         known = [_MaskedFrame(next(frames), masks[first]), *other_memory_frames(first, first)]
         with closing(ResultBuffer(clip)) as earlier:
-            for result in islice(follow(known, frames, {-index: points for index, points in clicks.items()}), 1, None):
+            for result in islice(
+                propagate(known, frames, {-index: points for index, points in clicks.items()}), 1, None
+            ):
                 result.index = -result.index
                 earlier.put(result)
             yield from earlier.pop_all()
@@ -127,21 +110,24 @@ def follow_objects(
         frames = clip.frames_at(range(begin, end)) if masks.keys() != {0} else iter(clip)
         known = [_MaskedFrame(next(frames), masks[begin])]
         if end == begin + 1:  # no frame lies between two masks
-            results: Iterable[FrameResult] = [_result(known[0].frame, _to_maps(masks[begin], ids), ids, threshold)]
+            results: Iterable[FrameResult] = [
+                _result(known[0].frame, _to_maps(masks[begin], ids), ids, options.threshold)
+            ]
         else:
-            results = follow([*known, *other_memory_frames(begin, end)], frames, clicks)
+            results = propagate([*known, *other_memory_frames(begin, end)], frames, clicks)
         yield from (result for result in results if result.index >= start)
 
 
 def follow_live(
-    clip: Clip, masks: Masks, network: MaskNetwork, clicks: Clicks, options: Options
+    clip: Clip, masks: Masks, network: SecondNetwork, clicks: Clicks, options: Options
 ) -> Iterator[FrameResult]:
     """Like :func:`follow_objects`, for a clip that can be read only once.
 
-    Frames before the first one with a mask or a click have empty masks.
+    Frames before the first one with a mask or a click have empty masks. A result waits for one frame at most.
     """
-    side = options.refine_size or INPUT_SIDE
-    follow = _MaskPropagator(network, options.threshold, options.clean, link_frames, options.keyframe_overlap, side)
+    propagate = _MaskPropagator(
+        network, options, partial(link_frames, options=options.change({"keyframe_interval": 2}))
+    )
     first = min(masks or clicks)
     frames = iter(clip)
     for frame in frames:
@@ -150,7 +136,25 @@ def follow_live(
             yield result_from_masks(frame, nothing.astype(np.float32), nothing, options.threshold)
         else:
             mask = masks[first] if masks else apply_clicks(network, frame.image, nothing, clicks[first])
-            yield from follow([_MaskedFrame(frame, mask)], frames, clicks, masks)
+            yield from propagate([_MaskedFrame(frame, mask)], frames, clicks, masks)
+
+
+def link_frames(
+    frames: Iterable[Frame], options: Options, known: Callable[[FrameInfo], ProbMap | None] | None = None
+) -> Iterator[FrameState]:
+    """Frames with their flow, without the first network.
+
+    Args:
+        known: returns the map of a key frame in earlier results, if it has one. It takes the place of what the first
+            network finds.
+    """
+    linker = FlowLinker(lookahead=True)
+    for frame in with_neighbors(frames, lookahead=True, size=options.flow_size):
+        is_keyframe = not (options.keyframes and frame.info.index % options.keyframe_interval)
+        state = FrameState(frame.info, None, linker(frame), frame.duplicates, is_keyframe=is_keyframe)
+        if is_keyframe and known is not None:
+            state.found = known(frame.info)
+        yield state
 
 
 class _MaskedFrame(NamedTuple):
@@ -163,12 +167,9 @@ class _MaskedFrame(NamedTuple):
 class _MaskPropagator:
     """Follows objects in one direction. The fields are those of :func:`follow_objects`."""
 
-    network: MaskNetwork
-    threshold: float
-    clean: bool
+    network: SecondNetwork
+    options: Options
     link: LinkFrames
-    overlap: float
-    input_side: int
 
     def __call__(
         self, known: list[_MaskedFrame], frames: Iterator[Frame], clicks: Clicks, masks: Masks = MappingProxyType({})
@@ -179,7 +180,8 @@ class _MaskPropagator:
             stop = min((index for index in (*clicks, *masks) if index > first.index), default=None)
             for frame, maps in self._propagate(known, ids, chain([first], _frames_until(frames, stop))):
                 if frame.index != stop:
-                    yield _result(frame, maps, ids, self.threshold, clean=self.clean and frame.index != first.index)
+                    clean = self.options.clean and frame.index != first.index
+                    yield _result(frame, maps, ids, self.options.threshold, clean=clean)
             if frame.index != stop:
                 return
             if stop in masks:
@@ -192,7 +194,7 @@ class _MaskPropagator:
         self, frame: Frame, maps: Maps, ids: list[int], clicks: Sequence[Click]
     ) -> tuple[NDArray[np.integer], bool]:
         """The mask (H,W) of a frame after *clicks*, and whether it replaces earlier masks, which would undo them."""
-        before = _result(frame, maps, ids, self.threshold).ids
+        before = _result(frame, maps, ids, self.options.threshold).ids
         assert before is not None
         after = apply_clicks(self.network, frame.image, before, clicks)
         if not before.any():  # the clicks show where the first object is
@@ -211,8 +213,9 @@ class _MaskPropagator:
         if any(frame.distractors is not None for frame in given):
             distractors = given[0].distractors
             first = np.stack([*first, np.zeros_like(first[0]) if distractors is None else distractors])
-        follower = ObjectFollower(self.network, given, self.input_side)
-        for state, maps in propagate(chain([start], states), follower, {start.info.index: first}, overlap=self.overlap):
+        follower = ObjectFollower(self.network, given, self.options.refine_size or INPUT_SIDE)
+        offline = self.options.change({"online": False})
+        for state, maps in follow(chain([start], states), follower, offline, {start.info.index: first}):
             for info in (state.info, *state.duplicates):
                 assert info.image is not None
                 yield Frame(info.index, info.time, info.name, info.image), maps

@@ -10,7 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.segment.engine.pipeline import Pipeline
-from gsanet.segment.networks.mask_network import Click, MaskNetwork
+from gsanet.segment.networks.mask_network import Click, SecondNetwork
 from gsanet.segment.object_choice import ALL, PointOrBox, parse_points
 from gsanet.segment.options import Options
 from gsanet.segment.prompts.clicks import apply_clicks
@@ -23,6 +23,7 @@ from gsanet.segment.prompts.follow import (
     with_removed,
 )
 from gsanet.segment.prompts.mask_sources import frame_index, read_masks
+from gsanet.segment.prompts.other_objects import with_earlier_objects
 from gsanet.segment.result import FrameResult
 from gsanet.segment.tracking.selection import NothingAtHintError, objects_at, select_objects
 from gsanet.utils.errors import GsanetError
@@ -126,18 +127,9 @@ def _follow(
     if clip.live:
         yield from follow_live(clip, masks, network, clicks, options)
     else:
-        yield from follow_objects(
-            clip,
-            masks,
-            network,
-            clicks=clicks,
-            threshold=options.threshold,
-            start=start,
-            link=pipeline.find,
-            overlap=options.keyframe_overlap,
-            input_side=pipeline.refiner_side,
-            clean=options.clean,
-        )
+        options = options.change({"refine_size": pipeline.refiner_side})
+        masks = with_earlier_objects(clip, masks, network)
+        yield from follow_objects(clip, masks, network, options, clicks=clicks, start=start, link=pipeline.find)
 
 
 def _points_by_frame(clip: Clip, options: Options) -> Points:
@@ -156,7 +148,7 @@ def _to_click(place: PointOrBox, on_object: bool) -> Click:
 
 
 def _segment_points(
-    network: MaskNetwork, image: ImageArray, points: Sequence[tuple[PointOrBox, bool]], found: FrameResult
+    network: SecondNetwork, image: ImageArray, points: Sequence[tuple[PointOrBox, bool]], found: FrameResult
 ) -> NDArray[np.bool_]:
     """Mask (H,W) of the object at *points*.
 
@@ -164,7 +156,7 @@ def _segment_points(
         found: all objects of the frame that were found without the points.
     """
     assert found.ids is not None
-    at_hints = [objects_at(place, found, by_part=False) for place, on_object in points if on_object]
+    at_hints = [objects_at(place, found) for place, on_object in points if on_object]
     ids = found.ids
     if at_hints and all(at_hints):
         ids = ids * np.isin(ids, [*set().union(*at_hints)])

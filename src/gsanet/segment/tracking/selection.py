@@ -6,7 +6,7 @@ the mask.
 Some choices depend on later frames of the shot: ``largest``, and a hint at a later time. The results of the shot then
 wait on disk (:mod:`gsanet.segment.tracking.result_buffer`), so that the choice holds for the whole shot. Online no
 result waits: a choice holds from the moment at which it is known, and ``largest`` is the largest object so far. IDs end
-with their shot, so a hint has no effect on other shots, and these keep no object.
+with their shot, so a hint has no effect on other shots, and these keep no object. A warning names them.
 """
 
 from collections import Counter
@@ -18,7 +18,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.segment.engine.pipeline import LinkedResult
-from gsanet.segment.networks.mask_network import MaskNetwork
+from gsanet.segment.networks.mask_network import SecondNetwork
 from gsanet.segment.object_choice import ALL, LARGEST, ObjectChoice, PointOrBox
 from gsanet.segment.result import FrameResult, list_objects, nearest_label
 from gsanet.segment.tracking.result_buffer import ResultBuffer
@@ -26,12 +26,16 @@ from gsanet.segment.tracking.tracker import Tracker
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.threads import DeferredErrors
 from gsanet.video.clip import Clip
+from gsanet.video.inputs.image_sequence import shorten_list
 
 HINT_SECONDS = 1.0
 """Time after a hint within which an object must appear there."""
 
 _POINT_RADIUS = 0.05
 """Maximum distance between a point and its object, as a fraction of the long side."""
+
+_MIN_IN_BOX = 0.25
+"""Minimum part of an object in a box that means it. With less, the box shows a thing in front of it."""
 
 _TIME_TOLERANCE = 0.0005
 """Seconds. Players show rounded times."""
@@ -45,7 +49,7 @@ def select_objects(
     results: Iterable[LinkedResult],
     choice: ObjectChoice,
     clip: Clip,
-    open_network: Callable[[], MaskNetwork],
+    open_network: Callable[[], SecondNetwork],
     *,
     size: int,
     online: bool,
@@ -82,6 +86,7 @@ def select_objects(
         if not source.failed:  # before the results that wait, because the caller may replace them
             selector.finish()
         yield from map(selector.select, buffer.pop_all())
+        selector.report_empty_shots()
     source.raise_deferred()
 
 
@@ -105,6 +110,8 @@ class _ObjectSelector:
         self._all_ids: set[int] = set()
         self._times: tuple[float, float] | None = None
         """Of the first and of the latest frame."""
+        self._empty_shots: dict[int, float] = {}
+        """Start time of each shot in which no hint has chosen an object."""
 
     @property
     def is_final(self) -> bool:
@@ -161,6 +168,8 @@ class _ObjectSelector:
     def select(self, result: FrameResult) -> FrameResult:
         """The result without other objects, and without the pixels that are nearer to them."""
         assert result.ids is not None
+        if self._choice.hints and result.objects and not self._selected_ids and not self._online:
+            self._empty_shots.setdefault(result.shot, result.time)
         selected = [tracked.id for tracked in result.objects if tracked.id in self._selected_ids]
         if self._choice.object == ALL or len(selected) == len(result.objects):
             return result
@@ -190,6 +199,14 @@ class _ObjectSelector:
             else:
                 self._clip.add_warning(message)
 
+    def report_empty_shots(self) -> None:
+        """Warns about shots whose masks are empty, because no hint is in them."""
+        if times := [f"{time:.2f}" for time in self._empty_shots.values()]:
+            self._clip.add_warning(
+                f"the shots from {shorten_list(times, 5)} s have no hint, so their masks are empty: add a hint for "
+                f"each, as in --hint 320,180@{times[0]}"
+            )
+
     def _report(self, message: str, error: type[NothingAtHintError] | None = None) -> None:
         if self._clip.live:
             self._clip.add_warning(message)
@@ -199,21 +216,19 @@ class _ObjectSelector:
             raise GsanetError(f"{self._clip.path or self._clip.name}: {message}")
 
 
-def objects_at(hint: PointOrBox, result: FrameResult, *, by_part: bool = True, near: bool = True) -> set[int]:
-    """The objects at a hint: the nearest one to a point, or those mostly inside a box.
+def objects_at(hint: PointOrBox, result: FrameResult, *, near: bool = True) -> set[int]:
+    """The objects at a hint: the nearest one to a point, or those of which a box holds a large part.
 
     Args:
-        by_part: a box without such an object means the one with the largest part in it.
         near: a point may lie beside its object, up to :data:`_POINT_RADIUS`.
     """
     assert result.ids is not None
     if not hint.width:
         return _object_near(hint, result.ids, _POINT_RADIUS if near else 0)
     box = result.ids[int(hint.y) : ceil(hint.y + hint.height), int(hint.x) : ceil(hint.x + hint.width)]
-    pixels = {tracked.id: int(np.count_nonzero(box == tracked.id)) for tracked in result.objects}
-    inside = {tracked.id for tracked in result.objects if 2 * pixels[tracked.id] > tracked.area}
-    largest = max(pixels, key=lambda id: pixels[id], default=0)
-    return inside or ({largest} if by_part and pixels.get(largest) else set())
+    shares = {tracked.id: np.count_nonzero(box == tracked.id) / tracked.area for tracked in result.objects}
+    largest = max(shares.values(), default=0)
+    return {id for id, share in shares.items() if share > 0.5 or share == largest > _MIN_IN_BOX}
 
 
 def _object_near(point: PointOrBox, ids: NDArray[np.uint16], radius: float) -> set[int]:

@@ -15,7 +15,7 @@ import numpy as np
 from gsanet.flow.warping import warp_labels
 from gsanet.segment.engine.follower import separate_objects
 from gsanet.segment.motion.frames import FlowLink
-from gsanet.segment.networks.mask_network import MARGIN, EncodedCrop, MaskNetwork, box_around
+from gsanet.segment.networks.mask_network import MARGIN, EncodedCrop, SecondNetwork, box_around
 from gsanet.segment.result import Ids, nearest_label
 from gsanet.utils.masks import THRESHOLD, distance_to, large_components
 from gsanet.utils.types import ImageArray, ProbMap
@@ -23,7 +23,7 @@ from gsanet.video.images.io import Mask
 from gsanet.video.resize import limit_size, limited_size, resize, resize_mask
 
 _LOST_SECONDS = 1.5
-"""Time for which a lost object keeps its ID."""
+"""Time for which a lost object is searched for. After it, the object keeps its ID as long as the memory shows it."""
 
 _PLACE_SECONDS = 0.25
 """Time for which it also keeps its place, if it was whole. The mask may have lost it for a few frames."""
@@ -98,7 +98,7 @@ class Tracker:
         open_network: opens the second network. It is called when objects touch, appear or are missing.
     """
 
-    def __init__(self, size: int, open_network: Callable[[], MaskNetwork]) -> None:
+    def __init__(self, size: int, open_network: Callable[[], SecondNetwork]) -> None:
         self._size, self._open_network = size, open_network
         self._next_id = 1
         self._number, self._shot = -1, _Shot()
@@ -108,7 +108,7 @@ class Tracker:
         """Frames since the network ran."""
 
     @cached_property
-    def _network(self) -> MaskNetwork:
+    def _network(self) -> SecondNetwork:
         return self._open_network()
 
     def __call__(self, mask: Mask, image: ImageArray, time: float, link: FlowLink | None, shot: int) -> Ids:
@@ -132,8 +132,11 @@ class Tracker:
         expected = np.zeros(size, np.uint16) if self._shot.ids is None else self._shot.ids
         if link is not None:
             expected = warp_labels(expected, link.backward_flow)
-        tracks = self._shot.tracks
-        self._shot.tracks = {id: track for id, track in tracks.items() if time - track.last_seen <= _LOST_SECONDS}
+        self._shot.tracks = {
+            id: track
+            for id, track in self._shot.tracks.items()
+            if time - track.last_seen <= _LOST_SECONDS or any(id in frame.ids for frame in self._shot.memory)
+        }
         ids = self._assign(_components(mask, size), expected, image, time)
         if not ids.any():
             return np.zeros(mask.shape, np.uint16)
@@ -144,7 +147,8 @@ class Tracker:
         """The ID at each pixel of the *components*, and 0 elsewhere, (h,w)."""
         tracks = self._shot.tracks
         matches = [self._match(component, expected, time) for component in components]
-        is_apart = all(len(matching) == 1 for matching in matches) and tracks.keys() == set().union(*matches)
+        recent = {id for id, track in tracks.items() if time - track.last_seen <= _LOST_SECONDS}
+        is_apart = all(len(matching) == 1 for matching in matches) and recent == set().union(*matches)
         self._waited += 1
         maps: dict[int, ProbMap] = {}
         if components and tracks and not is_apart and (self._waited >= _INTERVAL or not all(matches)):

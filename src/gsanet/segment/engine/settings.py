@@ -1,0 +1,36 @@
+"""The tuned constants of the engine. ``make quality`` judges a change of one; docs/results.md has what they gain."""
+
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True)
+class EngineSettings:
+    """Times are in seconds."""
+
+    lookahead: float = 1.0
+    """Time for which a frame waits, so that later frames help to choose its subjects."""
+    sure: float = 1.0
+    """Minimum mean logit of a subject. Below it, the first network decides alone."""
+    stay: float = 0.7
+    """Time for which a newcomer has to stay beside earlier subjects. One who leaves before is a passer-by."""
+    same_object: float = 0.3
+    """Minimum intersection over union of two masks of the same object."""
+    previews: int = 2
+    """Later key frames that fill the memory before the first frame of a shot."""
+    remembered: int = 5
+    """Frames in the memory of an object, beside the given ones. They are evenly spread over the shot."""
+    certain: float = 0.8
+    """Minimum mean probability of an object in a frame of the memory, and of a lost one that comes back."""
+    lost: float = 2e-4
+    """An object with a smaller part of the frame is lost. The network then searches the full frame."""
+    part_width: float = 0.03
+    """Minimum width of a part of an object, relative to the frame. Narrower differences are of the outline."""
+    missing: float = 0.1
+    """If a mask lacks larger parts of the subjects, the memory is erased."""
+    covered: float = 0.2
+    """A mask with less of what the first network finds shows something else."""
+    patience: float = 0.5
+    """Time for which it may do so. Then the memory is erased."""
+
+
+SETTINGS = EngineSettings()

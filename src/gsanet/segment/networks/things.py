@@ -1,0 +1,54 @@
+"""The head of the second network that sees whole things: people, animals and other objects.
+
+Each patch proposes the mask of the thing that it lies on. ``training/things`` trains it.
+"""
+
+from enum import IntEnum
+from typing import Any, NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from gsanet.utils.masks import THRESHOLD, object_mask
+from gsanet.utils.types import ProbMap
+
+MAX_THINGS = 12
+
+_MIN_SCORE = 0.3
+
+
+class Kind(IntEnum):
+    """What a thing is."""
+
+    PERSON = 0
+    ANIMAL = 1
+    OTHER = 2
+
+
+class Thing(NamedTuple):
+    """A whole thing in an image."""
+
+    probability: ProbMap
+    """Coarse map (h,w), with two cells for each side of a patch."""
+    kind: Kind
+    score: float
+    """IoU of its mask with the true one, as the network predicts it."""
+    prominence: float
+    """Logit: whether a photographer meant this thing."""
+
+
+def find_things(session: Any, features: NDArray[np.float32]) -> list[Thing]:
+    """The things in an image with these *features* (h,w,2C), the best first. They do not overlap."""
+    masks, kinds, scores, prominence = (output[0] for output in session.run(None, {"features": features[None]}))
+    things: list[Thing] = []
+    taken = np.zeros(masks.shape[1:], np.float32)
+    inside = object_mask(masks).reshape(len(masks), -1).astype(np.float32)
+    while len(things) < MAX_THINGS:  # non-maximum suppression
+        is_free = inside @ object_mask(taken).ravel().astype(np.float32) < THRESHOLD * inside.sum(1)
+        best = int((scores * is_free).argmax())
+        if not is_free[best] or scores[best] < _MIN_SCORE:
+            break
+        probability = np.minimum(masks[best], 1 - taken)
+        things.append(Thing(probability, Kind(kinds[best].argmax()), float(scores[best]), float(prominence[best])))
+        taken = np.maximum(taken, masks[best])
+    return things

@@ -1,0 +1,60 @@
+"""Objects beside the one in a user's mask: distractors, and the objects of earlier masks."""
+
+from collections.abc import Mapping
+from itertools import pairwise
+
+import numpy as np
+from numpy.typing import NDArray
+
+from gsanet.segment.engine.follower import mean_probability
+from gsanet.segment.engine.settings import SETTINGS
+from gsanet.segment.networks.mask_network import FULL_FRAME, SecondNetwork
+from gsanet.utils.masks import iou_at_least, object_mask, overlapping_components
+from gsanet.utils.types import ImageArray, ProbMap
+from gsanet.video.clip import Clip
+from gsanet.video.images.io import Mask
+from gsanet.video.resize import resize
+
+_MIN_AREA = 0.2
+"""Of a distractor, relative to the objects."""
+
+_FOUND = 0.7
+"""Minimum probability of a distractor's pixels, by the first network."""
+
+_APART = 0.1
+"""Two masks with a smaller intersection over union show different objects."""
+
+
+def find_distractors(network: SecondNetwork, image: ImageArray, found: ProbMap, objects: Mask) -> Mask:
+    """Mask (H,W) of what the first network has *found* (h,w) apart from the *objects* (H,W) that a user has shown.
+
+    What touches them may be a part that a roughly painted mask lacks.
+    """
+    mask = resize(found, (objects.shape[0], objects.shape[1])) > _FOUND
+    beside = mask & ~overlapping_components(mask, objects)
+    if np.count_nonzero(beside) <= _MIN_AREA * np.count_nonzero(objects):
+        return np.zeros_like(objects)
+    return object_mask(network(image, beside.astype(np.float32))) & ~objects
+
+
+def with_earlier_objects(
+    clip: Clip, masks: Mapping[int, NDArray[np.integer]], network: SecondNetwork
+) -> dict[int, NDArray[np.integer]]:
+    """The *masks* (H,W) by frame. One that shows a new object gets the earlier objects that are still there."""
+    completed = dict(masks)
+    for before, index in pairwise(sorted(masks)):
+        earlier, mask = completed[before], masks[index]
+        if not (earlier.any() and mask.any()) or iou_at_least(earlier > 0, mask > 0, _APART):
+            continue
+        ids = np.unique(earlier[earlier > 0])
+        # In a crop around the earlier object, the memory would lack the new one, which is background there.
+        known, crop = (network.encode(frame.image, FULL_FRAME) for frame in clip.frames_at([before, index]))
+        found = np.zeros(mask.shape, np.uint16)
+        for id in ids:
+            memory = network.remember(known, known.take((earlier == id).astype(np.float32)))
+            in_crop = network.segment(crop, np.full(crop.rgb.shape[:2], 0.5, np.float32), memory=[memory])
+            if mean_probability(in_crop) >= SETTINGS.certain:
+                found[object_mask(crop.paste(in_crop, crop.frame_size))] = id
+        if found.any() and not iou_at_least(found > 0, mask > 0, _APART):
+            completed[index] = np.where(mask > 0, mask + ids.max() * np.isin(mask, ids), found).astype(np.uint16)
+    return completed
