@@ -12,6 +12,7 @@ import cv2
 import numpy as np
 import pytest
 
+from gsanet.segment.networks.things import Kind, Thing
 from gsanet.segment.result import result_from_masks
 from gsanet.serve.clicks import ClickedMasks, answer_clicks, corrected_ids
 from gsanet.serve.job import ServedJob
@@ -20,7 +21,7 @@ from gsanet.serve.limits import RequestError
 from gsanet.serve.preview_options import Correction
 from gsanet.serve.previews import PREVIEW, decode_ids, read_mask, write_frame
 from gsanet.serve.probe import MediaInfo
-from gsanet.serve.submissions import correct_frame, submit_correction
+from gsanet.serve.submissions import correct_frame, frame_things, submit_correction
 from gsanet.serve.uploads import UploadForm
 from gsanet.serve.worker import run_worker
 from gsanet.video import VideoWriter
@@ -141,6 +142,20 @@ def test_an_earlier_click_does_not_bring_a_removed_object_back(source, correct):
     job = correct(correct(source, time=0.25, hint=[SMALL]), time=0.5, objects=[3], replace=True)
     assert shown(job) == {SQUARE}
     assert shown(correct(job, time=0.75, hint=[ADDED])) == {ADDED, SQUARE}
+
+
+def test_whole_things_are_listed_added_and_removed(queue, source, correct, monkeypatch):
+    maps = np.zeros((4, 64, 96), np.float32)
+    maps[0, 4:18, 70:90] = maps[1, 20:40, 40:60] = maps[2, 48:62, 4:24] = maps[3, 44:60, 70:90] = 1
+    things = [Thing(own, Kind.OTHER, score, 0) for own, score in zip(maps, (0.9, 0.9, 0.9, 0.4), strict=True)]
+    monkeypatch.setattr(ClickNetwork, "find_things", lambda self, image: things)
+    part, other = frame_things(queue, source, UploadForm())  # the third is an object, and the last has a low score
+    assert (part["object"], other["object"]) == (3, 0)
+    job = correct(source, time=0.25, exclude=[part["point"]], whole=True)
+    assert shown(job) == {SMALL}
+    job = correct(job, time=0.5, hint=[other["point"]], whole=True)
+    assert shown(job) == {SMALL, ADDED}
+    assert shown(correct(job, time=0.75, hint=[part["point"]], whole=True)) == {SMALL, ADDED, SQUARE}
 
 
 def test_a_correction_must_leave_an_object(source, correct):

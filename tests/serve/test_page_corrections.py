@@ -120,6 +120,30 @@ def test_another_object_stays_in_a_better_run_and_in_the_history(page, rabbit):
     assert cut_out(page) == (False, True) and page.is_disabled("#redo")
 
 
+def test_a_tap_adds_a_thing_to_the_whole_clip(page, rabbit):
+    drop(page, rabbit)
+    show(page, 1)
+    page.click("#replace")
+    point(page, STONE)
+    run(page, "#apply")
+    assert cut_out(page) == (False, True)
+    animal = "#things [aria-label=Animal][aria-pressed=false]"
+    page.hover(animal)
+    assert page.is_visible("#pointed")
+    run(page, animal)
+    assert cut_out(page) == (True, True) and page.locator("#objects [aria-pressed=true]").count() == 2
+    run(page, "#undo")
+    assert cut_out(page) == (False, True)
+    run(page, "#redo")
+    assert cut_out(page) == (True, True)
+
+    run(page, "#undo")
+    page.wait_for_selector(animal)
+    with page.expect_request("**/corrections") as request:
+        at(page, *RABBIT)  # the same in the image
+    assert '"hint"' in request.value.post_data and '"whole":true' in request.value.post_data
+
+
 def test_clicks_in_several_frames_hold_backwards(page, rabbit):
     drop(page, rabbit)
     show(page, 2)

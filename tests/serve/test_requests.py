@@ -142,7 +142,7 @@ def test_invalid_options(client, address, tiny_clip, private_file):
         {"model": path}, {"flow": str(private_file.parent)}, {"flow_weights": path}, {"background": path},
         {"background": f"{address}/docs"}, {"size": 10**9}, {"scales": [2] * 9}, {"out": str(private_file.parent)},
         {"save": ["all"]}, {"background": "green", "save": ["masks"]}, {"hint": "x"}, {"start": -1}, [1], "text", None,
-        {"masks": [path]},
+        {"masks": [path]}, {"mask_start": 1},
     ]:  # fmt: skip
         answer = client.post("/v1/jobs", files={"file": ("a.mp4", content)}, data={"options": json.dumps(options)})
         assert answer.status_code == 422 and answer.json()["detail"], options
@@ -297,6 +297,11 @@ def test_openapi_description(client, tiny_clip):
     job = client.post("/v1/jobs", files=form).json()
     assert job["options"]["quality"] == "best"
     client.delete(f"/v1/jobs/{job['id']}")
+
+
+@pytest.mark.parametrize("kind", ["people", "animals"])
+def test_object_may_be_a_kind(kind, two_networks):
+    assert validate_request({"object": kind}).options.object == kind
 
 
 def test_green_is_that_of_green_screens():

@@ -8,6 +8,7 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Any
 
+import cv2
 import numpy as np
 from numpy.typing import NDArray
 
@@ -22,9 +23,11 @@ from gsanet.serve.job import ServedJob
 from gsanet.serve.preview_options import Correction
 from gsanet.serve.previews import PreviewFrame, decode_ids, encode_mask, read_mask
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.masks import distance_to, object_mask, overlapping_components, wide_parts
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.clip import Frame
 from gsanet.video.open_clip import open_clip
+from gsanet.video.resize import resize
 
 _TIMEOUT = 60.0
 """Time limit for one answer, in seconds."""
@@ -34,6 +37,9 @@ _CLICK_SIDE = 224
 
 _MIN_SHARE = 0.3
 """Minimum share of an encoded crop that a smaller one must have to use its features. Otherwise, they are too coarse."""
+
+_MIN_SCORE, _MIN_AREA, _SAME_OBJECT = 0.7, 0.003, 0.8
+"""A listed thing has at least this score and this share of the frame, and at most this share of an object."""
 
 
 class ClickedMasks(AnsweringProcess):
@@ -67,6 +73,9 @@ def answer_clicks(pipe: Connection, device: str) -> None:
         try:
             frame, frame_network = open_frame(folder / clip, view.time)
             ids = decode_ids(read_mask(folder, view), frame.image.shape[:2])
+            if correction is None:
+                pipe.send(list_things(frame_network, frame.image, ids))
+                continue
             corrected = corrected_ids(frame_network, frame.image, ids, correction)
             if correction.replace and not corrected.any():
                 pipe.send("no object was found there: choose a point in its middle")
@@ -135,4 +144,34 @@ def corrected_ids(
         ids = np.where(np.isin(ids, correction.objects), ids, np.uint16(0))
     clicks = [Click(*point) for point in correction.hint]
     clicks += [Click(*point, on_object=False) for point in correction.exclude if clicks or ids.any()]
-    return apply_clicks(network, image, ids, clicks, replace=correction.replace)
+    if not correction.whole:
+        return apply_clicks(network, image, ids, clicks, replace=correction.replace)
+    ids, things = ids * np.uint16(not correction.replace), network.find_things(image)
+    for click in clicks:
+        maps = (resize(thing.probability, image.shape[:2]) for thing in things)
+        if (found := next((own for own in maps if object_mask(own)[click.pixel(ids.shape)]), None)) is None:
+            continue
+        mask = overlapping_components(object_mask(network(image, found)), object_mask(found))
+        if not click.on_object:  # thin remains of its border go with it
+            stays = wide_parts((ids > 0) & ~mask, 0.01) | (distance_to(mask) > 0.02 * ids.shape[1])
+            ids = np.where(stays, ids, np.uint16(0))
+        elif 2 * np.count_nonzero(ids[mask]) < mask.sum():
+            ids = np.where(mask, ids.max() + np.uint16(1), ids)
+    return ids
+
+
+def list_things(network: SecondNetwork, image: ImageArray, ids: NDArray[np.uint16]) -> list[dict[str, Any]]:
+    """The clear things of an image (H,W,3) that are no object of their own in *ids* (H,W), from left to right."""
+    crop, things = network.encode(image, FULL_FRAME), []
+    scale = np.divide(ids.shape, crop.rgb.shape[:2])[::-1]
+    ids = cv2.resize(ids, crop.rgb.shape[1::-1], interpolation=cv2.INTER_NEAREST_EXACT).astype(np.uint16)
+    for thing in (thing for thing in network.find_things(image) if thing.score >= _MIN_SCORE):
+        coarse = crop.take(thing.probability)
+        mask = overlapping_components(object_mask(network.segment(crop, coarse)), object_mask(coarse))
+        core, id = mask & object_mask(coarse), int(np.bincount(ids[mask], minlength=1).argmax())
+        if core.mean() >= _MIN_AREA and not (id and mask[ids == id].mean() > _SAME_OBJECT):
+            point = cv2.minMaxLoc(cv2.distanceTransform(core.view(np.uint8), cv2.DIST_L2, 3))[3]
+            lines = cv2.findContours(mask.view(np.uint8), cv2.RETR_LIST, cv2.CHAIN_APPROX_TC89_L1)[0]
+            (at,), *outline = (((np.reshape(xy, (-1, 2)) + 0.5) * scale).round(1).tolist() for xy in (point, *lines))
+            things.append({"kind": thing.kind.name.lower(), "point": at, "object": id, "outline": outline})
+    return sorted(things, key=lambda thing: thing["point"])

@@ -44,6 +44,8 @@ def corrected_masks(segmenter: Segmenter, clip: Clip, job: ServedJob) -> dict[in
                 hint, kept = step.hint, new[0][1].objects or range(1, OTHER)
                 if number < job.applied and old is not None:  # a click does not bring a removed object back
                     hint = tuple(point for point in hint if int(old[Click(*point).pixel(old.shape)]) in kept)
+                    if step.whole:  # a later correction may have brought a removed thing back
+                        step = replace(step, exclude=())
                 image = frames[-(begin < end)].image
                 ids = corrected_ids(network, image, ids, replace(step, hint=hint, objects=None, replace=False))
         masks[end] = with_removed(ids, before if old is None else before | (old == OTHER))

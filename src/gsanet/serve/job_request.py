@@ -17,8 +17,8 @@ from gsanet.serve.preview_options import check_color
 from gsanet.utils.config import PositiveFloat, config_dataclass, parse_config
 from gsanet.video.trim import TimeRange, parse_time
 
-OF_THE_SERVER = ("flow_weights", "refine", "masks")
-"""Options of the segmenter that only the operator of the server may set, because they name files."""
+OF_THE_SERVER = ("flow_weights", "refine", "masks", "mask_start")
+"""Options of the segmenter that only the operator of the server may set, because they concern its files."""
 
 _Side = Annotated[int, Field(ge=64, le=2048)]
 """Long side of network inputs, in pixels. Memory use grows with its square."""

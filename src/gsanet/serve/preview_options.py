@@ -63,6 +63,8 @@ class Correction:
     """IDs of the objects to keep; all if missing."""
     replace: bool = False
     """Whether `hint` shows another object, which replaces the objects and their corrections."""
+    whole: bool = False
+    """Whether each point adds or removes the whole thing at it (`POST /v1/jobs/{id}/things`)."""
 
 
 @config_dataclass
@@ -70,7 +72,7 @@ class Corrections(Correction):
     """Options of ``POST /v1/jobs/{id}/corrections``."""
 
     more: Annotated[tuple[Correction, ...], Field(max_length=100)] = ()
-    """Points in other frames, which are applied after these. Only their `time`, `hint` and `exclude` count."""
+    """Points in other frames, which are applied after these. Their `objects` and `replace` have no effect."""
     quality: Quality | None = None
     """Preset of the new job; that of the corrected job if missing."""
 

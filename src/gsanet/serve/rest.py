@@ -146,6 +146,15 @@ def create_routes(queue: JobQueue, option_help: Mapping[str, str]) -> APIRouter:
         mask = await to_thread.run_sync(submissions.correct_frame, queue, job, await _small_form(queue, request, job))
         return Response(mask, media_type="image/png")
 
+    @router.post("/jobs/{id}/things", tags=["preview"], openapi_extra=options_form(Correction, {"time": 2.4}))
+    async def get_things(id: str, request: Request) -> list[dict[str, Any]]:
+        """The whole things in the frame at `time` that are no object of their own. Other options have no effect.
+
+        Each has a `kind`, a `point` for corrections, polygons as its `outline`, and the `object` that holds it, or 0.
+        """
+        job = _found_preview(queue, id)
+        return await to_thread.run_sync(submissions.frame_things, queue, job, await _small_form(queue, request, job))
+
     @post_job("/jobs/{id}/corrections", tags=["preview"], openapi_extra=click_form(Corrections))
     async def submit_correction(id: str, request: Request, response: Response) -> JobStatus:
         """Correct the objects of a preview. These and all earlier corrections hold for the whole clip.

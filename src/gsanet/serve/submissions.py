@@ -105,6 +105,12 @@ def correct_frame(queue: JobQueue, source: ServedJob, form: UploadForm) -> bytes
     return queue.clicked_masks(source, source.views[_frame_index(source, correction)], correction)
 
 
+def frame_things(queue: JobQueue, source: ServedJob, form: UploadForm) -> Any:
+    """The things in one frame of *source* (:func:`gsanet.serve.clicks.list_things`)."""
+    frame = source.views[_frame_index(source, parse_config(Correction, _options(form)))]
+    return queue.clicked_masks.ask((source.folder, source.clip, frame, None))
+
+
 def export_crops(source: ServedJob, form: UploadForm) -> list[Box]:
     """The crop of each frame in a download. Raises the errors of :func:`submit_export`."""
     options, info = parse_config(ExportOptions, _options(form)), source.clip_info

@@ -37,6 +37,12 @@ export class Corrections {
     };
   }
 
+  /** Adds a whole thing of the frame that is shown to the clip, or removes it. */
+  setThing(point, adds) {
+    const options = { time: this.#time, [adds ? 'hint' : 'exclude']: [point], whole: true, objects: this.editor.objects.kept };
+    this.#submit(id => submitCorrection(id, options));
+  }
+
   get active() { return this.mode !== null; }
 
   /** Clicks that are not applied yet. */

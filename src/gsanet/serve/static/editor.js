@@ -10,6 +10,7 @@ import { Objects } from './objects.js';
 import { $, element, notice, progressText } from './page.js';
 import { Player } from './player.js';
 import { Preview } from './preview.js';
+import { Things } from './things.js';
 
 export const isOver = job => !['waiting', 'running'].includes(job.state);
 
@@ -25,6 +26,7 @@ export class Editor {
       this.history.keep({ part });
       this.downloads.draw();
     });
+    this.things = new Things(this);
     this.objects = new Objects(this);
     this.downloads = new Downloads(this);
     this.look = new Look(this.compositor, () => this.downloads.draw());
@@ -124,6 +126,7 @@ export class Editor {
     $('progress-text').textContent = job ? progressText(job) : shownUpload ? uploading : 'Reading the file';
     this.history.draw();
     this.corrections.draw();
+    this.things.draw();
     this.downloads.draw();
   }
 
@@ -140,6 +143,7 @@ export class Editor {
     $('canvas').hidden = false;
     this.#showOriginal(null);
     this.corrections.drawFrame();
+    this.things.draw();
     const crop = this.corrections.active ? undefined : this.downloads.cropAt(this.player.index);
     this.compositor.show({ ...frame, mask: this.corrections.mask ?? frame.mask, crop }, this.preview.pixel_aspect);
     $('editor').style.setProperty('--aspect', this.compositor.canvas.width / this.compositor.canvas.height);

@@ -3,19 +3,31 @@
 import { $, element, placeOf } from './page.js';
 import { decodeMask } from './preview.js';
 
-const SIDE = 96; // of a small image, in pixels
+export const SIDE = 96; // of a small image, in pixels
 
 export class Objects {
   constructor(editor) {
-    const { compositor, history, player } = editor, canvas = $('canvas');
+    const { compositor, history, player, things } = editor, canvas = $('canvas');
     Object.assign(this, { compositor, history, ids: [] });
     const at = event => { // the object that a click changes; 0 if the click plays or pauses
       const id = compositor.objectAt(...placeOf(event));
       return (player.playing && editor.job?.media !== 'image') || this.#isLast(id) ? 0 : id;
     };
-    canvas.onpointermove = event => this.#point(at(event));
-    canvas.onpointerleave = () => this.#point(0);
-    canvas.onclick = event => { if (at(event)) this.#toggle(at(event)); else player.play(!player.playing); };
+    canvas.onpointermove = event => {
+      const thing = things.at(...placeOf(event));
+      things.point(thing);
+      this.#point(thing ? 0 : at(event));
+    };
+    canvas.onpointerleave = () => {
+      things.point();
+      this.#point(0);
+    };
+    canvas.onclick = event => {
+      const thing = things.at(...placeOf(event));
+      if (thing) things.toggle(thing);
+      else if (at(event)) this.#toggle(at(event));
+      else player.play(!player.playing);
+    };
   }
 
   /** Shows which objects the current step removes. */
