@@ -56,7 +56,8 @@ def test_subjects_are_whole_and_bystanders_stay_out(shared, segmenter, name):
     [
         ("65_enters_empty_room/clip.mp4", {}, 30, [(410, 300)], [(120, 290)]),
         ("66_listener_dropped/clip.mp4", {}, 16, [(170, 290), (450, 290)], [(320, 60)]),
-        ("67_after_dissolve/clip.mp4", {}, 28, [(275, 190)], [(520, 60)]),
+        ("67_after_dissolve/clip.mp4", {}, 28, [(250, 236)], [(520, 60)]),
+        ("67_after_dissolve/clip.mp4", {}, 10, [(250, 200)], [(520, 60)]),
         ("68_hint_after_return/clip.mp4", {"hint": "340,260"}, 39, [(340, 260)], [(120, 290)]),
         ("69_box_takes_neighbor/mug.mp4", {"hint": "396,200,86,104"}, 8, [(435, 260)], [(340, 60)]),
         (

@@ -78,6 +78,8 @@ class ObjectFollower(Follower):
     def start_shot(self) -> None:
         self._memory: defaultdict[int, dict[int, Any]] = defaultdict(dict)
         """For each object, key frames by index."""
+        self._erased: Sequence[Any] = ()
+        """The memory that the last key frame has erased. The frames before this one still show its object."""
         self._last_maps: Sequence[ProbMap] = ()
         self._missed_since: float | None = None
         """Time of the first of the key frames in a row whose mask lacks the subjects."""
@@ -85,6 +87,7 @@ class ObjectFollower(Follower):
     def step(self, frame: FrameState, last: Maps) -> Maps:
         if frame.found is None:
             return self._segment_keyframe(frame, last)
+        self._erased = ()
         found = resize(frame.found, (last.shape[1], last.shape[2]))
         if self._given:
             expected = [_expect_given(own, found * ~object_mask(_other_maps(last, k))) for k, own in enumerate(last)]
@@ -100,8 +103,11 @@ class ObjectFollower(Follower):
             maps = self._segment_keyframe(frame, last if is_lost else less_certain(found)[None])
             if not self._has_missed(frame, maps[0]):
                 return maps
-            self.start_shot()
-        return self._segment_keyframe(frame, found[None])
+        erased = [own for index, own in self._memory[0].items() if index < frame.info.index]
+        self.start_shot()
+        maps = self._segment_keyframe(frame, found[None])
+        self._erased = erased
+        return maps
 
     def segment_between(self, frame: FrameState, expected: Maps) -> Maps:
         if not (self._given or self._memory[0] or object_mask(expected).any()):
@@ -152,7 +158,7 @@ class ObjectFollower(Follower):
             in_crop = []
             for number, (probability, is_lost) in enumerate(zip(expected, lost, strict=True)):
                 others = [own for index, own in self._memory[number].items() if index != frame.info.index]
-                memory = [*self._given.get(number, ()), *others]
+                memory = [*self._given.get(number, ()), *self._erased, *others]
                 # A lost object may be anywhere, but hardly in the place of another one.
                 mask = crop.take(np.minimum(0.5, 1 - _other_maps(expected, number)) if is_lost else probability)
                 in_crop.append(self._network.segment(crop, mask, memory=memory))
