@@ -2,6 +2,7 @@
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
 from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ProbMap
@@ -23,13 +24,13 @@ def remove_specks(probability: ProbMap, threshold: float) -> ProbMap:
     _, labels, stats, _ = cv2.connectedComponentsWithStats(mask.view(np.uint8), connectivity=8)
     areas = stats[:, cv2.CC_STAT_AREA]
     largest = areas[1:].max(initial=0)  # label 0 is the background
-    specks = (areas < MAX_SPECK * largest)[labels] & mask
+    specks = _pixels_of(areas < MAX_SPECK * largest, labels) & mask
 
     background = ~mask | specks  # a hole may have specks in it
     _, labels, stats, _ = cv2.connectedComponentsWithStats(background.view(np.uint8), connectivity=4)
     left, top, width, height, areas = stats.T
     is_inside = (left > 0) & (top > 0) & (left + width < mask.shape[1]) & (top + height < mask.shape[0])
-    holes = (is_inside & (areas < MAX_HOLE * largest))[labels] & background
+    holes = _pixels_of(is_inside & (areas < MAX_HOLE * largest), labels) & background
 
     changed = (specks & ~holes) | (holes & ~mask)
     if not changed.any():
@@ -39,3 +40,8 @@ def remove_specks(probability: ProbMap, threshold: float) -> ProbMap:
     above = np.nextafter(np.float32(threshold), np.float32(1))
     cleaned: ProbMap = np.where(changed, np.where(holes, np.maximum(mirrored, above), mirrored), probability)
     return cleaned
+
+
+def _pixels_of(is_chosen: NDArray[np.bool_], labels: NDArray[np.int32]) -> NDArray[np.bool_]:
+    """Mask (H,W) of the chosen components. Most frames have none, and looking up each pixel is slow."""
+    return is_chosen.take(labels) if is_chosen[1:].any() else np.zeros(labels.shape, np.bool_)

@@ -100,7 +100,9 @@ class ObjectFollower(Follower):
             return self._segment_keyframe(frame, less_certain(last)) if self._memory[0] else last
         if self._memory[0]:
             is_lost = frame.link is not None and not object_mask(last).any()
-            maps = self._segment_keyframe(frame, last if is_lost else less_certain(found)[None])
+            agree = iou_at_least(object_mask(last[0]), object_mask(found), SETTINGS.agree)
+            certain = np.float32(0.5) * (last + found) if agree else None
+            maps = self._segment_keyframe(frame, last if is_lost else less_certain(found)[None], certain)
             if not self._has_missed(frame, maps[0]):
                 return maps
         erased = [own for index, own in self._memory[0].items() if index < frame.info.index]
@@ -128,9 +130,9 @@ class ObjectFollower(Follower):
             self._missed_since = frame.info.time
         return self._missed_since is not None and frame.info.time - self._missed_since >= SETTINGS.patience
 
-    def _segment_keyframe(self, frame: FrameState, expected: Maps) -> Maps:
+    def _segment_keyframe(self, frame: FrameState, expected: Maps, certain: Maps | None = None) -> Maps:
         """Maps (K,h,w) of a frame, which joins the memory of each object that is certain in it."""
-        crop, in_crop = self._segment(frame, expected)
+        crop, in_crop = self._segment(frame, expected, certain)
         for number, probability in enumerate(in_crop):
             if frame.shows_motion and mean_probability(probability) >= SETTINGS.certain:
                 frames = self._memory[number]
@@ -145,7 +147,7 @@ class ObjectFollower(Follower):
         """A crop around the *expected* maps (K,h,w), and the maps of the objects in it.
 
         Args:
-            certain: maps between key frames. The network sees less detail where they are certain.
+            certain: maps that are nearly final. The network sees less detail where they are certain.
         """
         frame_size = (frame.image.shape[0], frame.image.shape[1])
         lost = [float(object_mask(probability).mean()) < SETTINGS.lost for probability in expected]
