@@ -23,6 +23,12 @@ QUALITY["fast"] = {name: value for name, value in QUALITY["fast"].items() if nam
 QUALITY["balanced"] = {}
 
 
+@pytest.fixture(autouse=True)
+def _packaged_matting(monkeypatch):
+    """A command line that is only parsed sets this variable, and never resets it."""
+    monkeypatch.setenv("GSANET_MATTING", "")
+
+
 @pytest.fixture
 def two_networks(monkeypatch):
     """Gives all presets their second network back."""

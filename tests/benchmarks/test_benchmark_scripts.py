@@ -10,6 +10,7 @@ import shutil
 import subprocess
 import sys
 from contextlib import redirect_stdout
+from fractions import Fraction
 from importlib import import_module
 from pathlib import Path
 
@@ -125,7 +126,7 @@ def test_quality(monkeypatch, tmp_path):
     for folder in (labels, tmp_path / "everyday/clips"):
         folder.mkdir(parents=True)
     write_mask(labels / "00000.png", frames[0].any(2))
-    with VideoWriter(tmp_path / "everyday/clips/square.mp4", 24) as writer:
+    with VideoWriter(tmp_path / "everyday/clips/square.mp4", Fraction(24)) as writer:
         for frame in frames:
             writer.write(frame)
     words = ["--sets", "everyday", "--stored", tmp_path / "stored.json", "--cache", tmp_path / "cache", "--store"]
@@ -172,6 +173,7 @@ def matting():
 
 def test_train_matting(matting, tmp_path):
     script, scene, inputs = matting
+    torch.manual_seed(0)
     network = script["MattingNetwork"]()
     script["train"](network, [scene], 2, 2, tmp_path / "checkpoint.pt")
     with torch.no_grad():

@@ -5,6 +5,7 @@ import pytest
 import torch
 
 from gsanet import Segmenter
+from gsanet.compat.segment_refiner import CorrectionNetwork
 from gsanet.training.adapt import adapt, sample_chunks, write_sequence
 from gsanet.utils.errors import GsanetError
 from gsanet.video.inputs.clip_spec import parse_clip
@@ -51,7 +52,10 @@ def test_model_learns_from_refined_masks(tiny_weights, tiny_clip, tmp_path, monk
     """Its weights are not averaged."""
     images = []
 
-    class Network:
+    class Network(CorrectionNetwork):
+        def __init__(self):
+            pass
+
         def __call__(self, image, probability):
             images.append(image)
             return np.ones(image.shape[:2], np.float32)

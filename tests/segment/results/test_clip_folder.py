@@ -13,10 +13,10 @@ import numpy as np
 import pytest
 from pycocotools import mask as coco
 
+from gsanet.results import clip_folder
 from gsanet.results.writer import KINDS, parse_outputs
 from gsanet.segment import (
     Segmenter,
-    clip_folder,
     plan_clips,
     segment_clip,
     segment_to_folder,
@@ -64,6 +64,7 @@ def test_all_outputs(segmenter, short_clip, all_outputs):
     kinds = ["masks", "cutout", "matte", "panel", "flow", "probability", "ids", "frames", "yolo/images/train"]
     slots = [f"slots/{kind}_{s}" for kind in ("coarse_fg", "fine_fg", "fine_not_bg") for s in ("rgb", "flow")]
     expected = [f"{subfolder}/{frame}" for subfolder in kinds + slots for frame in frames]
+    expected += [f"exr/{i:05d}.exr" for i in range(4)]
     expected += [f"yolo/labels/train/{i:05d}.txt" for i in range(4)]
     expected += [f"yolo/{name}" for name in ("data.yaml", "train.txt", "val.txt")]
     videos = ["overlay.mp4", "alpha.webm", "prores.mov", "composite.mp4", "panel_video.mp4"]
@@ -289,7 +290,7 @@ def test_leftovers_of_a_killed_run_are_removed(segmenter, short_clip, tmp_path):
 def test_names_of_outputs():
     assert parse_outputs(" masks,overlay,masks ") == ("masks", "overlay")
     with pytest.raises(
-        GsanetError, match="cannot save maskz: choose from alpha, coco, composite, cutout, cvat, flow, frames, ids"
+        GsanetError, match="cannot save maskz: choose from alpha, coco, composite, cutout, cvat, exr, flow, frames"
     ):
         parse_outputs("masks,maskz")
     with pytest.raises(GsanetError, match="cannot save nothing"):

@@ -10,18 +10,12 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.segment.engine.pipeline import Pipeline
+from gsanet.segment.networks.load import load_mask_network
 from gsanet.segment.networks.mask_network import Click, SecondNetwork
 from gsanet.segment.object_choice import ALL, PointOrBox, parse_points
 from gsanet.segment.options import Options
 from gsanet.segment.prompts.clicks import apply_clicks
-from gsanet.segment.prompts.follow import (
-    Masks,
-    follow_live,
-    follow_objects,
-    load_mask_network,
-    object_ids,
-    with_removed,
-)
+from gsanet.segment.prompts.follow import Masks, follow_live, follow_objects, object_ids, with_removed
 from gsanet.segment.prompts.mask_sources import frame_index, read_masks
 from gsanet.segment.prompts.other_objects import with_earlier_objects
 from gsanet.segment.result import FrameResult
