@@ -42,6 +42,13 @@ def test_a_prominent_newcomer_who_stays_joins(frames, prominence, joins):
     )
 
 
+def test_few_frames_wait_in_slow_motion():
+    read = []
+    frames = (FrameState(FrameInfo(t, t / 240, "", SHAPE), None, moving(0) if t else None) for t in range(240))
+    next(choose_subjects((read.append(frame) or frame for frame in frames), None, 1.0))
+    assert len(read) < 50
+
+
 def test_a_kind_takes_all_of_it_and_nothing_else():
     things = [MAN._replace(kind=Kind.ANIMAL), WOMAN._replace(prominence=-9)]
     np.testing.assert_array_equal(choose([things], [MAN.probability], kind=Kind.PERSON), [WOMAN.probability])

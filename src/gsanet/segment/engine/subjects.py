@@ -27,6 +27,9 @@ from gsanet.video.resize import resize
 WEIGHTS = np.array([4.01, -0.61, 0.42, -0.16, -0.91, -5.49, 3.82, -1.04, -3.16])
 """Logistic regression on :func:`describe`. ``python -m training.things.choice`` fits it."""
 
+_MAX_WAITING = 48
+"""Frames that wait with their images. Without a limit, slow motion would take gigabytes."""
+
 
 def describe(things: Sequence[Thing], found: ProbMap) -> NDArray[np.float64]:
     """Evidence that each of K *things* is a subject, (K,9), from what the first network has *found* (h,w)."""
@@ -133,7 +136,7 @@ def choose_subjects(
             with timer("refine"):
                 seen = shot.add(network.find_things(frame.image), frame.found, frame.info.time)
         waiting.append((frame, seen))
-        while waiting and not 0 <= frame.info.time - waiting[0][0].info.time < lookahead:
+        while waiting and (frame.info.time - waiting[0][0].info.time >= lookahead or len(waiting) > _MAX_WAITING):
             yield _pop(waiting, kind)
     while waiting:
         yield _pop(waiting, kind)
