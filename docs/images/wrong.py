@@ -16,6 +16,7 @@ from gsanet.segment.matting.overlay import overlay
 
 END = ("--start", "4.2")
 """The part of the clip in which `fast` loses an ear."""
+STANDING = ("--start", "2", "--duration", "0.2")
 HEAD, LEFT = (slice(30, 150), slice(130, 330)), (slice(60, 320), slice(0, 400))
 STONE = (slice(175, 295), slice(0, 180))
 
@@ -43,12 +44,12 @@ def main(folder: Path) -> None:
     """Segments what is missing in *folder*, and draws all images."""
     segment(folder, "fast", "--quality", "fast", *END)
     segment(folder, "best", "--quality", "best", *END)
-    segment(folder, "default", "--duration", "0.4")
-    segment(folder, "hint", "--hint", "50,250", "--duration", "1.2")
-    segment(folder, "click", "--hint", "50,250", "--exclude", "38,268", "--duration", "0.4")
+    segment(folder, "default", *STANDING)
+    segment(folder, "hint", "--hint", "50,250@2", *STANDING)
+    segment(folder, "click", "--hint", "50,250@2", "--exclude", "116,238@2", *STANDING)
     draw(folder, "wrong-preset.jpg", ("fast", "best"), 124, HEAD)
-    draw(folder, "wrong-hint.jpg", ("default", "hint"), 0, LEFT)
-    draw(folder, "wrong-click.jpg", ("hint", "click"), 0, STONE)
+    draw(folder, "wrong-hint.jpg", ("default", "hint"), 50, LEFT)
+    draw(folder, "wrong-click.jpg", ("hint", "click"), 50, STONE)
 
 
 if __name__ == "__main__":

@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.load import load_mask_network
 from gsanet.segment.networks.mask_network import FULL_FRAME, Click, EncodedCrop, SecondNetwork, box_around
-from gsanet.segment.networks.things import Thing
+from gsanet.segment.networks.things import RELIABLE, Thing
 from gsanet.segment.prompts.clicks import apply_clicks
 from gsanet.segment.result import result_from_masks
 from gsanet.serve.answers import AnsweringProcess
@@ -38,8 +38,8 @@ _CLICK_SIDE = 224
 _MIN_SHARE = 0.3
 """Minimum share of an encoded crop that a smaller one must have to use its features. Otherwise, they are too coarse."""
 
-_MIN_SCORE, _MIN_AREA, _SAME_OBJECT = 0.7, 0.003, 0.8
-"""A listed thing has at least this score and this share of the frame, and at most this share of an object."""
+_MIN_AREA, _SAME_OBJECT = 0.003, 0.8
+"""A listed thing has at least this share of the frame, and at most this share of an object."""
 
 
 class ClickedMasks(AnsweringProcess):
@@ -165,7 +165,7 @@ def list_things(network: SecondNetwork, image: ImageArray, ids: NDArray[np.uint1
     crop, things = network.encode(image, FULL_FRAME), []
     scale = np.divide(ids.shape, crop.rgb.shape[:2])[::-1]
     ids = cv2.resize(ids, crop.rgb.shape[1::-1], interpolation=cv2.INTER_NEAREST_EXACT).astype(np.uint16)
-    for thing in (thing for thing in network.find_things(image) if thing.score >= _MIN_SCORE):
+    for thing in (thing for thing in network.find_things(image) if thing.score >= RELIABLE):
         coarse = crop.take(thing.probability)
         mask = overlapping_components(object_mask(network.segment(crop, coarse)), object_mask(coarse))
         core, id = mask & object_mask(coarse), int(np.bincount(ids[mask], minlength=1).argmax())

@@ -16,6 +16,9 @@ MAX_THINGS = 12
 
 _MIN_SCORE = 0.3
 
+RELIABLE = 0.7
+"""Minimum score of a thing that a user can choose."""
+
 
 class Kind(IntEnum):
     """What a thing is."""

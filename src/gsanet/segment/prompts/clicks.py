@@ -8,7 +8,7 @@ import numpy as np
 from gsanet.data.prompts import draw_box
 from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.mask_network import FULL_FRAME, Click, SecondNetwork, box_around
-from gsanet.segment.networks.things import Kind, Thing
+from gsanet.segment.networks.things import RELIABLE, Kind, Thing
 from gsanet.segment.result import Ids, nearest_label
 from gsanet.utils.masks import THRESHOLD, iou_at_least, object_mask, overlapping_components
 from gsanet.utils.types import ImageArray, ProbMap
@@ -62,7 +62,8 @@ def _object_at(network: SecondNetwork, image: ImageArray, ids: Ids, clicks: Sequ
 
 def _thing_at(things: Sequence[Thing], clicks: Sequence[Click], size: tuple[int, ...]) -> ProbMap | None:
     """Map (H,W) of the whole people and animals at the *clicks*. None unless each one is a point on such a thing."""
-    maps = [resize(thing.probability, (size[0], size[1])) for thing in things if thing.kind != Kind.OTHER]
+    living = [thing for thing in things if thing.kind != Kind.OTHER and thing.score >= RELIABLE]
+    maps = [resize(thing.probability, (size[0], size[1])) for thing in living]
     clicked = [[own for own in maps if not click.width and own[click.pixel(size)] > THRESHOLD] for click in clicks]
     return np.max([own for at_click in clicked for own in at_click], axis=0) if clicks and all(clicked) else None
 
