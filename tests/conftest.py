@@ -24,9 +24,9 @@ QUALITY["balanced"] = {}
 
 
 @pytest.fixture(autouse=True)
-def _packaged_matting(monkeypatch):
+def _packaged_matting():
     """A command line that is only parsed sets this variable, and never resets it."""
-    monkeypatch.setenv("GSANET_MATTING", "")
+    os.environ["GSANET_MATTING"] = ""
 
 
 @pytest.fixture
