@@ -138,7 +138,10 @@ export class Files {
     if (!ids.length) return;
     try {
       this.statuses = new Map((await getJobs(ids)).map(job => [job.id, job]));
-      if (this.wasAway && editor.follows) editor.reload(); // a new server runs the job from its start
+      if (this.wasAway && editor.follows) { // a new server runs the job from its start
+        editor.reload();
+        editor.showStep(); // its clicks stay in view
+      }
       this.wasAway = false;
       if (editor.follows && this.statuses.has(editor.id)) await editor.update(this.statuses.get(editor.id));
       notice('server');
