@@ -1,7 +1,7 @@
 """Error of alpha near the outline of objects with rendered edges, of which alpha is known.
 
     pip install pymatting
-    python benchmarks/matte.py DATA/DUTS_val -o runs/edges
+    python -m benchmarks.matte DATA/DUTS_val -o runs/edges
 
 Each object moves over two backgrounds, in clips of 1280x720 pixels. gsanet segments them. Its alpha stands beside the
 mask and beside closed-form matting (Levin et al. 2008), which starts from the mask. The band has all pixels within 12
