@@ -13,7 +13,7 @@ from gsanet.segment.networks.load import load_mask_network
 from gsanet.segment.networks.mask_network import Click
 from gsanet.segment.prompts import follow
 from gsanet.segment.prompts.follow import OTHER, with_removed
-from gsanet.segment.prompts.other_objects import find_distractors
+from gsanet.segment.prompts.other_objects import find_distractors, with_earlier_objects
 from gsanet.utils.errors import GsanetError
 
 ASSETS = Path(gsanet.__file__).parent / "assets"
@@ -206,3 +206,20 @@ def test_earlier_masks_do_not_erase_an_added_part(frames):
     given[70:86, 120:136] = 1
     results = follow_objects(open_clip(frames), {0: given}, Network(), link=partial(link_frames, known=known))
     assert all(result.mask[78, 128] for result in results)
+
+
+@pytest.mark.parametrize("other_id", [0, 2, OTHER])
+def test_a_new_object_in_a_later_mask_gets_an_unused_id(frames, other_id):
+    class Finding(Network):
+        """Finds each object where its memory shows it."""
+
+        def remember(self, crop, mask):
+            return mask
+
+        def segment(self, crop, mask, clicks=(), memory=()):
+            return memory[0]
+
+    first, later = np.uint16(square_at(0)), np.zeros(SIZE, np.uint16)
+    first[70:90, 10:30], later[10:30, 120:150] = other_id, 1
+    mask = with_earlier_objects(open_clip(frames), {0: first, 4: later}, Finding())[4]
+    assert (mask[46, 56], mask[80, 20], mask[20, 130]) == (1, other_id, 3 if other_id == 2 else 2)

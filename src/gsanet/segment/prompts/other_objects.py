@@ -56,5 +56,8 @@ def with_earlier_objects(
             if mean_probability(in_crop) >= SETTINGS.certain:
                 found[object_mask(crop.paste(in_crop, crop.frame_size))] = id
         if found.any() and not iou_at_least(found > 0, mask > 0, _APART):
-            completed[index] = np.where(mask > 0, mask + ids.max() * np.isin(mask, ids), found).astype(np.uint16)
+            unused = np.setdiff1d(np.arange(1, 2**16), np.union1d(ids, mask))
+            for id, new_id in zip(np.intersect1d(ids, mask), unused, strict=False):
+                found[mask == id] = new_id
+            completed[index] = np.where((mask > 0) & ~np.isin(mask, ids), mask, found).astype(np.uint16)
     return completed
