@@ -8,7 +8,7 @@ import numpy as np
 from gsanet.data.prompts import draw_box
 from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.mask_network import FULL_FRAME, Click, SecondNetwork, box_around
-from gsanet.segment.networks.things import RELIABLE, Kind, Thing
+from gsanet.segment.networks.things import RELIABLE, Kind
 from gsanet.segment.result import Ids, nearest_label
 from gsanet.utils.masks import THRESHOLD, iou_at_least, object_mask, overlapping_components
 from gsanet.utils.types import ImageArray, ProbMap
@@ -52,7 +52,7 @@ def _object_at(network: SecondNetwork, image: ImageArray, ids: Ids, clicks: Sequ
     """Mask (H,W) of the object at *clicks*, without the other objects in *ids* (H,W)."""
     shown = [click for click in clicks if click.on_object]
     other = (ids > 0) & ~np.isin(ids, [ids[click.pixel(ids.shape)] for click in shown])
-    thing = _thing_at(network.find_things(image), shown, ids.shape)
+    thing = _thing_at(network, image, shown)
     mask = object_mask(
         segment_at_clicks(network, image, clicks, other) if thing is None else network(image, thing, clicks)
     )
@@ -60,12 +60,15 @@ def _object_at(network: SecondNetwork, image: ImageArray, ids: Ids, clicks: Sequ
     return mask & (not pixels or any(mask[pixel] for pixel in pixels))
 
 
-def _thing_at(things: Sequence[Thing], clicks: Sequence[Click], size: tuple[int, ...]) -> ProbMap | None:
+def _thing_at(network: SecondNetwork, image: ImageArray, clicks: Sequence[Click]) -> ProbMap | None:
     """Map (H,W) of the whole people and animals at the *clicks*. None unless each one is a point on such a thing."""
-    living = [thing for thing in things if thing.kind != Kind.OTHER and thing.score >= RELIABLE]
-    maps = [resize(thing.probability, (size[0], size[1])) for thing in living]
-    clicked = [[own for own in maps if not click.width and own[click.pixel(size)] > THRESHOLD] for click in clicks]
-    return np.max([own for at_click in clicked for own in at_click], axis=0) if clicks and all(clicked) else None
+    if not clicks or any(click.width for click in clicks):
+        return None
+    size = (image.shape[0], image.shape[1])
+    living = [thing for thing in network.find_things(image) if thing.kind != Kind.OTHER and thing.score >= RELIABLE]
+    maps = [resize(thing.probability, size) for thing in living]
+    clicked = [[own for own in maps if own[click.pixel(size)] > THRESHOLD] for click in clicks]
+    return np.max([own for at_click in clicked for own in at_click], axis=0) if all(clicked) else None
 
 
 def correct_mask(network: SecondNetwork, image: ImageArray, mask: Mask, clicks: Sequence[Click]) -> Mask:
