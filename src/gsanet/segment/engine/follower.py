@@ -82,7 +82,7 @@ class ObjectFollower(Follower):
         """The memory that the last key frame has erased. The frames before this one still show its object."""
         self._last_maps: Sequence[ProbMap] = ()
         self._missed_since: float | None = None
-        """Time of the first of the key frames in a row whose mask lacks the subjects."""
+        """Time of the first of the key frames in a row whose mask shows something else than what was found."""
 
     def step(self, frame: FrameState, last: Maps) -> Maps:
         if frame.found is None:

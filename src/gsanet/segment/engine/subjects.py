@@ -25,13 +25,13 @@ from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.resize import resize
 
 WEIGHTS = np.array([4.01, -0.61, 0.42, -0.16, -0.91, -5.49, 3.82, -1.04, -3.16])
-"""Logistic regression on :func:`describe`. ``python -m training.things.choice`` fits it."""
+"""Logistic regression on :func:`subject_features`. ``python -m training.things.choice`` fits it."""
 
 _MAX_WAITING = 48
 """Frames that wait with their images. Without a limit, slow motion would take gigabytes."""
 
 
-def describe(things: Sequence[Thing], found: ProbMap) -> NDArray[np.float64]:
+def subject_features(things: Sequence[Thing], found: ProbMap) -> NDArray[np.float64]:
     """Evidence that each of K *things* is a subject, (K,9), from what the first network has *found* (h,w)."""
     maps = np.stack([thing.probability for thing in things])
     found = resize(found, (maps.shape[1], maps.shape[2]))
@@ -95,7 +95,7 @@ class _ShotTracks:
         flow = total_backward_flow(self.links) if self._last else None
         before = [(object_mask(flow.warp(thing.probability)[0]), track) for thing, track in self._last if flow]
         self._last, self.links = [], []
-        for thing, logit in zip(things, describe(things, found) @ WEIGHTS if things else (), strict=True):
+        for thing, logit in zip(things, subject_features(things, found) @ WEIGHTS if things else (), strict=True):
             if thing.kind == Kind.OTHER:
                 continue
             mask = object_mask(thing.probability)
