@@ -133,7 +133,8 @@ def test_wide_color_gamuts(tmp_path, matrix, primaries, transfer):
 def test_hlg_in_the_metadata_of_a_broadcast(tmp_path):
     """For old receivers, broadcasts tag HLG as a standard transfer function. Its real name is in an SEI message."""
     signal = bars(hlg((COLORS / 255) ** 2.4 @ TO_2020.T * 203), 96, 140)
-    params = "log-level=none:crf=4:atc-sei=18:colorprim=bt2020:transfer=bt2020-10:colormatrix=bt2020nc"
+    # With B-frames, x265 takes the decoding times of a clip of two frames from uninitialized memory.
+    params = "log-level=none:bframes=0:crf=4:atc-sei=18:colorprim=bt2020:transfer=bt2020-10:colormatrix=bt2020nc"
     path = tmp_path / "broadcast.mp4"
     write_yuv(path, signal, "2020", bits=10, codec="libx265", options={"x265-params": params})
     for frame in VideoFile(path):
