@@ -109,7 +109,7 @@ class RunFolder:
 
 @dataclass
 class RunInfo:
-    """Content of ``run.json``."""
+    """Fields of ``run.json`` that ``gsanet runs`` shows."""
 
     stage: str
     steps: int
@@ -119,15 +119,13 @@ class RunInfo:
     best_step: int
     seconds: float
     time: str
-    started_from: str = ""
-    processes: str = ""
 
 
 def list_runs(root: Path) -> list[dict[str, Any]]:
     """List the runs in *root* and up to two folder levels below, newest first.
 
     Returns:
-        For each run, the fields of ``run.json`` with ``path`` and ``written``, the time of the file.
+        For each run, the fields of :class:`RunInfo` with ``path`` and ``written``, the time of the file.
 
     Raises:
         GsanetError: the folder does not exist.

@@ -52,8 +52,8 @@ FLOAT, UINT8, INT8, INT64 = 1, 2, 3, 7
 """Data types of a ``TensorProto``."""
 
 
-def _message_classes() -> dict[str, Any]:
-    """Message classes by name, from :data:`_MESSAGES`."""
+def _model_class() -> Any:
+    """Message class of a whole file, from :data:`_MESSAGES`."""
     file = descriptor_pb2.FileDescriptorProto(name="gsanet/onnx.proto", package=_PACKAGE, syntax="proto2")
     field_type = descriptor_pb2.FieldDescriptorProto
     for message_name, fields in _MESSAGES.items():
@@ -68,12 +68,10 @@ def _message_classes() -> dict[str, Any]:
                 field.type = getattr(field_type, f"TYPE_{kind.upper()}")
     pool = descriptor_pool.DescriptorPool()  # the onnx package registers its messages in the default pool
     pool.AddSerializedFile(file.SerializeToString())
-    return {
-        name: message_factory.GetMessageClass(pool.FindMessageTypeByName(f"{_PACKAGE}.{name}")) for name in _MESSAGES
-    }
+    return message_factory.GetMessageClass(pool.FindMessageTypeByName(f"{_PACKAGE}.ModelProto"))
 
 
-ModelProto: Any = _message_classes()["ModelProto"]
+ModelProto: Any = _model_class()
 """The whole file. Its methods create all other messages."""
 
 

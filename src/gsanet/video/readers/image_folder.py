@@ -115,7 +115,7 @@ class ImageFolder(Clip):
             if 0 <= index < len(self._pages):
                 name, page = self._pages[index]
                 try:
-                    image = read_rgb(page.file) if self._stored else self._read(page, index)
+                    image = read_rgb(page.file) if self._stored else self._read(page)
                 except GsanetError as error:
                     if self._stored or len(self._pages) == 1:
                         raise
@@ -124,7 +124,7 @@ class ImageFolder(Clip):
                 time = float((self._slots[index] - self._slots[0]) / self.fps)
                 yield Frame(index, time, name, self.resize_to_first(image, index))
 
-    def _read(self, page: ImageRef, index: int) -> ImageArray:
+    def _read(self, page: ImageRef) -> ImageArray:
         values, orientation, animated, profile = page.decode()
         if animated:
             kind = image_type(page.file) or ""
