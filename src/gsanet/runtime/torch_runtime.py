@@ -5,6 +5,7 @@ import threading
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from copy import deepcopy
+from functools import partial
 
 import numpy as np
 import torch
@@ -131,25 +132,22 @@ class TorchRuntime(Runtime):
         parts: dict[str, list[nn.Module]] = {"rgb": [self.model.rgb], "motion": [self.model.flow]}
         if self.config.slot_attention:
             parts["slots"] = [self.model.rgb_slots, self.model.flow_slots]
-        hooks = []
-        for name, modules in parts.items():
-            for module in modules:
-                block = ExitStack()
+        running = ExitStack()  # the parts run one after the other
 
-                def before(*_: object, name: str = name, block: ExitStack = block) -> None:
-                    block.enter_context(timer(name))
+        def start(name: str, *_: object) -> None:
+            running.enter_context(timer(name))
 
-                def after(*_: object, block: ExitStack = block) -> None:
-                    if self._device.type == "cuda":
-                        torch.cuda.synchronize(self._device)
-                    block.close()
+        def stop(*_: object) -> None:
+            if self._device.type == "cuda":
+                torch.cuda.synchronize(self._device)
+            running.close()
 
-                hooks += [module.register_forward_pre_hook(before), module.register_forward_hook(after)]
-        try:
+        with ExitStack() as hooks:
+            for name, modules in parts.items():
+                for module in modules:
+                    hooks.enter_context(module.register_forward_pre_hook(partial(start, name)))
+                    hooks.enter_context(module.register_forward_hook(stop))
             yield
-        finally:
-            for hook in hooks:
-                hook.remove()
 
     def _inputs(self, frames: Sequence[NetworkInput]) -> tuple[Tensor, Tensor]:
         """Normalized RGB and flow images, (B,3,h,w) each, in channels-last layout."""

@@ -10,8 +10,7 @@ from pathlib import Path
 from typing import Any, TypeAlias
 
 import torch
-from safetensors import safe_open
-from safetensors.torch import save
+from safetensors.torch import load_file, save
 
 from gsanet.model.mask_refiner import ADDED, MaskRefiner
 from gsanet.model.network import GSANet, SaliencyNet
@@ -89,8 +88,7 @@ def load_any(path: Path) -> AnyModel:
         model = KINDS[kind](config)
     except ValueError as error:  # an unknown backbone
         raise GsanetError(f"the header of {path}: {error_reason(error)}") from None
-    with safe_open(path, framework="pt") as file:
-        tensors = {current_name(name): file.get_tensor(name) for name in file.keys()}  # noqa: SIM118 - not a dict
+    tensors = {current_name(name): tensor for name, tensor in load_file(path).items()}
     if not all(bool(tensor.isfinite().all()) for tensor in tensors.values()):
         raise not_finite(path)
     if kind == "refiner":

@@ -12,7 +12,8 @@ from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
-from safetensors import SafetensorError, safe_open
+from safetensors import SafetensorError
+from safetensors.numpy import load_file
 
 from gsanet.model.config import GSANetConfig
 from gsanet.runtime.onnx.metadata import (
@@ -42,8 +43,7 @@ def read_arrays(path: Path) -> tuple[GSANetConfig, dict[str, NDArray[Any]]]:
     """
     config = read_config(path)
     try:
-        with safe_open(path, framework="np") as file:
-            tensors = {current_name(name): file.get_tensor(name) for name in file.keys()}  # noqa: SIM118 - not a dict
+        tensors = {current_name(name): tensor for name, tensor in load_file(path).items()}
     except (SafetensorError, TypeError) as error:
         raise GsanetError(f"{path} is not a safetensors file of float16 or float32 ({error})") from None
     if not all(np.isfinite(tensor).all() for tensor in tensors.values()):

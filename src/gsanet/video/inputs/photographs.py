@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 from PIL import Image
 
 from gsanet.utils.errors import GsanetError
-from gsanet.video.color.orientation import EXIF_TAG, of_exif
+from gsanet.video.images.display import orientation_of_image
 from gsanet.video.images.io import FILM_SUFFIXES, open_image
 from gsanet.video.inputs.name_patterns import CAMERA, FRAME
 
@@ -107,10 +107,8 @@ def _read_header(file: Path) -> tuple[tuple[int, int] | None, datetime | None]:
             size = image.height, image.width
             time: datetime | None = None
             with suppress(SyntaxError, OSError):  # damaged EXIF
-                tags = image.getexif()
-                if image.format != "TIFF":  # PIL applies the orientation of TIFF files
-                    size = of_exif(tags.get(EXIF_TAG)).size(*size)
-                time = _capture_time(tags.get_ifd(_EXIF_IFD))
+                size = orientation_of_image(image).size(*size)
+                time = _capture_time(image.getexif().get_ifd(_EXIF_IFD))
             return size, time
     except GsanetError:
         return None, None

@@ -2,6 +2,7 @@
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from fractions import Fraction
 from functools import cached_property
 from itertools import chain, pairwise
@@ -268,7 +269,7 @@ class VideoFile(Clip):
         seekable = True
         with VideoDecoder(self._file) as decoder:
             is_frame = FrameCounter(decoder.stream, self._period)
-            try:
+            with suppress(av.FFmpegError):  # truncated: the packets so far are used
                 for packet in demux(decoder.container, decoder.stream):
                     stamp = packet.dts if packet.pts is None or self._in_stored_order else packet.pts
                     if is_frame(packet):
@@ -280,8 +281,6 @@ class VideoFile(Clip):
                     if packet.dts is not None:
                         seekable = seekable and (last is None or packet.dts > last)
                         last = packet.dts
-            except av.FFmpegError:
-                pass  # truncated: the packets so far are used
         # A recording may begin with frames that need a missing key frame.
         if seekable and self._first is not None and not self._in_stored_order:
             frames = [stamp for stamp in frames if stamp >= self._first]
