@@ -84,10 +84,8 @@ def evaluate(
     files, warnings = pair_sequences(truth, find_predictions(pred, objects=rules.objects), rules, sequences)
     if stability and rules.objects:
         raise GsanetError(f"stability is measured on whole masks: choose another protocol than {rules.name}")
-    if stability:
-        without_rgb = [f.name for f in files if not f.rgb]
-        if without_rgb:
-            raise GsanetError(f"stability needs the images, and {without_rgb[0]} has none: pass --rgb FOLDER")
+    if stability and (without_rgb := [f.name for f in files if not f.rgb]):
+        raise GsanetError(f"stability needs the images, and {without_rgb[0]} has none: pass --rgb FOLDER")
 
     start = time.perf_counter()
     by_name: dict[str, list[SequenceResult]] = {}

@@ -2,7 +2,7 @@
 
 import re
 from bisect import bisect_left
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from fractions import Fraction
 from functools import cached_property
@@ -145,16 +145,16 @@ class TrimmedClip(Clip):
             yield from self._iterate_live()
         elif self._indices.start == 0 and (self._indices.step == 1 or not self._clip.separate_frames):
             # Iterating the clip itself also reports its warnings.
-            yield from self._renumbered(self._clip)
+            yield from self._renumbered(self._clip, self._indices)
         else:
-            yield from self._renumbered(self._clip.frames_at(self._indices))
+            yield from self._renumbered(self._clip.frames_at(self._indices), self._indices)
 
     def frames_at(self, indices: Iterable[int]) -> Iterator[Frame]:
         """Like :meth:`Clip.frames_at`, with indices within the range."""
         if self._indices is None:
             return iter(())
         selected = [self._indices[i] for i in set(indices) if 0 <= i < len(self._indices)]
-        return self._renumbered(self._clip.frames_at(selected))
+        return self._renumbered(self._clip.frames_at(selected), self._indices)
 
     def index_in_part(self, index: int) -> int | None:
         """Like :meth:`Clip.index_in_part`."""
@@ -163,13 +163,12 @@ class TrimmedClip(Clip):
             return inner
         return self._indices.index(inner) if inner in self._indices else None
 
-    def _renumbered(self, frames: Iterable[Frame]) -> Iterator[Frame]:
-        indices: Sequence[int] = self._indices or range(0)
-        last = indices[-1] if indices else -1
+    @staticmethod
+    def _renumbered(frames: Iterable[Frame], indices: range) -> Iterator[Frame]:
         for frame in frames:
             if frame.index in indices:
                 yield Frame(indices.index(frame.index), frame.time, frame.name, frame.image)
-            if frame.index >= last:
+            if frame.index >= indices[-1]:
                 return
 
     def _iterate_live(self) -> Iterator[Frame]:

@@ -71,12 +71,11 @@ def import_published(path: Path) -> tuple[GSANet | SaliencyNet, ImportReport]:
     used: set[str] = set()
     for name, expected in model.state_dict().items():
         sources = published_names(name)
-        missing = [s for s in sources if s not in state]
         used.update(s for s in sources if s in state)
         if is_batch_counter(name):
             continue
-        if missing:
-            problems += [f"missing {s}" for s in missing]
+        if missing := [f"missing {s}" for s in sources if s not in state]:
+            problems += missing
             continue
         tensor = torch.cat([state[s] for s in sources])
         # Some linear layers of the published code are 1×1 convolutions.
@@ -117,7 +116,6 @@ def _config(state: Mapping[str, Tensor], video: bool, path: Path) -> GSANetConfi
         slots, maps = state.get("rgb_SG.slot_enc.weight"), state.get("rgb_fusion.weight")
         sizes["pooling"] = "sum"
         sizes["slots"] = GSANetConfig.slots if slots is None else int(slots.shape[0])
-        sizes["clusters"] = GSANetConfig.clusters
         if maps is not None and maps.dim() == 4:
             sizes["clusters"] = int(maps.shape[1]) - channels - sizes["slots"]
     try:

@@ -84,8 +84,6 @@ def _hash_blocks(file: Path, size: int, digest: Any) -> None:
             digest.update(data.read(_BLOCK))
 
 
-def _spread(count: int, max_count: int) -> list[int]:
-    """At most *max_count* evenly spaced indices from 0 to *count* - 1, including both ends."""
-    if count <= max_count:
-        return list(range(count))
-    return [i * (count - 1) // (max_count - 1) for i in range(max_count)]
+def _spread(length: int, count: int) -> list[int]:
+    """*count* evenly spaced indices from 0 to *length* - 1, including both ends. They repeat if there are fewer."""
+    return [i * (length - 1) // (count - 1) for i in range(count)]
