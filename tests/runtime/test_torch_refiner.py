@@ -42,7 +42,7 @@ def on_gpu(monkeypatch):
 def test_masks_are_those_of_onnx_runtime(on_gpu, monkeypatch, in_float32):
     """With a coarse mask, then with clicks, then from the memory alone."""
     if in_float32:
-        monkeypatch.setattr(refinement, "multiply_in_int8", lambda content, signed: content)
+        monkeypatch.setattr(refinement, "multiply_in_int8", lambda content: content)
     clip, truth = open_clip(ASSETS / "bunny.mp4", start=1.2, end=1.4), open_clip(ASSETS / "bunny-masks.mp4", end=0.2)
     first, *_, last = (frame.image for frame in clip)
     mask = next(iter(truth)).image[..., 0] / np.float32(255)

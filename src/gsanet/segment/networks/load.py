@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from gsanet.compat.segment_refiner import CorrectionNetwork
-from gsanet.runtime.load import has_int8_dot_product, has_torch, resolve_device
+from gsanet.runtime.load import has_torch, resolve_device
 from gsanet.runtime.onnx.int8_encoder import multiply_in_int8
 from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS
 from gsanet.runtime.onnx.providers import CPU, has_provider
@@ -79,7 +79,7 @@ def _open_network(name_or_file: str, device: str) -> MaskNetwork | ImageRefiner:
                 log.warning("%s: running the second network on the CPU", error)
         encoder, content = find_encoder(file), None
         if session.get_providers() == [CPU] and encoder == find_encoder(find_refiner(REFINER)):
-            content = multiply_in_int8(encoder.read_bytes(), signed=has_int8_dot_product())
+            content = multiply_in_int8(encoder.read_bytes())
         opened = open_session(encoder, content)
         can_merge = len(opened.get_inputs()) == len(ENCODER_INPUTS)
         return MaskNetwork(session, opened, can_merge=can_merge, file=file)
