@@ -1,6 +1,6 @@
 """Error of alpha near the outline of objects with rendered edges, of which alpha is known.
 
-    pip install pymatting
+    pip install pymatting  # optional
     python -m benchmarks.matte DATA/DUTS_val -o runs/edges
 
 Each object moves over two backgrounds, in clips of 1280x720 pixels. gsanet segments them. Its alpha stands beside the
@@ -10,6 +10,7 @@ pixels of the true outline, and all that are partly transparent. Clips are left 
 
 import argparse
 from collections.abc import Callable, Iterable, Iterator
+from importlib.util import find_spec
 from pathlib import Path
 
 import numpy as np
@@ -30,7 +31,7 @@ BAND = 12
 FRAMES = 6
 """Length of a clip. Its last two frames are measured."""
 
-EDGES = ("hair", "hard", "blur", "fur", "hard", "blur")
+EDGES = ("hair", "hard", "blur", "fur", "thin", "thin")
 """Edges of the objects, in turn."""
 
 FOUND = 0.8
@@ -88,11 +89,13 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("data", type=Path, help="folder with images and masks that no training used")
     parser.add_argument("--out", "-o", type=Path, required=True, help="folder for the clips")
-    parser.add_argument("--objects", type=int, default=12)
+    parser.add_argument("--objects", type=int, default=18)
     parser.add_argument("--first", type=int, default=100, help="number of the first object")
     arguments = parser.parse_args()
     arguments.out.mkdir(parents=True, exist_ok=True)
     segmenter = Segmenter.from_pretrained()
+    if not find_spec("pymatting"):
+        del METHODS["closed form"]
     rows: dict[str, list[list[tuple[float, float]]]] = {edge: [] for edge in EDGES}
     numbers = range(arguments.first, arguments.first + arguments.objects)
     for edge, clip, truths in write_clips(arguments.data, arguments.out, numbers):
@@ -101,6 +104,8 @@ def main() -> None:
         if overlap < FOUND:
             print(clip.stem, f"left out, overlap {overlap:.2f}", flush=True)
             continue
+        for result in results[:-2]:
+            METHODS["gsanet"](result)  # alpha starts from that of the frame before
         scores = measure(results[-2:], truths[-2:])
         rows[edge].append(list(scores.values()))
         print(clip.stem, edge, *(f"{name} {error:.3f}" for name, (error, _) in scores.items()), sep="  ", flush=True)

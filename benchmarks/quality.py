@@ -21,6 +21,7 @@ import hashlib
 import json
 import os
 import pickle
+from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import closing
 from functools import cache, partial
@@ -40,6 +41,7 @@ from gsanet.data.mask_rules import read_mask_annotation
 from gsanet.evaluation import boundary_accuracy, region_similarity
 from gsanet.evaluation.compare import bootstrap
 from gsanet.segment.engine.settings import SETTINGS
+from gsanet.segment.networks.predicted_iou import UNSURE
 from gsanet.utils.files import atomic_write
 from gsanet.video.images.io import read_rgb
 from gsanet.weights.packaged import find_weights
@@ -57,7 +59,7 @@ SCENES, CLIPS_PER_SCENE = ("touching", "front", "behind", "leaving", "entering")
 
 DISSOLVED = ("hike", "car-turn", "train", "scooter-gray", "rhino")
 
-RIGHT = 90
+RIGHT, BAD = 90, 80
 IGNORED = 128
 """Value of pixels in a label that do not count."""
 
@@ -68,6 +70,10 @@ class Score(NamedTuple):
     mean: float
     lowest: float
     """Of a frame."""
+
+
+NAMED: Counter[tuple[bool, bool]] = Counter()
+"""Labelled frames by whether their J is below :data:`BAD`, and whether gsanet is unsure of them."""
 
 
 Clips = Iterator[tuple[str, Callable[[Segmenter], Score]]]
@@ -89,6 +95,7 @@ def score_labelled(clip: Path, labels: Path, segmenter: Segmenter) -> Score:
                 label = cv2.imread(str(file), cv2.IMREAD_GRAYSCALE)
                 mask = cv2.resize(result.mask.view(np.uint8), label.shape[::-1], interpolation=cv2.INTER_NEAREST) > 0
                 scores.append(100 * region_similarity(mask & (label != IGNORED), label == 255))
+                NAMED[scores[-1] < BAD, result.predicted_iou is not None and result.predicted_iou < UNSURE] += 1
             if not files:
                 break
     return Score(float(np.mean(scores)), min(scores))
@@ -224,6 +231,8 @@ def main() -> None:
         if arguments.store:
             stored[name] = before | {clip: [round(value, 2) for value in score] for clip, score in scores.items()}
             arguments.stored.write_text(json.dumps(stored).replace("], ", "],\n  ").replace("}, ", "},\n ") + "\n")
+    for is_bad, frames in ((True, f"with a J below {BAD}"), (False, "others")) if NAMED else ():
+        print(f"Unsure: {NAMED[is_bad, True]} of {NAMED[is_bad, True] + NAMED[is_bad, False]} labelled frames {frames}")
 
 
 if __name__ == "__main__":

@@ -94,7 +94,7 @@ def test_virtual_camera(run, tiny_clip, tiny_model, monkeypatch):
             sent.append("closed")
 
     monkeypatch.setitem(sys.modules, "pyvirtualcam", SimpleNamespace(Camera=Camera))
-    segmenter = gsanet.Segmenter(tiny_model, quality="fast")
+    segmenter = gsanet.Segmenter(tiny_model, quality="plain")  # its live sessions wait, and give the same masks again
     monkeypatch.setattr(gsanet.Segmenter, "from_pretrained", lambda quality: segmenter)
     assert run("camera.py", tiny_clip, "--virtual", "10,20,200") == "virtual camera: virtual\n"
     assert sent.pop() == "closed" and len(sent) == 12

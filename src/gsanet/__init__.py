@@ -16,17 +16,19 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 from gsanet.compat.names import OldModules, old_names
-from gsanet.utils.version import __version__
+from gsanet.utils.version import __version__ as __version__
 
 if TYPE_CHECKING:
-    from gsanet.results.clip_file import remove, segment_to_file
-    from gsanet.results.clip_folder import segment_to_folder
-    from gsanet.segment.options import Options
-    from gsanet.segment.result import FrameResult
-    from gsanet.segment.segmenter import LiveSegmenter, Segmenter
-    from gsanet.utils.errors import GsanetError
-    from gsanet.video.open_clip import open_clip
-    from gsanet.video.sample_clip import sample_clip
+    from gsanet.results.clip_file import remove as remove
+    from gsanet.results.clip_file import segment_to_file as segment_to_file
+    from gsanet.results.clip_folder import segment_to_folder as segment_to_folder
+    from gsanet.segment.options import Options as Options
+    from gsanet.segment.result import FrameResult as FrameResult
+    from gsanet.segment.segmenter import LiveSegmenter as LiveSegmenter
+    from gsanet.segment.segmenter import Segmenter as Segmenter
+    from gsanet.utils.errors import GsanetError as GsanetError
+    from gsanet.video.open_clip import open_clip as open_clip
+    from gsanet.video.sample_clip import sample_clip as sample_clip
 
 _HOMES = {
     "FrameResult": "segment.result",
@@ -47,19 +49,7 @@ os.environ.setdefault("ORT_DISABLE_TELEMETRY", "1")
 
 sys.meta_path.insert(0, OldModules)
 
-__all__ = [
-    "FrameResult",
-    "GsanetError",
-    "LiveSegmenter",
-    "Options",
-    "Segmenter",
-    "__version__",
-    "open_clip",
-    "remove",
-    "sample_clip",
-    "segment_to_file",
-    "segment_to_folder",
-]
+__all__ = ["__version__", *_HOMES]
 
 
 def __getattr__(name: str) -> Any:

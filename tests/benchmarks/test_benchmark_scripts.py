@@ -14,16 +14,20 @@ from fractions import Fraction
 from importlib import import_module
 from pathlib import Path
 
+import cv2
 import numpy as np
 import pytest
 import torch
 
 from gsanet import open_clip
+from gsanet.flow.warping import warp
 from gsanet.model import GSANet
 from gsanet.results.writer import KINDS
 from gsanet.runtime.onnx.session import new_session
 from gsanet.segment import FrameResult
+from gsanet.segment.matting.network import INPUTS
 from gsanet.training.config import load_config
+from gsanet.utils.text_files import parse_toml
 from gsanet.video import VideoWriter
 from gsanet.video.images.io import write_mask, write_rgb
 from gsanet.weights.checkpoint import load_saliency
@@ -161,35 +165,67 @@ def test_matte(monkeypatch, tmp_path):
         assert 0 < scores["gsanet"][0] < scores["mask"][0] < 0.5
 
 
+def test_edges(tmp_path):
+    alpha = cv2.GaussianBlur(cv2.circle(np.zeros((90, 120, 3), np.uint8), (60, 45), 30, (255,) * 3, -1), (0, 0), 2)
+    for folder, image in (("alpha", alpha), ("images", 40 + alpha // 2)):
+        (tmp_path / folder).mkdir()
+        write_rgb(tmp_path / folder / "disc.png", image)
+    (disc, _) = table(run("edges.py", "--photos", tmp_path))
+    assert disc[0] == "disc" and 0 < float(disc[1]) < 0.05
+    image, masks = 40 + alpha // 2, (alpha[..., 0] / np.float32(255), np.roll(alpha[..., 0], 9, 0) / np.float32(255))
+    results = [FrameResult(index, 0, "", image, masks[index == 2], image, {}) for index in range(3)]
+    flicker = runpy.run_path(str(SCRIPTS / "edges.py"))["flicker"](results)
+    assert flicker[1] == 0 < flicker[2]
+
+
+def test_speed(tiny_clip):
+    (row,) = table(run("speed.py", tiny_clip, "--heights", 96, "--formats", "webm", "--qualities", "plain"))
+    assert row[:2] == [f"{tiny_clip.stem}-96, plain, webm", "gsanet"] and row[-2:] == ["1.00", "1.00"]
+
+
+@pytest.mark.slow
+def test_live(tiny_clip):
+    assert [row[0] for row in table(run("live.py", tiny_clip))] == ["True", "False"]
+
+
 @pytest.fixture
 def matting():
     """Script, scene, and the inputs of the network."""
     scene = np.full((160, 160, 8), (200, 120, 40, 0, 40, 60, 90, 0), np.uint8)
     scene[40:120, 50:110, [3, 7]] = 255
-    image, probability = scene[None, :128, :128, 4:7].copy(), scene[None, None, :128:4, :128:4, 7] / np.float32(255)
+    image, probability = scene[None, :128, :128, 4:7].copy(), scene[None, None, :128, :128, 7] / np.float32(255)
     image[0, scene[:128, :128, 3] > 0] = scene[0, 0, :3]
-    return vars(import_module("training.matting.train")), scene, (image, probability)
+    inputs = image, probability, probability, np.ones((1, 1, 32, 32), np.float32)
+    return vars(import_module("training.matting.train")), scene, inputs
 
 
 def test_train_matting(matting, tmp_path):
     script, scene, inputs = matting
     torch.manual_seed(0)
-    network = script["MattingNetwork"]()
-    script["train"](network, [scene], 2, 2, tmp_path / "checkpoint.pt")
+    network, values = script["MattingNetwork"](), parse_toml(script["RECIPE"].read_text(), "the recipe")
+    script["train"](network, [scene], script["Recipe"](**values | {"steps": 2, "pairs": 2}), tmp_path / "checkpoint.pt")
     with torch.no_grad():
-        coefficients, corrections = network.eval()(*map(torch.from_numpy, inputs))
-    alpha = (coefficients[..., :3] * torch.from_numpy(inputs[0][:, ::4, ::4]) / 255).sum(3) + coefficients[..., 3]
-    alpha += corrections[:, ::4, ::4]
-    assert alpha[0, 20, 20] > 0.8 and alpha[0, 4, 4] < 0.2
+        ((alpha,),), _ = network.eval()(*map(torch.from_numpy, inputs))
+    assert alpha[80, 80] > 0.8 and alpha[16, 16] < 0.2
+
+
+def test_the_true_motion_of_a_pair_aligns_its_alpha(matting):
+    rng, samples = np.random.default_rng(0), import_module("training.matting.samples")
+    pairs = [samples.draw_pair(rng, [matting[1]]) for _ in range(10)]
+    assert any(pair.motion.any() for pair in pairs)
+    for pair in pairs:
+        warped = warp(pair.alphas[0], pair.motion + 0 * pair.flow)
+        np.testing.assert_array_equal(warped[8:-8, 8:-8], pair.alphas[1][8:-8, 8:-8])
 
 
 @pytest.mark.slow
+@pytest.mark.filterwarnings("ignore:# The axis name")
 def test_export_matting(matting, tmp_path):
     script, _, inputs = matting
     network = script["MattingNetwork"]()
     script["export"](network, tmp_path / "matting.onnx")
     session = new_session(str(tmp_path / "matting.onnx"), "matting")
-    outputs = session.run(None, dict(zip(("image", "probability"), inputs, strict=True)))
+    outputs = session.run(None, dict(zip(INPUTS, inputs, strict=True)))
     with torch.no_grad():
         expected = network(*map(torch.from_numpy, inputs))
     assert all(np.abs(a - b.numpy()).max() < 1e-3 for a, b in zip(outputs, expected, strict=True))

@@ -16,7 +16,9 @@ from gsanet.data.layout import FrameFiles
 from gsanet.data.mask_rules import read_mask_annotation
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import read_rgb
+from gsanet.video.resize import resize
 from gsanet.video.writers.video_writer import VideoWriter
+from training.matting.thin_parts import add_thin_parts
 
 SIZE = (720, 1280)
 """Height and width of the clips."""
@@ -93,7 +95,8 @@ def render_edge(rng: np.random.Generator, image: ImageArray, mask: NDArray[np.bo
     Args:
         image: (h,w,3)
         mask: (h,w)
-        edge: ``hard``, ``blur`` (motion, or out of focus), ``hair`` (separate strands) or ``fur`` (dense, short ones).
+        edge: ``hard``, ``blur`` (motion, or out of focus), ``hair`` (separate strands), ``fur`` (dense, short ones),
+            ``down`` and ``wisps`` (many or a few long ones, finer than a pixel) or ``thin`` (rods, strings and wheels).
         unit: typical length of strands and of motion, in pixels.
     """
     signed = _signed_distance(cv2.GaussianBlur(mask.astype(np.float32), (0, 0), 1.5) > 0.5)
@@ -103,6 +106,10 @@ def render_edge(rng: np.random.Generator, image: ImageArray, mask: NDArray[np.bo
     alpha = np.clip(0.5 + distance / rng.uniform(0.8, 2), 0, 1)
     if edge in ("hair", "fur"):
         color, alpha = _draw_coat(rng, signed, color, alpha, unit, dense=edge == "fur")
+    if edge in ("down", "wisps"):
+        color, alpha = _draw_fine_hair(rng, signed, color, unit, dense=edge == "down")
+    if edge == "thin":
+        color, alpha = add_thin_parts(rng, color, alpha, unit)
     if edge == "blur":
         size = rng.uniform(2, 2.2 * unit)
         moves = rng.random() < 0.6
@@ -116,7 +123,7 @@ def _draw_coat(
     """Covers an object with strands: short, dense ones, and some that are longer. Returns its color and alpha."""
     height, width = signed.shape
     coverage, shade = np.zeros((2 * height, 2 * width), np.uint8), np.full((2 * height, 2 * width), 128, np.uint8)
-    length, contrast = unit * np.exp(rng.uniform(-1.1, 0.6 if dense else 1.2)), rng.uniform(4, 30)
+    length, contrast = unit * np.exp(rng.uniform(-1.1, 0.9 if dense else 1.7)), rng.uniform(4, 30)
     direction = _directions(rng, signed, max(6.0, length))
     # The length changes along the outline. Parts of it have no strands.
     longer = length * np.clip(1 + 0.6 * _smooth_noise(rng, signed.shape, 8 * unit), 0.05, 2)
@@ -140,6 +147,26 @@ def _draw_coat(
     if rng.random() < 0.7:
         alpha = np.asarray(cv2.GaussianBlur(alpha, (0, 0), rng.uniform(0.4, 2 if dense else 1.2)))
     return color, alpha
+
+
+def _draw_fine_hair(
+    rng: np.random.Generator, signed: ProbMap, color: ImageArray, unit: float, *, dense: bool
+) -> tuple[ImageArray, ProbMap]:
+    """Covers an object with layers of translucent strands, so that its alpha falls slowly. Returns color and alpha."""
+    size, length = signed.shape, unit * np.exp(rng.uniform(0, 1.6) if dense else rng.uniform(1.2, 2.2))
+    direction = _directions(rng, signed, length) + rng.normal(0, 0.3 if dense else 0.8)
+    lengths = length * np.clip(1 + 0.4 * _smooth_noise(rng, size, rng.uniform(1, 8) * unit), 0.1, 2)
+    clear = np.clip(0.5 - signed / rng.uniform(1.5, 0.4 * length), 0, 1)
+    shade, contrast = np.full((2 * size[0], 2 * size[1]), 128, np.uint8), rng.uniform(3, 20)
+    density = rng.uniform(0.6, 3) if dense else np.exp(rng.uniform(-3, -0.7))
+    for share in (1.1, 0.9, 0.7, 0.55, 0.4):
+        coverage = np.zeros_like(shade)
+        _draw_strands(rng, signed, direction, share * lengths, density / share, 1, contrast, coverage, shade)
+        clear = clear * (1 - rng.uniform(0.2, 0.5 if dense else 0.8) / 255 * resize(coverage, size))
+    inside = np.clip(signed / float(length) + 0.3, 0, 1)  # hair has no pattern of its own
+    color = cv2.blendLinear(color, cv2.GaussianBlur(color, (0, 0), rng.uniform(3, 12)), inside, 1 - inside)
+    color = np.clip(color * (resize(shade, size)[..., None] / 128), 0, 255).astype(np.uint8)
+    return color, cv2.GaussianBlur(1 - clear.astype(np.float32), (0, 0), rng.uniform(0.4, 1.2))
 
 
 def _directions(rng: np.random.Generator, signed: ProbMap, grain: float) -> ProbMap:

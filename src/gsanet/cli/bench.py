@@ -42,7 +42,7 @@ def segmenting(
 ) -> None:
     """Measure the speed on this machine, as a whole and by stage.
 
-    Segments a clip like `gsanet segment`, from a cold start. Then each stage is timed on its own.
+    Segments a clip like `gsanet segment`, from a cold start. Then the stages run one after the other.
 
     Args:
         clip: A video or a folder of frames.
@@ -53,7 +53,7 @@ def segmenting(
         return
     from statistics import median
 
-    from gsanet.results.profile import PARTS, STAGES, describe_machine, profile_process, profile_stages
+    from gsanet.results.profile import STAGES, describe_machine, profile_process, profile_stages
     from gsanet.results.writer import parse_outputs
     from gsanet.segment import Segmenter
     from gsanet.video.sample_clip import sample_clip
@@ -78,13 +78,12 @@ def segmenting(
             f"{i:3}  {run['import']:6.2f} s  {run['load']:9.2f} s  {run['first_frame']:9.2f} s  "
             f"{run['frames_per_second']:18.1f}  {run['peak_mb']:8.0f} MB"
         )
-    total = sum(value for name, value in stages.items() if name not in PARTS)
-    typer.echo("\nstage, on its own  ms per frame, mean")
+    total = sum(stages.values())
+    typer.echo("\nstage     CPU ms per frame")
     for name, value in stages.items():
-        if value or name not in PARTS:
-            typer.echo(f"{name:9} {value:8.2f} {value / total:5.0%}   {STAGES[name]}")
+        typer.echo(f"{name:9} {value:8.2f} {value / total:5.0%}   {STAGES[name]}")
     frame_time = median([1000 / run["frames_per_second"] for run in runs])
-    typer.echo(f"{'sum':9} {total:8.2f}  100%   if run one after the other; in parallel a frame takes {frame_time:.2f}")
+    typer.echo(f"{'sum':9} {total:8.2f}  100%   with all cores, a frame takes {frame_time:.2f} ms")
 
 
 @command("gsanet bench loader --config lite --data DATA --seconds 5", within=bench)

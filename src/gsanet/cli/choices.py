@@ -16,7 +16,7 @@ Meanings = dict[str, str]
 
 QUALITIES: Meanings = {
     "fast": "like balanced with smaller images: twice as fast",
-    "balanced": "two networks run on every eighth frame, and on more where something moves fast",
+    "balanced": "two networks run on every eighth frame; on fewer in quiet scenes, on more in fast ones",
     "best": "more of these frames, at a higher resolution: takes three times as long",
     "plain": "one forward pass per frame at the model's size, and nothing else: to compare models as papers do",
 }

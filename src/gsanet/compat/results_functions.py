@@ -72,3 +72,8 @@ def _plan_and_keep(
     existing: Existing = "error",
 ) -> list[ClipJob]:
     return skip_finished(jobs.plan_clips(sources, out, existing), segmenter, save)
+
+
+def cutout(result: FrameResult) -> ImageArray:
+    """:attr:`gsanet.segment.result.FrameResult.cutout`."""
+    return result.cutout

@@ -3,7 +3,6 @@
 from collections.abc import Sequence
 
 import cv2
-import numpy as np
 
 from gsanet.flow.base import FlowMethod, Pair, require_pair
 from gsanet.flow.color_wheel import Flow
@@ -46,7 +45,5 @@ def resize_flow(flow: Flow, size: tuple[int, int]) -> Flow:
     height, width = size
     if flow.shape[:2] == size:
         return flow
-    ratio = np.array([width / flow.shape[1], height / flow.shape[0]], np.float32)
-    resized: Flow = cv2.resize(flow, (width, height), interpolation=cv2.INTER_LINEAR)
-    resized *= ratio
-    return resized
+    ratio = (width / flow.shape[1], height / flow.shape[0], 0, 0)
+    return cv2.resize(cv2.multiply(flow, ratio), (width, height), interpolation=cv2.INTER_LINEAR)

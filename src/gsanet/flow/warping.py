@@ -1,6 +1,7 @@
 """Warps images and maps along optical flow, and measures how reliable the flow is."""
 
 from collections.abc import Iterable, Iterator
+from functools import lru_cache
 from typing import NamedTuple, TypeVar
 
 import cv2
@@ -20,7 +21,7 @@ _COLOR_DIFFERENCE = 15.0
 _INVERSION_STEPS = 2
 """More steps change no score, fewer cost half a point."""
 
-_MIN_WEIGHT = 1e-3
+_MIN_WEIGHT = 1e-2
 """Minimum weight of each warped map. If both have zero confidence, the result is their mean."""
 
 
@@ -38,12 +39,12 @@ def invert_flow(flow: Flow) -> Flow:
 
 def warp(values: Array, flow: Flow) -> Array:
     """Warps *values* (h,w) or (h,w,K) of another frame to this frame. *flow* (h,w,2) leads from here to there."""
-    return cv2.remap(values, *_targets(flow), cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+    return cv2.remap(values, flow + _grid(flow.shape), None, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
 
 
 def warp_labels(labels: NDArray[np.uint16], flow: Flow) -> NDArray[np.uint16]:
     """Warps a label image (h,w) like :func:`warp`, without interpolation. Pixels from outside the image are 0."""
-    return cv2.remap(labels, *_targets(flow), cv2.INTER_NEAREST, borderMode=cv2.BORDER_CONSTANT)
+    return cv2.remap(labels, flow + _grid(flow.shape), None, cv2.INTER_NEAREST, borderMode=cv2.BORDER_CONSTANT)
 
 
 def photometric_similarity(image: ImageArray, other: ImageArray, flow: Flow) -> ProbMap:
@@ -64,7 +65,7 @@ class AccumulatedFlow(NamedTuple):
     def warp(self, probability: ProbMap) -> tuple[ProbMap, ProbMap]:
         """Warps the map (h',w') of the other frame to this one. Returns it with its weight for each pixel."""
         size = (probability.shape[0], probability.shape[1])
-        return warp(probability, resize_flow(self.flow, size)), resize(self.confidence, size) + np.float32(_MIN_WEIGHT)
+        return warp(probability, resize_flow(self.flow, size)), resize(self.confidence + np.float32(_MIN_WEIGHT), size)
 
 
 def accumulate_flow(steps: Iterable[tuple[Flow | None, ProbMap | None]]) -> Iterator[AccumulatedFlow]:
@@ -84,7 +85,7 @@ def accumulate_flow(steps: Iterable[tuple[Flow | None, ProbMap | None]]) -> Iter
         yield total
 
 
-def _targets(flow: Flow) -> tuple[ProbMap, ProbMap]:
-    """x and y to which each pixel moves, each (h,w)."""
-    h, w = flow.shape[:2]
-    return np.arange(w, dtype=np.float32) + flow[..., 0], np.arange(h, dtype=np.float32)[:, None] + flow[..., 1]
+@lru_cache(6)
+def _grid(shape: tuple[int, ...]) -> Flow:
+    """x and y of each pixel, (h,w,2)."""
+    return np.dstack(np.meshgrid(np.arange(shape[1], dtype=np.float32), np.arange(shape[0], dtype=np.float32)))

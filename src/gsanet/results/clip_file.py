@@ -16,6 +16,7 @@ from gsanet.results.clip_folder import write_results
 from gsanet.results.jobs import input_files
 from gsanet.results.render import FrameRenderer
 from gsanet.results.writer import VIDEOS
+from gsanet.segment.motion.large_frames import queue_size
 from gsanet.segment.object_choice import prompt_text
 from gsanet.segment.options import OptionChanges, warn_no_effect
 from gsanet.segment.prompts.mask_sources import mask_files
@@ -24,6 +25,8 @@ from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import make_folder
 from gsanet.utils.input_files import check_not_input, protect_inputs
+from gsanet.utils.threads import BackgroundWriter
+from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip
 from gsanet.video.color.alpha import composite_on_white
 from gsanet.video.images.display import orientation_of_image, rgb_or_rgba
@@ -96,10 +99,14 @@ def segment_to_file(
     with protect_inputs(input_files([source], chosen, *mask_files(segmenter.options.masks))):
         check_not_input(path)
         make_folder(path.parent)
-        with OutputFile(path, clip, fps=fps, is_matte=is_matte) as output:
+        depth = queue_size(clip.width * clip.height, 2)
+        with (
+            OutputFile(path, clip, fps=fps, is_matte=is_matte) as output,
+            BackgroundWriter[tuple[ImageArray, float]](lambda frame: output.write(*frame), depth) as encoder,
+        ):
 
             def write(result: FrameResult) -> None:
-                output.write(getattr(FrameRenderer(result, backdrop), content), result.time)
+                encoder.put((getattr(FrameRenderer(result, backdrop), content), result.time))
 
             write_results(segmenter.stream(clip), clip, write, progress)
     return path

@@ -19,7 +19,7 @@ from gsanet.results.background import DEFAULT_BACKGROUND, check_background
 from gsanet.results.folders import atomic_folder, copy_tree, lock_folders
 from gsanet.results.jobs import ClipJob, Existing, input_files, plan_clips, result_settings, skip_finished
 from gsanet.results.stored_masks import read_results
-from gsanet.results.summary import ClipSummary
+from gsanet.results.summary import ClipSummary, UnsureTimes
 from gsanet.results.writer import DEFAULT, NEED_SLOTS, NO_IMAGE, ClipWriter, copy_user_files, parse_outputs
 from gsanet.runtime.load import runtime_version
 from gsanet.segment.motion.large_frames import queue_size
@@ -28,7 +28,7 @@ from gsanet.segment.options import OptionChanges
 from gsanet.segment.prompts.follow import refiner_device
 from gsanet.segment.prompts.mask_frames import given_frames
 from gsanet.segment.prompts.mask_sources import mask_files
-from gsanet.segment.result import FrameResult
+from gsanet.segment.result import FrameResult, in_sequence
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import write_text
@@ -127,15 +127,16 @@ def write_results(
     progress: Callable[[int, int | None], None] | None = None,
     watch: Callable[[FrameResult], None] | None = None,
 ) -> None:
-    """Calls *write* with each result in another thread, and closes *results*.
+    """Calls *write* with each result in another thread, and closes *results*. A warning names unsure times.
 
     Args:
         progress, watch: as in :func:`segment_clip`.
     """
-    total = clip.length
+    total, unsure = clip.length, UnsureTimes()
 
     def write_next(result: FrameResult) -> None:
         write(result)
+        unsure.add(result)
         if watch is not None:
             watch(result)
         if progress is not None:
@@ -143,8 +144,10 @@ def write_results(
 
     depth = queue_size(clip.width * clip.height, _QUEUE_SIZE)
     with closing(results), BackgroundWriter(write_next, depth) as queue:
-        for result in results:
+        for result in in_sequence(results):
             queue.put(result)
+    if unsure.ranges and total != 1:
+        clip.add_warning(f"check {unsure}: the masks there are unsure")
 
 
 def segment_to_folder(

@@ -1,17 +1,11 @@
-"""Time per frame and stage, for ``gsanet bench``.
-
-Each stage is measured on its own, with the whole machine. In a normal run the stages share it, so their sum is not the
-time of a frame.
-"""
+"""Time per frame and stage, for ``gsanet bench``."""
 
 import platform
 import sys
 import tempfile
 import time
-from collections import defaultdict
-from collections.abc import Iterator, Sequence
-from contextlib import closing, contextmanager, suppress
-from itertools import islice
+from collections.abc import Sequence
+from contextlib import closing, suppress
 from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Any
@@ -23,76 +17,48 @@ from gsanet.runtime.load import has_torch, runtime_version
 from gsanet.segment.engine.pipeline import Pipeline
 from gsanet.segment.prompts.follow import refiner_device
 from gsanet.segment.prompts.guidance import run_pipeline
+from gsanet.segment.result import in_sequence
 from gsanet.segment.segmenter import Segmenter
-from gsanet.utils.errors import GsanetError
 from gsanet.utils.processes import cpu_count, thread_count
+from gsanet.utils.timing import measure_stages, timed
 from gsanet.utils.version import __version__
 from gsanet.utils.worker_process import WorkerProcess
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.open_clip import open_clip
 
 STAGES = {
-    "decode": "video to RGB",
     "flow": "optical flow between neighboring frames",
-    "prepare": "RGB and flow images at the size of the network",
-    "network": "all forward passes of the first network",
-    "rgb": "  of these: encoder and multi-scale fusion of the RGB stream",
-    "motion": "  of these: the same of the flow stream",
-    "slots": "  of these: clusters, aggregation, slot attention of both streams",
+    "network": "the first network",
+    "things": "the search for whole things",
     "refine": "the second network",
-    "resize": "probability maps to the size of the frame",
-    "smooth": "temporal smoothing, and warping from key frames",
-    "write": "result files",
+    "smooth": "warping from key frames, smoothing and cleaning",
+    "write": "edges of cut-outs, and result files",
+    "other": "decoding, resizing, and opening the networks",
 }
-"""Name of each stage, in order, with its meaning. Without a second network, there is no ``refine``."""
-
-PARTS = ("rgb", "motion", "slots")
-"""Stages that are part of ``network``. Only PyTorch measures them."""
-
-_WARM_UP = 3
-"""Frames before the measurement starts. The first ones also allocate memory."""
+"""Name of each stage, in order, with its meaning."""
 
 
 def profile_stages(
-    segmenter: Segmenter, source: str | Path, *, save: Sequence[str], frames: int = 60
+    segmenter: Segmenter, source: str | Path, *, save: Sequence[str], frames: int = 120
 ) -> dict[str, float]:
-    """Milliseconds per frame of each stage (:data:`STAGES`), one after the other in one thread, without key frames.
+    """CPU milliseconds per frame of each stage (:data:`STAGES`), one after the other. On a GPU, they are wall time.
 
     Args:
         save: kinds of results to write (:func:`gsanet.results.writer.parse_outputs`).
-        frames: maximum number of frames, including those before the measurement.
+        frames: maximum number of frames.
 
     Raises:
-        GsanetError: the clip cannot be read or has too few frames.
+        GsanetError: the clip cannot be read.
     """
-    clip = open_clip(source)
-    seconds: defaultdict[str, float] = defaultdict(float)
-
-    @contextmanager
-    def timer(stage: str) -> Iterator[None]:
-        started = time.perf_counter()
-        yield
-        seconds[stage] += time.perf_counter() - started
-
-    options = segmenter.options.change({"keyframes": False, "clean": False})
-    pipeline = Pipeline(segmenter.runtime, clip, options, threads=False, timer=timer)
-    count = 0
-    with (
-        segmenter.runtime.timed(timer),
-        tempfile.TemporaryDirectory() as folder,
-        ClipWriter(Path(folder), clip, save) as writer,
-        closing(run_pipeline(pipeline)) as results,
-    ):
-        for count, result in enumerate(islice(results, frames), 1):
-            with timer("write"):
-                writer.add(result)
-            if count == _WARM_UP:
-                seconds.clear()
-    if count <= _WARM_UP:
-        raise GsanetError(f"{source}: a profile needs at least {_WARM_UP + 1} frames, this clip has {count}")
-    return {
-        stage: 1000 * seconds[stage] / (count - _WARM_UP) for stage in STAGES if stage in seconds or stage != "refine"
-    }
+    clip = open_clip(source, end=frames / float(open_clip(source).fps))
+    clock = time.process_time if segmenter.runtime.device == "cpu" else time.perf_counter
+    with measure_stages(clock) as seconds, tempfile.TemporaryDirectory() as folder:
+        pipeline = Pipeline(segmenter.runtime, clip, segmenter.options, threads=False)
+        with timed("write"), ClipWriter(Path(folder), clip, save) as writer, timed("other"):
+            for result in in_sequence(run_pipeline(pipeline)):
+                with timed("write"):
+                    writer.add(result)
+    return {stage: 1000 * seconds[stage] / (result.index + 1) for stage in STAGES}
 
 
 def describe_machine(segmenter: Segmenter) -> dict[str, str]:

@@ -6,12 +6,34 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet.segment.networks.predicted_iou import UNSURE
 from gsanet.segment.result import FrameResult
+from gsanet.video.inputs.image_sequence import shorten_list
 
 
 def hash_mask(mask: NDArray[np.bool_]) -> str:
     """Hash of a mask (H,W). It shows later whether the mask was edited."""
     return f"{zlib.crc32(np.packbits(mask).tobytes()):08x}"
+
+
+class UnsureTimes:
+    """Collects the times at which the predicted IoU is low, in whole seconds."""
+
+    def __init__(self) -> None:
+        self.ranges: list[dict[str, Any]] = []
+
+    def add(self, result: FrameResult) -> None:
+        """Adds the next frame."""
+        if result.predicted_iou is not None and result.predicted_iou < UNSURE:
+            second, iou = int(result.time + 1e-3), round(result.predicted_iou, 3)
+            if not self.ranges or self.ranges[-1]["end"] < second:
+                self.ranges.append({"start": second, "end": second, "lowest_predicted_iou": iou})
+            last = self.ranges[-1]
+            last |= {"end": second + 1, "lowest_predicted_iou": min(iou, last["lowest_predicted_iou"])}
+
+    def __str__(self) -> str:
+        pairs = ((divmod(item[key], 60) for key in ("start", "end")) for item in self.ranges)
+        return shorten_list([" to ".join(f"{minute}:{second:02d}" for minute, second in pair) for pair in pairs], 5)
 
 
 class ClipSummary:
@@ -23,6 +45,8 @@ class ClipSummary:
         self._max_areas: dict[int, int] = {}
         self._has_ids = False
         self._hashes: list[str] = []
+        self._unsure = UnsureTimes()
+        self._ious: list[float] = []
         self._mask_area = 0.0
         """Sum over all frames, each a fraction of the frame."""
 
@@ -34,7 +58,9 @@ class ClipSummary:
     def add(self, result: FrameResult) -> None:
         """Adds the next frame."""
         self._hashes.append(hash_mask(result.mask))
-        self._mask_area += float(result.mask.mean())
+        self._mask_area += np.count_nonzero(result.mask) / result.mask.size
+        self._unsure.add(result)
+        self._ious += [] if result.predicted_iou is None else [result.predicted_iou]
         name, time = result.name, round(result.time, 3)
         if result.shot == len(self._shots):
             self._shots.append({"first_frame": name, "last_frame": name, "start": time, "end": time})
@@ -55,16 +81,23 @@ class ClipSummary:
     def to_dict(self) -> dict[str, Any]:
         """Values for JSON: ``frames``, ``mean_mask_area``, ``shots``, ``mask_hashes`` and, with tracking, ``ids``.
 
+        With the second network, there are ``mean_predicted_iou`` and ``unsure``, too.
+
         The area of an object is a fraction of the frame, averaged over the frames with the object. Its box is x, y,
         width and height where the object is largest.
         """
         ids = [
             {**entry, "area": round(entry["area"] / entry["frames"], 6)} for _, entry in sorted(self._objects.items())
         ]
+        ious = self._ious and {
+            "mean_predicted_iou": round(float(np.mean(self._ious)), 3),
+            "unsure": self._unsure.ranges,
+        }
         return {
             "frames": len(self._hashes),
             "mean_mask_area": round(self._mask_area / max(1, len(self._hashes)), 6),
             "shots": self._shots,
             **({"ids": ids} if self._has_ids else {}),
+            **(ious or {}),
             "mask_hashes": " ".join(self._hashes),  # a list would have a line for each frame
         }

@@ -1,7 +1,6 @@
 """Interface of all runtimes: NumPy arrays in, NumPy arrays out. This module does not import PyTorch."""
 
-from collections.abc import Callable, Iterable, Sequence
-from contextlib import AbstractContextManager, nullcontext
+from collections.abc import Iterable, Sequence
 from typing import Literal, NamedTuple, Protocol, TypeAlias
 
 import numpy as np
@@ -14,14 +13,6 @@ Precision = Literal["auto", "float32", "bfloat16", "int8"]
 
 Reference: TypeAlias = object
 """Features of one reference frame of one view. Each runtime has its own type, and only accepts its own."""
-
-Timer: TypeAlias = Callable[[str], AbstractContextManager[object]]
-"""Returns a context manager that measures the time of the named stage."""
-
-
-def untimed(stage: str) -> nullcontext[None]:
-    """Timer that measures nothing."""
-    return nullcontext()
 
 
 class NetworkInput(NamedTuple):
@@ -74,12 +65,11 @@ class Runtime(Protocol):
         """
         return
 
-    def encode_references(self, inputs: Iterable[NetworkInput], single_thread: bool = False) -> list[Reference]:
+    def encode_references(self, inputs: Iterable[NetworkInput]) -> list[Reference]:
         """Encodes the reference frames of one view, and returns the features of each.
 
         Args:
             inputs: may be a generator. A runtime can then encode the first images while later ones are prepared.
-            single_thread: whether to use one thread only, because other threads run the network at the same time.
         """
         ...
 
@@ -93,7 +83,3 @@ class Runtime(Protocol):
             slots: whether predictions have slot maps.
         """
         ...
-
-    def timed(self, timer: Timer) -> AbstractContextManager[object]:
-        """Context that also times the parts of the network (``rgb``, ``motion``, ``slots``), if the runtime can."""
-        return nullcontext()

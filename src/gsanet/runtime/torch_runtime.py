@@ -2,10 +2,9 @@
 
 import re
 import threading
-from collections.abc import Iterable, Iterator, Sequence
-from contextlib import AbstractContextManager, ExitStack, contextmanager
+from collections.abc import Iterable, Sequence
+from contextlib import AbstractContextManager
 from copy import deepcopy
-from functools import partial
 
 import numpy as np
 import torch
@@ -13,7 +12,7 @@ from torch import Tensor, nn
 
 from gsanet.model import GSANet, ReferenceFeatures
 from gsanet.runtime.fuse import fold_batch_norms
-from gsanet.runtime.interface import NetworkInput, Prediction, Reference, Runtime, Timer
+from gsanet.runtime.interface import NetworkInput, Prediction, Reference, Runtime
 from gsanet.runtime.precision import choose_precision, compute_in_float32
 from gsanet.utils.device import autocast, choose_device
 
@@ -82,7 +81,7 @@ class TorchRuntime(Runtime):
         with self._autocast():
             self.model(blank[0], blank[0], self.model.encode_references(blank, blank))
 
-    def encode_references(self, inputs: Iterable[NetworkInput], single_thread: bool = False) -> list[Reference]:
+    def encode_references(self, inputs: Iterable[NetworkInput]) -> list[Reference]:
         """See :meth:`Runtime.encode_references`. A CPU encodes images one by one, to save memory."""
         if self._device.type == "cpu":
             return [reference for frame in inputs for reference in self._encode([frame])]
@@ -125,29 +124,6 @@ class TorchRuntime(Runtime):
             Prediction(probability, {name: value[i] for name, value in arrays.items()})
             for i, probability in enumerate(probabilities)
         ]
-
-    @contextmanager
-    def timed(self, timer: Timer) -> Iterator[None]:
-        """See :meth:`Runtime.timed`. Uses forward hooks, which are removed at the end."""
-        parts: dict[str, list[nn.Module]] = {"rgb": [self.model.rgb], "motion": [self.model.flow]}
-        if self.config.slot_attention:
-            parts["slots"] = [self.model.rgb_slots, self.model.flow_slots]
-        running = ExitStack()  # the parts run one after the other
-
-        def start(name: str, *_: object) -> None:
-            running.enter_context(timer(name))
-
-        def stop(*_: object) -> None:
-            if self._device.type == "cuda":
-                torch.cuda.synchronize(self._device)
-            running.close()
-
-        with ExitStack() as hooks:
-            for name, modules in parts.items():
-                for module in modules:
-                    hooks.enter_context(module.register_forward_pre_hook(partial(start, name)))
-                    hooks.enter_context(module.register_forward_hook(stop))
-            yield
 
     def _inputs(self, frames: Sequence[NetworkInput]) -> tuple[Tensor, Tensor]:
         """Normalized RGB and flow images, (B,3,h,w) each, in channels-last layout."""

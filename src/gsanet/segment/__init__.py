@@ -6,12 +6,15 @@ from typing import TYPE_CHECKING, Any
 from gsanet.compat.names import old_names
 
 if TYPE_CHECKING:
-    from gsanet.compat.results_functions import segment_clip
-    from gsanet.results.clip_folder import segment_to_folder
-    from gsanet.results.jobs import ClipJob, plan_clips, skip_finished
-    from gsanet.segment.options import Options
-    from gsanet.segment.result import FrameResult
-    from gsanet.segment.segmenter import LiveSegmenter, Segmenter
+    from gsanet.compat.results_functions import segment_clip as segment_clip
+    from gsanet.results.clip_folder import segment_to_folder as segment_to_folder
+    from gsanet.results.jobs import ClipJob as ClipJob
+    from gsanet.results.jobs import plan_clips as plan_clips
+    from gsanet.results.jobs import skip_finished as skip_finished
+    from gsanet.segment.options import Options as Options
+    from gsanet.segment.result import FrameResult as FrameResult
+    from gsanet.segment.segmenter import LiveSegmenter as LiveSegmenter
+    from gsanet.segment.segmenter import Segmenter as Segmenter
 
 _MODULES = {
     "ClipJob": "results.jobs",
@@ -26,17 +29,7 @@ _MODULES = {
 }
 """Module of each public name. Names are loaded on first use, so ``gsanet segment --help`` does not import NumPy."""
 
-__all__ = [
-    "ClipJob",
-    "FrameResult",
-    "LiveSegmenter",
-    "Options",
-    "Segmenter",
-    "plan_clips",
-    "segment_clip",
-    "segment_to_folder",
-    "skip_finished",
-]
+__all__ = [*_MODULES]
 
 
 def __getattr__(name: str) -> Any:

@@ -19,8 +19,7 @@ from gsanet.segment.object_choice import ALL, ObjectChoice, parse_object_choice,
 from gsanet.utils.config import config_dataclass
 from gsanet.utils.deprecation import renamed_attributes
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.limits import MAX_FLOW_SIDE, MAX_INPUT_SIDE, MAX_REFINE_SIDE, MAX_SCALE
-from gsanet.utils.masks import THRESHOLD
+from gsanet.utils.limits import MAX_FLOW_SIDE, MAX_INPUT_SIDE, MAX_REFINE_SIDE, MAX_SCALE, THRESHOLD
 from gsanet.weights.packaged import REFINER, find_refiner, find_sam2
 
 if TYPE_CHECKING:
@@ -119,7 +118,7 @@ class Options:
 
     With ``online``, this needs the second network (:mod:`gsanet.segment.engine.loop`)."""
     keyframe_interval: Annotated[int, Field(ge=2, le=32)] = 4
-    """Every N-th frame is a key frame: the networks always run on it.
+    """Every N-th frame is a key frame: the networks run on it, unless the scene is quiet.
 
     The frames between are finished after the next key frame."""
     keyframe_overlap: Annotated[float, Field(ge=0, le=1)] = 0.85

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Generator
+from contextlib import closing
 from copy import copy
 from dataclasses import dataclass
 from importlib import import_module
@@ -15,8 +16,9 @@ import numpy as np
 from numpy.typing import NDArray
 from PIL import Image
 
-from gsanet.segment.matting import alpha as matting
 from gsanet.segment.matting import overlay
+from gsanet.segment.matting.alpha import Estimate, Region, estimate_alpha, matte
+from gsanet.segment.matting.colors import cutout
 from gsanet.utils.deprecation import renamed_arguments, renamed_attributes
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import atomic_write
@@ -134,6 +136,8 @@ class FrameResult:
     """Number of the shot in the clip, from 0."""
     threshold: float = THRESHOLD
     """A pixel with a higher probability is in the mask."""
+    predicted_iou: float | None = None
+    """Estimate of the mask's intersection over union with the true one. None without the second network."""
 
     @property
     def mask(self) -> NDArray[np.bool_]:
@@ -171,12 +175,21 @@ class FrameResult:
     @property
     def cutout(self) -> ImageArray:
         """The object on transparency, RGBA (H,W,4). Colors are not multiplied by alpha."""
-        return matting.cutout(self.image, self.mask, self.probability, self.threshold)
+        return cutout(self.image, self._estimate_alpha())
 
     @property
     def matte(self) -> NDArray[np.uint16]:
         """Alpha of the cut-out, from 0 to 65535, (H,W)."""
-        return matting.matte(self.image, self.mask, self.probability, self.threshold)
+        return matte(self.image, self._estimate_alpha())
+
+    def _estimate_alpha(self) -> Region | None:
+        """Starts from the alpha of the frame before, if that was computed (:func:`in_sequence`)."""
+        estimates: dict[int, Estimate | None] = vars(self).get("_estimates", {})
+        last = estimates.get(self.index - 1)
+        region = estimate_alpha(self.image, self.low_res_probability, self.threshold, last)
+        estimates.clear()
+        estimates.update({self.index - 1: last, self.index: region and region.small})
+        return region
 
     def plot(self) -> ImageArray:
         """The overlay with a box and an ID for each selected object, RGB (H,W,3)."""
@@ -258,6 +271,16 @@ class FrameResult:
 FrameResult.__init__ = renamed_arguments(picture="image", map="probability", drawn="flow")(  # type: ignore[method-assign]
     FrameResult.__init__
 )
+
+
+def in_sequence(results: Generator[FrameResult, None, None]) -> Generator[FrameResult, None, None]:
+    """Consecutive *results* that share their last alpha. Edges then flicker less if cut-outs are read in order."""
+    estimates: dict[int, Estimate | None] = {}
+    with closing(results):
+        for result in results:
+            vars(result)["_estimates"] = estimates
+            yield result
+            del result  # frees its image before the next one is decoded
 
 
 def result_from_masks(

@@ -18,9 +18,10 @@ from numpy.typing import NDArray
 from gsanet.runtime.interface import Precision, Runtime, RuntimeName
 from gsanet.runtime.load import load_runtime, make_runtime, renamed_runtime
 from gsanet.segment.engine.pipeline import Pipeline
+from gsanet.segment.live import segment_beside
 from gsanet.segment.options import OptionChanges, Options, Quality, preset
 from gsanet.segment.prompts.guidance import follow_prompts, run_pipeline
-from gsanet.segment.result import FrameResult
+from gsanet.segment.result import FrameResult, in_sequence
 from gsanet.utils.deprecation import renamed_attributes
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import DEFAULT_FPS, check_fps
@@ -168,6 +169,7 @@ class Segmenter:
             results = follow_prompts(clip, options, open_pipeline)
         else:
             results = run_pipeline(open_pipeline(clip, options))
+        results = in_sequence(results)
         _open_streams.add(results)
         return results
 
@@ -185,13 +187,21 @@ class Segmenter:
         return np.stack([frame.mask for frame in results])
 
     def live(
-        self, *, fps: Fraction | float = DEFAULT_FPS, slots: bool = False, **changes: Unpack[OptionChanges]
+        self,
+        *,
+        fps: Fraction | float = DEFAULT_FPS,
+        slots: bool = False,
+        wait: bool | None = None,
+        **changes: Unpack[OptionChanges],
     ) -> LiveSegmenter:
         """A session for single frames, from a camera or a game loop: pass each to :meth:`LiveSegmenter.step`.
 
         Args:
             fps: frames per second, for steps without a time.
             slots: whether results have slot maps.
+            wait: whether a step waits for the networks. If not, they run in another thread, and the step warps their
+                latest mask to its frame. Masks then depend on the speed of the machine. None: not with the preset
+                ``fast``. Sessions with slot maps or tracked objects always wait.
             changes: fields of the options, which replace those of the segmenter.
 
         Raises:
@@ -202,7 +212,8 @@ class Segmenter:
         if options.has_prompts:
             raise GsanetError("a live session takes no masks or excluded points: pass the frames to Segmenter.stream")
         options.warn_without_effect()
-        return LiveSegmenter(self.runtime, options, check_fps(fps), slots)
+        wait = options.given["quality"] != "fast" if wait is None else wait
+        return LiveSegmenter(self.runtime, options, check_fps(fps), slots, wait or slots or bool(options.choice))
 
     def _require_own_process(self) -> None:
         if self.runtime.name == "torch" and os.getpid() != self._process:
@@ -220,8 +231,10 @@ class LiveSegmenter:
     ...         show(live.step(image).mask)
     """
 
-    def __init__(self, runtime: Runtime, options: Options, fps: Fraction, slots: bool) -> None:
-        self._runtime, self._options, self._slots, self._fps = runtime, options, slots, fps
+    def __init__(self, runtime: Runtime, options: Options, fps: Fraction, slots: bool, wait: bool = True) -> None:
+        # Frames that reach the other thread are far apart, so each needs the second network.
+        self._options = options if wait else options.change({"keyframe_overlap": 1})
+        self._runtime, self._slots, self._fps, self._wait = runtime, slots, fps, wait
         self._clip: QueueClip | None = None
         self._results: Generator[FrameResult, None, None] | None = None
         self._closed = False
@@ -241,13 +254,17 @@ class LiveSegmenter:
         if self._clip is None or self._results is None:
             height, width = to_rgb_array(image, 0).shape[:2]
             self._clip = QueueClip(height, width, self._fps)
-            pipeline = Pipeline(self._runtime, self._clip, self._options, slots=self._slots, threads=False)
-            self._results = run_pipeline(pipeline)
+            size = self._options.flow_size
+            results = self._segment(self._clip) if self._wait else segment_beside(self._clip, self._segment, size)
+            self._results = in_sequence(results)
         self._clip.push(image, time)
         result = next(self._results, None)
         if result is None:
             raise GsanetError("this live session ended with an error: start a new one with Segmenter.live()")
         return result
+
+    def _segment(self, clip: QueueClip) -> Generator[FrameResult, None, None]:
+        return run_pipeline(Pipeline(self._runtime, clip, self._options, slots=self._slots, threads=False))
 
     def close(self) -> None:
         """Ends the session."""

@@ -1,6 +1,6 @@
-"""Upper limits of settings and files. Each is above normal use and is checked before memory is allocated.
+"""The threshold of masks, and upper limits of settings and files. ``--help`` reads them without importing NumPy.
 
-``docs/inputs.md`` lists them.
+Each limit is above normal use and is checked before memory is allocated. ``docs/inputs.md`` lists them.
 """
 
 MAX_INPUT_SIDE = 2048
@@ -35,3 +35,6 @@ MAX_IMAGE_BYTES = 256 << 20
 
 MAX_NESTING = 100
 """Depth of lists and tables in a JSON or TOML file."""
+
+THRESHOLD = 0.5
+"""Foreground is above this probability. The value is not tuned on any data (docs/paper.md, correction 7)."""

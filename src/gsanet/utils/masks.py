@@ -1,15 +1,13 @@
 """Converts probabilities to masks, and compares masks."""
 
-from __future__ import annotations
+import cv2
+import numpy as np
+from numpy.typing import NDArray
 
-from typing import TYPE_CHECKING
+from gsanet.utils.limits import THRESHOLD as THRESHOLD
 
-if TYPE_CHECKING:  # the help of the command line reads THRESHOLD, and does not need NumPy
-    import numpy as np
-    from numpy.typing import NDArray
-
-THRESHOLD = 0.5
-"""Foreground is above this probability. The value is not tuned on any data (docs/paper.md, correction 7)."""
+CERTAIN = 0.1
+"""Maximum difference of a certain probability from 0 or 1."""
 
 
 def object_mask(probability: NDArray[np.floating], threshold: float = THRESHOLD) -> NDArray[np.bool_]:
@@ -19,14 +17,8 @@ def object_mask(probability: NDArray[np.floating], threshold: float = THRESHOLD)
 
 def iou_at_least(a: NDArray[np.bool_], b: NDArray[np.bool_], overlap: float) -> bool:
     """Whether two masks (h,w) have at least this intersection over union. Two empty masks are equal."""
-    import numpy as np
-
     union = int(np.count_nonzero(a | b))
     return union == 0 or int(np.count_nonzero(a & b)) >= overlap * union
-
-
-CERTAIN = 0.1
-"""Maximum difference of a certain probability from 0 or 1."""
 
 
 def uncertain_pixels(probability: NDArray[np.float32]) -> NDArray[np.bool_]:
@@ -36,22 +28,25 @@ def uncertain_pixels(probability: NDArray[np.float32]) -> NDArray[np.bool_]:
 
 def weighted_mean(values: NDArray[np.float32], weights: NDArray[np.float32]) -> float:
     """Mean of a map (h,w) where another one has an object; its plain mean if there is none."""
-    import numpy as np
-
     return float(np.average(values, weights=weights + 1e-9))
+
+
+def bounding_box(mask: NDArray[np.bool_], margin: int = 0) -> tuple[slice, slice] | None:
+    """Rows and columns of a *mask* (h,w) and of a *margin* around it. None if it is empty."""
+    left, top, width, height = cv2.boundingRect(mask.view("uint8"))
+    if not width:
+        return None
+    rows = slice(max(0, top - margin), min(mask.shape[0], top + height + margin))
+    return rows, slice(max(0, left - margin), min(mask.shape[1], left + width + margin))
 
 
 def distance_to(mask: NDArray[np.bool_]) -> NDArray[np.float32]:
     """Distance of each pixel to the nearest pixel of *mask* (h,w)."""
-    import cv2
-
     return cv2.distanceTransform((~mask).view("uint8"), cv2.DIST_L2, cv2.DIST_MASK_5)
 
 
 def large_components(mask: NDArray[np.bool_], min_area: float) -> list[NDArray[np.bool_]]:
     """The connected components of *mask* (h,w) with this area relative to the largest one, or more. Largest first."""
-    import cv2
-
     _, labels, stats, _ = cv2.connectedComponentsWithStats(mask.view("uint8"))
     areas = stats[1:, cv2.CC_STAT_AREA]
     return [labels == index + 1 for index in (-areas).argsort(kind="stable") if areas[index] >= min_area * areas.max()]
@@ -59,17 +54,11 @@ def large_components(mask: NDArray[np.bool_], min_area: float) -> list[NDArray[n
 
 def overlapping_components(mask: NDArray[np.bool_], pixels: NDArray[np.bool_]) -> NDArray[np.bool_]:
     """The connected components of *mask* (h,w) that have any of the *pixels* (h,w)."""
-    import cv2
-    import numpy as np
-
     _, labels = cv2.connectedComponents(mask.view(np.uint8))
     return np.isin(labels, np.unique(labels[mask & pixels]))
 
 
 def wide_parts(mask: NDArray[np.bool_], width: float) -> NDArray[np.bool_]:
     """The parts of *mask* (h,w) that are at least this wide, relative to the frame."""
-    import cv2
-    import numpy as np
-
     side = max(3, round(width * mask.shape[1])) | 1  # OpenCV moves the result of an even kernel
     return cv2.morphologyEx(mask.view(np.uint8), cv2.MORPH_OPEN, np.ones((side, side), np.uint8)).view(np.bool_)

@@ -15,6 +15,9 @@ def resize(image: Array, size: tuple[int, int]) -> Array:
     height, width = size
     if image.shape[:2] == size:
         return image
+    if image.shape[0] % 2 == image.shape[1] % 2 == 0 and image.shape[0] > 4 * height and image.shape[1] > 4 * width:
+        # OpenCV halves an image five times as fast as it averages other areas.
+        return resize(cv2.resize(image, None, fx=0.5, fy=0.5, interpolation=cv2.INTER_AREA), size)
     shrinks = height * width < image.shape[0] * image.shape[1]
     return cv2.resize(image, (width, height), interpolation=cv2.INTER_AREA if shrinks else cv2.INTER_LINEAR)
 

@@ -95,14 +95,16 @@ def test_distractors_do_not_widen_the_crop():
     assert network.box.right < 0.5 and overlap(maps[0] > 0.5, HERE[0] > 0) > 0.9
 
 
-@pytest.mark.parametrize(("certainty", "is_back"), [(0.7, False), (0.9, True)])
-def test_a_given_object_that_was_lost_must_be_certain_to_come_back(certainty, is_back):
+@pytest.mark.parametrize(
+    ("certainty", "stays", "is_back"), [(0.6, False, False), (0.75, True, False), (0.9, True, True)]
+)
+def test_a_given_object_must_be_more_certain_to_come_back_than_to_stay(certainty, stays, is_back):
     class Finding(Network):
         def segment(self, crop, mask, clicks=(), memory=()):
             return crop.take(HERE[0]) * np.float32(certainty)
 
     follower = ObjectFollower(Finding(), [KnownFrame(IMAGE, HERE)])
-    assert follower.step(frame(1), HERE).any()
+    assert follower.step(frame(1), HERE).any() == stays
     assert follower.step(frame(2), np.zeros_like(HERE)).any() == is_back
 
 

@@ -7,7 +7,7 @@ from states import SHAPE, frame_state, moving, square
 from gsanet import Options
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.loop import follow
-from gsanet.segment.engine.pipeline import plan_frames
+from gsanet.segment.motion.planning import plan_frames, skip_quiet_keyframes
 
 SPEED = 1
 
@@ -90,7 +90,7 @@ def test_frames_before_an_error_are_kept():
 
 def test_masks_follow_from_past_key_frames_when_no_frame_may_wait():
     follower, read = WholeSquare(), []
-    planned = plan_frames(clip(10, cuts=(0, 6)), 4, own_references=False, online=True)
+    planned = plan_frames(clip(10, cuts=(0, 6)), 4, online=True)
     for index, (_, probability) in enumerate(run((read.append(x) or x for x in planned), follower, online=True)):
         assert len(read) == index + 1
         np.testing.assert_array_equal(probability > 0.5, square(4 + SPEED * index) > 0.5)
@@ -104,3 +104,35 @@ def test_online_the_network_runs_where_the_flow_loses_the_object(overlap, segmen
     frames[5].link.backward_confidence[square(4 + SPEED * 5) > 0] = 0.5
     assert len([*run(frames, follower, overlap=overlap, online=True)]) == 9
     assert follower.frames == segmented
+
+
+def keyframes_after_skipping(frames):
+    asked = []
+    planned = skip_quiet_keyframes(frames, lambda frame: asked.append(frame.info.index) or square(4), 0.2, 16)
+    keyframes = [frame.info.index for frame in planned if frame.is_keyframe]
+    assert asked == keyframes, "the first network runs on key frames only"
+    return keyframes
+
+
+def test_a_quiet_shot_needs_fewer_key_frames():
+    assert keyframes_after_skipping(clip(60, cuts=(0, 42))) == [0, 8, 16, 32, 42, 52]
+
+
+def test_key_frames_stay_where_the_flow_fails():
+    frames = [*clip(31)]
+    for index in (18, 29):
+        frames[index].link.backward_confidence[:4, :4] = 0
+    assert keyframes_after_skipping(frames) == [0, 8, 16, 20, 30], "the last frame may become one, too"
+
+
+@pytest.mark.parametrize(("interval", "segmented"), [(4, [0, 4, 8]), (8, [0, 8])])
+def test_masks_of_a_longer_interval_have_to_agree_better(interval, segmented):
+    class Growing(WholeSquare):
+        def step(self, frame, last):
+            maps = super().step(frame, last)
+            maps[0, 12, 12:18] = frame.info.index == 8
+            return maps
+
+    follower = Growing()
+    list(follow(clip(9, interval=8), follower, Options(keyframe_overlap=0.8, keyframe_interval=interval)))
+    assert sorted(follower.frames) == segmented

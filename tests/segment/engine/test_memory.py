@@ -57,7 +57,7 @@ class EmptyRuntime:
     def limit_threads(self, others):
         pass
 
-    def encode_references(self, pictures, single_thread=False):
+    def encode_references(self, pictures):
         return [None for _ in pictures]
 
     def __call__(self, pictures, references, slots=False):

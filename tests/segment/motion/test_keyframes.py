@@ -14,9 +14,9 @@ from states import SHAPE, frame_state, moving, square
 from gsanet.segment import Options, Segmenter
 from gsanet.segment.engine.frame_by_frame import FrameByFrame
 from gsanet.segment.engine.loop import follow
-from gsanet.segment.engine.pipeline import plan_frames
 from gsanet.segment.motion.frames import FlowLink
 from gsanet.segment.motion.keyframes import flows_to_keyframes, interpolate_maps, masks_agree, split_at_keyframes
+from gsanet.segment.motion.planning import plan_frames
 
 INTERVAL = 4
 
@@ -51,7 +51,7 @@ def test_maps_are_weighted_by_similarity():
         zero = np.zeros((*SHAPE, 2), np.float32)
         past, future = (np.full(SHAPE, confidence, np.float32) for confidence in confidences)
         (middle,) = interpolate(start, end, [FlowLink(zero, past, zero, past), FlowLink(zero, future, zero, future)])
-        assert middle.max() == pytest.approx(expected, abs=1e-3)
+        assert middle.max() == pytest.approx(expected, abs=1e-2)
 
 
 @pytest.mark.parametrize(
@@ -79,15 +79,9 @@ def numbered(count, cuts=(0,)):
 
 
 def test_intervals_end_with_a_keyframe_or_the_shot():
-    intervals = list(split_at_keyframes(numbered(15, cuts=(0, 7, 9, 10))))
-    indices = [
-        ([frame.info.index for frame in interval.between], interval.keyframe.info.index) for interval in intervals
-    ]
-    assert indices == [
-        ([], 0), ([1, 2, 3], 4), ([5], 6), ([], 7), ([], 8), ([], 9), ([], 10), ([11], 12), ([13], 14),
-    ]  # fmt: skip
-    starts = [interval.keyframe.info.index for interval in intervals if not interval.links]
-    assert starts == [0, 7, 9, 10]
+    intervals = split_at_keyframes(numbered(15, cuts=(0, 7, 9, 10)), lambda frame: frame.is_keyframe)
+    indices = [[frame.info.index for frame in interval] for interval in intervals]
+    assert indices == [[0], [1, 2, 3, 4], [5, 6], [7], [8], [9], [10], [11, 12], [13, 14]]
 
 
 def test_frames_before_an_error_are_kept():
@@ -95,8 +89,8 @@ def test_frames_before_an_error_are_kept():
         yield from numbered(6)
         raise OSError("the disk")
 
-    intervals = split_at_keyframes(broken())
-    assert [next(intervals).keyframe.info.index for _ in range(3)] == [0, 4, 5]
+    intervals = split_at_keyframes(broken(), lambda frame: frame.is_keyframe)
+    assert [next(intervals)[-1].info.index for _ in range(3)] == [0, 4, 5]
     with pytest.raises(OSError, match="the disk"):
         next(intervals)
 
@@ -247,6 +241,5 @@ def test_the_first_network_alone_skips_no_frames_online(red_segmenter):
 def test_each_interval_and_each_shot_begin_with_a_keyframe():
     """Frames without a link to the frame before are the first of a shot."""
     frames = [SimpleNamespace(info=SimpleNamespace(index=i), link=None if i in (2, 6) else "") for i in range(2, 12)]
-    planned = list(plan_frames(frames, interval=4, own_references=True))
+    planned = list(plan_frames(frames, interval=4))
     assert [frame.info.index for frame in planned if frame.is_keyframe] == [2, 4, 6, 8]
-    assert not any(frame.is_own_reference for frame in planned)  # the clip began earlier

@@ -38,7 +38,7 @@ def test_online_references_are_spread_over_the_past():
 
     bank = OnlineReferenceBank([None], 4, encode)
     for index in range(200):
-        (features,) = bank(frame_at(index))()
+        (features,) = bank(frame_at(index))
         indices = bank.indices
         assert indices[0] == 0 and indices[-1] <= index
         assert len(indices) <= 4
@@ -77,9 +77,8 @@ def test_references_are_encoded_once_per_video(tiny_model, tiny_frames, counted)
     assert counted == [1, 1]
 
 
-def test_first_mask_does_not_wait_for_references(tiny_runtime, tiny_frames, set_torch_threads):
-    set_torch_threads(1)  # on some processors the number of threads changes the last bits
-
+@pytest.mark.parametrize(("refine", "passes"), [(None, 1), ("lite", 0)])
+def test_references_are_read_in_one_pass_unless_a_second_network_follows(tiny_runtime, tiny_frames, refine, passes):
     class CountingClip(ArrayClip):
         fetched = 0
 
@@ -90,18 +89,8 @@ def test_first_mask_does_not_wait_for_references(tiny_runtime, tiny_frames, set_
 
     frames = np.concatenate([tiny_frames, tiny_frames[::-1]])
     clip = CountingClip(frames)
-    network = tiny_runtime
-    results = Pipeline(network, clip, Options(), threads=False).run()
-    first, _ = next(results)
-    assert first.index == 0 and clip.fetched == 0
-    assert [item.index for item, _ in results] == list(range(1, len(frames)))
-    assert clip.fetched == 1, "all references are read in one pass"
-    with_threads = list(Pipeline(network, clip, Options()).run())
-    np.testing.assert_array_equal(with_threads[0][0].probability, first.probability)
-    # Without key frames, even the first frame uses the references of the whole clip.
-    clip.fetched = 0
-    next(Pipeline(network, clip, Options(keyframes=False), threads=False).run())
-    assert clip.fetched == 1
+    assert len(Pipeline(tiny_runtime, clip, Options(refine=refine)).references(None)) == 1
+    assert clip.fetched == passes
 
 
 def test_reference_has_the_same_inputs_as_its_frame(tiny_runtime, tiny_frames):
@@ -124,9 +113,7 @@ def test_reference_has_the_same_inputs_as_its_frame(tiny_runtime, tiny_frames):
         options = Options(flow_directions="both")
         views = options.views(64, 96, network.config)
         flow_source = open_flow_source(options, clip)
-        bank = build_reference_bank(clip, views, flow_source, count, Recording(), lazy=True)
-        assert not encoded, "references are encoded on demand"
-        assert bank(None)() is bank(None)(), "references are encoded once"
+        build_reference_bank(clip, views, flow_source, count, Recording())
         frames = list(compute_flow(clip, views, flow_source))
         expected = [frames[i].get_inputs().full_frame(view) for view in views for i in reference_indices(5, count)]
         assert len(encoded) == len(expected) == 2 * count

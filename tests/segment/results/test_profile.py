@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import json
 
 import pytest
@@ -9,25 +10,23 @@ from typer.testing import CliRunner
 
 from gsanet.cli.app import app
 from gsanet.results import profile
-from gsanet.results.profile import PARTS, STAGES, profile_process, profile_stages
+from gsanet.results.profile import STAGES, profile_process, profile_stages
 from gsanet.segment import Segmenter
 from gsanet.utils.errors import GsanetError
 
 
-def test_all_stages_are_timed_and_hooks_are_removed(tiny_runtime, tiny_clip):
-    segmenter = Segmenter(tiny_runtime, flip=True, flow_directions="both")
-    stages = profile_stages(segmenter, tiny_clip, save=("masks", "overlay"), frames=5)
-    assert list(stages) == [name for name in STAGES if name != "refine"]
-    assert all(value > 0 for value in stages.values())
-    # The parts run inside the network.
-    assert sum(stages[part] for part in PARTS) < stages["network"]
-    model = segmenter.runtime.model
-    assert not any(module._forward_hooks or module._forward_pre_hooks for module in model.modules())
+def test_each_stage_is_timed(tiny_runtime, tiny_clip, monkeypatch):
+    monkeypatch.setattr(profile.time, "process_time", itertools.count().__next__)
+    stages = profile_stages(Segmenter(tiny_runtime, quality="plain"), tiny_clip, save=("masks", "overlay"), frames=5)
+    assert list(stages) == list(STAGES)
+    assert [name for name, value in stages.items() if value] == ["flow", "network", "write", "other"]
 
 
-def test_too_short_clip_is_an_error(tiny_runtime, tiny_clip):
-    with pytest.raises(GsanetError, match="needs at least 4 frames, this clip has 3"):
-        profile_stages(Segmenter(tiny_runtime), tiny_clip, save=("masks",), frames=3)
+def test_stages_add_up_to_the_time_of_the_run(tiny_runtime, tiny_clip, monkeypatch):
+    ticks = itertools.count()
+    monkeypatch.setattr(profile.time, "process_time", ticks.__next__)
+    stages = profile_stages(Segmenter(tiny_runtime), tiny_clip, save=("masks",), frames=3)
+    assert 3 * sum(stages.values()) / 1000 == pytest.approx(next(ticks) - 1)
 
 
 def test_command_prints_measured_stages_and_writes_json(tiny_weights, short_clip, tmp_path, monkeypatch):
@@ -37,8 +36,7 @@ def test_command_prints_measured_stages_and_writes_json(tiny_weights, short_clip
     args = ["bench", "--clip", str(short_clip), "--model", str(tiny_weights), "--repeat", "1", "--json", str(file)]
     result = CliRunner().invoke(app, args)
     assert result.exit_code == 0, result.output
-    assert all(f"\n{name} " in result.stdout for name in ("decode", "network", "first network", "second network"))
-    assert not any(f"\n{name} " in result.stdout for name in PARTS)  # ONNX Runtime does not measure them
+    assert all(f"\n{name} " in result.stdout for name in ("flow", "network", "first network", "second network"))
     written = json.loads(file.read_text())
     assert written["runs"] == [measured]
     assert written["machine"]["first network"].startswith("cpu, ") and written["machine"]["second network"] == "none"

@@ -12,7 +12,7 @@ from typing import Any
 
 from gsanet.model.config import GSANetConfig
 from gsanet.runtime.onnx.protobuf import read_metadata
-from gsanet.utils.masks import THRESHOLD
+from gsanet.utils.limits import THRESHOLD
 from gsanet.utils.text_files import parse_json
 
 KEY = "gsanet"

@@ -61,8 +61,8 @@ def new_session(source: str | bytes, name: str, threads: int = 1, device: str = 
     options.log_severity_level = 3  # errors only, which are also raised as exceptions
     # Threads must not spin while they wait: decoding and flow need the cores.
     options.add_session_config_entry("session.intra_op.allow_spinning", "0")
-    # Memory patterns of each input size take memory and save no time.
-    options.enable_mem_pattern = False
+    # Memory patterns of each input size, and an arena for each session, take memory and save no time.
+    options.enable_mem_pattern = options.enable_cpu_mem_arena = False
     try:
         providers = session_providers(device)
         if providers == [CPU]:
@@ -189,10 +189,10 @@ class OnnxSession(Runtime):
         """See :attr:`Runtime.workers`."""
         return thread_count() if self.device == "cpu" else 1
 
-    def encode_references(self, inputs: Iterable[NetworkInput], single_thread: bool = False) -> list[Reference]:
-        """See :meth:`Runtime.encode_references`. Encodes several images in parallel, unless *single_thread*."""
+    def encode_references(self, inputs: Iterable[NetworkInput]) -> list[Reference]:
+        """See :meth:`Runtime.encode_references`. Encodes several images in parallel."""
         tasks = (partial(self.references, frame.rgb[None], frame.flow[None]) for frame in inputs)
-        return list(parallel_map(tasks, 1 if single_thread else self.workers))
+        return list(parallel_map(tasks, self.workers))
 
     def __call__(
         self, inputs: Sequence[NetworkInput], references: Sequence[Reference], slots: bool = False

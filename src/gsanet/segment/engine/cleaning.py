@@ -4,7 +4,8 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.utils.masks import object_mask
+from gsanet.utils.masks import bounding_box, object_mask
+from gsanet.utils.timing import timed
 from gsanet.utils.types import ProbMap
 
 MAX_SPECK = 0.005
@@ -15,11 +16,22 @@ MAX_HOLE = 0.002
 """Maximum area of a hole that is filled, likewise."""
 
 
+@timed("smooth")
 def remove_specks(probability: ProbMap, threshold: float) -> ProbMap:
     """Removes specks and fills small holes in the mask of a map (H,W).
 
     The probability there is mirrored at the threshold, so that it agrees with the mask.
     """
+    place = bounding_box(object_mask(probability, threshold), margin=1)
+    if place is None or (inside := _clean(probability[place], threshold)) is None:
+        return probability
+    cleaned = probability.copy()
+    cleaned[place] = inside
+    return cleaned
+
+
+def _clean(probability: ProbMap, threshold: float) -> ProbMap | None:
+    """None if nothing changes."""
     mask = object_mask(probability, threshold)
     _, labels, stats, _ = cv2.connectedComponentsWithStats(mask.view(np.uint8), connectivity=8)
     areas = stats[:, cv2.CC_STAT_AREA]
@@ -34,7 +46,7 @@ def remove_specks(probability: ProbMap, threshold: float) -> ProbMap:
 
     changed = (specks & ~holes) | (holes & ~mask)
     if not changed.any():
-        return probability
+        return None
     mirrored = np.clip(2 * np.float32(threshold) - probability, 0, 1)
     # A pixel is in the mask if its probability is above the threshold, not at it.
     above = np.nextafter(np.float32(threshold), np.float32(1))

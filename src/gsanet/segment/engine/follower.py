@@ -20,11 +20,12 @@ from gsanet.segment.networks.mask_network import (
     box_around,
 )
 from gsanet.utils.masks import iou_at_least, object_mask, overlapping_components, wide_parts
+from gsanet.utils.timing import timed
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.resize import limited_size, resize
 
-_MAX_SIDE = 1024
-"""Maximum side of the maps."""
+_MAP_SIDES = (640, 1024)
+"""Limits of the long side of the maps. Between them, maps have the resolution of the network's input."""
 
 
 class Follower(Protocol):
@@ -84,6 +85,7 @@ class ObjectFollower(Follower):
         self._missed_since: float | None = None
         """Time of the first of the key frames in a row whose mask shows something else than what was found."""
 
+    @timed("refine")
     def step(self, frame: FrameState, last: Maps) -> Maps:
         if frame.found is None:
             return self._segment_keyframe(frame, last)
@@ -111,6 +113,7 @@ class ObjectFollower(Follower):
         self._erased = erased
         return maps
 
+    @timed("refine")
     def segment_between(self, frame: FrameState, expected: Maps) -> Maps:
         if not (self._given or self._memory[0] or object_mask(expected).any()):
             return expected
@@ -168,7 +171,8 @@ class ObjectFollower(Follower):
                 break
         maps = separate_objects(np.stack(in_crop))
         for number, is_lost in enumerate(lost):
-            if is_lost and mean_probability(maps[number]) < SETTINGS.certain:
+            is_known = self._given or self._memory[number]
+            if mean_probability(maps[number]) < (SETTINGS.certain if is_lost else SETTINGS.visible if is_known else 0):
                 maps[number] = 0
         return crop, maps
 
@@ -187,7 +191,9 @@ def _expect_given(last: ProbMap, found: ProbMap) -> ProbMap:
 
 def _paste(crop: EncodedCrop, maps: Maps) -> Maps:
     """The *maps* (K,h,w) of a crop as maps of the full frame."""
-    return np.stack([crop.paste(probability, limited_size(crop.frame_size, _MAX_SIDE)) for probability in maps])
+    side = max(crop.frame_size) * len(crop.rgb) / (crop.frame_size[0] * (crop.box.bottom - crop.box.top))
+    size = limited_size(crop.frame_size, int(np.clip(side, *_MAP_SIDES)))
+    return np.stack([crop.paste(probability, size) for probability in maps])
 
 
 def _other_maps(maps: Maps, number: int) -> ProbMap:

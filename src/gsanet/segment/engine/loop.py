@@ -8,12 +8,10 @@ both sides must agree is ours.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
 from types import MappingProxyType
 
 import numpy as np
 
-from gsanet.runtime.interface import Timer, untimed
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.motion.frames import FlowLink, FrameState
 from gsanet.segment.motion.keyframes import (
@@ -25,6 +23,7 @@ from gsanet.segment.motion.keyframes import (
     total_backward_flow,
 )
 from gsanet.segment.options import Options
+from gsanet.utils.timing import timed
 from gsanet.utils.types import Maps
 
 
@@ -33,70 +32,56 @@ def follow(
     follower: Follower,
     options: Options,
     given: Mapping[int, Maps] = MappingProxyType({}),
-    timer: Timer = untimed,
 ) -> Iterator[tuple[FrameState, Maps]]:
     """Yields all *frames* with the maps (K,h,w) of their objects. Online, no frame waits for a later one.
 
     Args:
         frames: in order. Offline, their links have forward flow.
         given: maps (K,H,W) by index of the frame. They hold exactly.
-        timer: for the stages ``refine`` and ``smooth``.
     """
-    filler = _Filler(follower, options, timer)
     last = np.zeros((1, 1, 1), np.float32)  # maps of the last segmented frame
     links: list[FlowLink] = []  # of the frames since then
     intervals = split_at_keyframes(
         frames, lambda frame: options.online or frame.is_keyframe or frame.info.index in given
     )
     for interval in intervals:
-        frame = interval.keyframe
-        with timer("smooth"):
-            if interval.links:
-                links += interval.links
-                flow = total_backward_flow(links)
-                expected = np.stack([flow.warp(probability)[0] for probability in last])
-            else:
-                follower.start_shot()
-                size = last.shape[1:] if frame.found is None else frame.found.shape
-                expected = np.zeros((len(last), *size), np.float32)
-            is_key = frame.is_keyframe or not interval.links
-            is_warped = options.online and not is_key and reliable_part(expected[0], flow) >= options.keyframe_overlap
+        frame = interval[-1]
+        if new_links := [own.link for own in interval if own.link]:
+            links += new_links
+            flow = total_backward_flow(links)
+            expected = np.stack([flow.warp(probability)[0] for probability in last])
+        else:
+            follower.start_shot()
+            size = last.shape[1:] if frame.found is None else frame.found.shape
+            expected = np.zeros((len(last), *size), np.float32)
+        is_key = frame.is_keyframe or not new_links
+        is_warped = options.online and not is_key and reliable_part(expected[0], flow) >= options.keyframe_overlap
         if is_warped:
             yield frame, expected
             continue
-        with timer("refine"):
-            if frame.info.index in given:
-                maps = given[frame.info.index]
-            else:
-                maps = follower.step(frame, expected) if is_key else follower.segment_between(frame, expected)
-        yield from zip(interval.between, filler.fill(interval.between, interval.links, last, maps), strict=True)
-        yield frame, maps
+        if frame.info.index in given:
+            maps = given[frame.info.index]
+        else:
+            maps = follower.step(frame, expected) if is_key else follower.segment_between(frame, expected)
+        yield from zip(interval, _fill(follower, options, interval, last, maps), strict=True)
         last, links = maps, []
 
 
-@dataclass(frozen=True)
-class _Filler:
-    """Gives the frames between two segmented ones their maps."""
-
-    follower: Follower
-    options: Options
-    timer: Timer
-
-    def fill(self, between: Sequence[FrameState], links: Sequence[FlowLink], start: Maps, end: Maps) -> Iterator[Maps]:
-        """Maps of the frames *between* those with the maps *start* and *end*. *links* include that of the end."""
-        if not between:
-            return
-        overlap, threshold, middle = self.options.keyframe_overlap, self.options.threshold, len(between) // 2
-        with self.timer("smooth"):
-            flows = flows_to_keyframes(links)
-            pairs = zip(start[self.follower.objects], end[self.follower.objects], strict=True)
-            agree = all(masks_agree(*pair, flows, overlap, threshold) for pair in pairs)
+def _fill(follower: Follower, options: Options, frames: Sequence[FrameState], start: Maps, end: Maps) -> Iterator[Maps]:
+    """Maps of the *frames* after one with the maps *start*. The last of them has the maps *end*."""
+    if len(frames) > 1:
+        middle = (len(frames) - 1) // 2
+        # An error in a long interval spoils more frames.
+        overlap = 1 - (1 - options.keyframe_overlap) * min(1, options.keyframe_interval / len(frames))
+        with timed("smooth"):
+            flows = flows_to_keyframes([frame.link for frame in frames if frame.link])
+            pairs = zip(start[follower.objects], end[follower.objects], strict=True)
+            agree = all(masks_agree(*pair, flows, overlap, options.threshold) for pair in pairs)
             interpolated = list(interpolate_maps(start, end, flows if agree else flows[middle : middle + 1]))
-        if agree:
-            yield from interpolated
+        if not agree:
+            in_middle = follower.segment_between(frames[middle], interpolated[0])
+            yield from _fill(follower, options, frames[: middle + 1], start, in_middle)
+            yield from _fill(follower, options, frames[middle + 1 :], in_middle, end)
             return
-        with self.timer("refine"):
-            in_middle = self.follower.segment_between(between[middle], interpolated[0])
-        yield from self.fill(between[:middle], links[: middle + 1], start, in_middle)
-        yield in_middle
-        yield from self.fill(between[middle + 1 :], links[middle + 1 :], in_middle, end)
+        yield from interpolated
+    yield end

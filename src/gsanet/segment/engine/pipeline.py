@@ -4,12 +4,12 @@ A :class:`FrameState` passes through all stages of :meth:`Pipeline.run`. Each st
 it and fills in its own fields.
 """
 
-from collections.abc import Callable, Generator, Iterable, Iterator
-from contextlib import ExitStack, closing, contextmanager
-from functools import cached_property, partial
+from collections.abc import Generator, Iterable, Iterator
+from contextlib import ExitStack, closing, nullcontext
+from functools import cached_property
 from typing import TypeAlias
 
-from gsanet.runtime.interface import Runtime, Timer, untimed
+from gsanet.runtime.interface import Runtime
 from gsanet.segment.engine.cleaning import remove_specks
 from gsanet.segment.engine.follower import Follower, ObjectFollower
 from gsanet.segment.engine.frame_by_frame import FrameByFrame
@@ -21,10 +21,12 @@ from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
 from gsanet.segment.motion.frames import FlowLink, FrameInfo, FrameState
 from gsanet.segment.motion.large_frames import NETWORK_SIDE, queue_size, reread_images
 from gsanet.segment.motion.links import FlowLinker
+from gsanet.segment.motion.planning import plan_frames, skip_quiet_keyframes
 from gsanet.segment.networks.finder import FramePredictor
 from gsanet.segment.networks.image_network import ImageNetwork
 from gsanet.segment.networks.load import ImageRefiner, load_mask_network, load_refinement_network
-from gsanet.segment.networks.references import ReferenceBank, assign_references, build_reference_bank
+from gsanet.segment.networks.predicted_iou import IouPredictor
+from gsanet.segment.networks.references import ReferenceBank, assign_references, build_reference_bank, no_references
 from gsanet.segment.options import Options
 from gsanet.segment.result import FrameResult, no_image
 from gsanet.utils.limits import MAX_REFINE_SIDE
@@ -37,6 +39,9 @@ from gsanet.video.writers.formats import LARGE
 LinkedResult: TypeAlias = tuple[FrameResult, FlowLink | None]
 """A result and the link to the result before it. The link is None at the start of a shot, after a flash, and for a
 duplicate of the frame before."""
+
+_READ_AHEAD = 16
+"""Frames that pass the first network while the second one runs, or while a finished interval is written."""
 
 CLOSE_TIMEOUT = 1.0
 """Seconds that closing a live clip waits for its next frame."""
@@ -51,7 +56,6 @@ class Pipeline:
         images: whether results have the frames' images. Large images are decoded a second time for it.
         threads: whether to decode ahead and to process several frames in parallel. Without threads, each frame passes
             all stages before the next one is read: for live frames and for profiling.
-        timer: called with the name of each stage (:data:`gsanet.results.profile.STAGES`).
 
     Raises:
         GsanetError: an option is invalid.
@@ -67,7 +71,6 @@ class Pipeline:
         slots: bool = False,
         images: bool = True,
         threads: bool = True,
-        timer: Timer = untimed,
     ) -> None:
         if clip.live:
             options = options.change({"online": True})
@@ -78,16 +81,14 @@ class Pipeline:
         self.views = options.views(clip.height, clip.width, runtime.config)
         exact = runtime.precision == "float32"
         self.flow_source = open_flow_source(options, clip, runtime.device, "float32" if exact else "auto")
-        self._lazy_references = options.sparse and not options.online
-        """The first key frames are their own references, so the first mask is ready 0.4 s sooner on two cores."""
-        self._runtime, self._threads, self._timer = runtime, threads, timer
+        self._runtime, self._threads = runtime, threads
         pixels = clip.height * clip.width
         self.device = runtime.device
         self._refiner = options.refine and load_refinement_network(options.refine, self.device, options.refine_size)
         self.refiner_side = options.refine_size or min(max(self.views[0].size), MAX_REFINE_SIDE)
         """Size of the second network's input (:meth:`SecondNetwork.encode`)."""
-        self._brighten = bool(self._refiner)
-        """Whether the first network sees dark frames brighter, too. Its own scores are of frames as they are."""
+        self._skips = bool(self._refiner) and options.sparse and not options.online
+        """Whether quiet scenes get fewer key frames."""
         is_large = pixels > LARGE and not clip.live
         self._reread_images = is_large and (images or options.choice is not None)
         """Whether results get their images from a second decoder."""
@@ -98,25 +99,24 @@ class Pipeline:
         self._predictor = FramePredictor(
             runtime,
             self.views,
-            wait=options.sparse and not clip.live,
+            wait=options.sparse and not (clip.live or self._skips),
             slots=slots,
             batch=batch,
             # All threads work on the newest frame of a live clip.
             workers=1 if clip.live or not threads else runtime.workers,
-            timer=timer,
         )
 
     def run(self) -> Generator[LinkedResult, None, None]:
         """Yields the results in frame order. Closing this generator stops all threads and closes the clip."""
         linker = FlowLinker(lookahead=not self.options.online)
-        states = self._find(self._decode(), linker, self._image_side)
-        if self._threads and self._refiner and self.device != "cpu" and not self.clip.live:
-            states = prefetch(states, 1)  # on a GPU, both networks then run at the same time
+        states = self._find(self.clip, linker, self._image_side, skips=self._skips)
+        if self._threads and self._refiner and not self.clip.live:
+            states = prefetch(states, queue_size(self.clip.height * self.clip.width, _READ_AHEAD))
         with closing(states) as found:
             frames = self._follow(found)
             if self.options.smooth and not self._refiner:
                 size = limited_size((self.clip.height, self.clip.width), self.flow_source.size)
-                frames = smooth_over_time(frames, size, 0 if self.options.online else LOOKAHEAD, self._timer)
+                frames = smooth_over_time(frames, size, 0 if self.options.online else LOOKAHEAD)
             yield from self._results(frames, linker)
 
     def find(self, frames: Iterable[Frame]) -> Generator[FrameState, None, None]:
@@ -127,7 +127,7 @@ class Pipeline:
         return self._find(frames, FlowLinker(lookahead=True), image_side=None)
 
     def _find(
-        self, frames: Iterable[Frame], linker: FlowLinker, image_side: int | None
+        self, frames: Iterable[Frame], linker: FlowLinker, image_side: int | None, skips: bool = False
     ) -> Generator[FrameState, None, None]:
         interval = self.options.keyframe_interval if self.options.sparse else 1
         with ExitStack() as stack:  # closed in reverse order: a stage may still read from the one before it
@@ -137,48 +137,39 @@ class Pipeline:
                 self.flow_source,
                 linker,
                 image_side=image_side,
-                brighten=self._brighten,
-                timer=self._timer,
+                brighten=bool(self._refiner),
+                lazy=skips and self.options.flow == "dis-sharp",
             )
             if self._threads:
                 states = prefetch(states, self._queue_size, CLOSE_TIMEOUT if self.clip.live else None)
             stack.enter_context(closing(states))
-            planned = plan_frames(states, interval, own_references=self._lazy_references, online=self.options.online)
-            states = self._predictor.predict_frames(assign_references(planned, self.references, self.views))
+            planned = assign_references(plan_frames(states, interval, online=self.options.online), self.references)
+            if skips:
+                change = SETTINGS.quiet * (1 - self.options.keyframe_overlap)
+                planned = skip_quiet_keyframes(planned, self._predictor.find, change, SETTINGS.longest_skip * interval)
+            states = self._predictor.predict_frames(planned)
             stack.enter_context(closing(states))
             yield from states
 
-    def _decode(self) -> Iterator[Frame]:
-        frames = iter(self.clip)
-        while True:
-            with self._timer("decode"):
-                frame = next(frames, None)
-            if frame is None:
-                return
-            yield frame
-            del frame  # frees its image before the next one is decoded
-
     @cached_property
     def references(self) -> ReferenceBank:
-        """Frames of the clip that show the first network what else is in it."""
-        count, online = self._runtime.config.references, self.options.online
-        encode = partial(self._runtime.encode_references, single_thread=self._lazy_references)
-        return build_reference_bank(
-            self.clip, self.views, self.flow_source, count, encode, online, self._lazy_references, self._brighten
-        )
+        """Frames of the clip that show the first network what else is in it. Beside a second one, they gain nothing."""
+        if self._refiner:
+            return no_references(self.views)
+        count, encode = self._runtime.config.references, self._runtime.encode_references
+        return build_reference_bank(self.clip, self.views, self.flow_source, count, encode, self.options.online)
 
     def _results(self, frames: Iterable[FrameState], linker: FlowLinker) -> Iterator[LinkedResult]:
         """One result for each frame and for each of its duplicates."""
         shot = -1
-        with self._frame_images() as image_of:
+        with reread_images(self.clip) if self._reread_images else nullcontext(self._kept_image) as image_of:
             for frame in frames:
                 if frame.link is None:
                     shot += -1 if frame.info.index in linker.after_flash else 1
                 assert frame.render_flow is not None
                 probability = frame.get_probability()
                 if self.options.clean:
-                    with self._timer("smooth"):
-                        probability = remove_specks(probability, self.options.threshold)
+                    probability = remove_specks(probability, self.options.threshold)
                 for info in (frame.info, *frame.duplicates):
                     image = image_of(info)
                     result = FrameResult(
@@ -192,6 +183,7 @@ class Pipeline:
                         size=info.size,
                         shot=shot,
                         threshold=self.options.threshold,
+                        predicted_iou=frame.predicted_iou,
                     )
                     yield result, frame.link if info is frame.info else None
 
@@ -213,46 +205,13 @@ class Pipeline:
                 frames = (with_mask_of(frame, network.find_prominent) for frame in frames)
             else:
                 lookahead = 0 if options.online else SETTINGS.lookahead
-                frames = choose_subjects(frames, network, lookahead, kind, self._timer)
-        for frame, maps in follow(frames, follower, options, timer=self._timer if refiner else untimed):
+                frames = choose_subjects(frames, network, lookahead, kind)
+        predict_iou = IouPredictor()
+        for frame, maps in follow(frames, follower, options):
+            if isinstance(follower, ObjectFollower):
+                frame.predicted_iou = predict_iou(maps[0], frame.link, frame.found if frame.is_keyframe else None)
             frame.finish(maps[0])
             yield frame
 
-    @contextmanager
-    def _frame_images(self) -> Iterator[Callable[[FrameInfo], ImageArray | None]]:
-        """Yields a function that returns the image of each result's frame, called in frame order."""
-        if not self._reread_images:
-            yield lambda info: info.image if self._image_side is None else None
-            return
-        with reread_images(self.clip) as image_of:
-
-            def timed(info: FrameInfo) -> ImageArray:
-                with self._timer("decode"):
-                    return image_of(info)
-
-            yield timed
-
-
-def plan_frames(
-    frames: Iterable[FrameState], interval: int, *, own_references: bool, online: bool = False
-) -> Iterator[FrameState]:
-    """Decides what each frame needs.
-
-    One frame of each interval and the first frame of each shot are key frames. They depend only on frame indices and
-    shot cuts, wherever in the clip *frames* begin.
-
-    Args:
-        own_references: the first interval of the clip does not wait for references from the whole clip.
-        online: the first frame of a shot shows no motion, so the second one is a key frame, too.
-    """
-    previous_block = -1
-    has_motion = True
-    starts_clip = False
-    for number, frame in enumerate(frames):
-        block = frame.info.index // interval
-        starts_clip = starts_clip or frame.info.index == 0
-        frame.is_keyframe = block != previous_block or frame.link is None or not has_motion
-        frame.shows_motion = has_motion = not (online and frame.link is None)
-        frame.is_own_reference = own_references and starts_clip and number <= interval
-        previous_block = block
-        yield frame
+    def _kept_image(self, info: FrameInfo) -> ImageArray | None:
+        return info.image if self._image_side is None else None

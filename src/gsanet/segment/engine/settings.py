@@ -8,7 +8,11 @@ class EngineSettings:
     """Times are in seconds."""
 
     lookahead: float = 1.0
-    """Time for which a frame waits, so that later frames help to choose its subjects."""
+    """Time for which a frame with a new thing waits, so that later frames help to choose its subjects."""
+    quiet: float = 0.8
+    """A key frame is skipped if the flow fails on less than this share of what ``keyframe_overlap`` allows."""
+    longest_skip: int = 4
+    """Intervals from one key frame to the next in a quiet scene."""
     sure: float = 1.0
     """Minimum mean logit of a subject. Below it, the first network decides alone."""
     stay: float = 0.7
@@ -23,6 +27,8 @@ class EngineSettings:
     """Frames in the memory of an object, beside the given ones. They are evenly spread over the shot."""
     certain: float = 0.8
     """Minimum mean probability of an object in a frame of the memory, and of a lost one that comes back."""
+    visible: float = 0.7
+    """The same of a remembered object in any frame. Below it, the object is hidden."""
     lost: float = 2e-4
     """An object with a smaller part of the frame is lost. The network then searches the full frame."""
     part_width: float = 0.03

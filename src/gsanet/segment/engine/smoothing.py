@@ -13,9 +13,9 @@ from itertools import pairwise
 import numpy as np
 
 from gsanet.flow.warping import warp
-from gsanet.runtime.interface import Timer, untimed
 from gsanet.segment.motion.frames import FrameState
 from gsanet.utils.threads import DeferredErrors
+from gsanet.utils.timing import timed
 from gsanet.utils.types import ProbMap
 from gsanet.video.resize import resize
 
@@ -45,7 +45,7 @@ class _PendingFrame:
 
 
 def smooth_over_time(
-    frames: Iterable[FrameState], size: tuple[int, int], lookahead: int = LOOKAHEAD, timer: Timer = untimed
+    frames: Iterable[FrameState], size: tuple[int, int], lookahead: int = LOOKAHEAD
 ) -> Iterator[FrameState]:
     """Replaces the probability map of each frame by the temporal average.
 
@@ -54,7 +54,6 @@ def smooth_over_time(
         size: (h,w) of the flow in the links.
         lookahead: minimum number of later frames, up to a shot cut or the end. The links need forward flow then. With
             0 only earlier frames count, and no frame waits.
-        timer: for the stage ``smooth``.
     """
     past_weight = PAST_WEIGHT if lookahead else PAST_WEIGHT_ONLINE
     pending: list[_PendingFrame] = []
@@ -62,7 +61,7 @@ def smooth_over_time(
     source = DeferredErrors(frames)
     for frame in source:
         finished = []
-        with timer("smooth"):
+        with timed("smooth"):
             current = resize(frame.get_probability(), size)
             if frame.link is None:
                 finished += _add_future(pending, len(pending))

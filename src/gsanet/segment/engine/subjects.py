@@ -13,7 +13,6 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.runtime.interface import Timer, untimed
 from gsanet.segment.engine.settings import SETTINGS
 from gsanet.segment.motion.frames import FlowLink, FrameState
 from gsanet.segment.motion.keyframes import total_backward_flow
@@ -57,6 +56,7 @@ def subject_features(things: Sequence[Thing], found: ProbMap) -> NDArray[np.floa
 class _Track:
     """One thing in several key frames."""
 
+    first_seen: float
     due: float
     """Time until which it has to stay. A thing that leaves before is a passer-by."""
     is_passer_by: bool = False
@@ -100,7 +100,7 @@ class _ShotTracks:
                 continue
             mask = object_mask(thing.probability)
             same = (track for other, track in before if iou_at_least(mask, other, SETTINGS.same_object))
-            track = next(same, _Track(time + self._stay * self._has_subject))
+            track = next(same, _Track(time, time + self._stay * self._has_subject))
             track.evidence += logit - SETTINGS.sure if self._kind is None else (thing.kind == self._kind) - 0.5
             self._last.append(_Seen(thing, track))
         for _, track in before:
@@ -115,14 +115,12 @@ def choose_subjects(
     network: SecondNetwork,
     lookahead: float,
     kind: int | None = None,
-    timer: Timer = untimed,
 ) -> Iterator[FrameState]:
     """Adds the whole subjects to what the first network has found in each key frame.
 
     Args:
-        lookahead: seconds for which a frame waits. Online, it is 0.
+        lookahead: seconds for which a new thing is watched, while its frames wait. Online, it is 0.
         kind: all things of this :class:`Kind` are the subjects, and nothing else is.
-        timer: for the stage ``refine``.
     """
     waiting: deque[tuple[FrameState, list[_Seen]]] = deque()
     source = DeferredErrors(frames)
@@ -133,10 +131,9 @@ def choose_subjects(
             shot.links.append(frame.link)
         seen = []
         if frame.is_keyframe and frame.found is not None:
-            with timer("refine"):
-                seen = shot.add(network.find_things(frame.image), frame.found, frame.info.time)
+            seen = shot.add(network.find_things(frame.image), frame.found, frame.info.time)
         waiting.append((frame, seen))
-        while waiting and (frame.info.time - waiting[0][0].info.time >= lookahead or len(waiting) > _MAX_WAITING):
+        while waiting and (frame.info.time - _newest_arrival(*waiting[0]) >= lookahead or len(waiting) > _MAX_WAITING):
             yield _pop(waiting, kind)
     while waiting:
         yield _pop(waiting, kind)
@@ -149,6 +146,11 @@ def with_mask_of(frame: FrameState, find: Callable[[ImageArray], ProbMap]) -> Fr
         other = find(frame.image)
         frame.found = np.mean([resize(frame.found, (other.shape[0], other.shape[1])), other], axis=0)
     return frame
+
+
+def _newest_arrival(frame: FrameState, seen: Sequence[_Seen]) -> float:
+    """Time at which the newest thing in a frame appeared. At the start of a shot, all is new."""
+    return max((track.first_seen for _, track in seen), default=-np.inf) if frame.link else frame.info.time
 
 
 def _pop(waiting: deque[tuple[FrameState, list[_Seen]]], kind: int | None) -> FrameState:

@@ -1,6 +1,7 @@
 """Optical flow for each frame: computed, read from a folder, or zero."""
 
 from collections.abc import Container, Generator, Iterable, Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Protocol
 
@@ -9,19 +10,19 @@ import numpy as np
 from gsanet.data.layout import FLOW, RAW
 from gsanet.flow.base import FlowMethod
 from gsanet.flow.color_wheel import Flow, picture_to_flow
+from gsanet.flow.dis import DISFlow
 from gsanet.flow.flo_files import list_vectors, read_vectors
 from gsanet.flow.light_stripes import match_brightness
 from gsanet.flow.methods import flow_methods
 from gsanet.flow.round_view import fill_outside_view
 from gsanet.flow.sequence import pair_with_neighbor
-from gsanet.runtime.interface import Timer, untimed
-from gsanet.segment.motion import exposure
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.motion.inputs import FrameInputs
 from gsanet.segment.motion.links import FlowLinker
-from gsanet.segment.motion.neighbors import FrameNeighbors, with_neighbors
+from gsanet.segment.motion.neighbors import FrameNeighbors, brighten_neighbors, with_neighbors
 from gsanet.segment.options import FlowKey, InputView, Options
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.timing import timed
 from gsanet.video.clip import Clip, Frame
 from gsanet.video.images.io import read_rgb
 from gsanet.video.inputs.frame_names import natural_key
@@ -74,6 +75,12 @@ class ComputedFlow:
         flow = method(step.frame, match_brightness(step.frame, step.other))
         flow = fill_outside_view(flow, step.frame, step.other)
         return step.orient(flow, "forward")
+
+
+_LINK_FLOW = ComputedFlow({"": DISFlow("link")}, 0, causal=False)
+
+_SLOW = 0.3
+"""Mean motion in pixels of the flow below which :data:`_LINK_FLOW` is as good. It takes a third of the time."""
 
 
 class ZeroFlow:
@@ -164,7 +171,7 @@ def compute_flow(
     only: Container[int] | None = None,
     image_side: int | None = 0,
     brighten: bool = False,
-    timer: Timer = untimed,
+    lazy: bool = False,
 ) -> Generator[FrameState, None, None]:
     """First stage of the pipeline: each frame with its resized images, its flow and its link to the frame before.
 
@@ -173,19 +180,35 @@ def compute_flow(
         only: indices of the frames to yield. The others only serve as neighbors.
         image_side: as for :meth:`FrameInfo.of`.
         brighten: whether to brighten dark frames.
-        timer: for the stage ``flow``.
+        lazy: in slow motion, compute the flow of the *views* only when it is used, and coarser flow for the links.
     """
-    sizes = [view.size for view in views]
+    sizes, link = [view.size for view in views], None
     for frame in with_neighbors(frames, source.lookahead, source.size, sizes, image_side):
         if only is not None and not any(info.index in only for info in (frame.info, *frame.duplicates)):
             continue
-        with timer("flow"):
+        with timed("flow"):
             if brighten:
-                frame = exposure.brighten(frame)
-            flows = {flow_key: source(frame, flow_key) for flow_key in dict.fromkeys(view.flow_key for view in views)}
-            link = None if linker is None else linker(frame, *available_flow(frame, flows, source))
+                frame = brighten_neighbors(frame)
+            if lazy and link is not None and np.abs(link.backward_flow).mean() < _SLOW:
+                flows: Mapping[FlowKey, Flow] = _LazyFlows(source, frame)
+                link = None if linker is None else linker(frame, _LINK_FLOW(frame, FlowKey("forward")))
+            else:
+                flows = {key: source(frame, key) for key in dict.fromkeys(view.flow_key for view in views)}
+                link = None if linker is None else linker(frame, *available_flow(frame, flows, source))
         inputs = FrameInputs(frame.images, flows, source.in_pixels)
         yield FrameState(frame.info, inputs, link, frame.duplicates)
+
+
+class _LazyFlows(dict[FlowKey, Flow]):
+    """Computes each flow of a frame at its first use. Only the small images stay in memory for it."""
+
+    def __init__(self, source: FlowSource, frame: FrameNeighbors) -> None:
+        self._source = source
+        self._frame = frame._replace(info=replace(frame.info, image=None), duplicates=(), images={})
+
+    @timed("flow")
+    def __missing__(self, key: FlowKey) -> Flow:
+        return self.setdefault(key, self._source(self._frame, key))
 
 
 def available_flow(

@@ -13,12 +13,8 @@ from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.clip import Frame
 from gsanet.video.resize import limit_size
 
-References: TypeAlias = Callable[[], Sequence[Sequence[Reference]]]
-"""Returns the encoded reference frames, for each view. The first call may wait until they are encoded."""
-
-
-def _no_references() -> Sequence[Sequence[Reference]]:
-    return []
+References: TypeAlias = Sequence[Sequence[Reference]]
+"""The encoded reference frames, for each view."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,9 +71,7 @@ class FrameState:
     """The object is segmented anew in this frame, and not warped from the frames around it."""
     shows_motion: bool = True
     """False for the first frame of a shot, online. Its object is a guess, and is not remembered."""
-    is_own_reference: bool = False
-    """The first masks do not wait until references from the whole clip are read."""
-    references: References = _no_references
+    references: References = ()
     found: ProbMap | None = None
     """What the first network finds, if it was asked, with the :attr:`subjects`."""
     subjects: ProbMap | None = None
@@ -86,6 +80,7 @@ class FrameState:
     """Of the first frame of a shot: the next key frames."""
     probability: ProbMap | None = None
     """The final map."""
+    predicted_iou: float | None = None
     slots: dict[str, ProbMap] = field(default_factory=dict)
     """Slot maps by name, if they were requested."""
     render_flow: Callable[[], ImageArray] | None = None
@@ -111,4 +106,4 @@ class FrameState:
         """Stores the map and frees what only further predictions would need."""
         self.probability = probability
         self.inputs = self.found = self.subjects = None
-        self.references, self.previews = _no_references, ()
+        self.references = self.previews = ()

@@ -45,7 +45,7 @@ class FrameInputs:
     images: Mapping[tuple[int, int], ImageArray]
     """The frame at the size (h,w) of each view."""
     flows: Mapping[FlowKey, Flow]
-    """Flow of the full frame, each (h,w,2) of any size."""
+    """Flow of the full frame, each (h,w,2) of any size. It may be computed at its first use."""
     flow_in_pixels: bool
     """As :attr:`gsanet.segment.motion.flow_source.FlowSource.in_pixels`."""
 
@@ -57,8 +57,12 @@ class FrameInputs:
         )
 
     def flow_renderer(self, view: InputView) -> Callable[[], ImageArray]:
-        """A function that draws the flow image of *view*, (h,w,3). It keeps only the flow in memory."""
-        return partial(flow_input_image, self.flows[view.flow_key], view.size, self.flow_in_pixels, view.mirrored)
+        """A function that draws the flow image of *view*, (h,w,3). It does not keep :attr:`images` in memory."""
+        return partial(_draw_flow, self.flows, view, self.flow_in_pixels)
+
+
+def _draw_flow(flows: Mapping[FlowKey, Flow], view: InputView, in_pixels: bool) -> ImageArray:
+    return flow_input_image(flows[view.flow_key], view.size, in_pixels, view.mirrored)
 
 
 def flow_input_image(flow: Flow, size: tuple[int, int], in_pixels: bool, mirrored: bool) -> ImageArray:

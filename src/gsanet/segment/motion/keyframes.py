@@ -1,8 +1,6 @@
 """Intervals between key frames, and the maps of the frames in them."""
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from operator import attrgetter
-from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -15,36 +13,22 @@ from gsanet.utils.types import Maps, ProbMap
 from gsanet.video.resize import resize
 
 
-class KeyframeInterval(NamedTuple):
-    """A key frame and the frames between it and the previous one."""
-
-    between: Sequence[FrameState]
-    """Empty at the start of a shot."""
-    keyframe: FrameState
-
-    @property
-    def links(self) -> list[FlowLink]:
-        """Links of all frames; none at the start of a shot."""
-        return [frame.link for frame in (*self.between, self.keyframe) if frame.link is not None]
-
-
 def split_at_keyframes(
-    frames: Iterable[FrameState], is_keyframe: Callable[[FrameState], bool] = attrgetter("is_keyframe")
-) -> Iterator[KeyframeInterval]:
+    frames: Iterable[FrameState], is_keyframe: Callable[[FrameState], bool]
+) -> Iterator[list[FrameState]]:
     """Splits the clip into intervals that end with a key frame, or with the last frame of a shot."""
-    between: list[FrameState] = []
+    interval: list[FrameState] = []
     source = DeferredErrors(frames)
     for frame in source:
-        if frame.link is None and between:
-            yield KeyframeInterval(between[:-1], between[-1])
-            between = []
+        if frame.link is None and interval:
+            yield interval
+            interval = []
+        interval.append(frame)
         if is_keyframe(frame):
-            yield KeyframeInterval(between, frame)
-            between = []
-        else:
-            between.append(frame)
-    if between:
-        yield KeyframeInterval(between[:-1], between[-1])
+            yield interval
+            interval = []
+    if interval:
+        yield interval
     source.raise_deferred()
 
 
@@ -96,7 +80,8 @@ def interpolate_maps(
     height, width = max(first.shape[1:], last.shape[1:])
     pairs = [[resize(probability, (height, width)) for probability in pair] for pair in zip(first, last, strict=True)]
     for to_first, to_last in flows:
-        yield np.stack([_weighted_mean(to_first.warp(past), to_last.warp(future)) for past, future in pairs])
+        warped = ((*to_first.warp(past), *to_last.warp(future)) for past, future in pairs)
+        yield np.stack([(p * past + f * future) / (p + f) for past, p, future, f in warped])
 
 
 def total_backward_flow(links: Sequence[FlowLink]) -> AccumulatedFlow:
@@ -110,10 +95,3 @@ def reliable_part(probability: ProbMap, flow: AccumulatedFlow) -> float:
     mask = object_mask(resize(probability, (flow.confidence.shape[0], flow.confidence.shape[1]))).view(np.uint8)
     around = cv2.dilate(mask, np.ones((9, 9), np.uint8)) > 0  # a part that the flow has missed shows beside the mask
     return max(0, 1 - float((1 - flow.confidence)[around].sum()) / max(1, cv2.countNonZero(mask)))
-
-
-def _weighted_mean(past: tuple[ProbMap, ProbMap], future: tuple[ProbMap, ProbMap]) -> ProbMap:
-    """The mean of two pairs of map and weight."""
-    (past_map, past_weight), (future_map, future_weight) = past, future
-    mean: ProbMap = (past_weight * past_map + future_weight * future_map) / (past_weight + future_weight)
-    return mean

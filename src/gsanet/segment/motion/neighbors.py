@@ -1,4 +1,4 @@
-"""Pairs each frame with its neighbors and merges duplicate frames."""
+"""Pairs each frame with its neighbors, merges duplicate frames, and brightens dark ones."""
 
 from collections.abc import Iterable, Iterator, Mapping
 from types import MappingProxyType
@@ -9,6 +9,7 @@ import cv2
 from gsanet.segment.motion.frames import FrameInfo
 from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Frame
+from gsanet.video.color.brightness import brightness_table
 from gsanet.video.resize import limit_size, resize
 
 MAX_DUPLICATES = 5
@@ -99,3 +100,20 @@ def is_same_image(a: ImageArray, b: ImageArray) -> bool:
     size = (max(1, a.shape[1] // _BLOCK), max(1, a.shape[0] // _BLOCK))
     blocks = cv2.resize(cv2.absdiff(a, b), size, interpolation=cv2.INTER_AREA)
     return int(blocks.max()) <= _NOISE
+
+
+def brighten_neighbors(frame: FrameNeighbors) -> FrameNeighbors:
+    """Brightens a frame and its neighbors if the frame is dark."""
+    table = brightness_table(frame.current)
+    if table is None:
+        return frame
+
+    def apply_table(image: ImageArray | None) -> ImageArray | None:
+        return None if image is None else cv2.LUT(image, table)
+
+    return frame._replace(
+        current=cv2.LUT(frame.current, table),
+        previous=apply_table(frame.previous),
+        next=apply_table(frame.next),
+        images={size: cv2.LUT(image, table) for size, image in frame.images.items()},
+    )

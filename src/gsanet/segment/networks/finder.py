@@ -7,11 +7,12 @@ from typing import TypeVar
 
 import numpy as np
 
-from gsanet.runtime.interface import Prediction, Runtime, Timer, untimed
+from gsanet.runtime.interface import Prediction, Runtime
 from gsanet.segment.motion.frames import FrameState, References
 from gsanet.segment.motion.inputs import FrameInputs
 from gsanet.segment.options import InputView
 from gsanet.utils.threads import DeferredErrors, parallel_map
+from gsanet.utils.timing import timed
 from gsanet.utils.types import ProbMap
 from gsanet.video.resize import resize
 
@@ -28,7 +29,6 @@ class FramePredictor:
         batch: frames per forward pass.
         workers: frames in parallel, with one thread each. Threads that share one frame synchronize after every layer,
             which is slower.
-        timer: for the stages ``prepare``, ``network`` and ``resize``.
     """
 
     def __init__(
@@ -40,11 +40,10 @@ class FramePredictor:
         slots: bool = False,
         batch: int = 1,
         workers: int = 1,
-        timer: Timer = untimed,
     ) -> None:
         self._runtime, self._views = runtime, views
         self._wait, self._slots = wait, slots
-        self._batch, self._workers, self._timer = batch, workers, timer
+        self._batch, self._workers = batch, workers
 
     def predict_frames(self, frames: Iterable[FrameState]) -> Generator[FrameState, None, None]:
         """Sets what the network finds in the frames that need it, and the flow renderer of all frames."""
@@ -66,7 +65,7 @@ class FramePredictor:
                 yield batch
                 batch = []
             batch.append(frame)
-            if len(batch) >= self._batch and (self._needs_network(frame) or not self._wait):
+            if len(batch) >= self._batch and (frame.is_keyframe or self._slots or not self._wait):
                 yield batch
                 batch = []
         if batch:
@@ -86,21 +85,17 @@ class FramePredictor:
         return batch
 
     def _needs_network(self, frame: FrameState) -> bool:
-        return frame.is_keyframe or self._slots
+        return (frame.is_keyframe and frame.found is None) or self._slots
 
+    @timed("network")
     def _predict_full_frames(
         self, frames: Sequence[FrameInputs], references: References
     ) -> tuple[list[ProbMap], list[dict[str, ProbMap]]]:
         """The probability map of each frame, averaged over the views, and its slot maps."""
-        with self._timer("prepare"):
-            inputs = [[frame.full_frame(view) for frame in frames] for view in self._views]
-        features = references()
-        with self._timer("network"):  # slot maps come from the first view
-            predictions = [self._runtime(view, features[k], self._slots and k == 0) for k, view in enumerate(inputs)]
-        with self._timer("resize"):
-            maps = [
-                average_views(frame_predictions, self._views) for frame_predictions in zip(*predictions, strict=True)
-            ]
+        inputs = [[frame.full_frame(view) for frame in frames] for view in self._views]
+        # Slot maps come from the first view.
+        predictions = [self._runtime(view, references[k], self._slots and k == 0) for k, view in enumerate(inputs)]
+        maps = [average_views(frame_predictions, self._views) for frame_predictions in zip(*predictions, strict=True)]
         return maps, [prediction.slots for prediction in predictions[0]]
 
     def find(self, frame: FrameState) -> ProbMap:

@@ -22,6 +22,7 @@ from gsanet.segment.networks.crops import crop_around, crop_input_size, object_b
 from gsanet.segment.networks.merged_patches import MergedPatches, merge_patches, single_patches
 from gsanet.segment.networks.things import Thing, find_things
 from gsanet.utils.processes import thread_count
+from gsanet.utils.timing import timed
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.color.brightness import brighten_shadows
 from gsanet.video.resize import limit_size, resize
@@ -248,6 +249,7 @@ class MaskNetwork(SecondNetwork):
         output: ProbMap = (self._click_session if clicks else self._session).run(None, named)[0][0]
         return output
 
+    @timed("things")
     def find_things(self, image: ImageArray) -> list[Thing]:
         if self._things_session is None:
             return []

@@ -1,13 +1,10 @@
 """Reference frames of a clip: which frames they are, and their encoded features (docs/method.md, sections 1 and 3)."""
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from functools import cache
-from threading import Lock
 
 from gsanet.runtime.interface import NetworkInput, Reference
 from gsanet.segment.motion.flow_source import FlowSource, compute_flow
 from gsanet.segment.motion.frames import FrameState, References
-from gsanet.segment.motion.inputs import FrameInputs
 from gsanet.segment.options import InputView
 from gsanet.video.clip import Clip
 
@@ -45,12 +42,11 @@ class OnlineReferenceBank:
         self.features: list[list[Reference]] = [[] for _ in views]
         self._views, self._count, self._encode = views, count, encode
         self._stride = 1
-        self._references = self_references(views)
 
     def __call__(self, frame: FrameState) -> References:
         index = frame.info.index
         if index % self._stride:
-            return self._references
+            return self.features
         if len(self.indices) == self._count:
             self._stride *= 2
             positions = [i for i, number in enumerate(self.indices) if number % self._stride == 0]
@@ -60,9 +56,7 @@ class OnlineReferenceBank:
             encoded = [self._encode([frame.get_inputs().full_frame(view)]) for view in self._views]
             self.features = [[*old, *new] for old, new in zip(self.features, encoded, strict=True)]
             self.indices.append(index)
-        features = self.features  # frames that are in progress keep the references that they were given
-        self._references = lambda: features
-        return self._references
+        return self.features  # a new list, so frames that are in progress keep their references
 
 
 def build_reference_bank(
@@ -72,8 +66,6 @@ def build_reference_bank(
     count: int,
     encode: Encode,
     online: bool = False,
-    lazy: bool = False,
-    brighten: bool = False,
 ) -> ReferenceBank:
     """Builds the bank of a clip: fixed if its frames can be read by index, otherwise online.
 
@@ -81,52 +73,30 @@ def build_reference_bank(
 
     Args:
         online: use past frames only.
-        lazy: read and encode the references when they are first used, in whatever thread that is.
-        brighten: whether to brighten dark frames.
     """
     length = None if online or clip.live else clip.length
     if not length:
         return OnlineReferenceBank(views, count, encode)
     if length == 1:
-        return lambda _: self_references(views)
+        return no_references(views)
     indices = reference_indices(length, count)
     needed_indices = {neighbor for index in indices for neighbor in _with_neighbors(index, length, views, flow_source)}
-
-    def encode_all() -> Sequence[Sequence[Reference]]:
-        inputs: list[FrameInputs] = []
-
-        def read() -> Iterator[FrameInputs]:
-            neighbors = clip.frames_at(needed_indices)
-            for frame in compute_flow(neighbors, views, flow_source, only=indices, brighten=brighten):
-                inputs.append(frame.get_inputs())
-                yield inputs[-1]
-
-        # The first view is encoded while the frames are still being read.
-        first_features = encode(frame.full_frame(views[0]) for frame in read())
-        return [first_features, *(encode([frame.full_frame(view) for frame in inputs]) for view in views[1:])]
-
-    encode_once, lock = cache(encode_all), Lock()
-
-    def references() -> Sequence[Sequence[Reference]]:
-        with lock:
-            return encode_once()
-
-    if not lazy:
-        references()
-    return lambda _: references
+    neighbors = clip.frames_at(needed_indices)
+    inputs = [frame.get_inputs() for frame in compute_flow(neighbors, views, flow_source, only=indices)]
+    features = [encode(frame.full_frame(view) for frame in inputs) for view in views]
+    return lambda _: features
 
 
-def self_references(views: Sequence[InputView]) -> References:
-    """References of a frame that has no others: the network takes the frame itself, as for a single image."""
-    return lambda: [[] for _ in views]
+def no_references(views: Sequence[InputView]) -> ReferenceBank:
+    """A bank without frames: the network takes each frame itself, as for a single image."""
+    empty: References = [[] for _ in views]
+    return lambda _: empty
 
 
-def assign_references(
-    frames: Iterable[FrameState], bank: ReferenceBank, views: Sequence[InputView]
-) -> Iterator[FrameState]:
+def assign_references(frames: Iterable[FrameState], bank: ReferenceBank) -> Iterator[FrameState]:
     """Sets the references of each frame."""
     for frame in frames:
-        frame.references = self_references(views) if frame.is_own_reference else bank(frame)
+        frame.references = bank(frame)
         yield frame
 
 

@@ -19,6 +19,7 @@ from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.motion.neighbors import with_neighbors
 from gsanet.segment.networks.load import load_mask_network, load_refinement_network
 from gsanet.segment.networks.mask_network import INPUT_SIDE, Click, SecondNetwork
+from gsanet.segment.networks.predicted_iou import IouPredictor
 from gsanet.segment.options import Options
 from gsanet.segment.prompts.clicks import apply_clicks
 from gsanet.segment.prompts.other_objects import find_distractors
@@ -178,10 +179,10 @@ class _MaskPropagator:
         while True:
             first, ids = known[0].frame, object_ids(mask for _, mask in known)
             stop = min((index for index in (*clicks, *masks) if index > first.index), default=None)
-            for frame, maps in self._propagate(known, ids, chain([first], _frames_until(frames, stop))):
+            for frame, maps, iou in self._propagate(known, ids, chain([first], _frames_until(frames, stop))):
                 if frame.index != stop:
                     clean = self.options.clean and frame.index != first.index
-                    yield _result(frame, maps, ids, self.options.threshold, clean=clean)
+                    yield _result(frame, maps, ids, self.options.threshold, clean=clean).copy_with(predicted_iou=iou)
             if frame.index != stop:
                 return
             if stop in masks:
@@ -204,8 +205,8 @@ class _MaskPropagator:
 
     def _propagate(
         self, known: list[_MaskedFrame], ids: list[int], frames: Iterator[Frame]
-    ) -> Iterator[tuple[Frame, Maps]]:
-        """The *frames*, of which the first is the first *known* one, with the maps (K,h,w) of the objects *ids*."""
+    ) -> Iterator[tuple[Frame, Maps, float]]:
+        """The *frames*, of which the first is the first *known* one, with the maps (K,h,w) of *ids* and their IoU."""
         states = self.link(frames)
         start = next(states)
         given = [self._known_frame(frame, ids, start.found if frame is known[0] else None) for frame in known]
@@ -214,11 +215,12 @@ class _MaskPropagator:
             distractors = given[0].distractors
             first = np.stack([*first, np.zeros_like(first[0]) if distractors is None else distractors])
         follower = ObjectFollower(self.network, given, self.options.refine_size or INPUT_SIDE)
-        offline = self.options.change({"online": False})
+        offline, predict_iou = self.options.change({"online": False}), IouPredictor()
         for state, maps in follow(chain([start], states), follower, offline, {start.info.index: first}):
+            iou = predict_iou(maps[follower.objects].max(0), state.link)
             for info in (state.info, *state.duplicates):
                 assert info.image is not None
-                yield Frame(info.index, info.time, info.name, info.image), maps
+                yield Frame(info.index, info.time, info.name, info.image), maps, iou
 
     def _known_frame(self, known: _MaskedFrame, ids: Sequence[int], found: ProbMap | None) -> KnownFrame:
         """A frame for the memory. Its distractors are what the user has removed, and what else was *found* (h,w)."""
@@ -274,5 +276,6 @@ def _backwards(clip: Clip, start: int, last: int) -> Generator[Frame, None, None
 def _result(frame: Frame, maps: Maps, ids: Sequence[int], threshold: float, *, clean: bool = False) -> FrameResult:
     own = _kept_ids(ids)
     maps = np.stack([remove_specks(own_map, threshold) if clean else own_map for own_map in maps[: len(own)]])
-    nearest = np.stack([resize(probability, frame.image.shape[:2]) for probability in maps]).argmax(0)
+    large = (resize(probability, frame.image.shape[:2]) for probability in maps)
+    nearest = np.stack([*large]).argmax(0) if len(own) > 1 else np.zeros((1, 1), int)
     return result_from_masks(frame, maps.sum(0).clip(0, 1), np.array(own, np.uint16)[nearest], threshold)

@@ -6,10 +6,10 @@ import zlib
 from collections.abc import Iterator
 
 import numpy as np
+from numpy.typing import NDArray
 
 from gsanet.segment.motion.large_frames import clip_changed_error
 from gsanet.segment.result import FrameResult, no_image
-from gsanet.utils.byte_shuffle import shuffle_bytes, unshuffle_bytes
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip
 
@@ -46,7 +46,7 @@ class ResultBuffer:
             GsanetError: the disk is full.
         """
         stripped = result.copy_with(image=no_image, probability=_EMPTY)
-        data = pickle.dumps((stripped, shuffle_bytes(result.low_res_probability)), protocol=5)
+        data = pickle.dumps((stripped, _shuffle(result.low_res_probability)), protocol=5)
         compressed = zlib.compress(data, _COMPRESSION_LEVEL)
         try:
             self._file.seek(0, 2)
@@ -72,8 +72,18 @@ class ResultBuffer:
             self._file.seek(offset)
             # Safe to unpickle: this process wrote it, and no other one can open the file.
             stripped, shuffled = pickle.loads(zlib.decompress(self._file.read(length)))
-            yield stripped.copy_with(image=frame.image, probability=unshuffle_bytes(shuffled))
+            yield stripped.copy_with(image=frame.image, probability=_unshuffle(shuffled))
         if self._entries:
             raise clip_changed_error(self._clip, min(self._entries))
         self._file.seek(0)
         self._file.truncate()
+
+
+def _shuffle(values: NDArray[np.float32]) -> NDArray[np.uint8]:
+    """The first bytes of all numbers, then the second ones, and so on. They compress to a third."""
+    return np.ascontiguousarray(np.moveaxis(np.ascontiguousarray(values)[..., None].view(np.uint8), -1, 0))
+
+
+def _unshuffle(shuffled: NDArray[np.uint8]) -> NDArray[np.float32]:
+    """Inverse of :func:`_shuffle`."""
+    return np.ascontiguousarray(np.moveaxis(shuffled, 0, -1)).view(np.float32)[..., 0]

@@ -91,8 +91,17 @@ VP9_ALPHA = VideoFormat(
     pixels="yuva420p",
     sound=AudioFormat(frozenset({"opus", "vorbis"}), encoder="libopus", rate=48_000, bits_per_channel=64_000),
     # Constant quality. "realtime" selects fast encoding, which costs little at this quality.
-    options={"crf": "24", "b": "0", "deadline": "realtime", "cpu-used": "6", "row-mt": "1", "auto-alt-ref": "0"},
-    large_options={"lag-in-frames": "0"},
+    # Blocks that hardly change, such as the transparent ones, are skipped.
+    options={
+        "crf": "24",
+        "b": "0",
+        "deadline": "realtime",
+        "cpu-used": "8",
+        "static-thresh": "100",
+        "row-mt": "1",
+        "auto-alt-ref": "0",
+        "lag-in-frames": "0",
+    },
     alpha=True,
     square=True,
 )

@@ -1,0 +1,62 @@
+"""Chooses the key frames of a clip."""
+
+from collections.abc import Callable, Iterable, Iterator
+from itertools import chain, pairwise
+
+import numpy as np
+
+from gsanet.segment.motion.frames import FlowLink, FrameState
+from gsanet.segment.motion.keyframes import total_backward_flow
+from gsanet.utils.masks import object_mask
+from gsanet.utils.threads import DeferredErrors
+from gsanet.utils.types import ProbMap
+
+
+def plan_frames(frames: Iterable[FrameState], interval: int, *, online: bool = False) -> Iterator[FrameState]:
+    """Decides what each frame needs.
+
+    One frame of each interval and the first frame of each shot are key frames. They depend only on frame indices and
+    shot cuts, wherever in the clip *frames* begin.
+
+    Args:
+        online: the first frame of a shot shows no motion, so the second one is a key frame, too.
+    """
+    previous_block = -1
+    has_motion = True
+    for frame in frames:
+        block = frame.info.index // interval
+        frame.is_keyframe = block != previous_block or frame.link is None or not has_motion
+        frame.shows_motion = has_motion = not (online and frame.link is None)
+        previous_block = block
+        yield frame
+
+
+def skip_quiet_keyframes(
+    frames: Iterable[FrameState], find: Callable[[FrameState], ProbMap], change: float, longest: int
+) -> Iterator[FrameState]:
+    """Runs the first network on key frames. One to which the flow leads from the last is no key frame any more.
+
+    The last frame of a shot becomes a key frame unless the flow leads to it, too.
+
+    Args:
+        find: runs the first network.
+        change: area that the flow may fail to explain, relative to what the network found.
+        longest: frames from one key frame to the next. At the start of a shot, it is half as many.
+    """
+    links: list[FlowLink] = []
+    source = DeferredErrors(frames)
+    area = age = 0.0
+    for frame, following in pairwise(chain(source, [None])):
+        assert frame is not None
+        if frame.link is None:
+            links, age = [], 0
+        else:
+            links.append(frame.link)
+            if frame.is_keyframe or following is None or following.link is None:
+                is_due = len(links) >= (longest if age >= longest else longest // 2)
+                frame.is_keyframe = is_due or bool(np.mean(total_backward_flow(links).confidence < 0.5) > change * area)
+        if frame.is_keyframe:
+            frame.found = find(frame)
+            links, age, area = [], age + len(links), float(object_mask(frame.found).mean())
+        yield frame
+    source.raise_deferred()

@@ -1,0 +1,51 @@
+"""The predicted IoU of masks, and the times that a user should check."""
+
+import cv2
+import numpy as np
+
+from gsanet import open_clip
+from gsanet.results.clip_folder import write_results
+from gsanet.results.summary import ClipSummary
+from gsanet.segment import FrameResult
+from gsanet.segment.motion.frames import FlowLink
+from gsanet.segment.networks.predicted_iou import UNSURE, IouPredictor
+
+STILL = FlowLink(np.zeros((90, 160, 2), np.float32), np.ones((90, 160), np.float32))
+
+
+def disc(x, blur=0.5):
+    return cv2.GaussianBlur(cv2.circle(np.zeros((90, 160), np.float32), (x, 45), 25, 1, -1), (0, 0), blur)
+
+
+def test_a_sharp_and_steady_mask_is_sure():
+    predict = IouPredictor()
+    assert min(predict(disc(50), None, disc(50)), predict(disc(50), STILL)) > 0.93
+
+
+def test_a_vague_mask_that_jumps_away_from_what_was_found_is_unsure():
+    predict = IouPredictor()
+    predict(disc(50), None, disc(50))
+    assert predict(0.8 * disc(110, blur=6), STILL, disc(50)) < UNSURE
+
+
+def results(ious):
+    image, probability = np.zeros((8, 8, 3), np.uint8), np.ones((8, 8), np.float32)
+    for index, (time, iou) in enumerate(ious.items()):
+        yield FrameResult(index, time, f"{index:05d}", image, probability, image, {}, predicted_iou=iou)
+
+
+def test_a_warning_and_the_summary_name_unsure_times(tiny_clip):
+    clip, summary = open_clip(tiny_clip), ClipSummary()
+    write_results(results({0: 0.99, 3.2: 0.5, 4.9: 0.3, 5.5: 0.99, 61: 0.6}), clip, summary.add)
+    assert clip.warnings == [f"{tiny_clip}: check 0:03 to 0:05, 1:01 to 1:02: the masks there are unsure"]
+    assert summary.to_dict()["mean_predicted_iou"] == 0.676
+    assert summary.to_dict()["unsure"] == [
+        {"start": 3, "end": 5, "lowest_predicted_iou": 0.3},
+        {"start": 61, "end": 62, "lowest_predicted_iou": 0.6},
+    ]
+
+
+def test_masks_without_a_predicted_iou_are_not_unsure(tiny_clip):
+    clip, summary = open_clip(tiny_clip), ClipSummary()
+    write_results(results({0: None, 1: None}), clip, summary.add)
+    assert not clip.warnings and "unsure" not in summary.to_dict()

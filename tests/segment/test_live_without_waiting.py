@@ -1,0 +1,96 @@
+"""Live frames while the networks run in another thread."""
+
+import threading
+from contextlib import closing
+from fractions import Fraction
+
+import cv2
+import numpy as np
+import pytest
+
+from gsanet import GsanetError, Segmenter
+from gsanet.evaluation import region_similarity
+from gsanet.segment.live import MAX_DELAY, segment_beside
+from gsanet.segment.result import result_from_masks
+from gsanet.video.readers.memory import QueueClip
+
+FPS = 20
+
+
+def moving_square(index, seed=0):
+    """An image that moves by a pixel in each frame, and the mask of a square in it."""
+    noise = np.random.default_rng(seed).integers(0, 255, (12, 20, 3), np.uint8)
+    mask = np.zeros((96, 160), bool)
+    mask[30:70, 40:80] = True
+    return np.roll(cv2.resize(noise, (160, 96)), index, 1), np.roll(mask, index, 1)
+
+
+class SlowNetwork:
+    """Segments its first frame at once, and the others when it is released."""
+
+    def __init__(self):
+        self.released, self.times = threading.Event(), []
+
+    def __call__(self, clip):
+        for frame in clip:
+            assert not frame.index or self.released.wait(60)
+            self.times.append(frame.time)
+            yield result_from_masks(frame, moving_square(round(FPS * frame.time))[1].astype(np.float32))
+
+
+@pytest.fixture
+def session():
+    clip, network = QueueClip(96, 160, Fraction(FPS)), SlowNetwork()
+
+    def step(image):
+        clip.push(image)
+        return next(results)
+
+    with closing(segment_beside(clip, network, 160)) as results:
+        yield step, network
+        network.released.set()
+
+
+def test_masks_follow_the_flow_while_the_network_is_busy(session):
+    step, network = session
+    for index in range(int(MAX_DELAY * FPS)):
+        image, mask = moving_square(index)
+        result = step(image)
+        assert (result.index, result.time) == (index, pytest.approx(index / FPS))
+        np.testing.assert_array_equal(result.image, image)
+        assert region_similarity(result.mask, mask) > 0.9
+    assert network.times == [0]
+
+
+def test_an_old_mask_and_a_cut_wait_for_the_network(session):
+    step, network = session
+    network.released.set()
+    for index in range(3 * FPS):
+        assert step(moving_square(index)[0]).time - network.times[-1] <= 2 * MAX_DELAY + 0.1
+    assert step(moving_square(0, seed=1)[0]).shot == 1
+    assert network.times[-1] == pytest.approx(3)
+
+
+def test_an_error_of_the_network_reaches_the_step():
+    def broken(clip):
+        yield from ()
+        raise GsanetError("no network")
+
+    clip = QueueClip(96, 160)
+    clip.push(moving_square(0)[0])
+    with pytest.raises(GsanetError, match="no network"):
+        next(segment_beside(clip, broken, 160))
+
+
+@pytest.mark.parametrize(
+    ("quality", "options", "has_thread"),
+    [("fast", {}, True), ("fast", {"wait": True}, False), ("fast", {"slots": True}, False), ("plain", {}, False)],
+)
+def test_only_fast_does_not_wait_by_default(tiny_runtime, tiny_frames, quality, options, has_thread):
+    def is_running():
+        return any(thread.name.startswith("gsanet-live") for thread in threading.enumerate())
+
+    with Segmenter(tiny_runtime, quality=quality, refine=None).live(**options) as live:
+        assert [live.step(image).index for image in tiny_frames[:3]] == [0, 1, 2]
+        assert is_running() == has_thread
+    assert not is_running()
