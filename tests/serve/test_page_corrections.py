@@ -163,6 +163,18 @@ def test_clicks_in_several_frames_hold_backwards(page, rabbit):
     wait_until(page, "document.querySelector('#scrubber').value === '2'")
 
 
+def test_the_time_line_marks_unsure_frames_and_a_key_goes_there(page):
+    def with_unsure_frames(route):
+        route.fulfill(json=route.fetch().json() | {"unsure": [3, 4, 5, 30]})
+
+    page.route("**/preview?*", with_unsure_frames)
+    open_sample(page)
+    assert page.locator("#unsure span").count() == 2
+    for jump, index in ((lambda: page.keyboard.press("u"), 30), (lambda: page.click("#next-unsure"), 4)):
+        jump()
+        wait_until(page, f"document.querySelector('#scrubber').value === '{index}'")
+
+
 def test_a_killed_server_keeps_its_results_and_starts_its_jobs_again(browser, rabbit, tmp_path):
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = free.getsockname()[1]

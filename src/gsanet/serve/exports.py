@@ -1,6 +1,6 @@
 """Renders downloads from the masks of a finished job, without running the network on the clip again."""
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Generator, Mapping
 from contextlib import closing
 from fractions import Fraction
 from functools import cache, partial
@@ -19,7 +19,7 @@ from gsanet.results.writer import ClipWriter
 from gsanet.runtime.interface import Runtime
 from gsanet.segment import FrameResult, Segmenter
 from gsanet.segment.matting.overlay import TINT_WEIGHT
-from gsanet.segment.result import result_from_masks
+from gsanet.segment.result import in_sequence, result_from_masks
 from gsanet.serve.framing import ASPECTS, SOCIAL_SIDES, crops_around
 from gsanet.serve.job import RESULTS, ServedJob
 from gsanet.serve.preview_options import ExportOptions
@@ -71,7 +71,7 @@ def _write(job: ServedJob, export: ExportOptions, folder: Path, on_frame: Callab
     if export.format in ("masks", "coco"):
         (folder / "clip").mkdir()
         with ClipWriter(folder / "clip", clip, (export.format,)) as writer:
-            for result in _results(job, export, clip, on_frame):
+            for result in in_sequence(_results(job, export, clip, on_frame)):
                 writer.add(result)
         pack(job, folder / "clip")
         return
@@ -91,7 +91,7 @@ def _write(job: ServedJob, export: ExportOptions, folder: Path, on_frame: Callab
         text = job.background or export.background
         background = None if text == "original" else open_background(text, clip.pixel_aspect)
         with OutputFile(path, clip, fps=fps, keep_aspect=not export.social) as file:
-            for result, crop in zip(_results(job, export, clip, on_frame), crops, strict=False):
+            for result, crop in zip(in_sequence(_results(job, export, clip, on_frame)), crops, strict=False):
                 image = resize(styled(result, export, background, crop), limited_size(size, int(side)))
                 file.write(image, result.time - start)
         if (written := path.stat().st_size) <= max_bytes or side <= _MIN_SIDE:
@@ -101,7 +101,7 @@ def _write(job: ServedJob, export: ExportOptions, folder: Path, on_frame: Callab
 
 def _results(
     job: ServedJob, export: ExportOptions, clip: Clip, on_frame: Callable[[int], object]
-) -> Iterator[FrameResult]:
+) -> Generator[FrameResult, None, None]:
     """Frames of the clip with the masks of the chosen objects from the preview file."""
     on_frame(0)
     for done, (view, frame) in enumerate(zip(job.views, clip, strict=False), 1):

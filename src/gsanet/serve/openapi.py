@@ -97,6 +97,7 @@ class PreviewIndex(BaseModel):
         "follows, and the IDs of its objects. In a mask, red is the probability. Green and blue are the low and the "
         "high byte of the ID of the nearest object."
     )
+    unsure: list[int] = Field(description="Numbers of all frames so far whose masks have a low predicted IoU.")
 
 
 def job_form(option_help: Mapping[str, str]) -> dict[str, Any]:

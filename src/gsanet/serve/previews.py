@@ -11,6 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.segment import FrameResult
+from gsanet.segment.networks.predicted_iou import UNSURE
 from gsanet.segment.result import nearest_label
 from gsanet.utils.masks import object_mask
 from gsanet.video.resize import limit_size, resize
@@ -49,6 +50,7 @@ class PreviewFrame(NamedTuple):
     mask_bytes: int
     boxes: tuple[tuple[int, Box], ...]
     """ID and bounding box of each object in its mask."""
+    is_unsure: bool = False
 
 
 def write_frame(file: BinaryIO, result: FrameResult, frames: int | None) -> PreviewFrame:
@@ -58,7 +60,11 @@ def write_frame(file: BinaryIO, result: FrameResult, frames: int | None) -> Prev
     file.write(bytes(image) + mask)
     file.flush()  # the page may read it immediately
     boxes = tuple((tracked.id, tracked.box) for tracked in result.objects if tracked.picked)
-    return PreviewFrame(round(result.time, 4), file.tell() - len(image) - len(mask), len(image), len(mask), boxes)
+    offset, is_unsure = (
+        file.tell() - len(image) - len(mask),
+        result.predicted_iou is not None and result.predicted_iou < UNSURE,
+    )
+    return PreviewFrame(round(result.time, 4), offset, len(image), len(mask), boxes, is_unsure)
 
 
 def write_sound(clip: str, start: float, end: float) -> bool:

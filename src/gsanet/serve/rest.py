@@ -103,7 +103,8 @@ def create_routes(queue: JobQueue, option_help: Mapping[str, str]) -> APIRouter:
         info, url = {"fps": 24.0, "pixel_aspect": 1.0, "draft": None, **job.clip_info}, f"/v1/jobs/{id}/preview"
         sound = f"{url}/sound" if info.get("sound") else None
         frames = [(*view[:4], [id for id, _ in view.boxes]) for view in job.views[after:]]
-        return {**info, "url": f"{url}/file", "sound": sound, "frames": frames}
+        unsure = [number for number, view in enumerate(job.views[: after + len(frames)]) if view.is_unsure]
+        return {**info, "url": f"{url}/file", "sound": sound, "frames": frames, "unsure": unsure}
 
     @router.get("/jobs/{id}/preview/file", tags=["preview"], response_class=FileResponse)
     async def get_preview_file(id: str) -> FileResponse:

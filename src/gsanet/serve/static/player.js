@@ -1,6 +1,6 @@
 // Playback: decides which frame is shown, and when. Its buttons, keys, sliders and sound.
 
-import { $, clock } from './page.js';
+import { $, clock, element } from './page.js';
 
 const PREFETCH = 12; // frames
 const TOLERANCE = 0.12; // seconds between the sound and the image
@@ -17,7 +17,10 @@ export class Player {
       ' ': () => this.play(!this.playing),
       ArrowLeft: () => this.seek(this.index - 1),
       ArrowRight: () => this.seek(this.index + 1),
+      u: () => this.#seekUnsure(),
+      U: () => this.#seekUnsure(),
     };
+    $('next-unsure').onclick = actions.u;
     $('play').onclick = actions[' '];
     $('previous').onclick = actions.ArrowLeft;
     $('next').onclick = actions.ArrowRight;
@@ -26,7 +29,8 @@ export class Player {
     for (const id of ['part-start', 'part-end']) $(id).oninput = () => this.#trim($(id));
     addEventListener('keydown', event => {
       // Space presses the focused button. Arrows do nothing there, and move the focused slider.
-      const other = event.key === ' ' ? 'input, select, button, summary, a, dialog' : 'input, select, dialog';
+      const other = event.key === ' ' ? 'input, select, button, summary, a, dialog' : /^u$/i.test(event.key) ? 'input:not([type=range]), select, dialog' : 'input, select, dialog';
+      if (event.ctrlKey || event.metaKey) return;
       if ($('editor').hidden || $('transport').inert || !actions[event.key] || event.target.closest(other)) return;
       event.preventDefault();
       actions[event.key]();
@@ -61,6 +65,9 @@ export class Player {
     for (const id of ['scrubber', 'part-start', 'part-end']) $(id).max = last;
     this.setPart(this.chosen);
     $('scrubber').style.setProperty('--ready', `${100 * ready / (last + 1)}%`);
+    const runs = last ? preview.unsureRuns : [], place = index => `${100 * index / last}%`;
+    $('unsure').replaceChildren(...runs.map(([from, to]) => element('span', { style: `left: ${place(from)}; width: ${place(to - from)}` })));
+    $('next-unsure').hidden = !runs.length;
     $('sound').hidden = !preview.sound;
     if (preview.sound && !audio.src.endsWith(preview.sound)) audio.src = preview.sound;
     this.#draw();
@@ -76,6 +83,12 @@ export class Player {
   seek(index) {
     if (this.preview?.length) this.index = Math.max(0, Math.min(this.preview.length - 1, index));
     this.play(false);
+  }
+
+  /** Shows the middle of the next run of unsure frames; after the last one, that of the first. */
+  #seekUnsure() {
+    const middles = this.preview.unsureRuns.map(([from, to]) => this.preview.unsure.find(index => 2 * index >= from + to));
+    if (middles.length) this.seek(middles.find(index => index > this.index) ?? middles[0]);
   }
 
   redraw() { this.shown = -1; }

@@ -13,6 +13,7 @@ export class Preview {
   constructor(id) {
     this.id = id;
     this.frames = []; // [time, position, image bytes, mask bytes, object IDs]
+    this.unsure = []; // indices of the frames whose masks the network is unsure of
     this.draft = null; // the first frame, which stands for all until they are ready
     this.files = new Map(); // index -> promise of [image, mask], compressed
     this.decoded = new Map(); // index -> {image, mask}, or a promise of it
@@ -22,7 +23,7 @@ export class Preview {
   /** Fetches the positions of new frames. Returns whether the first frame has changed. */
   async update() {
     const { frames, draft: first, ...info } = await getPreview(this.id, this.draft ? 0 : this.length);
-    Object.assign(this, info); // url, fps, pixel_aspect, sound
+    Object.assign(this, info); // url, fps, pixel_aspect, sound, unsure
     const draft = frames.length || (this.length && !this.draft) ? null : first;
     const changed = draft?.[1] !== this.draft?.[1];
     if (changed) {
@@ -43,6 +44,15 @@ export class Preview {
 
   get length() { return this.frames.length; }
   time(index) { return this.frames[index]?.[0] ?? 0; }
+
+  /** First and last index of each run of unsure frames. Gaps of less than half a second do not end a run. */
+  get unsureRuns() {
+    const runs = [];
+    for (const index of this.unsure) {
+      if (index - runs.at(-1)?.[1] < this.fps / 2) runs.at(-1)[1] = index; else runs.push([index, index]);
+    }
+    return runs;
+  }
 
   /** Index of the frame that is shown at a time, in seconds. */
   indexAt(time) {
