@@ -61,12 +61,12 @@ def draw_pair(rng: np.random.Generator, scenes: Sequence[ImageArray]) -> Pair:
         if rng.random() < 0.4:  # similar colors on both sides
             shift = rng.uniform(0.5, 1) * np.subtract(cv2.mean(color), cv2.mean(background)) + rng.normal(0, 15, 4)
             background = cv2.add(background, shift)
-    truth: ProbMap = alpha.astype(np.float32) / 255
+    truth = np.divide(alpha, 255, dtype=np.float32)
     weights = _near_outline(alpha, BAND) + np.float32(0.1)
     if is_photo:
         truth = np.rint(truth)
         weights[_near_outline(cv2.convertScaleAbs(truth, alpha=255), ANNOTATION_ERROR)] = 0
-    probability: ProbMap = found.astype(np.float32) / 255 if is_found else _imitate_mask(rng, truth)
+    probability = np.divide(found, 255, dtype=np.float32) if is_found else _imitate_mask(rng, truth)
     masks = [np.rint(truth)] * 2 if is_exact else [_displace(rng, probability), probability]
     if is_exact or kind > 1 - STORED:
         blur = rng.uniform(0.1, 0.9)  # small frames are enlarged
