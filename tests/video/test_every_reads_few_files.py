@@ -14,10 +14,10 @@ def test_other_images_are_not_decoded(tmp_path, monkeypatch):
     read = []
     original = ImageFolder._read
 
-    def count(self, page, index):
-        read.append(index)
-        return original(self, page, index)
+    def count(self, page):
+        read.append(page.file.stem)
+        return original(self, page)
 
     monkeypatch.setattr(ImageFolder, "_read", count)
     assert [frame.name for frame in clip] == ["00000", "00005", "00010"]
-    assert read == [0, 5, 10]
+    assert read == ["00000", "00005", "00010"]
