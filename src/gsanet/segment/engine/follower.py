@@ -96,14 +96,15 @@ class ObjectFollower(Follower):
             return self._segment_keyframe(frame, np.stack(expected))
         for later in reversed(frame.previews[: SETTINGS.previews]):
             if later.found is not None and object_mask(later.found).any():
-                self._segment_keyframe(later, (less_certain(later.found) if self._memory[0] else later.found)[None])
+                shown = less_certain(later.found) if self._memory[0] else later.found
+                self._segment_keyframe(later, shown[None], certain=later.found[None])
                 self._last_maps = ()
         if not object_mask(found).any():
             return self._segment_keyframe(frame, less_certain(last)) if self._memory[0] else last
         if self._memory[0]:
             is_lost = frame.link is not None and not object_mask(last).any()
-            agree = iou_at_least(object_mask(last[0]), object_mask(found), SETTINGS.agree)
-            certain = np.float32(0.5) * (last + found) if agree else None
+            is_same = iou_at_least(object_mask(last[0]), object_mask(found), SETTINGS.same_object)
+            certain = np.float32(0.5) * (last + found) if is_same else None
             maps = self._segment_keyframe(frame, last if is_lost else less_certain(found)[None], certain)
             if not self._has_missed(frame, maps[0]):
                 return maps

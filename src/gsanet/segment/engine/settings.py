@@ -19,8 +19,6 @@ class EngineSettings:
     """Time for which a newcomer has to stay beside earlier subjects. One who leaves before is a passer-by."""
     same_object: float = 0.3
     """Minimum intersection over union of two masks of the same object."""
-    agree: float = 0.8
-    """The same for the last mask and the subjects, from which on a key frame is encoded with fewer tokens."""
     previews: int = 2
     """Later key frames that fill the memory before the first frame of a shot."""
     remembered: int = 5

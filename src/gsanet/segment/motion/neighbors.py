@@ -82,7 +82,8 @@ def with_neighbors(
                 previous = pending.previous
             elif follows:
                 previous = pending.current
-        resized = {image_size: resize(frame.image, image_size) for image_size in image_sizes}
+        is_large = len(frame.image) > 2 * len(small)  # then it takes long to resize
+        resized = {own: resize(small if is_large and own[0] <= len(small) else frame.image, own) for own in image_sizes}
         info = FrameInfo.of(frame, image_side)
         pending = FrameNeighbors(info, small, previous, None, images=resized, is_duplicate=is_duplicate)
         del frame  # frees its image before the next one is decoded

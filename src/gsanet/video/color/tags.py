@@ -24,10 +24,6 @@ RGB."""
 _LIMITED = 1
 """Limited range: luma is stored in 16..235."""
 
-_ACCURATE = getattr(Interpolation, "ACCURATE_RND", None)
-_INTERPOLATION = Interpolation.BILINEAR if _ACCURATE is None else Interpolation.BILINEAR | _ACCURATE
-"""Accurate rounding needs PyAV 18 or later. Without it, values of swscale are off by up to 3."""
-
 
 def default_matrix(width: int, height: int) -> int:
     """Matrix coefficients of ITU-T H.273 that players assume for untagged video of this size: BT.709 for HD, BT.601
@@ -55,7 +51,7 @@ def rgb_to_yuv(converter: VideoReformatter, image: ImageArray, pixels: str, matr
         format=pixels,
         src_colorspace=SWSCALE_MATRICES[matrix],
         dst_colorspace=SWSCALE_MATRICES[matrix],
-        interpolation=_INTERPOLATION,
+        interpolation=Interpolation.BILINEAR,  # accurate rounding takes twice as long, and changes chroma by 1 at most
         src_color_range=ColorRange.JPEG,
         dst_color_range=ColorRange.MPEG,
     )
