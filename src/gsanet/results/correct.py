@@ -265,7 +265,7 @@ def _follow_shots(
 
 def _main_object(summary: Mapping[str, Any], start: float, end: float | None) -> int:
     """ID of the largest chosen object between two times; a new ID if there is none."""
-    objects = summary.get("ids", ())
-    inside = [item for item in objects if item["picked"] and start <= item["first_time"] < (end or float("inf"))]
+    objects, end = summary.get("ids", ()), end or float("inf")
+    inside = [item for item in objects if item["picked"] and start <= item["last_time"] and item["first_time"] < end]
     largest = max(inside, key=lambda item: item["area"] * item["frames"], default=None)
     return int(largest["id"] if largest else 1 + max((item["id"] for item in objects), default=0))

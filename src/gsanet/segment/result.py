@@ -40,7 +40,7 @@ class TrackedObject(NamedTuple):
     """One object in one frame."""
 
     id: int
-    """ID of the object, the same in all frames of a shot, from 1."""
+    """ID of the object, from 1. It keeps it when it returns, also in another shot."""
     area: int
     """Pixels."""
     box: tuple[int, int, int, int]
@@ -55,9 +55,14 @@ class TrackedObject(NamedTuple):
         return cls(id, int(np.count_nonzero(where)), (left, top, width, height))
 
 
+def visible_ids(ids: NDArray[np.integer]) -> list[int]:
+    """The IDs in a label image (H,W), in ascending order."""
+    return [id for id in np.flatnonzero(np.bincount(ids.ravel())).tolist() if id]
+
+
 def list_objects(ids: NDArray[np.integer]) -> tuple[TrackedObject, ...]:
     """The objects of a label image (H,W), by ID. 0 is the background."""
-    return tuple(TrackedObject.of(id, ids == id) for id in np.flatnonzero(np.bincount(ids.ravel())).tolist() if id)
+    return tuple(TrackedObject.of(id, ids == id) for id in visible_ids(ids))
 
 
 def nearest_label(labels: NDArray[np.uint16]) -> NDArray[np.uint16]:

@@ -8,6 +8,7 @@ from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import closing
+from itertools import islice
 from typing import Generic, TypeVar
 
 Item = TypeVar("Item")
@@ -27,30 +28,20 @@ class DeferredErrors(Generic[Item]):
     """
 
     def __init__(self, items: Iterable[Item]) -> None:
-        self._items = iter(items)
-        self._error: Exception | None = None
+        self._items = items
+        self.error: Exception | None = None
 
     def __iter__(self) -> Iterator[Item]:
-        return self
-
-    def __next__(self) -> Item:
         try:
-            return next(self._items)
-        except StopIteration:
-            raise
+            # Unlike `yield from`, a slice does not close the items with this generator.
+            yield from islice(self._items, None)
         except Exception as error:
-            self._error = error
-            raise StopIteration from None
-
-    @property
-    def failed(self) -> bool:
-        """Whether an exception is stored."""
-        return self._error is not None
+            self.error = error
 
     def raise_deferred(self) -> None:
         """Raises the stored exception, if there is one."""
-        if self._error is not None:
-            raise self._error
+        if self.error is not None:
+            raise self.error
 
 
 def prefetch(items: Iterable[Item], depth: int, timeout: float | None = None) -> Generator[Item, None, None]:

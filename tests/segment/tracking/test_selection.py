@@ -11,6 +11,8 @@ import pytest
 from movers import FPS, SIZE, draw, linked
 
 from gsanet.segment.networks.load import load_mask_network
+from gsanet.segment.networks.mask_network import MaskNetwork
+from gsanet.segment.networks.things import Kind, Thing
 from gsanet.segment.object_choice import PointOrBox, parse_object_choice
 from gsanet.segment.options import Options
 from gsanet.segment.tracking.selection import objects_at, select_objects
@@ -341,3 +343,32 @@ def test_shots_without_a_hint_are_named(caplog):
     links = linked(first + [255 - frame for frame in second], [labels > 0 for labels in first_labels + second_labels])
     assert [result.mask.any() for result in choose(links, hint="30,40")] == [True] * 4 + [False] * 4
     assert f"the shots from {4 / FPS:.2f} s have no hint" in caplog.text
+
+
+def three_shots():
+    """A disc, another disc in another place, and the first one again."""
+    outside = lambda t: (-40, 54)  # noqa: E731
+    shots = [draw(4, [RIGHT]), draw(4, [outside, RIGHT], seed=7), draw(4, [LEFT])]
+    labels = [own for _, maps in shots for own in maps]
+    frames = [frame for frames, _ in shots for frame in frames]
+    for frame, own in zip(frames[4:8], labels[4:8], strict=True):
+        frame[own == 0] = 255 - frame[own == 0] // 4
+    frames[8:] = [np.where(own[..., None] > 0, f, f // 4) for f, own in zip(frames[8:], labels[8:], strict=True)]
+    return [(replace(item, shot=item.index // 4), link) for item, link in linked(frames, [own > 0 for own in labels])]
+
+
+def test_object_keeps_its_id_in_another_shot():
+    assert [item.objects[0].id for item in choose(three_shots(), object="all")] == [1] * 4 + [2] * 4 + [1] * 4
+
+
+def test_hint_holds_in_later_shots_that_show_its_object(caplog):
+    assert [item.mask.any() for item in choose(three_shots(), hint="30,40")] == [True] * 4 + [False] * 4 + [True] * 4
+    assert f"the shots from {4 / FPS:.2f} s have no hint" in caplog.text
+
+
+def test_things_that_touch_from_the_start_get_their_own_ids(monkeypatch):
+    frames, label_maps = draw(1, [lambda t: (80, 54), lambda t: (56, 54)])
+    things = [Thing((label_maps[0] == disc).astype(np.float32), Kind.ANIMAL, 0.9, 0) for disc in (1, 2)]
+    monkeypatch.setattr(MaskNetwork, "find_things", lambda self, image: things)
+    ids = last_ids(frames, [label_maps[0] > 0])
+    assert sorted(np.unique(ids[label_maps[0] == disc]).tolist() for disc in (1, 2)) == [[1], [2]]

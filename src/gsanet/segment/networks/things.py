@@ -3,6 +3,7 @@
 Each patch proposes the mask of the thing that it lies on. ``training/things`` trains it.
 """
 
+from collections.abc import Iterable
 from enum import IntEnum
 from typing import Any, NamedTuple
 
@@ -11,6 +12,7 @@ from numpy.typing import NDArray
 
 from gsanet.utils.masks import THRESHOLD, object_mask
 from gsanet.utils.types import ProbMap
+from gsanet.video.resize import resize
 
 MAX_THINGS = 12
 
@@ -55,3 +57,8 @@ def find_things(session: Any, features: NDArray[np.float32]) -> list[Thing]:
         things.append(Thing(probability, Kind(kinds[best].argmax()), float(scores[best]), float(prominence[best])))
         taken = np.maximum(taken, masks[best])
     return things
+
+
+def find_living(things: Iterable[Thing], size: tuple[int, int]) -> list[ProbMap]:
+    """Maps of the reliable people and animals among *things*, with *size* (h,w)."""
+    return [resize(own.probability, size) for own in things if own.kind != Kind.OTHER and own.score >= RELIABLE]

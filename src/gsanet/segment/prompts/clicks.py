@@ -8,12 +8,11 @@ import numpy as np
 from gsanet.data.prompts import draw_box
 from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.mask_network import FULL_FRAME, Click, SecondNetwork, box_around
-from gsanet.segment.networks.things import RELIABLE, Kind
+from gsanet.segment.networks.things import find_living
 from gsanet.segment.result import Ids, nearest_label
 from gsanet.utils.masks import THRESHOLD, iou_at_least, object_mask, overlapping_components
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import Mask
-from gsanet.video.resize import resize
 
 _MAX_REMOVED = 0.7
 """A connected component with a larger part of the mask is the object itself. A click removes only a part of it."""
@@ -65,8 +64,7 @@ def _thing_at(network: SecondNetwork, image: ImageArray, clicks: Sequence[Click]
     if not clicks or any(click.width for click in clicks):
         return None
     size = (image.shape[0], image.shape[1])
-    living = [thing for thing in network.find_things(image) if thing.kind != Kind.OTHER and thing.score >= RELIABLE]
-    maps = [resize(thing.probability, size) for thing in living]
+    maps = find_living(network.find_things(image), size)
     clicked = [[own for own in maps if own[click.pixel(size)] > THRESHOLD] for click in clicks]
     return np.max([own for at_click in clicked for own in at_click], axis=0) if all(clicked) else None
 

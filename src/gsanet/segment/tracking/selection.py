@@ -5,8 +5,8 @@ the mask.
 
 Some choices depend on later frames of the shot: ``largest``, and a hint at a later time. The results of the shot then
 wait on disk (:mod:`gsanet.segment.tracking.result_buffer`), so that the choice holds for the whole shot. Online no
-result waits: a choice holds from the moment at which it is known, and ``largest`` is the largest object so far. IDs end
-with their shot, so a hint has no effect on other shots, and these keep no object. A warning names them.
+result waits: a choice holds from the moment at which it is known, and ``largest`` is the largest object so far. A shot
+without a hint keeps the objects that earlier hints chose. A warning names the shots in which none is recognized.
 """
 
 from collections import Counter
@@ -73,8 +73,7 @@ def select_objects(
             if result.shot != shot:
                 selector.end_shot()
                 yield from map(selector.select, buffer.pop_all())
-                selector.begin_shot(is_return=result.shot < shot)
-                shot = result.shot
+                selector.begin_shot(shot := result.shot)
             ids = tracker(result.mask, result.image, result.time, link, shot)
             result = result.copy_with(ids=ids, objects=list_objects(ids))
             selector.update(result)
@@ -83,7 +82,7 @@ def select_objects(
                 continue
             yield from map(selector.select, buffer.pop_all())
             yield selector.select(result)
-        if not source.failed:  # before the results that wait, because the caller may replace them
+        if source.error is None:  # before the results that wait, because the caller may replace them
             selector.finish()
         yield from map(selector.select, buffer.pop_all())
         selector.report_empty_shots()
@@ -105,28 +104,25 @@ class _ObjectSelector:
         self._misses: dict[PointOrBox, str] = {}
         """For each hint without an object in its frame, a message that names the others there."""
         self._selected_ids: set[int] = set(choice.ids)
+        self._hinted_ids: set[int] = set()
+        """Of all shots so far."""
         self._total_areas: Counter[int] = Counter()
-        self._previous_shot: tuple[Counter[int], set[int]] | None = None
+        self._shots: dict[int, tuple[Counter[int], set[int]]] = {}
         self._all_ids: set[int] = set()
         self._times: tuple[float, float] | None = None
         """Of the first and of the latest frame."""
-        self._empty_shots: dict[int, float] = {}
-        """Start time of each shot in which no hint has chosen an object."""
+        self._empty_shots: dict[int, float | None] = {}
+        """Start time of each shot without a chosen object; None for the other shots."""
 
     @property
     def is_final(self) -> bool:
         """Whether later frames of this shot cannot change the selection."""
         return self._online or not (self._open_hints or self._choice.object == LARGEST)
 
-    def begin_shot(self, is_return: bool) -> None:
-        """Starts a new selection.
-
-        Args:
-            is_return: the shot before a flash continues, with its IDs.
-        """
-        earlier = self._previous_shot if is_return else None
-        self._previous_shot = None if is_return else (self._total_areas, self._selected_ids)
-        self._total_areas, self._selected_ids = earlier or (Counter(), set(self._choice.ids))
+    def begin_shot(self, shot: int) -> None:
+        """Starts a new selection. After a flash, that of the shot before it continues."""
+        self._shots = {number: own for number, own in self._shots.items() if shot - 1 <= number <= shot}
+        self._total_areas, self._selected_ids = self._shots.setdefault(shot, (Counter(), set(self._choice.ids)))
 
     def end_shot(self) -> None:
         """Reports hints that matched nothing in the shot that ends. A live clip is searched further."""
@@ -152,6 +148,7 @@ class _ObjectSelector:
             expired = result.time > hint_time + HINT_SECONDS and (is_start or hint in self._misses)
             ids = set() if expired else objects_at(hint, result, near=hint not in self._misses)
             self._selected_ids |= ids
+            self._hinted_ids |= ids
             if not ids and hint not in self._misses:
                 objects = ", ".join(f"{tracked.id} at {','.join(map(str, tracked.box))}" for tracked in result.objects)
                 self._misses[hint] = (
@@ -168,9 +165,11 @@ class _ObjectSelector:
     def select(self, result: FrameResult) -> FrameResult:
         """The result without other objects, and without the pixels that are nearer to them."""
         assert result.ids is not None
-        if self._choice.hints and result.objects and not self._selected_ids and not self._online:
+        selected = [tracked.id for tracked in result.objects if tracked.id in (self._selected_ids or self._hinted_ids)]
+        if selected or self._selected_ids:
+            self._empty_shots[result.shot] = None
+        elif self._choice.hints and result.objects and not self._online:
             self._empty_shots.setdefault(result.shot, result.time)
-        selected = [tracked.id for tracked in result.objects if tracked.id in self._selected_ids]
         if self._choice.object == ALL or len(selected) == len(result.objects):
             return result
         is_selected = np.isin(np.arange(int(result.ids.max()) + 1), selected)
@@ -201,7 +200,7 @@ class _ObjectSelector:
 
     def report_empty_shots(self) -> None:
         """Warns about shots whose masks are empty, because no hint is in them."""
-        if times := [f"{time:.2f}" for time in self._empty_shots.values()]:
+        if times := [f"{time:.2f}" for time in self._empty_shots.values() if time is not None]:
             self._clip.add_warning(
                 f"the shots from {shorten_list(times, 5)} s have no hint, so their masks are empty: add a hint for "
                 f"each, as in --hint 320,180@{times[0]}"

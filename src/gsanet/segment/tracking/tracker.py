@@ -1,12 +1,13 @@
-"""Gives each object of a clip an ID, the same in all frames of a shot.
+"""Gives each object of a clip an ID, the same in all frames.
 
 The IDs of the frame before are warped along the optical flow. Each connected component of the mask gets the IDs that it
 covers. Where objects touch, appear or are missing, the second network says which pixels are whose. It remembers earlier
-frames, in which the objects were apart. Only past frames are used, so the IDs are the same online and offline.
+frames, in which the objects were apart. People and animals that share an ID get their own, and an object that returns
+gets its earlier one. Only past frames are used, so the IDs are the same online and offline.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from functools import cached_property
 
 import cv2
@@ -16,7 +17,9 @@ from gsanet.flow.warping import warp_labels
 from gsanet.segment.engine.follower import separate_objects
 from gsanet.segment.motion.frames import FlowLink
 from gsanet.segment.networks.mask_network import MARGIN, EncodedCrop, SecondNetwork, box_around
-from gsanet.segment.result import Ids, nearest_label
+from gsanet.segment.networks.things import find_living
+from gsanet.segment.result import Ids, nearest_label, visible_ids
+from gsanet.segment.tracking.recognition import Appearance, Gallery
 from gsanet.utils.masks import THRESHOLD, distance_to, large_components
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import Mask
@@ -56,7 +59,7 @@ _REMEMBERED_SIDE = 1024
 """Maximum side of their images."""
 
 _REMEMBERED_EVERY = 0.5
-"""Minimum seconds between them."""
+"""Minimum seconds between them, and between two searches for people and animals."""
 
 
 @dataclass
@@ -80,30 +83,22 @@ class _EarlierFrame:
     """Its features, as soon as they are needed."""
 
 
-@dataclass
-class _Shot:
-    """What is known in a shot."""
-
-    tracks: dict[int, _Track] = field(default_factory=dict)
-    ids: Ids | None = None
-    """Of the frame before, (h,w)."""
-    memory: list[_EarlierFrame] = field(default_factory=list)
-
-
 class Tracker:
     """Assigns object IDs to the frames of a clip, in frame order.
 
     Args:
         size: long side of the optical flow, at most.
-        open_network: opens the second network. It is called when objects touch, appear or are missing.
+        open_network: opens the second network.
     """
 
     def __init__(self, size: int, open_network: Callable[[], SecondNetwork]) -> None:
         self._size, self._open_network = size, open_network
-        self._next_id = 1
-        self._number, self._shot = -1, _Shot()
-        self._previous_shot: _Shot | None = None
-        """The shot before the last cut. It continues if the cut was a flash."""
+        self._last_id, self._gallery = 0, Gallery()
+        self._subjects: set[int] = set()
+        """IDs of people and animals. They are never a part of another object."""
+        self._shot, self._identified = -1, 0.0
+        self._tracks: dict[int, _Track] = {}
+        self._memory: list[_EarlierFrame] = []
         self._waited = 0
         """Frames since the network ran."""
 
@@ -119,23 +114,21 @@ class Tracker:
             image: (H,W,3).
             time: in seconds.
             link: to the frame before; None for a duplicate and for the first frame of a shot.
-            shot: number of the shot. IDs end with their shot. After a flash, the shot before it continues.
+            shot: number of the shot.
 
         Returns:
             The ID at each pixel of *mask*, from 1, and 0 elsewhere, (H,W).
         """
-        if shot != self._number:
-            earlier = self._previous_shot if shot < self._number else None
-            self._previous_shot = None if earlier else self._shot
-            self._number, self._shot = shot, earlier or _Shot()
         size = limited_size((mask.shape[0], mask.shape[1]), self._size)
-        expected = np.zeros(size, np.uint16) if self._shot.ids is None else self._shot.ids
+        if shot != self._shot:
+            self._shot, self._tracks, self._memory, self._expected = shot, {}, [], np.zeros(size, np.uint16)
+        expected: Ids = self._expected
         if link is not None:
             expected = warp_labels(expected, link.backward_flow)
-        self._shot.tracks = {
+        self._tracks = {
             id: track
-            for id, track in self._shot.tracks.items()
-            if time - track.last_seen <= _LOST_SECONDS or any(id in frame.ids for frame in self._shot.memory)
+            for id, track in self._tracks.items()
+            if time - track.last_seen <= _LOST_SECONDS or any(id in frame.ids for frame in self._memory)
         }
         ids = self._assign(_components(mask, size), expected, image, time)
         if not ids.any():
@@ -145,7 +138,7 @@ class Tracker:
 
     def _assign(self, components: Sequence[Mask], expected: Ids, image: ImageArray, time: float) -> Ids:
         """The ID at each pixel of the *components*, and 0 elsewhere, (h,w)."""
-        tracks = self._shot.tracks
+        tracks = self._tracks
         matches = [self._match(component, expected, time) for component in components]
         recent = {id for id, track in tracks.items() if time - track.last_seen <= _LOST_SECONDS}
         is_apart = all(len(matching) == 1 for matching in matches) and recent == set().union(*matches)
@@ -166,7 +159,7 @@ class Tracker:
             near = [
                 id
                 for id, track in tracks.items()
-                if id not in places or _distance(component, places[id]) <= _MAX_GAP * track.area**0.5
+                if id not in places or distance_to(places[id])[component].min() <= _MAX_GAP * track.area**0.5
             ]
             if own := {*near} & {*matching}:
                 ids[component] = nearest_label(np.where(component & np.isin(expected, [*own]), expected, 0))[component]
@@ -174,8 +167,48 @@ class Tracker:
             id, certain[component] = self._recognize(component, {id: maps[id] for id in near if id in maps}, ids)
             ids[component] = id
             places.setdefault(id, component)
+        if components and (time - self._identified >= _REMEMBERED_EVERY or not tracks.keys() >= {*visible_ids(ids)}):
+            self._identified, image = time, limit_size(image, _REMEMBERED_SIDE)
+            self._split_subjects(ids, image)
+            self._restore_ids(ids, image, time)
         self._remember(ids * certain, expected, image, time, is_apart=is_apart)
         return ids
+
+    def _new_id(self) -> int:
+        self._last_id += 1
+        return self._last_id
+
+    def _split_subjects(self, ids: Ids, image: ImageArray) -> None:
+        """Changes *ids* (h,w), so that no two people or animals share one."""
+        living = find_living(self._network.find_things(image), (ids.shape[0], ids.shape[1]))
+        for id in visible_ids(ids):
+            mask = ids == id
+            if own := [thing for thing in living if thing[mask].sum() > THRESHOLD * thing.sum()]:
+                self._subjects.add(id)
+            if len(own) < 2:
+                continue
+            nearest = nearest_label(np.argmax([np.full_like(own[0], THRESHOLD), *own], axis=0).astype(np.uint16))
+            parts = sorted((mask & (nearest == number) for number in visible_ids(nearest * mask)), key=np.count_nonzero)
+            if id in self._gallery:
+                parts.sort(key=lambda part: Appearance.of(image, part).similarity(self._gallery[id][0]))
+            for part in parts[:-1]:  # the most similar one keeps the ID, or else the largest
+                ids[part] = self._new_id()
+                self._subjects.add(self._last_id)
+            self._memory.clear()  # it has them under one ID
+
+    def _restore_ids(self, ids: Ids, image: ImageArray, time: float) -> None:
+        """Changes *ids* (h,w): a new object gets the ID that it had before it was away."""
+        for id in reversed(visible_ids(ids)):
+            view, since = Appearance.of(image, ids == id), self._tracks[id].first_seen if id in self._tracks else time
+            # An object that comes in from the side shows little of itself at first.
+            if time - since <= _LOST_SECONDS and (earlier := self._gallery.find(view, since, visible_ids(ids))):
+                for labels in (ids, *(frame.ids for frame in self._memory)):
+                    labels[labels == id] = earlier
+                if self._gallery.pop(id, None) is None and id == self._last_id:  # no result had this ID
+                    self._last_id -= 1
+                self._tracks.pop(id, None)
+                id = earlier
+            self._gallery.add(id, view, time)
 
     def _recognize(self, component: Mask, maps: Mapping[int, ProbMap], ids: Ids) -> tuple[int, bool]:
         """The ID of a component where no object was expected, a new one if necessary, and whether it is certain.
@@ -189,22 +222,21 @@ class Tracker:
             id = max(similarity, key=lambda id: similarity[id])
             if similarity[id] > THRESHOLD:
                 return id, True
-            area = self._shot.tracks[id].area
+            area = self._tracks[id].area
             # A small part is hard to recognize. It may belong to an object that is hidden.
             if np.count_nonzero(component) < _SMALL * area and np.count_nonzero(ids == id) < 0.5 * area:
                 return id, False
-        self._next_id += 1
-        return self._next_id - 1, True
+        return self._new_id(), True
 
     def _match(self, component: Mask, ids: Ids, time: float) -> list[int]:
         """The objects that *ids* has at the place of a component. Small parts of others are deleted."""
-        tracks = self._shot.tracks
-        pixels = np.bincount(ids[component], minlength=self._next_id).tolist()
+        tracks = self._tracks
+        pixels = np.bincount(ids[component], minlength=self._last_id + 1).tolist()
         area = float(np.count_nonzero(component))
         matching = [id for id, track in tracks.items() if pixels[id] >= _MIN_SHARE * min(area, track.area)]
         largest = max(matching, key=lambda id: pixels[id], default=0)
         for id in matching:
-            is_recent = time - tracks[id].first_seen < _MIN_AGE
+            is_recent = time - tracks[id].first_seen < _MIN_AGE and id not in self._subjects
             if id != largest and is_recent and tracks[id].area < _SMALL * tracks[largest].area:
                 del tracks[id]
         return [id for id in matching if id in tracks]
@@ -216,36 +248,34 @@ class Tracker:
             expected: where objects were expected, (h,w).
             is_apart: no objects touch, and none is missing.
         """
-        shot = self._shot
-        areas = np.bincount(ids.ravel())
-        visible = [id for id in np.flatnonzero(areas).tolist() if id]
-        is_new = not shot.tracks.keys() >= {*visible}
+        areas, visible = np.bincount(ids.ravel()), visible_ids(ids)
+        is_new = not (self._memory and self._tracks.keys() >= {*visible})
         for id in visible:
-            track = shot.tracks.setdefault(id, _Track(time, time))
+            track = self._tracks.setdefault(id, _Track(time, time))
             track.last_seen, track.area = time, max(float(areas[id]), _AREA_DECAY * track.area)
         missing = [
             id
-            for id, track in shot.tracks.items()
+            for id, track in self._tracks.items()
             if 0 < time - track.last_seen <= _PLACE_SECONDS and np.count_nonzero(expected == id) > 0.5 * track.area
         ]
-        shot.ids = np.where((ids == 0) & np.isin(expected, missing), expected, ids)
-        if is_new or (is_apart and visible and time - shot.memory[-1].time >= _REMEMBERED_EVERY):
-            shot.memory.append(_EarlierFrame(time, ids, limit_size(image, _REMEMBERED_SIDE)))
-            del shot.memory[:-_REMEMBERED]
+        self._expected = np.where((ids == 0) & np.isin(expected, missing), expected, ids)
+        if visible and (is_new or (is_apart and time - self._memory[-1].time >= _REMEMBERED_EVERY)):
+            self._memory.append(_EarlierFrame(time, ids, limit_size(image, _REMEMBERED_SIDE)))
+            del self._memory[:-_REMEMBERED]
 
     def _segment(self, image: ImageArray, components: Sequence[Mask], expected: Ids) -> dict[int, ProbMap]:
         """What the network finds of each object in the *components*: its map (h,w)."""
         crop, mask = self._encode(image, components), np.any(components, axis=0)
-        for frame in self._shot.memory:
+        for frame in self._memory:
             if frame.crop is None:
-                frame.crop = self._encode(frame.image, [frame.ids == id for id in self._shot.tracks])
+                frame.crop = self._encode(frame.image, [frame.ids == id for id in self._tracks])
         maps = {}
-        for id in self._shot.tracks:
+        for id in self._tracks:
             own = mask & (expected == id)
             known = np.where(own, 0.75, np.where(own.any() & (expected > 0), 0.25, 0.5)) * mask
             memory = [
                 self._network.remember(frame.crop, frame.crop.take((frame.ids == id).astype(np.float32)))
-                for frame in self._shot.memory
+                for frame in self._memory
                 if frame.crop is not None
             ]
             in_crop = self._network.segment(crop, crop.take(known.astype(np.float32)), memory=memory)
@@ -263,8 +293,3 @@ def _components(mask: Mask, size: tuple[int, int]) -> list[Mask]:
     if not small.any():  # the object is smaller than a pixel of the flow
         small = resize(mask.astype(np.float32), size) > 0
     return large_components(small, _MIN_COMPONENT)
-
-
-def _distance(component: Mask, other: Mask) -> float:
-    """Distance in pixels between two masks. 0 if *other* is empty."""
-    return float(distance_to(other)[component].min()) if other.any() else 0.0
