@@ -1,7 +1,5 @@
 """Training commands: ``pretrain``, ``train``, ``refiner``, ``adapt``, ``average``, ``recipes`` and ``runs``."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import ExitStack, closing, nullcontext
 from pathlib import Path

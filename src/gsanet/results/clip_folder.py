@@ -116,10 +116,6 @@ def write_summary(folder: Path, summary: Mapping[str, Any]) -> None:
     write_text(folder / SUMMARY, json.dumps(summary, indent=2) + "\n")
 
 
-_QUEUE_SIZE = 4
-"""Maximum length of the writer's queue, in frames."""
-
-
 def write_results(
     results: Generator[FrameResult, None, None],
     clip: Clip,
@@ -142,7 +138,7 @@ def write_results(
         if progress is not None:
             progress(result.index + 1, total)
 
-    depth = queue_size(clip.width * clip.height, _QUEUE_SIZE)
+    depth = queue_size(clip.width * clip.height, count=4)
     with closing(results), BackgroundWriter(write_next, depth) as queue:
         for result in in_sequence(results):
             queue.put(result)

@@ -1,7 +1,5 @@
 """Corrects the mask of one frame by clicks, while the client waits."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import lru_cache
 from multiprocessing.connection import Connection

@@ -2,7 +2,6 @@
 
 import cv2
 import numpy as np
-from numpy.typing import NDArray
 
 from gsanet.utils.masks import bounding_box, object_mask
 from gsanet.utils.timing import timed
@@ -22,38 +21,30 @@ def remove_specks(probability: ProbMap, threshold: float) -> ProbMap:
 
     The probability there is mirrored at the threshold, so that it agrees with the mask.
     """
-    place = bounding_box(object_mask(probability, threshold), margin=1)
-    if place is None or (inside := _clean(probability[place], threshold)) is None:
-        return probability
     cleaned = probability.copy()
-    cleaned[place] = inside
+    if place := bounding_box(object_mask(probability, threshold), margin=1):
+        cleaned[place] = _clean(probability[place], threshold)
     return cleaned
 
 
-def _clean(probability: ProbMap, threshold: float) -> ProbMap | None:
-    """None if nothing changes."""
+def _clean(probability: ProbMap, threshold: float) -> ProbMap:
     mask = object_mask(probability, threshold)
     _, labels, stats, _ = cv2.connectedComponentsWithStats(mask.view(np.uint8), connectivity=8)
     areas = stats[:, cv2.CC_STAT_AREA]
     largest = areas[1:].max(initial=0)  # label 0 is the background
-    specks = _pixels_of(areas < MAX_SPECK * largest, labels) & mask
+    specks = (areas < MAX_SPECK * largest).take(labels) & mask
 
     background = ~mask | specks  # a hole may have specks in it
     _, labels, stats, _ = cv2.connectedComponentsWithStats(background.view(np.uint8), connectivity=4)
     left, top, width, height, areas = stats.T
     is_inside = (left > 0) & (top > 0) & (left + width < mask.shape[1]) & (top + height < mask.shape[0])
-    holes = _pixels_of(is_inside & (areas < MAX_HOLE * largest), labels) & background
+    holes = (is_inside & (areas < MAX_HOLE * largest)).take(labels) & background
 
     changed = (specks & ~holes) | (holes & ~mask)
     if not changed.any():
-        return None
+        return probability
     mirrored = np.clip(2 * np.float32(threshold) - probability, 0, 1)
     # A pixel is in the mask if its probability is above the threshold, not at it.
     above = np.nextafter(np.float32(threshold), np.float32(1))
     cleaned: ProbMap = np.where(changed, np.where(holes, np.maximum(mirrored, above), mirrored), probability)
     return cleaned
-
-
-def _pixels_of(is_chosen: NDArray[np.bool_], labels: NDArray[np.int32]) -> NDArray[np.bool_]:
-    """Mask (H,W) of the chosen components. Most frames have none, and looking up each pixel is slow."""
-    return is_chosen.take(labels) if is_chosen[1:].any() else np.zeros(labels.shape, np.bool_)

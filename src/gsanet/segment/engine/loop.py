@@ -28,10 +28,7 @@ from gsanet.utils.types import Maps
 
 
 def follow(
-    frames: Iterable[FrameState],
-    follower: Follower,
-    options: Options,
-    given: Mapping[int, Maps] = MappingProxyType({}),
+    frames: Iterable[FrameState], follower: Follower, options: Options, given: Mapping[int, Maps] = MappingProxyType({})
 ) -> Iterator[tuple[FrameState, Maps]]:
     """Yields all *frames* with the maps (K,h,w) of their objects. Online, no frame waits for a later one.
 

@@ -18,7 +18,7 @@ from gsanet.segment.engine.settings import SETTINGS
 from gsanet.segment.engine.smoothing import LOOKAHEAD, smooth_over_time
 from gsanet.segment.engine.subjects import choose_subjects, with_mask_of
 from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
-from gsanet.segment.motion.frames import FlowLink, FrameInfo, FrameState
+from gsanet.segment.motion.frames import FlowLink, FrameState
 from gsanet.segment.motion.large_frames import NETWORK_SIDE, queue_size, reread_images
 from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.motion.planning import plan_frames, skip_quiet_keyframes
@@ -31,7 +31,6 @@ from gsanet.segment.options import Options
 from gsanet.segment.result import FrameResult, no_image
 from gsanet.utils.limits import MAX_REFINE_SIDE
 from gsanet.utils.threads import prefetch
-from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip, Frame
 from gsanet.video.resize import limited_size
 from gsanet.video.writers.formats import LARGE
@@ -162,7 +161,7 @@ class Pipeline:
     def _results(self, frames: Iterable[FrameState], linker: FlowLinker) -> Iterator[LinkedResult]:
         """One result for each frame and for each of its duplicates."""
         shot = -1
-        with reread_images(self.clip) if self._reread_images else nullcontext(self._kept_image) as image_of:
+        with reread_images(self.clip) if self._reread_images else nullcontext() as reread:
             for frame in frames:
                 if frame.link is None:
                     shot += -1 if frame.info.index in linker.after_flash else 1
@@ -171,7 +170,7 @@ class Pipeline:
                 if self.options.clean:
                     probability = remove_specks(probability, self.options.threshold)
                 for info in (frame.info, *frame.duplicates):
-                    image = image_of(info)
+                    image = reread(info) if reread else info.image if self._image_side is None else None
                     result = FrameResult(
                         info.index,
                         info.time,
@@ -212,6 +211,3 @@ class Pipeline:
                 frame.predicted_iou = predict_iou(maps[0], frame.link, frame.found if frame.is_keyframe else None)
             frame.finish(maps[0])
             yield frame
-
-    def _kept_image(self, info: FrameInfo) -> ImageArray | None:
-        return info.image if self._image_side is None else None

@@ -8,7 +8,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import takewhile
-from typing import NamedTuple
+from typing import TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
@@ -68,9 +68,7 @@ class _Track:
         return self.evidence > 0 and not self.is_passer_by
 
 
-class _Seen(NamedTuple):
-    thing: Thing
-    track: _Track
+_Seen: TypeAlias = tuple[Thing, _Track]
 
 
 class _ShotTracks:
@@ -102,19 +100,16 @@ class _ShotTracks:
             same = (track for other, track in before if iou_at_least(mask, other, SETTINGS.same_object))
             track = next(same, _Track(time, time + self._stay * self._has_subject))
             track.evidence += logit - SETTINGS.sure if self._kind is None else (thing.kind == self._kind) - 0.5
-            self._last.append(_Seen(thing, track))
+            self._last.append((thing, track))
         for _, track in before:
-            track.is_passer_by = self._time < track.due and not any(track is seen.track for seen in self._last)
+            track.is_passer_by = self._time < track.due and not any(track is own for _, own in self._last)
         self._time = time
         self._has_subject |= any(track.is_subject for _, track in self._last)
         return self._last
 
 
 def choose_subjects(
-    frames: Iterable[FrameState],
-    network: SecondNetwork,
-    lookahead: float,
-    kind: int | None = None,
+    frames: Iterable[FrameState], network: SecondNetwork, lookahead: float, kind: int | None = None
 ) -> Iterator[FrameState]:
     """Adds the whole subjects to what the first network has found in each key frame.
 

@@ -2,13 +2,13 @@
 
 import math
 from collections.abc import Iterable
+from itertools import compress
 
-import cv2
 import numpy as np
 
 from gsanet.model.input_size import SMALLEST
 from gsanet.segment.motion.inputs import CropBox
-from gsanet.utils.masks import object_mask
+from gsanet.utils.masks import bounding_box, large_components, object_mask
 from gsanet.utils.types import ProbMap
 from gsanet.video.resize import resize
 
@@ -44,19 +44,11 @@ def crop_input_size(box: CropBox, frame_size: tuple[int, int], side: int, multip
 
 def object_box(probability: ProbMap) -> CropBox | None:
     """Bounding box of the object in the map (h,w) of a full frame. None if there is no object."""
-    count, _, stats, _ = cv2.connectedComponentsWithStats(object_mask(probability).view(np.uint8), connectivity=8)
-    if count < 2:
+    components = large_components(object_mask(probability), _MIN_COMPONENT)
+    if not components or (box := bounding_box(np.any(components, axis=0))) is None:
         return None
-    areas = stats[1:, cv2.CC_STAT_AREA]
-    stats = stats[1:][areas >= _MIN_COMPONENT * areas.max()]
-    left, top, width, height = (stats[:, column] for column in range(4))
-    rows, columns = probability.shape
-    return CropBox(
-        float(top.min()) / rows,
-        float((top + height).max()) / rows,
-        float(left.min()) / columns,
-        float((left + width).max()) / columns,
-    )
+    (rows, columns), (height, width) = box, probability.shape
+    return CropBox(rows.start / height, rows.stop / height, columns.start / width, columns.stop / width)
 
 
 def crop_around(objects: Iterable[CropBox | None], margin: float) -> CropBox | None:
@@ -87,13 +79,8 @@ def on_grid(box: CropBox) -> CropBox:
 def touches_crop_edge(crop_prob: ProbMap, box: CropBox) -> bool:
     """Whether the object in a crop (h,w) seems to continue outside it."""
     mask = object_mask(crop_prob)
-    edges = [
-        (box.top > 0, mask[0]),
-        (box.bottom < 1, mask[-1]),
-        (box.left > 0, mask[:, 0]),
-        (box.right < 1, mask[:, -1]),
-    ]
-    return any(inside_frame and float(edge.mean()) > _EDGE_CONTACT for inside_frame, edge in edges)
+    is_inside, edges = (box.top > 0, box.bottom < 1, box.left > 0, box.right < 1), (*mask[[0, -1]], *mask.T[[0, -1]])
+    return any(edge.mean() > _EDGE_CONTACT for edge in compress(edges, is_inside))
 
 
 def paste_crop(full_frame: ProbMap, crop_prob: ProbMap, box: CropBox) -> None:

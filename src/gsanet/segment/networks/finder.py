@@ -74,7 +74,7 @@ class FramePredictor:
 
     def _predict_batch(self, batch: list[FrameState]) -> list[FrameState]:
         """Runs the network on the full frames of a batch, where that is needed."""
-        selected = [frame for frame in batch if self._needs_network(frame)]
+        selected = [frame for frame in batch if (frame.is_keyframe and frame.found is None) or self._slots]
         if selected:
             inputs = [frame.get_inputs() for frame in selected]
             maps, slots = self._predict_full_frames(inputs, selected[0].references)
@@ -83,9 +83,6 @@ class FramePredictor:
         for frame in batch:
             frame.render_flow = frame.get_inputs().flow_renderer(self._views[0])
         return batch
-
-    def _needs_network(self, frame: FrameState) -> bool:
-        return (frame.is_keyframe and frame.found is None) or self._slots
 
     @timed("network")
     def _predict_full_frames(

@@ -60,12 +60,7 @@ class OnlineReferenceBank:
 
 
 def build_reference_bank(
-    clip: Clip,
-    views: Sequence[InputView],
-    flow_source: FlowSource,
-    count: int,
-    encode: Encode,
-    online: bool = False,
+    clip: Clip, views: Sequence[InputView], flow_source: FlowSource, count: int, encode: Encode, online: bool = False
 ) -> ReferenceBank:
     """Builds the bank of a clip: fixed if its frames can be read by index, otherwise online.
 

@@ -3,8 +3,6 @@
 It only continues masks of earlier frames. The packaged network finds the first one, and applies clicks.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Sequence
 from typing import Any

@@ -45,11 +45,7 @@ def run_pipeline(pipeline: Pipeline) -> Results:
             )
 
 
-def follow_prompts(
-    clip: Clip,
-    options: Options,
-    open_pipeline: Callable[[Clip, Options], Pipeline],
-) -> Results:
+def follow_prompts(clip: Clip, options: Options, open_pipeline: Callable[[Clip, Options], Pipeline]) -> Results:
     """Results of *clip* with the object that the user shows.
 
     With hints only, the pipeline finds the objects, and the hints choose among them. An object at a hint that it does
@@ -73,11 +69,7 @@ def follow_prompts(
     return _follow(clip, options, open_pipeline, masks, points)
 
 
-def _follow_missed(
-    clip: Clip,
-    options: Options,
-    open_pipeline: Callable[[Clip, Options], Pipeline],
-) -> Results:
+def _follow_missed(clip: Clip, options: Options, open_pipeline: Callable[[Clip, Options], Pipeline]) -> Results:
     """Chooses among the objects that the pipeline finds. If it misses the one at a hint, that one is followed."""
     count = 0
     try:

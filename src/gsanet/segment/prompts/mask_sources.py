@@ -1,7 +1,5 @@
 """Masks that a user gives to follow objects: images, stacks and videos, or arrays."""
 
-from __future__ import annotations
-
 import os
 import re
 import zlib

@@ -6,7 +6,6 @@ import zlib
 from collections.abc import Iterator
 
 import numpy as np
-from numpy.typing import NDArray
 
 from gsanet.segment.motion.large_frames import clip_changed_error
 from gsanet.segment.result import FrameResult, no_image
@@ -15,11 +14,6 @@ from gsanet.video.clip import Clip
 
 _MAX_MEMORY = 1 << 20
 """Bytes that are buffered in memory before a file is created."""
-
-_COMPRESSION_LEVEL = 1
-"""Of zlib. Higher levels save little."""
-
-_EMPTY = np.zeros((0, 0), np.float32)
 
 
 class ResultBuffer:
@@ -45,9 +39,11 @@ class ResultBuffer:
         Raises:
             GsanetError: the disk is full.
         """
-        stripped = result.copy_with(image=no_image, probability=_EMPTY)
-        data = pickle.dumps((stripped, _shuffle(result.low_res_probability)), protocol=5)
-        compressed = zlib.compress(data, _COMPRESSION_LEVEL)
+        stripped = result.copy_with(image=no_image, probability=np.zeros((0, 0), np.float32))
+        # The first bytes of all numbers, then the second ones, and so on, compress to a third.
+        planes = np.ascontiguousarray(result.low_res_probability)[..., None].view(np.uint8).transpose(2, 0, 1).copy()
+        data = pickle.dumps((stripped, planes), protocol=5)
+        compressed = zlib.compress(data, level=1)  # higher levels save little
         try:
             self._file.seek(0, 2)
             self._entries[result.index] = (self._file.tell(), len(compressed))
@@ -71,19 +67,10 @@ class ResultBuffer:
             offset, length = self._entries.pop(frame.index)
             self._file.seek(offset)
             # Safe to unpickle: this process wrote it, and no other one can open the file.
-            stripped, shuffled = pickle.loads(zlib.decompress(self._file.read(length)))
-            yield stripped.copy_with(image=frame.image, probability=_unshuffle(shuffled))
+            stripped, planes = pickle.loads(zlib.decompress(self._file.read(length)))
+            probability = planes.transpose(1, 2, 0).copy().view(np.float32)[..., 0]
+            yield stripped.copy_with(image=frame.image, probability=probability)
         if self._entries:
             raise clip_changed_error(self._clip, min(self._entries))
         self._file.seek(0)
         self._file.truncate()
-
-
-def _shuffle(values: NDArray[np.float32]) -> NDArray[np.uint8]:
-    """The first bytes of all numbers, then the second ones, and so on. They compress to a third."""
-    return np.ascontiguousarray(np.moveaxis(np.ascontiguousarray(values)[..., None].view(np.uint8), -1, 0))
-
-
-def _unshuffle(shuffled: NDArray[np.uint8]) -> NDArray[np.float32]:
-    """Inverse of :func:`_shuffle`."""
-    return np.ascontiguousarray(np.moveaxis(shuffled, 0, -1)).view(np.float32)[..., 0]
