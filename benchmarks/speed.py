@@ -73,7 +73,6 @@ def export_revision(revision: str, folder: Path) -> Path:
     """The source of a revision of this repository."""
     archive = subprocess.check_output(["git", "-C", ROOT, "archive", revision, "src"])
     subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
-    subprocess.run([sys.executable, "-m", "compileall", "-q", folder / "src"], check=True)
     return folder / "src"
 
 
@@ -105,6 +104,7 @@ def main() -> None:
         folder = Path(name)
         sources = {arguments.revision: export_revision(arguments.revision, folder)} if arguments.revision else {}
         sources["gsanet"] = ROOT / "src"
+        subprocess.run([sys.executable, "-m", "compileall", "-q", *sources.values()], check=True)
         for source, height in product(arguments.clips, arguments.heights):
             clip = enlarge(source, height, folder)
             frames = open_clip(clip).length
