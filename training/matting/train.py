@@ -43,6 +43,8 @@ class Recipe:
     """At its peak. It falls in the last 70 % of the steps."""
     grains: float
     """Weight of errors that differ between neighboring pixels in the loss."""
+    detail: float
+    """Weight of the error in the amount of detail in each square of 8x8 pixels. Without it, hairs melt together."""
     flicker: float
     """Weight of errors that differ between the two frames."""
 
@@ -60,10 +62,15 @@ def loss_of(network: nn.Module, batch: Sequence[Pair], recipe: Recipe) -> tuple[
     # Clipped values have no gradient of their own.
     errors = (difference.abs() + 0.05 * (alpha - alpha.clamp(0, 1)).abs().clamp(max=1)) * weights
     grains = sum((difference.diff(dim=axis).abs() * weights.narrow(axis, 1, CROP - 1)).sum() for axis in (2, 3))
+    steps = (values.diff(dim=axis).abs() for axis in (2, 3) for values in (alpha.clamp(0, 1), truths))
+    down, true_down, across, true_across = (F.avg_pool2d(own, 8, ceil_mode=True) for own in steps)
+    detail = 64 * (((down - true_down).abs() + (across - true_across).abs()) * -F.max_pool2d(-weights, 8)).sum()
     change = (difference[:, 1:] - _warp(difference[:, :1], motion[:, None, None])).abs()
     flicker = change * weights[:, 1:] * _warp(torch.ones_like(change), motion[:, None, None], "zeros")
     near = weights > 1
-    loss = (errors.sum() + recipe.grains * grains + 2 * recipe.flicker * flicker.sum()) / near.sum()
+    loss = (
+        errors.sum() + recipe.grains * grains + recipe.detail * detail + 2 * recipe.flicker * flicker.sum()
+    ) / near.sum()
     means = (torch.cat([difference.abs(), flicker], 1) * near[:, [0, 1, 1]]).sum((0, 2, 3)) / near[:, 1].sum()
     return loss, means.detach()
 
