@@ -10,9 +10,21 @@ import pytest
 
 from gsanet.utils.threads import BackgroundWriter, parallel_map, prefetch
 
+earlier_threads = set()
+
+
+@pytest.fixture(autouse=True, scope="module")
+def note_earlier_threads():
+    """Other test modules of this process may have left a stream open."""
+    earlier_threads.update(threading.enumerate())
+
+
+def own_threads():
+    return [t for t in threading.enumerate() if t.name.startswith("gsanet") and t not in earlier_threads]
+
 
 def no_threads_left():
-    return not [t for t in threading.enumerate() if t.name.startswith("gsanet")]
+    return not own_threads()
 
 
 def test_prefetch_keeps_the_order_and_is_limited():
@@ -83,7 +95,7 @@ def test_closed_prefetch_does_not_wait_for_a_blocked_source():
     items = prefetch(camera(), depth=1, timeout=0.01)
     next(items)
     items.close()
-    (thread,) = (item for item in threading.enumerate() if item.name.startswith("gsanet"))
+    (thread,) = own_threads()
     unblock.set()
     thread.join()
     assert no_threads_left()
