@@ -216,6 +216,8 @@ def test_progress_counts_every_frame(flat):
 
 
 def test_interrupted_run_leaves_complete_files_and_resumes(flat):
+    earlier = set(threading.enumerate())
+
     def interrupt(done, total):
         if done == 4:  # two chunks
             raise KeyboardInterrupt
@@ -223,7 +225,7 @@ def test_interrupted_run_leaves_complete_files_and_resumes(flat):
     with pytest.raises(KeyboardInterrupt):
         fill_flow(flat, method="dis-fast", jobs=1, progress=interrupt)
     assert len(list((flat / "FLOW").glob("*.png"))) == 4
-    assert not [thread for thread in threading.enumerate() if thread.name.startswith("gsanet-work")]
+    assert not [thread for thread in set(threading.enumerate()) - earlier if thread.name.startswith("gsanet-work")]
     assert fill_flow(flat, method="dis-fast") == FlowReport(6, 4, 3)
     assert sequences(flat, need_flow=True)
 

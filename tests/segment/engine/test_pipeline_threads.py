@@ -53,6 +53,7 @@ def test_parallel_frames_use_one_thread_each(segmenter, tiny_frames, set_torch_t
 @pytest.mark.parametrize("program_ends", [False, True])
 @pytest.mark.parametrize("live", [False, True])
 def test_closed_stream_ends_its_threads(segmenter, tiny_frames, live, program_ends):
+    earlier = set(threading.enumerate())
     clip = np.concatenate([tiny_frames] * 40)
     results = segmenter.stream(iter(clip) if live else clip, flow="none")
     next(results)
@@ -60,7 +61,7 @@ def test_closed_stream_ends_its_threads(segmenter, tiny_frames, live, program_en
         _close_streams()
     else:
         results.close()
-    assert not [thread for thread in threading.enumerate() if thread.name.startswith("gsanet")]
+    assert not [thread for thread in set(threading.enumerate()) - earlier if thread.name.startswith("gsanet")]
 
 
 @pytest.mark.parametrize(("batch", "threads"), [(1, 1), (3, 4)])

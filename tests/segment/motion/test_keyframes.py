@@ -200,6 +200,7 @@ def test_keyframes_are_compared_at_the_chosen_threshold(red_segmenter):
     ("first_failure", "changes"), [(1, {}), (3, {"fovea": "off"}), (3, {"keyframe_interval": 2}), (2, {"batch": 3})]
 )
 def test_error_of_the_network_ends_the_stream(red_segmenter, changes, first_failure, set_torch_threads):
+    earlier = set(threading.enumerate())
     set_torch_threads(4)
     segmenter, network = red_segmenter
     assert segmenter.runtime.workers > 1
@@ -218,7 +219,7 @@ def test_error_of_the_network_ends_the_stream(red_segmenter, changes, first_fail
     stream = segmenter.stream(red_square(17, 1), **changes)
     next(stream)
     stream.close()
-    assert not [thread for thread in threading.enumerate() if thread.name.startswith("gsanet")]
+    assert not [thread for thread in set(threading.enumerate()) - earlier if thread.name.startswith("gsanet")]
 
 
 def test_slots_and_batches_change_no_mask(red_segmenter):
