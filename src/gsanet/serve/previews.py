@@ -60,10 +60,8 @@ def write_frame(file: BinaryIO, result: FrameResult, frames: int | None) -> Prev
     file.write(bytes(image) + mask)
     file.flush()  # the page may read it immediately
     boxes = tuple((tracked.id, tracked.box) for tracked in result.objects if tracked.picked)
-    offset, is_unsure = (
-        file.tell() - len(image) - len(mask),
-        result.predicted_iou is not None and result.predicted_iou < UNSURE,
-    )
+    offset = file.tell() - len(image) - len(mask)
+    is_unsure = result.predicted_iou is not None and result.predicted_iou < UNSURE
     return PreviewFrame(round(result.time, 4), offset, len(image), len(mask), boxes, is_unsure)
 
 

@@ -170,7 +170,8 @@ class Pipeline:
                 if self.options.clean:
                     probability = remove_specks(probability, self.options.threshold)
                 for info in (frame.info, *frame.duplicates):
-                    image = reread(info) if reread else info.image if self._image_side is None else None
+                    kept = info.image if self._image_side is None else None
+                    image = reread(info) if reread else kept
                     result = FrameResult(
                         info.index,
                         info.time,

@@ -93,7 +93,7 @@ def estimate_alpha(image: ImageArray, probability: ProbMap, threshold: float, la
     image = cv2.copyMakeBorder(image[place], 0, beyond[0], 0, beyond[1], cv2.BORDER_REPLICATE)
     half = resize(image, (len(image) // 2, image.shape[1] // 2)) if scale > 2 else image
     pixels = cv2.resize(half, size[::-1])  # bilinear is faster than area averaging, and as good down to half the size
-    probability = _take(limit_size(probability, round(long_side / scale)), np.s_[0:height, 0:width], place, size)
+    probability = _resample(limit_size(probability, round(long_side / scale)), np.s_[0:height, 0:width], place, size)
     if threshold != 0.5:  # the border is at 0.5 for every threshold
         probability = np.interp(probability, (0, threshold, 1), (0, 0.5, 1)).astype(np.float32)
     inside = resize(probability, (size[0] // CELL, size[1] // CELL)) > 0.5
@@ -118,7 +118,7 @@ def _tiles(start: float, end: float, side: int, scale: float) -> tuple[slice, in
     return slice(round(first * tile), round(last * tile)), (last - first) * MULTIPLE * CELL
 
 
-def _take(values: Array, source: Place, target: Place, size: tuple[int, ...]) -> Array:
+def _resample(values: Array, source: Place, target: Place, size: tuple[int, ...]) -> Array:
     """Resamples *values* that cover the place *source* to those of the place *target*, with *size* (h,w)."""
     matrix = np.zeros((2, 3))
     for axis, (old, new) in enumerate(zip(source, target, strict=True)):
@@ -134,8 +134,8 @@ def _warp_last(last: Estimate | None, place: Place, pixels: ImageArray) -> tuple
     height, width = pixels.shape[:2]
     if last is None:
         return np.zeros((height, width), np.float32), np.zeros((height // CELL, width // CELL), np.float32)
-    flow, confidence = flow_to_last(pixels, _take(last.pixels, last.place, place, (height, width)))
-    return warp(_take(last.alpha, last.place, place, (height, width)), flow), confidence
+    flow, confidence = flow_to_last(pixels, _resample(last.pixels, last.place, place, (height, width)))
+    return warp(_resample(last.alpha, last.place, place, (height, width)), flow), confidence
 
 
 def _limit_to_band(alpha: ProbMap, inside: NDArray[np.bool_], reach: float) -> None:

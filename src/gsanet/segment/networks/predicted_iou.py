@@ -42,11 +42,11 @@ class IouPredictor:
         )
         self._last, mask, before = small, object_mask(small), object_mask(last)
         if found is not None:
-            self._found = _share(mask & object_mask(resize(found, small.shape)), mask)
+            self._found = _area_ratio(mask & object_mask(resize(found, small.shape)), mask)
         mean = float(small[mask].mean()) if mask.any() else 1 - float(small.max())
-        shares = [mean, _share(mask & before, mask | before), self._found]
+        shares = [mean, _area_ratio(mask & before, mask | before), self._found]
         return np.append(np.log(OFFSET - np.array(shares)), 1)
 
 
-def _share(part: NDArray[np.bool_], whole: NDArray[np.bool_]) -> float:
+def _area_ratio(part: NDArray[np.bool_], whole: NDArray[np.bool_]) -> float:
     return (np.count_nonzero(part) + 1) / (np.count_nonzero(whole) + 1)
