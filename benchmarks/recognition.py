@@ -3,7 +3,7 @@
     python benchmarks/recognition.py ../shared/subjects
 
 Views are the first and the last labelled frame of each clip, whole and cut off below the upper 60 % of the subject. Two
-frames of a clip show the same subject, and other clips show strangers. The threshold was chosen on DAVIS train.
+frames of a clip show the same subject, and other clips show strangers. These clips helped to choose the threshold.
 """
 
 import argparse
