@@ -1,11 +1,9 @@
 """Writes the results of one clip into its folder."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextlib import ExitStack
+from contextlib import AbstractContextManager, ExitStack
 from fractions import Fraction
 from functools import partial
 from pathlib import Path, PurePath
@@ -119,7 +117,7 @@ def parse_outputs(save: str | Iterable[str], background: object = None) -> tuple
     return kinds
 
 
-class ClipWriter:
+class ClipWriter(AbstractContextManager["ClipWriter"]):
     """Writes the results of one clip into the existing *folder*, frame by frame.
 
     Use it in a ``with`` block. The videos are finished at its end, or removed if it fails.
@@ -184,9 +182,6 @@ class ClipWriter:
         for record in self._records:
             record.add(result)
         self.summary.add(result)
-
-    def __enter__(self) -> ClipWriter:
-        return self
 
     def __exit__(self, kind: type[BaseException] | None, *error: Any) -> None:
         self._unfinished.__exit__(kind, *error)

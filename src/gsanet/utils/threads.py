@@ -1,13 +1,11 @@
 """Prefetching, a background writer and a parallel map, each with a bounded queue."""
 
-from __future__ import annotations
-
 import queue
 import threading
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import closing
+from contextlib import AbstractContextManager, closing
 from itertools import islice
 from typing import Generic, TypeVar
 
@@ -128,7 +126,7 @@ def parallel_map(
                 pool.shutdown(wait=False, cancel_futures=True)
 
 
-class BackgroundWriter(Generic[Item]):
+class BackgroundWriter(AbstractContextManager["BackgroundWriter[Item]"], Generic[Item]):
     """Calls *write* with each item in a background thread that is at most *depth* items behind.
 
     With a depth of 0 there is no thread: :meth:`put` calls *write* directly.
@@ -160,9 +158,6 @@ class BackgroundWriter(Generic[Item]):
         except BaseException:
             self._stopped = True
             raise
-
-    def __enter__(self) -> BackgroundWriter[Item]:
-        return self
 
     def __exit__(self, kind: object, *details: object) -> None:
         if kind is not None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import shlex
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import AbstractContextManager, suppress
 from fractions import Fraction
 from pathlib import Path
 from typing import Any, cast
@@ -30,7 +30,7 @@ _NO_TIMESTAMPS = 0x80
 """AVFMT_NOTIMESTAMPS, a flag of FFmpeg's formats."""
 
 
-class VideoDecoder:
+class VideoDecoder(AbstractContextManager["VideoDecoder"]):
     """An open video stream, for a ``with`` block.
 
     Args:
@@ -143,9 +143,6 @@ class VideoDecoder:
             f"it contains {len(others) + 1} videos, and number {streams.index(self.stream) + 1} is used. For another "
             f"one: ffmpeg -i {shlex.quote(self._path.name)} -map 0:v:{others[0]} -c copy other.mkv"
         )
-
-    def __enter__(self) -> VideoDecoder:
-        return self
 
     def __exit__(self, *error: object) -> None:
         self.container.close()

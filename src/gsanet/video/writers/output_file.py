@@ -1,11 +1,11 @@
 """Writes one file from the frames of a clip, in the format of its suffix."""
 
+from contextlib import AbstractContextManager
 from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 
 from PIL import Image
-from typing_extensions import Self
 
 from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip
@@ -50,7 +50,7 @@ class ImageWriter(FrameWriter):
             Image.fromarray(image).save(self._create_file(), format=format, quality=95, exif=self.exif)
 
 
-class OutputFile:
+class OutputFile(AbstractContextManager["OutputFile"]):
     """Writes images of the frames of *clip* into a file, with the sound of the clip. An exception in the ``with`` block
     deletes the file.
 
@@ -120,9 +120,6 @@ class OutputFile:
             timecode=timecode_at(clip, fps),
             metadata=video_metadata(clip, self._start),
         )
-
-    def __enter__(self) -> Self:
-        return self
 
     def __exit__(self, kind: object, *details: object) -> None:
         if self._writer is None:
