@@ -8,7 +8,6 @@ with only such annotations get no mask. Listed images without annotations get em
 Format: https://cocodataset.org/#format-data. pycocotools decodes the masks.
 """
 
-import io
 import re
 from collections.abc import Collection, Iterable
 from functools import partial
@@ -27,7 +26,7 @@ from gsanet.utils.config import NonNegativeInt, PositiveInt
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.limits import MAX_IMAGE_PIXELS
 from gsanet.utils.text_files import check_schema, parse_json
-from gsanet.video.images.io import Mask
+from gsanet.video.images.io import Mask, encode_image
 from gsanet.video.inputs.clip_spec import valid_name
 from gsanet.video.inputs.frame_names import natural_key, plain_name
 from gsanet.video.inputs.image_sequence import shorten_list
@@ -60,9 +59,7 @@ def _render_mask(height: Any, width: Any, shapes: list[Any]) -> bytes:
     mask = np.zeros((height, width), np.bool_)
     for shape in shapes:
         mask |= _decode(shape, height, width)
-    buffer = io.BytesIO()
-    Image.fromarray(mask).save(buffer, format="PNG")
-    return buffer.getvalue()
+    return encode_image(Image.fromarray(mask), "PNG")
 
 
 def _decode(shape: Any, height: int, width: int) -> Mask:

@@ -3,7 +3,6 @@
 All writes are atomic, so an interrupted run can simply be repeated.
 """
 
-import io
 import os
 import shutil
 from contextlib import closing
@@ -26,7 +25,7 @@ from gsanet.utils.processes import Progress
 from gsanet.utils.threads import parallel_map
 from gsanet.video.color.orientation import UPRIGHT
 from gsanet.video.images.display import orientation_of_image
-from gsanet.video.images.io import Mask, open_bytes, read_mask
+from gsanet.video.images.io import Mask, encode_image, open_bytes, read_mask
 from gsanet.video.inputs.image_sequence import RGB
 from gsanet.video.resize import resize_mask
 
@@ -190,7 +189,7 @@ def _convert(job: WriteJob, report: WriteReport, lock: Lock) -> None:
             image = ImageOps.exif_transpose(stored) if rotated else stored
             width, height = image.size
             if job.need_rgb and (rotated or job.rgb.suffix != item.photo.suffix):
-                photo = _encode(image.convert("RGB"), job.rgb.suffix)
+                photo = encode_image(image.convert("RGB"), Image.registered_extensions()[job.rgb.suffix], quality=95)
         if job.need_gt:
             mask, assumed = _merge(item.masks, item.rule)
     except GsanetError as error:
@@ -199,7 +198,7 @@ def _convert(job: WriteJob, report: WriteReport, lock: Lock) -> None:
     changed = job.need_rgb and _write_if_changed(job.rgb, photo)
     if mask is not None:
         resized = resize_mask(mask, (height, width))
-        changed |= _write_if_changed(job.gt, _encode(Image.fromarray(resized), ".png"))
+        changed |= _write_if_changed(job.gt, encode_image(Image.fromarray(resized), "PNG"))
     with lock:
         report.written += changed
         report.kept += not changed
@@ -228,12 +227,6 @@ def _merge(files: tuple[Entry, ...], rule: Rule) -> tuple[Mask, list[str]]:
         masks.append(binary.mask if not masks else resize_mask(binary.mask, masks[0].shape[:2]))
         assumed |= dict.fromkeys(filter(None, (binary.assumed, VOID if binary.void is not None else "")))
     return np.logical_or.reduce(masks), list(assumed)
-
-
-def _encode(image: Image.Image, suffix: str) -> bytes:
-    buffer = io.BytesIO()
-    image.save(buffer, format=Image.registered_extensions()[suffix], quality=95)
-    return buffer.getvalue()
 
 
 def _write_if_changed(path: Path, data: bytes) -> bool:

@@ -1,6 +1,5 @@
 """Segments one clip into a single file, such as ``holiday.webm``, or an image in memory."""
 
-import io
 import os
 from collections.abc import Callable, Sequence
 from functools import lru_cache
@@ -30,7 +29,7 @@ from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip
 from gsanet.video.color.alpha import composite_on_white
 from gsanet.video.images.display import orientation_of_image, rgb_or_rgba
-from gsanet.video.images.io import SUFFIXES, open_bytes
+from gsanet.video.images.io import SUFFIXES, encode_image, open_bytes
 from gsanet.video.inputs.clip_spec import ClipSpec
 from gsanet.video.inputs.file_kinds import VIDEOS as VIDEO_SUFFIXES
 from gsanet.video.open_clip import open_clip
@@ -178,9 +177,7 @@ def remove(
     if isinstance(data, bytes):
         with open_bytes(data, "the image") as image:
             pixels = orientation_of_image(image).apply(rgb_or_rgba(image))
-        buffer = io.BytesIO()
-        Image.fromarray(remove(pixels, segmenter=segmenter)).save(buffer, format="PNG")
-        result = buffer.getvalue()
+        result = encode_image(Image.fromarray(remove(pixels, segmenter=segmenter)), "PNG")
     elif isinstance(data, Image.Image):
         result = Image.fromarray(remove(rgb_or_rgba(data), segmenter=segmenter))
     elif isinstance(data, np.ndarray) and data.ndim == 3:

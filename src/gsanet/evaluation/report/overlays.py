@@ -1,7 +1,6 @@
 """Selects frames by score, and draws correct and wrong pixels on them."""
 
 import base64
-import io
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
@@ -14,7 +13,7 @@ from gsanet.evaluation.evaluator import Evaluation
 from gsanet.evaluation.result import Result
 from gsanet.evaluation.score_sequence import read_pair
 from gsanet.utils.masks import object_mask
-from gsanet.video.images.io import Mask, read_rgb
+from gsanet.video.images.io import Mask, encode_image, read_rgb
 from gsanet.video.resize import limit_size, resize
 
 TRUE, FALSE, MISSED = (34, 180, 95), (232, 60, 62), (52, 120, 246)
@@ -91,9 +90,8 @@ def overlay(run: Evaluation, ranked: Ranked) -> str:
     mask = object_mask(pred / np.float32(255)) if settings.protocol.saliency else pred
     image = read_rgb(files.rgb[frame]) if frame in files.rgb else None
     kind = "png" if image is None else "jpeg"  # PNG is smaller for uniform colors
-    buffer = io.BytesIO()
-    Image.fromarray(paint(mask, truth.mask, image)).save(buffer, kind, quality=78, optimize=True)
-    return f"data:image/{kind};base64,{base64.b64encode(buffer.getvalue()).decode()}"
+    data = encode_image(Image.fromarray(paint(mask, truth.mask, image)), kind, quality=78, optimize=True)
+    return f"data:image/{kind};base64,{base64.b64encode(data).decode()}"
 
 
 def paint(pred: Mask, gt: Mask, image: NDArray[np.uint8] | None) -> NDArray[np.uint8]:

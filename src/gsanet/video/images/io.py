@@ -145,6 +145,13 @@ def write_image(path: Path, pixels: ImageArray | NDArray[np.uint16], exif: bytes
         Image.fromarray(pixels).save(temporary_path, format="PNG", **options)
 
 
+def encode_image(image: Image.Image, format: str, **options: Any) -> bytes:
+    """Content of an image file. *format* and *options* are those of PIL."""
+    buffer = io.BytesIO()
+    image.save(buffer, format, **options)
+    return buffer.getvalue()
+
+
 def image_type(path: Path) -> str | None:
     """Type of an image file by its first bytes, such as ``jpeg``. None for other files, and for a few image formats.
 

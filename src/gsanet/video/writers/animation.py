@@ -1,6 +1,5 @@
 """Writes animated GIF and WebP images, frame by frame."""
 
-import io
 import struct
 from abc import abstractmethod
 from typing import BinaryIO, ClassVar
@@ -10,6 +9,7 @@ import numpy as np
 from PIL import GifImagePlugin, Image
 
 from gsanet.utils.types import ImageArray
+from gsanet.video.images.io import encode_image
 from gsanet.video.resize import limit_size
 from gsanet.video.writers.frame_writer import FrameWriter
 
@@ -105,9 +105,7 @@ class WebpWriter(AnimationWriter):
         return b"RIFF\0\0\0\0WEBP" + _chunk(b"VP8X", canvas) + _chunk(b"ANIM", background_and_loops)
 
     def _frame(self, image: ImageArray, left: int, top: int, duration: int) -> bytes:
-        buffer = io.BytesIO()
-        Image.fromarray(image).save(buffer, format="WEBP", quality=88, method=2)
-        data = buffer.getvalue()[12:]
+        data = encode_image(Image.fromarray(image), "WEBP", quality=88, method=2)[12:]
         if data.startswith(b"VP8X"):
             data = data[18:]
         height, width = image.shape[:2]
