@@ -80,12 +80,11 @@ def _object_window(rng: np.random.Generator, mask: Mask, aspect_ratio: float) ->
     Each side is at least 0.3 of the image side, as in the inference. The aspect ratio differs from *aspect_ratio*
     (width / height) by a factor of at most 1.4, if the image is large enough.
     """
-    rows, columns = np.flatnonzero(mask.any(1)), np.flatnonzero(mask.any(0))
-    if not len(rows):
+    left, top, width, height = cv2.boundingRect(mask.view(np.uint8))
+    if not width:
         return None
     image_size = np.array(mask.shape, np.float64)
-    corner = np.array([rows[0], columns[0]], np.float64)
-    object_size = np.array([rows[-1] + 1, columns[-1] + 1]) - corner
+    corner, object_size = np.array([top, left]), np.array([height, width])
     crop_size = np.clip(object_size * rng.uniform(1.2, 2.3) * rng.uniform(0.85, 1.15, 2), 0.3 * image_size, image_size)
     distortion = crop_size[1] / crop_size[0] / aspect_ratio
     crop_size = np.minimum(

@@ -17,7 +17,7 @@ from gsanet.data.background_motion import blend_motion, fit_affine_motion
 from gsanet.data.mask_errors import random_pixel
 from gsanet.flow.color_wheel import Flow
 from gsanet.utils.config import NonNegativeFloat, Probability, config_dataclass
-from gsanet.utils.masks import object_mask
+from gsanet.utils.masks import bounding_box, object_mask
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask
 
@@ -119,10 +119,9 @@ class Scene:
         Args:
             held: the distractor is smaller than the object and overlaps it, like a ball or a cup in a hand.
         """
-        y, x = np.nonzero(mask)
-        if not len(y):
+        window = bounding_box(mask)
+        if window is None:
             return self
-        window = (slice(y.min(), y.max() + 1), slice(x.min(), x.max() + 1))
         patch, alpha = image[window], mask[window].astype(np.float32)
         if rng.random() < 0.5:
             patch, alpha = patch[:, ::-1], alpha[:, ::-1]

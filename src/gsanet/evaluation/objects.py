@@ -18,7 +18,6 @@ from gsanet.evaluation.result import SequenceResult
 from gsanet.evaluation.score_sequence import counted_frames, target_size
 from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import open_image, write_ids
-from gsanet.video.resize import resize_mask
 
 MAX_PROPOSALS = 20
 """Maximum number of predicted objects (proposals) in a sequence. The official script also refuses higher IDs."""
@@ -123,8 +122,5 @@ def _read(path: Path) -> Ids:
 def _read_prediction(path: Path, size: tuple[int, ...], settings: ScoreSettings) -> Ids:
     """Predicted object IDs, resized to the *size* (H,W) of the ground truth."""
     ids = _read(path)
-    target = target_size(path, ids.shape, size, settings)
-    resized = np.zeros(target, np.uint16)
-    for id in np.unique(ids):
-        resized[resize_mask(ids == id, target)] = id
-    return resized
+    height, width = target_size(path, ids.shape, size, settings)
+    return cv2.resize(ids, (width, height), interpolation=cv2.INTER_NEAREST_EXACT)

@@ -53,17 +53,15 @@ def find_input(path: Path) -> Path | None:
 def _ids_of(paths: Iterable[str | os.PathLike[str]]) -> dict[FileId, Path]:
     """ID -> path of each input. The folders that contain an input have its path too."""
     found: dict[FileId, Path] = {}
-    visited: set[Path] = set()
+    cached_id = cache(_file_id)  # most inputs share their folders
     for path in map(Path, paths):
         if (input_id := _file_id(path)) is None:
             continue
         found[input_id] = path
         # The folder before ".." does not contain the input.
         for folder in (*Path(os.path.normpath(path.absolute())).parents, *path.resolve().parents):
-            if folder not in visited:
-                visited.add(folder)
-                if (folder_id := _file_id(folder)) is not None:
-                    found.setdefault(folder_id, path)
+            if (folder_id := cached_id(folder)) is not None:
+                found.setdefault(folder_id, path)
     return found
 
 

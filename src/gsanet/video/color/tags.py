@@ -21,9 +21,6 @@ _BT709 = 1
 """Code point of ITU-T H.273 for primaries and transfer function. BT.709 has the primaries of sRGB, in which clips store
 RGB."""
 
-_LIMITED = 1
-"""Limited range: luma is stored in 16..235."""
-
 
 def default_matrix(width: int, height: int) -> int:
     """Matrix coefficients of ITU-T H.273 that players assume for untagged video of this size: BT.709 for HD, BT.601
@@ -35,7 +32,7 @@ def tag_stream(context: VideoCodecContext, matrix: int) -> None:
     """Sets matrix, primaries, transfer function and range of the stream. Call it before the first frame is encoded."""
     context.colorspace = matrix
     context.color_primaries = context.color_trc = _BT709
-    context.color_range = _LIMITED
+    context.color_range = ColorRange.MPEG  # limited range: luma is stored in 16..235
 
 
 def rgb_to_yuv(converter: VideoReformatter, image: ImageArray, pixels: str, matrix: int) -> VideoFrame:
@@ -55,7 +52,7 @@ def rgb_to_yuv(converter: VideoReformatter, image: ImageArray, pixels: str, matr
         src_color_range=ColorRange.JPEG,
         dst_color_range=ColorRange.MPEG,
     )
-    frame.colorspace, frame.color_range = matrix, _LIMITED
+    frame.colorspace, frame.color_range = matrix, ColorRange.MPEG
     # ProRes takes these tags from the frame. Older PyAV cannot set them, and the file then says "unknown", as most do.
     with suppress(AttributeError):
         frame.color_primaries = frame.color_trc = _BT709

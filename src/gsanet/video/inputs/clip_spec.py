@@ -5,7 +5,7 @@ No clip is opened here, so invalid names fail before any work is done.
 
 import os
 import re
-import stat
+from contextlib import suppress
 from dataclasses import dataclass
 from fractions import Fraction
 from glob import escape, glob
@@ -175,14 +175,11 @@ def _exists(path: Path) -> bool:
 
 
 def _on_disk(path: Path, text: str) -> ClipSpec:
-    try:
-        mode = path.stat().st_mode
-    except OSError:
-        return ClipSpec.of_path(path)
-    if stat.S_ISFIFO(mode):
-        return ClipSpec(text, path.stem, "pipe", path)
-    if stat.S_ISCHR(mode):
-        return ClipSpec(text, path.stem, "camera", path, address=str(path))
+    with suppress(OSError):
+        if path.is_fifo():
+            return ClipSpec(text, path.stem, "pipe", path)
+        if path.is_char_device():
+            return ClipSpec(text, path.stem, "camera", path, address=str(path))
     return ClipSpec.of_path(path)
 
 

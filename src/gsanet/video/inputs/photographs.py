@@ -11,7 +11,7 @@ from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
-from PIL import Image
+from PIL import ExifTags, Image
 
 from gsanet.utils.errors import GsanetError
 from gsanet.video.images.display import orientation_of_image
@@ -24,8 +24,6 @@ of DUTS, also cut out on white, stay below 0.45."""
 
 _PLAIN = 16
 """Maximum difference from the background, of 255."""
-
-_EXIF_IFD, _DATE_TIME_ORIGINAL, _SUBSECONDS = 0x8769, 0x9003, 0x9291
 
 
 def why_photographs(files: Sequence[Path]) -> str | None:
@@ -108,16 +106,16 @@ def _read_header(file: Path) -> tuple[tuple[int, int] | None, datetime | None]:
             time: datetime | None = None
             with suppress(SyntaxError, OSError):  # damaged EXIF
                 size = orientation_of_image(image).size(*size)
-                time = _capture_time(image.getexif().get_ifd(_EXIF_IFD))
+                time = _capture_time(image.getexif().get_ifd(ExifTags.IFD.Exif))
             return size, time
     except GsanetError:
         return None, None
 
 
 def _capture_time(tags: Mapping[int, Any]) -> datetime | None:
-    fraction = str(tags.get(_SUBSECONDS, "")).strip("\0 ")
+    fraction = str(tags.get(ExifTags.Base.SubsecTimeOriginal, "")).strip("\0 ")
     try:
-        time = datetime.strptime(str(tags.get(_DATE_TIME_ORIGINAL)).strip("\0 "), "%Y:%m:%d %H:%M:%S")
+        time = datetime.strptime(str(tags.get(ExifTags.Base.DateTimeOriginal)).strip("\0 "), "%Y:%m:%d %H:%M:%S")
     except ValueError:
         return None
     return time + timedelta(seconds=float(f"0.{fraction}") if fraction.isdecimal() else 0)

@@ -11,6 +11,7 @@ from fractions import Fraction
 from typing import TYPE_CHECKING, NamedTuple
 
 from PIL import Image
+from PIL.ExifTags import IFD, Base
 
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip
@@ -24,9 +25,7 @@ if TYPE_CHECKING:
 _APPLE = "com.apple.quicktime."
 """Prefix of tags of iPhones. Their date stays correct when an edited video is exported."""
 
-_EXIF_IFD, _GPS_IFD = 0x8769, 0x8825
-_TEXTS = (0x0132, 0x010E, 0x013B, 0x8298)
-"""Date, description, author and copyright."""
+_TEXTS = (Base.DateTime, Base.ImageDescription, Base.Artist, Base.Copyright)
 _EXIF_DATES = (0x9003, 0x9004, 0x9010, 0x9011, 0x9012, 0x9290, 0x9291, 0x9292)
 """Times of capture and digitization, with their time zones and fractions of a second."""
 
@@ -87,7 +86,7 @@ def photo_metadata(clip: Clip) -> bytes:
     with suppress(GsanetError, SyntaxError), open_image(clip.path) as image:  # damaged EXIF data
         stored = image.getexif()
         copied.update({tag: str(stored[tag]).encode("latin-1") for tag in _TEXTS if tag in stored})  # as PIL reads them
-        for ifd, tags in ((_EXIF_IFD, _EXIF_DATES), (_GPS_IFD, range(32) if clip.keep_location else ())):
+        for ifd, tags in ((IFD.Exif, _EXIF_DATES), (IFD.GPSInfo, range(32) if clip.keep_location else ())):
             if values := {tag: value for tag, value in stored.get_ifd(ifd).items() if tag in tags}:
                 copied[ifd] = values
     return copied.tobytes() if copied else b""
