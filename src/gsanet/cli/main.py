@@ -6,7 +6,7 @@ import sys
 import warnings
 from collections.abc import Sequence
 
-from gsanet.cli.standard_streams import protect_standard_streams, stdout_error
+from gsanet.cli.standard_streams import protect_standard_streams
 from gsanet.utils.startup import stop_signal
 
 
@@ -88,7 +88,7 @@ def _with_path(word: str) -> str:
 
 def _print_code() -> int:
     """Exit code of a successful command: 0 if its output was printed."""
-    error = stdout_error()
+    error: OSError | None = getattr(sys.stdout, "error", None)  # of a SafeStream
     if error is None:
         return 0
     if isinstance(error, BrokenPipeError):

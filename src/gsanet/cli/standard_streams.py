@@ -4,7 +4,7 @@ import os
 import sys
 from collections.abc import Callable
 from io import TextIOWrapper
-from typing import Any, cast
+from typing import Any
 
 
 class SafeStream:
@@ -53,8 +53,3 @@ def protect_standard_streams() -> None:
                 is_utf8 = stream.encoding.lower().replace("-", "") == "utf8"
                 stream.reconfigure(errors="surrogateescape" if is_utf8 else "backslashreplace")
             setattr(sys, name, SafeStream(stream))
-
-
-def stdout_error() -> OSError | None:
-    """The error after which stdout was discarded, if any."""
-    return cast("OSError | None", getattr(sys.stdout, "error", None))

@@ -279,13 +279,11 @@ def match_nearby(first: Tensor, second: Tensor, radius: int) -> Tensor:
     """Local matching: expected displacement within *radius* cells. Positions outside the map are excluded."""
     scale = first.shape[1] ** -0.5
     inside = first.new_ones(1, 1, *first.shape[2:])
-    displacements, scores = [], []
-    shifts = zip(offsets(radius), neighbors(second, radius), neighbors(inside, radius), strict=True)
-    for offset, shifted, valid in shifts:
-        displacements.append(offset)
+    scores = []
+    for shifted, valid in zip(neighbors(second, radius), neighbors(inside, radius), strict=True):
         scores.append(((first * shifted).sum(1, keepdim=True) * scale).masked_fill(valid == 0, -1e9))
     probability = torch.cat(scores, 1).softmax(1)
-    return torch.einsum("bnhw,nc->bchw", probability, probability.new_tensor(displacements))
+    return torch.einsum("bnhw,nc->bchw", probability, probability.new_tensor(list(offsets(radius))))
 
 
 def offsets(radius: int) -> Iterator[tuple[int, int]]:

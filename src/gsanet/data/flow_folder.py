@@ -113,15 +113,13 @@ def fill_flow(
         remove_leftovers(folder)
     info = flow_info(method, long_side=long_side, **settings)
     existing = {folder: {kind for kind in SAVE if list_files(folder, SAVE[kind])} for folder in folders}
-    if not overwrite:
-        for folder in folders:
-            if existing[folder]:
-                require_same_flow(folder, info)
-        unknown = [folder for folder in folders if existing[folder] and read_flow_info(folder) is None]
-        if unknown:
-            log.warning(
-                "%s holds flow of an unknown method, which is kept: --overwrite replaces it with %s", unknown[0], method
-            )
+    kept = [folder for folder in folders if existing[folder] and not overwrite]
+    for folder in kept:
+        require_same_flow(folder, info)
+    if unknown := next((folder for folder in kept if read_flow_info(folder) is None), None):
+        log.warning(
+            "%s holds flow of an unknown method, which is kept: --overwrite replaces it with %s", unknown, method
+        )
     tasks = [
         (frames[start::gap], each, _missing_files(frames[start::gap], by_suffix, overwrite, list_files))
         for frames, each, by_suffix in targets

@@ -92,9 +92,7 @@ def still_threshold(flow: Flow) -> float:
     Such flow has no unit of pixels. A pale image shows a still frame, and keeps its scale. Other images are stretched
     again, by a factor of at most 20.
     """
-    if flow.size == 0:
-        return 1.0
-    max_speed = float(np.sqrt(np.einsum("hwc,hwc->hw", flow, flow).max()))
+    max_speed = float(np.sqrt(np.einsum("hwc,hwc->hw", flow, flow).max(initial=0)))
     return 1.0 if max_speed < _PALE else 1 / 20
 
 

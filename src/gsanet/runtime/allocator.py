@@ -13,18 +13,15 @@ Peak memory at 854×480 with overlay: 500 MiB with glibc's default, 432 with two
 """
 
 
-def keep_freed_memory() -> bool:
+def keep_freed_memory() -> None:
     """Makes glibc reuse large blocks instead of returning them to the kernel.
 
     Each step of a network allocates the same few hundred megabytes. By default, the kernel maps and clears new pages
-    each time, which takes a fifth of a training step on a CPU.
-
-    Returns:
-        False without glibc; then nothing changes.
+    each time, which takes a fifth of a training step on a CPU. Without glibc, nothing changes.
     """
-    mallopt = _glibc("mallopt")
-    limits = ((_M_MMAP_THRESHOLD, 1 << 30), (_M_TRIM_THRESHOLD, (1 << 31) - 1), (_M_TOP_PAD, 1 << 28))
-    return mallopt is not None and all(mallopt(option, value) == 1 for option, value in limits)
+    if (mallopt := _glibc("mallopt")) and mallopt(_M_MMAP_THRESHOLD, 1 << 30):
+        mallopt(_M_TRIM_THRESHOLD, (1 << 31) - 1)
+        mallopt(_M_TOP_PAD, 1 << 28)
 
 
 def share_freed_memory() -> None:

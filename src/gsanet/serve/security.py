@@ -140,12 +140,10 @@ def check_origin(request: Request) -> None:
 
 def is_loopback(host: str) -> bool:
     """Whether a host name or IP address is only reachable from this machine."""
-    if host.lower() == "localhost":
-        return True
     try:
         return ipaddress.ip_address(host.strip("[]")).is_loopback
     except ValueError:
-        return False
+        return host.lower() == "localhost"
 
 
 async def error_response(request: Request, error: Exception) -> JSONResponse:

@@ -110,13 +110,12 @@ class OutputFile(AbstractContextManager["OutputFile"]):
             return format(self.path, fps, self._pixel_aspect)
         if format.even and self._is_matte and format.encoded_size(clip.width, clip.height) != (clip.width, clip.height):
             format = replace(format, pixels="yuv444p", even=False, smallest=1)
-        has_sound = clip.path is not None and clip.path.is_file()
         return VideoWriter(
             self.path,
             fps,
             format=format,
             pixel_aspect=self._pixel_aspect,
-            sound=AudioSource(clip.path, self._start, clip.add_warning) if clip.path and has_sound else None,
+            sound=AudioSource(clip.path, self._start, clip.add_warning) if clip.path and clip.path.is_file() else None,
             timecode=timecode_at(clip, fps),
             metadata=video_metadata(clip, self._start),
         )
