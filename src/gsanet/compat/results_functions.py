@@ -13,7 +13,6 @@ from gsanet.results.jobs import ClipJob, Existing, skip_finished
 from gsanet.segment.result import FrameResult
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.deprecation import renamed_arguments
-from gsanet.utils.errors import GsanetError
 from gsanet.utils.types import ImageArray
 from gsanet.video.inputs.clip_spec import ClipSpec, is_pattern, matches, parse_clip
 
@@ -42,10 +41,7 @@ def find_clips(patterns: Iterable[str]) -> list[Path]:
     """
     all_paths: list[Path] = []
     for pattern in patterns:
-        paths = matches(pattern) if is_pattern(pattern) else [Path(pattern)]
-        if not paths:
-            raise GsanetError(f"nothing matches {pattern}")
-        all_paths += paths
+        all_paths += matches(pattern) if is_pattern(pattern) else [Path(pattern)]
     return list(dict.fromkeys(all_paths))
 
 

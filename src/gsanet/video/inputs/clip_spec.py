@@ -146,8 +146,13 @@ def matches(pattern: str) -> list[Path]:
     """Paths that match a pattern such as ``clips/*.mp4``, in natural order. ``**`` is supported.
 
     Existing folders and files may have brackets in their names, such as ``Trip [2024]/*.mp4``.
+
+    Raises:
+        GsanetError: nothing matches.
     """
     paths = _glob(_escape_existing(pattern)) or _glob(pattern.replace("[", "[[]"))
+    if not paths:
+        raise GsanetError(f"nothing matches {pattern}")
     return [Path(path) for path in sorted(paths, key=natural_key)]
 
 
@@ -185,8 +190,6 @@ def _on_disk(path: Path, text: str) -> ClipSpec:
 
 def _one_row(pattern: str) -> ClipSpec:
     files = matches(pattern)
-    if not files:
-        raise GsanetError(f"nothing matches {pattern}")
     if len(files) == 1:
         return _on_disk(files[0], str(files[0]))
     sequences, others = group_sequences(files)

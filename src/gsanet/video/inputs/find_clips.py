@@ -55,10 +55,7 @@ class ClipSearch:
                 if clip.path is not None:
                     self._skip_folders(clip.path, clips)
                 return clips
-            paths = matches(word)
-            if not paths:
-                raise GsanetError(f"nothing matches {word}")
-            return [clip for path in paths for clip in self._expand_clip(parse_clip(path))]
+            return [clip for path in matches(word) for clip in self._expand_clip(parse_clip(path))]
         except GsanetError as error:
             self.missing.append(str(error))
             return []

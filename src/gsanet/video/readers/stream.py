@@ -25,6 +25,7 @@ from gsanet.video.color.frame_to_rgb import DisplayInfo, RgbConverter, is_16_bit
 from gsanet.video.inputs.clip_spec import STDIN, ClipSpec
 from gsanet.video.readers.decoder import FASTEST, VideoDecoder, error_text, open_input
 from gsanet.video.readers.deinterlace import deinterlace
+from gsanet.video.readers.memory import capture_frames
 from gsanet.video.readers.timestamps import HELD, MonotonicTimestamps, has_decode_order_times
 
 Frames = Generator[tuple[float | None, ImageArray]]
@@ -229,11 +230,8 @@ def _camera(spec: ClipSpec, clip: StreamClip) -> tuple[Frames, Fraction]:
 
 def _read_camera(capture: Any, clip: StreamClip) -> Frames:
     try:
-        while not clip.stopped:
-            success, image = capture.read()
-            if not success:
-                clip.add_warning("the camera sends no more frames")
-                return
-            yield time.monotonic(), image[..., ::-1].copy()
+        for image in capture_frames(capture):
+            yield time.monotonic(), image
+        clip.add_warning("the camera sends no more frames")
     finally:
         capture.release()
