@@ -130,10 +130,8 @@ class BatchRun:
             if pool is not None:
                 report.workers = pool.size
                 events = Scheduler(jobs, report.outcomes, pool, retries=self.retries).run()
-                progress = BatchProgress(report)
-                with handle_stop(f"stopped; {FINISHED_ARE_KEPT}"), closing(events), progress:
-                    for event in events:
-                        progress.show(event)
+                with handle_stop(f"stopped; {FINISHED_ARE_KEPT}"), closing(events):
+                    BatchProgress(report).show(events)
             elif segmenter is not None:
                 _segment_here(segmenter, jobs, config, report.outcomes, preview)
         finally:

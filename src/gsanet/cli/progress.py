@@ -5,13 +5,12 @@ from __future__ import annotations
 import sys
 import time
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from datetime import timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import typer
-from typing_extensions import Self
 
 if TYPE_CHECKING:
     from rich.console import Console, RenderableType
@@ -155,7 +154,7 @@ def table(report: BatchReport) -> list[str]:
 class BatchProgress:
     """Progress of all clips, and of those that run. Lines of finished clips appear above the bars.
 
-    Use it in a ``with`` block. If stderr is a log, a line every 30 s replaces the bars.
+    If stderr is a log, a line every 30 s replaces the bars.
     """
 
     def __init__(self, report: BatchReport) -> None:
@@ -168,15 +167,13 @@ class BatchProgress:
         self._bar_of: dict[int, TaskID] = {}
         self._started = self._last_line = time.monotonic()
 
-    def __enter__(self) -> Self:
-        self._bars.start()
-        return self
+    def show(self, events: Iterable[Event]) -> None:
+        """Shows the progress until the *events* end."""
+        with nullcontext() if self._bars.disable else self._bars:  # disabled bars would end a log with an empty line
+            for event in events:
+                self._update(event)
 
-    def __exit__(self, *error: object) -> None:
-        if not self._bars.disable:  # it would end a log with an empty line
-            self._bars.stop()
-
-    def show(self, event: Event) -> None:
+    def _update(self, event: Event) -> None:
         """Updates the bars, and prints the line of a clip that has finished or will be retried."""
         from gsanet.workers.scheduler import ClipFinished, ClipRetry
 
