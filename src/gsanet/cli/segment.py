@@ -12,7 +12,7 @@ import typer
 from gsanet.cli import options as opt
 from gsanet.cli.app import add_options, command
 from gsanet.cli.batch import BatchRun
-from gsanet.cli.choices import SAVES, choice
+from gsanet.cli.choices import SAVES, choice, split_commas
 from gsanet.cli.help import FRAMES, RESULTS
 from gsanet.cli.progress import MAX_NAMES, frame_progress, result_line
 from gsanet.cli.stopping import handle_stop
@@ -226,7 +226,7 @@ def correct(
     from gsanet.results.stored_masks import find_masks, read_stored_mask
     from gsanet.video.inputs.image_sequence import shorten_list
 
-    names = [name.strip() for name in (frames or "").split(",") if name.strip()]
+    names = split_commas(frames or "")
     with handle_stop(f"stopped; {folder} is as it was"), frame_progress(Path(folder).resolve().name) as progress:
         edited = correct_results(folder, clip=clip, frames=names, background=background, progress=progress, **arguments)
     files = find_masks(find_results(Path(folder)))

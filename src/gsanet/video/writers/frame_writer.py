@@ -1,13 +1,12 @@
 """Base class of writers that turn frames into one file."""
 
-from abc import ABC, abstractmethod
+from abc import abstractmethod
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from fractions import Fraction
 from pathlib import Path
 
 import av
-from typing_extensions import Self
 
 from gsanet.utils.errors import RetryableError
 from gsanet.utils.files import atomic_write
@@ -16,7 +15,7 @@ from gsanet.video.readers.decoder import error_text
 from gsanet.video.resize import resize
 
 
-class FrameWriter(ABC):
+class FrameWriter(AbstractContextManager["FrameWriter"]):
     """Writes frames into a file, which appears when :meth:`close` has finished it. An exception in a ``with`` block
     deletes the unfinished file.
 
@@ -72,8 +71,8 @@ class FrameWriter(ABC):
     def _write(self, image: ImageArray, time: float) -> None:
         """Encodes a frame."""
 
-    def _finish(self, end: float) -> None:  # noqa: B027 - an image is complete
-        """Writes the rest of the file. The last frame is shown until the time *end*."""
+    def _finish(self, end: float) -> None:
+        """Writes the rest of the file. The last frame is shown until the time *end*. An image is complete already."""
 
     def _create_file(self) -> Path:
         """Temporary file that replaces :attr:`path` at the end. FFmpeg reads a relative path with a colon as a URL."""
@@ -86,9 +85,6 @@ class FrameWriter(ABC):
         except (av.FFmpegError, OSError) as error:
             self.abort()
             raise RetryableError(f"cannot write {self.path}: {error_text(error)}") from None
-
-    def __enter__(self) -> Self:
-        return self
 
     def __exit__(self, kind: object, *details: object) -> None:
         if kind is None:
