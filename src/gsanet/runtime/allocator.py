@@ -45,9 +45,7 @@ def give_back_freed_memory() -> None:
 
 def _glibc(name: str) -> Callable[..., int] | None:
     """Function of glibc. None on systems with another library."""
-    if not sys.platform.startswith("linux"):
-        return None
     try:
-        return getattr(ctypes.CDLL(None), name)
+        return getattr(ctypes.CDLL(None), name) if sys.platform.startswith("linux") else None
     except (OSError, AttributeError):
         return None

@@ -54,7 +54,6 @@ class Runtime(Protocol):
     @property
     def workers(self) -> int:
         """Number of threads that may call this runtime in parallel. Each call then computes on one thread."""
-        ...
 
     def limit_threads(self, others: int) -> None:
         """Limits the calling thread to one compute thread. Call this in each parallel thread before its first
@@ -71,7 +70,6 @@ class Runtime(Protocol):
         Args:
             inputs: may be a generator. A runtime can then encode the first images while later ones are prepared.
         """
-        ...
 
     def __call__(
         self, inputs: Sequence[NetworkInput], references: Sequence[Reference], slots: bool = False
@@ -82,4 +80,3 @@ class Runtime(Protocol):
             references: features of the same view. If empty, each image is its own reference.
             slots: whether predictions have slot maps.
         """
-        ...

@@ -44,13 +44,8 @@ class RunFolder:
     """
 
     def __init__(self, path: Path) -> None:
-        self.path = path
+        self.path, self.checkpoint = path, path / "last.pt"
         make_folder(path, "choose another --out")
-
-    @property
-    def checkpoint(self) -> Path:
-        """Checkpoint from which the same command resumes the run."""
-        return self.path / "last.pt"
 
     @contextmanager
     def lock(self) -> Iterator[None]:

@@ -157,7 +157,6 @@ class TrimmedClip(Clip):
         return self._renumbered(self._clip.frames_at(selected), self._indices)
 
     def index_in_part(self, index: int) -> int | None:
-        """Like :meth:`Clip.index_in_part`."""
         inner = self._clip.index_in_part(index)
         if self._indices is None or inner is None:
             return inner

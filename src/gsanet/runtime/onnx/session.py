@@ -186,7 +186,6 @@ class OnnxSession(Runtime):
 
     @property
     def workers(self) -> int:
-        """See :attr:`Runtime.workers`."""
         return thread_count() if self.device == "cpu" else 1
 
     def encode_references(self, inputs: Iterable[NetworkInput]) -> list[Reference]:
@@ -197,7 +196,6 @@ class OnnxSession(Runtime):
     def __call__(
         self, inputs: Sequence[NetworkInput], references: Sequence[Reference], slots: bool = False
     ) -> list[Prediction]:
-        """See :meth:`Runtime.__call__`."""
         parts = [features for features in references if isinstance(features, OnnxReferences)]
         joined = OnnxReferences.join(parts) if parts else None
         outputs = [self.step(frame.rgb, frame.flow, joined, slots) for frame in inputs]

@@ -43,7 +43,6 @@ class FlowSource(Protocol):
 
     def __call__(self, frame: FrameNeighbors, flow_key: FlowKey) -> Flow:
         """(h,w,2), of any size."""
-        ...
 
 
 class ComputedFlow:
