@@ -8,7 +8,7 @@ from gsanet.data import refiner_dataset
 from gsanet.data.refiner_dataset import RefinerDataset
 from gsanet.data.refiner_views import View
 from gsanet.data.sample import SampleSpec
-from gsanet.data.shadows import add_shadow, match_colors
+from gsanet.data.shadows import add_reflection, add_shadow, match_colors
 
 SIZE = (84, 112)
 
@@ -68,3 +68,13 @@ def test_masks_include_the_shadow_and_the_truth_does_not(disk, monkeypatch):
         assert (sample.image[0, 3].numpy()[shadow & ~clicked] > 127).all()
         assert (sample.memory_masks[0].numpy()[:, shadow] > 127).all()
         assert sample.mask[0, 0].numpy()[shadow[::2, ::2]].mean() < 64
+
+
+def test_a_reflection_is_a_faint_mirror_image_below_the_object():
+    mask = np.zeros((60, 40), bool)
+    mask[10:30, 15:25] = mask[10:15, 5:15] = True
+    image = np.where(mask[..., None], np.uint8(240), np.uint8(40)).repeat(3, -1)
+    glossy, reflection = add_reflection(np.random.default_rng(0), image, mask)
+    np.testing.assert_array_equal(glossy[mask], image[mask])
+    assert reflection[46, 10] and not reflection[33, 10] and not (reflection & mask).any()
+    assert 80 < glossy[38, 20, 0] < 190

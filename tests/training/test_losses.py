@@ -8,7 +8,7 @@ import torch
 
 from gsanet.model.network import GSANetOutput
 from gsanet.model.slots import SlotState
-from gsanet.training.losses import mask_loss, outline_importance, supervised_maps, total_loss
+from gsanet.training.losses import mask_loss, outline_importance, score_loss, supervised_maps, total_loss
 
 SIZE = 32
 
@@ -178,3 +178,12 @@ def test_the_edge_head_has_a_loss_of_its_own():
     for name, loss in before[1].items():
         torch.testing.assert_close(after[1][name], loss)
     assert total_loss(GSANetOutput(plain.masks, plain.slots, plain.size, block()), block(), stride=2)[1]["edges"] > 0.5
+
+
+def test_scores_learn_the_iou_and_whether_the_object_is_visible():
+    """The loss is lowest at the true values: an IoU of a half for the first mask, and no object for the second."""
+    truth, mask = torch.cat([block(), block(0)]) > 0, torch.cat([block(), block()]) > 0
+    mask[0, :, :16] = False
+    logits = torch.tensor([[0.0, 20], [-20, -20]], requires_grad=True)
+    score_loss(logits, mask, truth).backward()
+    assert logits.grad.abs().max() < 1e-6

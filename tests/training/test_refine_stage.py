@@ -83,6 +83,25 @@ def test_training_starts_from_the_packaged_network(world, pretrained, tmp_path):
     torch.testing.assert_close(after, before, atol=0.1, rtol=0.02)  # the weights are saved in 16 bits
 
 
+def test_a_run_from_the_packaged_network_of_an_earlier_release_continues(world, pretrained, tmp_path, monkeypatch):
+    """That network had other weights, six heads, and no scores."""
+    options = {"image_model": pretrained, "pretrained": Path("lite"), "quiet": True}
+    with monkeypatch.context() as patch:
+        earlier = MaskRefiner(load_config("lite-refiner").model)
+        patch.setattr("gsanet.training.refine_stage.load_refiner", lambda _: earlier)
+        patch.setattr("gsanet.training.refine_stage.read_refiner", lambda _: (earlier.config, {}))
+        train_refiner(recipe_for(world, "refine.steps=1"), tmp_path / "run", **options)
+    with pytest.raises(GsanetError, match="differs in: pretrained"):
+        train_refiner(recipe_for(world, "refine.steps=2"), tmp_path / "run", **options)
+    saved = torch.load(tmp_path / "run/last.pt", weights_only=True)
+    for part in ("model", "average"):
+        saved[part] = {name: tensor for name, tensor in saved[part].items() if not name.startswith("scores.")}
+    torch.save(saved, tmp_path / "run/last.pt")
+    continued = train_refiner(recipe_for(world, "refine.steps=2"), tmp_path / "run", **options)
+    assert load_any(continued).config.heads == 6
+    assert torch.load(tmp_path / "run/last.pt", weights_only=True)["state"]["step"] == 2
+
+
 @pytest.mark.parametrize(("content", "message"), [(b"text" * 9, "not an ONNX file"), (b"", "no network for --refine")])
 def test_other_onnx_files_are_no_start(world, pretrained, tmp_path, content, message):
     (file := tmp_path / "other.onnx").write_bytes(content)

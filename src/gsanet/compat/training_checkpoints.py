@@ -27,13 +27,16 @@ def migrate(saved: Checkpoint, new: Checkpoint) -> Checkpoint:
     """
     if "format" not in saved:
         saved = _from_1(saved, new)
-    # Runs of the network that corrects masks at revision ed6623d.
-    added: Checkpoint = {
-        part: {**{name: tensor for name, tensor in new[part].items() if name.startswith(ADDED)}, **saved[part]}
-        for part in ("model", "average")
-        if part in new
-    }
-    return {**saved, **added}
+    if any(name.startswith(ADDED) and name not in saved["model"] for name in new.get("model", ())):
+        saved = _with_added_layers(saved, new)
+    return saved
+
+
+def _with_added_layers(saved: Checkpoint, new: Checkpoint) -> Checkpoint:
+    """Complete a run of the second network. The hash of its initial weights lacks these layers, so it is replaced."""
+    parts: Checkpoint = {part: {**new[part], **saved[part]} for part in ("model", "average") if part in new}
+    start = {name: new["config"][name] for name in ("started_from", "pretrained")}
+    return {**saved, **parts, "config": {**saved["config"], **start}}
 
 
 def _from_1(saved: Checkpoint, new: Checkpoint) -> Checkpoint:

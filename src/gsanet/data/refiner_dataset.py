@@ -161,7 +161,8 @@ def _choose_object(rng: np.random.Generator, views: Sequence[View], *, clicked: 
         is_new: the clicks show an object, and correct no mask.
     """
     with_held, has_memory = rng.random() < WITH_HELD, len(views) > 1
-    visible = np.flatnonzero(np.min([view.masks[1:].mean((1, 2)) for view in views], axis=0) > 1)
+    showing = views[1:] if has_memory and not clicked else views  # a remembered object may have left
+    visible = np.flatnonzero(np.min([view.masks[1:].mean((1, 2)) for view in showing], axis=0) > 1)
     if len(visible) and (has_memory or clicked):
         other = 1 + int(rng.choice(visible))
         if rng.random() < (2 * OTHER_OBJECT if is_new else OTHER_OBJECT):

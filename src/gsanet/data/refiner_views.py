@@ -20,7 +20,7 @@ from gsanet.data.layout import Video
 from gsanet.data.mask_file import read_raw
 from gsanet.data.mask_rules import to_object_ids
 from gsanet.data.sample import decode_frame
-from gsanet.data.shadows import add_shadow, match_colors
+from gsanet.data.shadows import add_reflection, add_shadow, match_colors
 from gsanet.data.synthetic import Distractor, Scene
 from gsanet.utils.masks import distance_to, wide_parts
 from gsanet.utils.processes import Progress
@@ -33,23 +33,23 @@ IMAGE_VIEWS = 2
 """Views of each image. Each is a different crop, with other colors."""
 
 VIDEO_VIEWS = 12
-"""Frames of each video, evenly spaced."""
+"""Random frames of each video."""
 
-_VERSION = "views 8"
+_VERSION = "views 9"
 
-SHADOWS = 0.35
-"""Share of the groups with a dark place beside the object."""
+SHADOWS, REFLECTIONS = 0.25, 0.2
+"""Shares of the groups with a dark place beside the object, and with its reflection below it."""
 
 MATCHING_COLORS = 0.5
 """Share of the views in which colors beside the outline match (:func:`~gsanet.data.shadows.match_colors`)."""
 
-COPIES = 0.3
+COPIES = 0.25
 """Share of the groups whose first distractor is a copy of the prominent object, in a video from another frame."""
 
 HOLDING = 0.35
 """Share of the groups in which a small object overlaps the prominent one, like a ball or a cup in a hand."""
 
-HELD_VISIBLE = 0.85
+HELD_VISIBLE = 0.7
 """Share of the views of such a group that show the small object."""
 
 BARS = 0.15
@@ -75,7 +75,7 @@ class View(NamedTuple):
     held: NDArray[np.uint8]
     """Small object in front of the prominent one, (h,w), 0 and 255. It is none of the *masks*."""
     confusable: NDArray[np.uint8]
-    """Pixels that a video model often takes for the prominent object: its shadow, and bars in front of it, (h,w)."""
+    """Pixels that a video model often takes for the prominent object: its shadow or reflection, and bars, (h,w)."""
     copy: NDArray[np.uint8]
     """(1,): number of the mask of a copy of the prominent object; 0 without one."""
     features: NDArray[np.float16]
@@ -144,7 +144,7 @@ def _store(
     rng = np.random.default_rng(number)
     if isinstance(group.source, Video):
         augmentation = replace(augmentation, flip=0.0)  # videos do not flip from frame to frame
-    arrays, segments = _read_group(group, distractors)
+    arrays, segments = _read_group(rng, group, distractors)
     has_copy = rng.random() < COPIES
     scenes = _scenes(rng, arrays, segments, distractors, augmentation if has_copy else None)
     rendered = [_render(rng, scene, confusable, group.size, augmentation) for scene, confusable in scenes]
@@ -160,11 +160,13 @@ def _store(
     return tuple(stored)
 
 
-def _read_group(group: ViewGroup, distractors: DistractorSet) -> tuple[list[Arrays], list[Mask]]:
+def _read_group(
+    rng: np.random.Generator, group: ViewGroup, distractors: DistractorSet
+) -> tuple[list[Arrays], list[Mask]]:
     """Image and mask for each view, and the masks of the segments in an image."""
     if isinstance(group.source, Video):
         frames = [frame for frame in group.source.frames if frame.gt]
-        chosen = np.linspace(0, len(frames) - 1, min(VIDEO_VIEWS, len(frames))).round().astype(int)
+        chosen = rng.permutation(len(frames))[:VIDEO_VIEWS]
         return [decode_frame((frames[i].rgb, frames[i].gt), 640) for i in chosen], []
     image, mask = distractors.images.arrays(group.source)
     ids = to_object_ids(read_raw(group.segments), group.segments) if group.segments else np.zeros((1, 1), np.uint16)
@@ -196,7 +198,7 @@ def _scenes(
         copy_colors: changes the colors of a copy of the object, which is pasted first. None: there is no copy.
     """
     numbers = distractors.draw(rng)
-    has_shadow, is_holding, has_bars = rng.random(3) < (SHADOWS, HOLDING, BARS)
+    has_shadow, has_reflection, is_holding, has_bars = rng.random(4) < (SHADOWS, REFLECTIONS, HOLDING, BARS)
     other_image, other_mask = distractors.images.arrays(int(rng.integers(len(distractors.images))))
     seed = int(rng.integers(2**32))
     visible = [(image, mask) for image, mask in arrays if mask.any()]
@@ -212,8 +214,8 @@ def _scenes(
         if rng.random() < MATCHING_COLORS:
             scene = replace(scene, image=match_colors(rng, scene.image, scene.mask))
         confusable = np.zeros_like(scene.mask)
-        if has_shadow:
-            image, confusable = add_shadow(rng, scene.image, scene.mask)
+        if has_shadow or has_reflection:
+            image, confusable = (add_reflection if has_reflection else add_shadow)(rng, scene.image, scene.mask)
             scene = replace(scene, image=image)
         if is_holding and other_mask.any() and rng.random() < HELD_VISIBLE:
             scene = scene.paste(rng, other_image, other_mask > 0, front=True, held=True)

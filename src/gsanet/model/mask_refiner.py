@@ -20,7 +20,7 @@ from gsanet.model.network import normalize
 PATCH = REFINER_MULTIPLE // 2
 """Side of DINOv2's patches in pixels."""
 
-ADDED = ("key.", "sharpness", "recall.", "clicks.", "blocks.2.", "around_clicks.")
+ADDED = ("key.", "sharpness", "recall.", "clicks.", "blocks.2.", "around_clicks.", "neighbors.", "scores.")
 """Beginnings of the names of all tensors that networks of earlier releases lack. Initial values change no mask."""
 
 _SHARPNESS = (10.0, 20.0, 40.0)
@@ -46,6 +46,8 @@ class RefinerOutput(NamedTuple):
     """(B,1,H/2,W/2)."""
     patches: Tensor
     """Coarse mask of the patches, (B,1,H/14,W/14). Only the loss uses it."""
+    scores: Tensor
+    """(B,2): the IoU of the mask with the true one, and whether the object is visible."""
 
     @property
     def logits(self) -> Tensor:
@@ -75,6 +77,7 @@ class MaskRefiner(nn.Module):
         self.clicks = nn.Conv2d(1, width, PATCH, PATCH, bias=False)
         self.around_clicks = nn.Linear(4, width, bias=False)
         self.blocks = nn.Sequential(*(Block(width, config.heads, mlp_ratio=2, qkv_bias=True) for _ in range(3)))
+        self.neighbors = nn.ModuleList(nn.Conv2d(width, width, 3, padding=1, groups=width) for _ in self.blocks)
         self.norm = nn.LayerNorm(width)
         self.patches = nn.Linear(width, 1)
         self.enlarge = nn.Linear(width, 4 * detail)
@@ -84,10 +87,11 @@ class MaskRefiner(nn.Module):
         self.narrow = nn.Conv2d(detail, fine, 1)
         self.merge2 = nn.Sequential(conv_bn(2 * fine, fine), nn.ReLU(inplace=True))
         self.last = nn.Conv2d(fine, 1, 3, padding=1)
+        self.scores = nn.Sequential(nn.Linear(2 * width + 3, 64), nn.GELU(), nn.Linear(64, 2))
         nn.init.eye_(self.key.weight)  # features of DINOv2 can be compared as they are
         # Without training, these layers change nothing, so networks without them can be loaded (:data:`ADDED`).
         of_last_block = map(self.blocks[-1].get_submodule, ("attn.proj", "mlp.fc2"))
-        for layer in (self.recall, self.clicks, self.around_clicks, *of_last_block):
+        for layer in (self.recall, self.clicks, self.around_clicks, self.neighbors, self.scores[-1], *of_last_block):
             for parameter in layer.parameters():
                 nn.init.zeros_(parameter)
 
@@ -147,13 +151,29 @@ class MaskRefiner(nn.Module):
             tokens = tokens + self.around_clicks(_click_features(last_block(features), clicks))
         if memory is not None:
             tokens = tokens + self.recall(self._read(memory, last_block(features)))
-        tokens = self.norm(self.blocks(tokens))
+        for neighbors, block in zip(self.neighbors, self.blocks, strict=True):
+            tokens = block(tokens + _tokens(neighbors(_feature_map(tokens, size))))
+        tokens = self.norm(tokens)
         objects = F.pixel_shuffle(_feature_map(self.enlarge(tokens), size), 2)
         fine = self.stride2(inputs)
         detail = self.stride4(fine)
         detail = self.merge4(torch.cat([detail, _resize_like(objects, detail)], dim=1))
         fine = self.merge2(torch.cat([fine, _resize_like(self.narrow(detail), fine)], dim=1))
-        return RefinerOutput(self.last(fine), _feature_map(self.patches(tokens), size))
+        logits, patches = self.last(fine), self.patches(tokens)
+        scores = self._score(tokens, patches.detach().sigmoid(), logits.detach().float().sigmoid().flatten(1))
+        return RefinerOutput(logits, _feature_map(patches, size), scores)
+
+    def _score(self, tokens: Tensor, patches: Tensor, pixels: Tensor) -> Tensor:
+        """Logits (B,2) of the scores, from *tokens* (B,n,C) and the probabilities of *patches* (B,n,1) and *pixels*.
+
+        Without training, both scores are the mean probability in the mask.
+        """
+        mask = (pixels > 0.5).float()
+        area, shared = mask.sum(1), (mask * pixels).sum(1)
+        shares = torch.stack([shared / (area + 1), shared / (pixels.sum(1) + 1), mask.mean(1)], dim=1)
+        logits = shares.logit(1e-3)
+        of_object = (patches * tokens).sum(1) / (patches.sum(1) + 1e-3)
+        return logits[:, :1] + self.scores(torch.cat([tokens.mean(1), of_object, logits], dim=1))
 
     def _read(self, memory: Memory, features: Tensor) -> Tensor:
         """Masks of the patches in the memory that are similar to those with *features* (B,n,C), in three readings.

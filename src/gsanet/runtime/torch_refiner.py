@@ -35,7 +35,7 @@ class ImageEncoder(nn.Module):
 
 
 class MaskDecoder(nn.Module):
-    """Image, mask, clicks, features and memory -> mask (1,H,W), all as in :data:`REFINER_INPUTS`."""
+    """Image, mask, clicks, features and memory as in :data:`REFINER_INPUTS` -> mask (1,H,W), scores (1,2)."""
 
     def __init__(self, model: MaskRefiner) -> None:
         super().__init__()
@@ -43,10 +43,10 @@ class MaskDecoder(nn.Module):
 
     def forward(
         self, rgb: Tensor, mask: Tensor, clicks: Tensor, features: Tensor, memory: Tensor, masks: Tensor
-    ) -> Tensor:
+    ) -> tuple[Tensor, Tensor]:
         inputs = self.model.normalize(torch.cat([rgb.permute(0, 3, 1, 2).float(), 255 * mask[:, None]], dim=1))
         output = self.model.segment(inputs, features.flatten(1, 2), clicks[:, None], Memory(memory, masks))
-        return output.logits.sigmoid()[:, 0]
+        return output.logits.sigmoid()[:, 0], output.scores.sigmoid()
 
 
 def fold_refiner(model: MaskRefiner) -> None:
@@ -56,7 +56,7 @@ def fold_refiner(model: MaskRefiner) -> None:
 
 
 class TorchSession:
-    """Runs a module like a session of ONNX Runtime with one output: NumPy arrays in and out."""
+    """Runs a module like a session of ONNX Runtime: NumPy arrays in and out."""
 
     def __init__(self, module: nn.Module, device: str) -> None:
         self._module, self._device = module, device
@@ -67,14 +67,10 @@ class TorchSession:
 
     @torch.inference_mode()
     def run(self, names: None, inputs: Mapping[str, NDArray[Any]]) -> list[NDArray[np.float32]]:
-        """Computes the output.
-
-        Args:
-            names: of outputs, which ONNX Runtime accepts. Always None here.
-            inputs: by name, as in :data:`REFINER_INPUTS` and in this order.
-        """
+        """All outputs, for *inputs* in the order of the module's arguments."""
         tensors = [torch.from_numpy(np.ascontiguousarray(value)).to(self._device) for value in inputs.values()]
-        return [self._module(*tensors).cpu().numpy()]
+        outputs = self._module(*tensors)
+        return [output.cpu().numpy() for output in (outputs if isinstance(outputs, tuple) else [outputs])]
 
 
 def load_refiner(file: Path) -> MaskRefiner:

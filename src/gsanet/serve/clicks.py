@@ -88,13 +88,9 @@ class FrameNetwork(SecondNetwork):
     """The network for clicks in one image (H,W,3). It encodes few crops, because this takes most of the time."""
 
     def __init__(self, network: SecondNetwork, image: ImageArray) -> None:
-        self._network, self._image = network, image
+        self._network, self._image, self.device = network, image, network.device
         self._crops = {FULL_FRAME: network.encode(image, FULL_FRAME)}
         self._things = network.find_things(image)
-
-    @property
-    def device(self) -> str:
-        return self._network.device
 
     def segment(
         self, crop: EncodedCrop, mask: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[Any] = ()

@@ -13,6 +13,7 @@ import cv2
 import numpy as np
 import torch
 from torch import nn
+from torch.optim import AdamW
 from torch.utils.data import DataLoader
 
 from gsanet.data.sample import Sample, SampleSpec, collate
@@ -58,8 +59,8 @@ def learning_rate(config: StageConfig, step: int) -> float:
     return config.lr_end + (config.lr - config.lr_end) * (1 + math.cos(math.pi * min(1.0, progress))) / 2
 
 
-def make_optimizer(model: nn.Module, config: StageConfig) -> torch.optim.Optimizer:
-    """AdamW optimizer. Backbones have a lower learning rate; biases and norm layers have no weight decay."""
+def make_optimizer(model: nn.Module, config: StageConfig, kind: type[AdamW] = AdamW) -> torch.optim.Optimizer:
+    """Optimizer of a stage. Backbones have a lower learning rate; biases and norm layers have no weight decay."""
     groups: dict[tuple[bool, bool], list[nn.Parameter]] = {}
     for name, parameter in model.named_parameters():
         if parameter.requires_grad:
@@ -72,7 +73,7 @@ def make_optimizer(model: nn.Module, config: StageConfig) -> torch.optim.Optimiz
         }
         for (backbone, decayed), parameters in groups.items()
     ]
-    return torch.optim.AdamW(settings, lr=config.lr, betas=(0.9, 0.999))
+    return kind(settings, lr=config.lr, betas=(0.9, 0.999))
 
 
 def iterate_batches(

@@ -132,7 +132,7 @@ class _Trainer:
         """Model for validation and for the saved weights."""
         if fabric.device.type == "cpu":
             depthwise_in_float32(self.model)
-        optimizer = make_optimizer(self.model, self.config)
+        optimizer = make_optimizer(self.model, self.config, stage.optimizer)
         self.parts = {
             "model": self.model,
             "average": self.average.model,

@@ -32,6 +32,12 @@ def mask_loss(logits: Tensor, target: Tensor, importance: Tensor | None = None) 
     return iou.mean() + (bce * pixel_weight).sum() / pixel_weight.sum()
 
 
+def score_loss(scores: Tensor, mask: Tensor, truth: Tensor) -> Tensor:
+    """BCE of the logits (B,2) for the IoU of two boolean masks (B,1,H,W), and for whether the *truth* has an object."""
+    iou = (mask & truth).sum((1, 2, 3)) / (mask | truth).sum((1, 2, 3)).clip(1)
+    return F.binary_cross_entropy_with_logits(scores, torch.stack([iou, truth.flatten(1).any(1).float()], dim=1))
+
+
 def outline_importance(target: Tensor, outline: float) -> Tensor:
     """Pixel weights that emphasize outlines of *target* (B,1,H,W): 1 + *outline* x |local mean of the mask - mask|.
 

@@ -36,9 +36,7 @@ def packaged_recipes() -> list[Recipe]:
     """List the packaged recipes, sorted by name."""
     folder = resources.files("gsanet") / "recipes"
     files = [file for file in folder.iterdir() if file.name.endswith(_ENDING)]
-    return sorted(
-        Recipe(file.name.removesuffix(_ENDING), file.read_text(encoding="utf-8"), str(file)) for file in files
-    )
+    return sorted(Recipe(file.name.removesuffix(_ENDING), file.read_text("utf-8"), str(file)) for file in files)
 
 
 def find_recipe(name_or_path: str | os.PathLike[str]) -> Recipe:

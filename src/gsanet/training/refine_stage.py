@@ -21,11 +21,12 @@ from gsanet.data.refiner_views import ViewGroup, ViewStore
 from gsanet.data.sample import SampleSpec
 from gsanet.model.input_size import REFINER_MULTIPLE
 from gsanet.model.mask_refiner import MaskRefiner, Memory, RefinerOutput, last_block, patch_masks
+from gsanet.runtime.onnx.weights import read_refiner
 from gsanet.runtime.precision import choose_precision
 from gsanet.runtime.torch_refiner import load_refiner
-from gsanet.training.config import TrainingConfig
+from gsanet.training.config import RECIPE, TrainingConfig, load_config
 from gsanet.training.loop import run_stage
-from gsanet.training.losses import mask_loss, outline_importance
+from gsanet.training.losses import mask_loss, outline_importance, score_loss
 from gsanet.training.pretrain import ImageStage
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.processes import Progress
@@ -37,6 +38,9 @@ from gsanet.weights.transfer import init_from_imagenet
 
 _OWN_ERRORS = 4
 """Every fourth sample without earlier frames has the model's own errors (:func:`_click_on_predictions`)."""
+
+_NOISE = 0.2
+"""Standard deviation of the noise in the features, which have 1. The same views come again in each epoch."""
 
 
 class RefineStage(ImageStage):
@@ -68,9 +72,9 @@ class RefineStage(ImageStage):
         ]
         if config.video_share:
             for source in config.videos:
-                videos = [v for v in sequences(recipe.data_set(source.path)) if v.name not in config.held_out]
+                videos = sequences(recipe.data_set(source.path))  # runs with other held-out videos share the views
                 groups += [ViewGroup(video, size) for video in videos for size in dict.fromkeys(config.sizes)]
-                self.data.append(f"{source.path}: {len(videos)} videos")
+                self.data.append(f"{source.path}: {sum(v.name not in config.held_out for v in videos)} videos")
         self._encoder = MaskRefiner(recipe.model).eval()
         init_from_imagenet(self._encoder, recipe.backbone_weights)
         self._in_bfloat16 = recipe.precision != "float32" and choose_precision("auto", torch.device("cpu")) != "float32"
@@ -81,7 +85,8 @@ class RefineStage(ImageStage):
         self.dataset = RefinerDataset(self.views, only_clicks=config.only_clicks)
         self._numbers: dict[tuple[tuple[int, int], bool], list[int]] = defaultdict(list)
         for number, group in enumerate(groups):
-            self._numbers[group.size, isinstance(group.source, Video)].append(number)
+            if isinstance(group.source, int) or group.source.name not in config.held_out:
+                self._numbers[group.size, isinstance(group.source, Video)].append(number)
 
     def draw(self, rng: np.random.Generator, step: int, index: int, size: tuple[int, int]) -> SampleSpec:
         """Sample spec of two groups of views: that of the object, and another one."""
@@ -93,10 +98,10 @@ class RefineStage(ImageStage):
         return self.images.item_names[source] if isinstance(source, int) else source.name
 
     def loss(self, model: MaskRefiner, batch: RefinerSample) -> tuple[Tensor, dict[str, Tensor]]:
-        """Loss of the mask, plus half of the loss of its patches."""
+        """Sum of the losses of the mask, its patches and its scores."""
         if not batch.memory_masks.shape[1]:
             _click_on_predictions(model, RefinerSample(*(tensor[::_OWN_ERRORS] for tensor in batch)))
-        output = _segment(model, batch)
+        output = _segment(model, batch._replace(features=batch.features + _NOISE * torch.randn_like(batch.features[0])))
         truth = batch.mask.float() / 255
 
         def loss_of(logits: Tensor) -> Tensor:
@@ -104,7 +109,9 @@ class RefineStage(ImageStage):
             return mask_loss(logits.float(), target, outline_importance(target, self.config.outline))
 
         mask, patches = loss_of(output.mask), loss_of(output.patches)
-        return mask + patches / 2, {"mask": mask.detach(), "patches": patches.detach()}
+        scores = score_loss(output.scores.float(), output.mask > 0, truth > 0.5)
+        terms = {"mask": mask.detach(), "patches": patches.detach(), "scores": scores.detach()}
+        return mask + patches / 2 + scores / 4, terms
 
     def inputs(self, model: MaskRefiner, images: Tensor) -> Tensor:
         """Normalized images with the masks that the image model predicts."""
@@ -178,5 +185,8 @@ def train_refiner(
     if pretrained is not None and (pretrained.suffix == ".onnx" or str(pretrained) == REFINER):
         # The export has folded the statistics of the batch norms into the convolutions.
         pretrained, recipe, load = find_refiner(pretrained), replace(recipe, norm="frozen"), load_refiner
+        # A run keeps its own heads: the packaged network of another release may have had others.
+        start = load_config(out / RECIPE).model if (out / RECIPE).is_file() else read_refiner(pretrained)[0]
+        recipe = replace(recipe, model=replace(recipe.model, heads=start.heads))
     stage = partial(RefineStage, image_model)
     return run_stage(stage, MaskRefiner, recipe, out, pretrained, quiet=quiet, progress=progress, load=load)

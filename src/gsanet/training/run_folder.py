@@ -129,11 +129,8 @@ def list_runs(root: Path) -> list[dict[str, Any]]:
         raise GsanetError(f"no folder {root}: name the folder of your runs; the default is runs/")
     runs = []
     for file in sorted({*root.glob("run.json"), *root.glob("*/run.json"), *root.glob("*/*/run.json")}):
-        try:
-            run = read_json(file, RunInfo)
-            runs.append({**vars(run), "path": file.parent, "written": file.stat().st_mtime})
-        except (OSError, GsanetError):
-            continue  # written by another program
+        with suppress(OSError, GsanetError):  # written by another program
+            runs.append({**vars(read_json(file, RunInfo)), "path": file.parent, "written": file.stat().st_mtime})
     return sorted(runs, key=lambda run: -float(run["written"]))
 
 
@@ -180,12 +177,8 @@ def _processor() -> str:
 def _revision() -> str:
     """Git revision of the checkout that contains this package; empty for an installed package."""
     root = Path(__file__).parents[3]
-    if not (root / ".git").exists():
-        return ""
-    try:
-        result = subprocess.run(
-            ["git", "-C", str(root), "describe", "--always", "--dirty"], capture_output=True, text=True, timeout=10
-        )
-    except (OSError, subprocess.SubprocessError):
-        return ""
-    return result.stdout.strip()
+    if (root / ".git").exists():
+        with suppress(OSError, subprocess.SubprocessError):
+            command = ["git", "-C", str(root), "describe", "--always", "--dirty"]
+            return subprocess.run(command, capture_output=True, text=True, timeout=10).stdout.strip()
+    return ""

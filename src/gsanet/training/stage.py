@@ -30,6 +30,7 @@ class Stage(ABC):
     """Number of images or videos in a validation; 0 without held-out data."""
     dtype: torch.dtype | None = torch.float16
     """Type of the saved weights. None: that of training."""
+    optimizer = torch.optim.AdamW
 
     def __init__(self, recipe: TrainingConfig) -> None:
         self.recipe = recipe

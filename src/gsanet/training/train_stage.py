@@ -150,10 +150,8 @@ class TrainStage(Stage):
         rows = []
         for frames in self.validation_set.masked_of[:4]:
             for rgb, flow, p, gt, maps in self._predict(model, frames, frames[:: max(1, len(frames) // 2)][:2]):
-                # Models without slot attention lack these maps.
-                rows.append(
-                    [rgb, flow, gt, p, *(maps[name] for name in ("fine_fg_rgb", "fine_fg_flow") if name in maps)]
-                )
+                fine = [maps[name] for name in ("fine_fg_rgb", "fine_fg_flow") if name in maps]  # none without slots
+                rows.append([rgb, flow, gt, p, *fine])
         return image_grid(rows)
 
     def save(self, model: GSANet, path: Path, info: dict[str, Any]) -> None:

@@ -54,6 +54,6 @@ def test_the_memory_has_the_share_of_each_quarter_of_a_patch():
     mask = np.zeros((28, 28), np.float32)
     mask[:7, :14] = 1  # upper half of the first patch
     mask[21:, 21:] = 0.5  # last quarter of the last patch
-    memory = MaskNetwork(None, None).remember(crop_of(CropBox(0, 1, 0, 1), (28, 28), (28, 28)), mask)
+    memory = MaskNetwork(Session(), None).remember(crop_of(CropBox(0, 1, 0, 1), (28, 28), (28, 28)), mask)
     assert memory.masks.tolist() == [[1, 1, 0, 0], [0, 0, 0, 0], [0, 0, 0, 0], [0, 0, 0, 0.5]]
     assert memory.features.shape == (4, 2)

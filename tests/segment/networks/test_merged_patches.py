@@ -30,8 +30,8 @@ def test_encoders_of_earlier_releases_get_the_image_alone():
         received.append({name: value.shape for name, value in inputs.items()})
         return [np.zeros((1, 2, 3, 8), np.float32)]
 
-    image, session = np.zeros((280, 420, 3), np.uint8), SimpleNamespace(run=run)
+    image, session = np.zeros((280, 420, 3), np.uint8), SimpleNamespace(run=run, get_providers=lambda: ["cpu"])
     for can_merge in (False, True):
-        MaskNetwork(None, session, can_merge=can_merge).encode(image, FULL_FRAME, side=70)
+        MaskNetwork(session, session, can_merge=can_merge).encode(image, FULL_FRAME, side=70)
     rgb = received[0]["rgb"]
     assert received == [{"rgb": rgb}, {"rgb": rgb, "merged": (len(single_patches(rgb[1:3])), 4)}]

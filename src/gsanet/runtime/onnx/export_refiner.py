@@ -15,8 +15,7 @@ from gsanet.runtime.onnx.metadata import (
     REFINER_INPUTS,
     REFINER_KEY,
     REFINER_WEIGHTS_KEY,
-    clicks_file,
-    encoder_file,
+    part_file,
 )
 from gsanet.runtime.onnx.trace import MOST, export_module, require_exporter
 from gsanet.runtime.onnx.weights import match_weights
@@ -28,7 +27,7 @@ from gsanet.weights.checkpoint import load_any
 def export_refiner(weights: Path, file: Path) -> Path:
     """Exports the model in *weights* to *file*, and its encoder to a file beside it.
 
-    Weights are stored in 8 bits. All computations are in float32. Weights for clicks (:func:`clicks_file`) get no
+    Weights are stored in 8 bits. All computations are in float32. Weights for clicks (:func:`part_file`) get no
     encoder: they use that of the other weights.
     """
     require_exporter()
@@ -52,7 +51,7 @@ def export_refiner(weights: Path, file: Path) -> Path:
     tokens = {0: torch.export.Dim("tokens", min=2, max=2**20)}
     encoder = export_module(ImageEncoder(model), (rgb, merged), (image, tokens), ENCODER_INPUTS, ["features"])
     sizes = (image, image, image, patch, earlier, earlier)
-    decoder = export_module(MaskDecoder(model), example, sizes, REFINER_INPUTS, [PROBABILITY])
+    decoder = export_module(MaskDecoder(model), example, sizes, REFINER_INPUTS, [PROBABILITY, "scores"])
     tensors = {name: tensor.numpy() for name, tensor in model.state_dict().items()}
     names: dict[str, str] = {}
     for graph, in_encoder in ((encoder.graph, True), (decoder.graph, False)):
@@ -65,8 +64,8 @@ def export_refiner(weights: Path, file: Path) -> Path:
             names[name] = name
     decoder.metadata_props[REFINER_KEY] = json.dumps(model.config.to_dict())
     decoder.metadata_props[REFINER_WEIGHTS_KEY] = json.dumps(names)
-    for_clicks = file == clicks_file(file.with_suffix(""))
-    for traced, path in [(decoder, file)] if for_clicks else [(encoder, encoder_file(file)), (decoder, file)]:
+    for_clicks = file == part_file(file.with_suffix(""), "clicks")
+    for traced, path in [(decoder, file)] if for_clicks else [(encoder, part_file(file, "encoder")), (decoder, file)]:
         with atomic_write(path, parents=True) as temp_path:
             ir.save(traced, temp_path)
     return file

@@ -8,7 +8,7 @@ from dataclasses import asdict, dataclass, field
 from functools import cache
 from importlib import resources
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
 from gsanet.model.config import GSANetConfig
 from gsanet.runtime.onnx.protobuf import read_metadata
@@ -42,19 +42,9 @@ REFINER_WEIGHTS_KEY = "gsanet_refiner_weights"
 """The same for the names of its weights (:mod:`gsanet.runtime.onnx.weights`)."""
 
 
-def encoder_file(refiner: Path) -> Path:
-    """File of the encoder that belongs to the network in *refiner*."""
-    return refiner.with_suffix(".encoder.onnx")
-
-
-def clicks_file(refiner: Path) -> Path:
-    """File of the weights that replace those in *refiner* where there are clicks. It need not exist."""
-    return refiner.with_suffix(".clicks.onnx")
-
-
-def things_file(refiner: Path) -> Path:
-    """File of the head that sees whole things in the features of *refiner*. It need not exist."""
-    return refiner.with_suffix(".things.onnx")
+def part_file(refiner: Path, part: Literal["encoder", "clicks", "things"]) -> Path:
+    """File beside *refiner* with its encoder, its weights for clicks, or its head for things. It need not exist."""
+    return refiner.with_suffix(f".{part}.onnx")
 
 
 PROBABILITY = "probability"

@@ -64,6 +64,4 @@ def session_providers(device: str) -> list[Provider]:
 def device_of(session: Any) -> str:
     """Device that a session runs on, such as ``cpu`` or ``cuda``. It may be one of PyTorch (``TorchSession``)."""
     provider: str = session.get_providers()[0]
-    return next(
-        (device for device, name in ACCELERATORS.items() if name == provider), "cpu" if provider == CPU else provider
-    )
+    return next((device for device, name in {**ACCELERATORS, "cpu": CPU}.items() if name == provider), provider)

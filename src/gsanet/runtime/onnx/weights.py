@@ -24,7 +24,7 @@ from gsanet.runtime.onnx.metadata import (
     TRANSPOSED,
     OnnxMetadata,
     WeightMapping,
-    encoder_file,
+    part_file,
 )
 from gsanet.runtime.onnx.protobuf import FLOAT, INT8, parse_model, read_metadata, with_weights
 from gsanet.utils.errors import GsanetError
@@ -105,8 +105,8 @@ def match_weights(weights: Mapping[str, Array], constants: Mapping[str, Array]) 
 
 def find_encoder(refiner: Path) -> Path:
     """The encoder beside the network in *refiner*, or the packaged one. All networks of the recipe have the same."""
-    file = encoder_file(refiner)
-    return file if file.is_file() else encoder_file(find_refiner(REFINER))
+    file = part_file(refiner, "encoder")
+    return file if file.is_file() else part_file(find_refiner(REFINER), "encoder")
 
 
 def read_refiner(refiner: Path) -> tuple[GSANetConfig, dict[str, Array]]:

@@ -53,6 +53,7 @@ class ImageNetwork:
 
     def __init__(self, file: Path, session: Any = None) -> None:
         self._session = session or new_session(str(file), str(file), threads=thread_count())
+        self.device = device_of(self._session)
         inputs, outputs = self._session.get_inputs(), self._session.get_outputs()
         shape = inputs[0].shape
         if len(inputs) != 1 or len(shape) != 4 or shape[1] != 3 or len(outputs[0].shape) != 4:
@@ -61,14 +62,8 @@ class ImageNetwork:
             )
         self._input, self._output = inputs[0].name, outputs[0].name
         self._size = tuple(side if isinstance(side, int) else _DEFAULT_SIDE for side in shape[2:])
-        self._normalization = next(
-            (n for start, n in _NORMALIZATIONS.items() if file.name.lower().startswith(start)), ()
-        )
-
-    @property
-    def device(self) -> str:
-        """Device that it runs on, such as ``cpu`` or ``cuda``."""
-        return device_of(self._session)
+        name = file.name.lower()
+        self._normalization = next((own for start, own in _NORMALIZATIONS.items() if name.startswith(start)), ())
 
     def __call__(self, image: ImageArray, probability: ProbMap | None = None) -> ProbMap:
         """Probability that a pixel of *image* (H,W,3) belongs to the object, (H,W). It does not use *probability*."""

@@ -3,10 +3,10 @@
 ``gsanet refiner`` trains it, and ``gsanet export`` writes its files.
 """
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from functools import cached_property
 from pathlib import Path
-from typing import Any, NamedTuple, Protocol
+from typing import Any, Literal, NamedTuple, Protocol
 
 import cv2
 import numpy as np
@@ -14,13 +14,14 @@ from numpy.typing import NDArray
 
 from gsanet.data.prompts import add_click, draw_clicks
 from gsanet.model.input_size import REFINER_MULTIPLE
-from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS, clicks_file, things_file
+from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS, part_file
 from gsanet.runtime.onnx.providers import device_of
 from gsanet.runtime.onnx.session import new_session
 from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.crops import crop_around, crop_input_size, object_box, paste_crop
 from gsanet.segment.networks.merged_patches import MergedPatches, merge_patches, single_patches
 from gsanet.segment.networks.things import Thing, find_things
+from gsanet.utils.masks import object_mask
 from gsanet.utils.processes import thread_count
 from gsanet.utils.timing import timed
 from gsanet.utils.types import ImageArray, Maps, ProbMap
@@ -62,10 +63,6 @@ class Click(NamedTuple):
     """Of the box; 0 for a point."""
     height: float = 0
 
-    def without_box(self) -> "Click":
-        """The point in the middle of the box."""
-        return Click(self.x, self.y, self.on_object)
-
     def pixel(self, size: tuple[int, ...]) -> tuple[int, int]:
         """Row and column in a frame of *size* (H,W). The click may lie on its lower or right border."""
         return min(int(self.y), size[0] - 1), min(int(self.x), size[1] - 1)
@@ -85,8 +82,7 @@ class EncodedCrop(NamedTuple):
     @property
     def patch_features(self) -> Features:
         """Features of the patches, (h/14,w/14,C): those of the last block of the encoder."""
-        features: Features = self.features[..., self.features.shape[-1] // 2 :]
-        return features
+        return self.features[..., self.features.shape[-1] // 2 :]
 
     def take(self, full_frame: ProbMap) -> ProbMap:
         """The crop (h,w) of a map of the full frame, of any size."""
@@ -129,12 +125,27 @@ class MemoryFrame(NamedTuple):
     """(n,4)"""
 
 
+class ScoredMap(NamedTuple):
+    """Map (h,w) of an object, with the network's scores from 0 to 1."""
+
+    probability: ProbMap
+    iou: float
+    """Of its mask with the true one."""
+    visibility: float
+    """Probability that the crop shows the object."""
+
+    @classmethod
+    def of(cls, probability: ProbMap) -> "ScoredMap":
+        """For networks without scores: both are the mean probability in the mask."""
+        mean = cv2.mean(probability, object_mask(probability).view(np.uint8))[0]
+        return cls(probability, mean, mean)
+
+
 class SecondNetwork(Protocol):
     """Segments the object that a soft mask, clicks or earlier frames show. It decides nothing."""
 
-    @property
-    def device(self) -> str:
-        """Device that it runs on, such as ``cpu`` or ``cuda``."""
+    device: str
+    """Such as ``cpu`` or ``cuda``."""
 
     def encode(
         self, image: ImageArray, box: CropBox, side: int = INPUT_SIDE, expected: Maps | None = None
@@ -156,6 +167,12 @@ class SecondNetwork(Protocol):
             clicks: in pixels of the frame.
             memory: earlier frames with the object, from :meth:`remember`.
         """
+
+    def predict(
+        self, crop: EncodedCrop, mask: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[Any] = ()
+    ) -> ScoredMap:
+        """Like :meth:`segment`, with scores."""
+        return ScoredMap.of(self.segment(crop, mask, clicks, memory))
 
     def remember(self, crop: EncodedCrop, mask: ProbMap) -> Any:
         """The crop as an earlier frame of others, with the *mask* (h,w) of the object."""
@@ -202,22 +219,19 @@ class MaskNetwork(SecondNetwork):
 
     def __init__(self, session: Any, encoder: Any, *, can_merge: bool = True, file: Path | None = None) -> None:
         self._session, self._encoder, self._can_merge, self._file = session, encoder, can_merge, file
+        self.device = device_of(session)
 
     @cached_property
     def _click_session(self) -> Any:
-        return self._open_beside(clicks_file) or self._session
+        return self._open_part("clicks") or self._session
 
     @cached_property
     def _things_session(self) -> Any:
-        return self._open_beside(things_file)
+        return self._open_part("things")
 
-    def _open_beside(self, name: Callable[[Path], Path]) -> Any:
-        file = self._file and name(self._file)
+    def _open_part(self, part: Literal["clicks", "things"]) -> Any:
+        file = self._file and part_file(self._file, part)
         return new_session(str(file), str(file), thread_count()) if file and file.is_file() else None
-
-    @property
-    def device(self) -> str:
-        return device_of(self._session)
 
     def encode(
         self, image: ImageArray, box: CropBox, side: int = INPUT_SIDE, expected: Maps | None = None
@@ -232,12 +246,16 @@ class MaskNetwork(SecondNetwork):
 
     def _features(self, rgb: ImageArray, merged: MergedPatches) -> Features:
         inputs = dict(zip(ENCODER_INPUTS, (rgb[None], merged) if self._can_merge else (rgb[None],), strict=False))
-        features: Features = self._encoder.run(None, inputs)[0][0]
-        return features
+        return self._encoder.run(None, inputs)[0][0]
 
     def segment(
         self, crop: EncodedCrop, mask: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[MemoryFrame] = ()
     ) -> ProbMap:
+        return self.predict(crop, mask, clicks, memory).probability
+
+    def predict(
+        self, crop: EncodedCrop, mask: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[MemoryFrame] = ()
+    ) -> ScoredMap:
         drawn = crop.draw(clicks)
         earlier = MemoryFrame(
             np.concatenate([crop.patch_features[0, :0], *(frame.features for frame in memory)]),
@@ -246,8 +264,8 @@ class MaskNetwork(SecondNetwork):
         known = draw_clicks(mask, drawn)
         inputs: tuple[NDArray[Any], ...] = (crop.rgb, known, drawn.astype(np.float32), crop.features, *earlier)
         named = {name: value[None] for name, value in zip(REFINER_INPUTS, inputs, strict=True)}
-        output: ProbMap = (self._click_session if clicks else self._session).run(None, named)[0][0]
-        return output
+        (probability,), *scores = (self._click_session if clicks else self._session).run(None, named)
+        return ScoredMap(probability, *scores[0][0].tolist()) if scores else ScoredMap.of(probability)
 
     @timed("things")
     def find_things(self, image: ImageArray) -> list[Thing]:

@@ -47,7 +47,7 @@ class Sam2Network(SecondNetwork):
     def __init__(self, name: str, device: str, side: int | None, first: SecondNetwork) -> None:
         if device == "cpu" and side is None:
             log.warning("SAM 2 is slow on a CPU: --refine-size 512 makes it ten times as fast")
-        self._device, self._first = device, first
+        self.device, self._first = device, first
         self._side = max(1, round((side or _SIDE) / _MULTIPLE)) * _MULTIPLE
         # It warns about a setting in the published models.
         logging.getLogger("transformers.models.sam2_video.configuration_sam2_video").setLevel(logging.ERROR)
@@ -68,10 +68,6 @@ class Sam2Network(SecondNetwork):
     def find_things(self, image: ImageArray) -> list[Thing]:
         return self._first.find_things(image)
 
-    @property
-    def device(self) -> str:
-        return self._device
-
     def encode(
         self, image: ImageArray, box: CropBox, side: int = INPUT_SIDE, expected: Maps | None = None
     ) -> EncodedCrop:
@@ -84,7 +80,7 @@ class Sam2Network(SecondNetwork):
         rows, columns = box.pixels(frame_size)
         rgb = limit_size(image[rows, columns], 2 * self._side)
         session = Sam2VideoInferenceSession(
-            inference_device=self._device, inference_state_device=self._device, dtype=self._model.dtype
+            inference_device=self.device, inference_state_device=self.device, dtype=self._model.dtype
         )
         session.add_new_frame(torch.from_numpy(normalized_input(rgb, (self._side, self._side))))
         return EncodedCrop(box, frame_size, rgb, session)

@@ -36,7 +36,7 @@ def apply_clicks(
     if not ids.any() or (replace and any(click.on_object for click in clicks)):
         return _object_at(network, image, ids, clicks).astype(np.uint16)
     corrections = []
-    for click in map(Click.without_box, clicks):
+    for click in (click._replace(width=0, height=0) for click in clicks):
         clicked = (ids > 0) & (ids == ids[click.pixel(ids.shape)])
         if not click.on_object and clicked.any() and ids[~clicked].any():
             found = _object_at(network, image, ids, [click._replace(on_object=True)])
@@ -105,8 +105,7 @@ def _removed_part(network: SecondNetwork, image: ImageArray, mask: Mask, clicks:
     areas = np.bincount(pieces[pieces > 0], minlength=1)
     is_leftover = areas < min(_LEFTOVER * np.count_nonzero(part), areas.max())
     is_leftover[[0, *(pieces[other.pixel(mask.shape)] for other in kept)]] = False
-    removed: Mask = part | is_leftover[pieces]
-    return removed
+    return part | is_leftover[pieces]
 
 
 def _changed_region(network: SecondNetwork, image: ImageArray, mask: Mask, clicks: Sequence[Click]) -> Mask:
