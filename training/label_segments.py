@@ -22,6 +22,7 @@ from gsanet.data.layout import image_pairs
 from gsanet.data.mask_errors import random_pixel
 from gsanet.data.mask_rules import read_mask_annotation
 from gsanet.runtime.allocator import keep_freed_memory
+from gsanet.runtime.precision import choose_precision
 from gsanet.segment.networks.image_network import normalized_input
 from gsanet.utils.masks import distance_to, iou_at_least
 from gsanet.utils.types import ImageArray
@@ -48,18 +49,23 @@ def main() -> None:
     parser.add_argument("data", type=Path)
     parser.add_argument("-o", "--out", type=Path, required=True)
     parser.add_argument("--count", type=int, default=2000, help="images, chosen at random")
-    parser.add_argument("--first", type=int, default=0, help="skip this many of them")
     arguments = parser.parse_args()
     keep_freed_memory()
+    write_segments(arguments.data, arguments.out, arguments.count)
+
+
+def write_segments(data: Path, out: Path, count: int) -> None:
+    """Write a label image into the folder *out* for *count* random images of *data*."""
     config = Sam2Config.from_pretrained(MODEL)
     config.prompt_encoder_config.image_size = SIDE
     config.vision_config.backbone_feature_sizes = [[SIDE // stride] * 2 for stride in (4, 8, 16)]
-    model = Sam2Model.from_pretrained(MODEL, config=config).eval().to(torch.bfloat16)
-    pairs = image_pairs(arguments.data, check_sizes=False)
-    arguments.out.mkdir(parents=True, exist_ok=True)
-    for number in np.random.default_rng(0).permutation(len(pairs))[arguments.first : arguments.count]:
+    dtype = getattr(torch, choose_precision("auto", torch.device("cpu")))
+    model = Sam2Model.from_pretrained(MODEL, config=config, dtype=dtype).eval()
+    pairs = image_pairs(data, check_sizes=False)
+    out.mkdir(parents=True, exist_ok=True)
+    for number in np.random.default_rng(0).permutation(len(pairs))[:count]:
         pair = pairs[number]
-        file, mask = arguments.out / f"{pair.name}.png", read_mask_annotation(pair.gt)
+        file, mask = out / f"{pair.name}.png", read_mask_annotation(pair.gt)
         if not file.exists() and mask.any() and not mask.all():
             points = spread_points(np.random.default_rng(number), mask)
             write_ids(file, to_labels(segment_points(model, read_rgb(pair.rgb), points), mask))

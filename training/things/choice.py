@@ -2,7 +2,7 @@
 
     python -m training.things.choice DATA
 
-It prints ``WEIGHTS`` for ``gsanet.segment.engine.subjects``. A thing is a subject if most of it is in the mask of the
+It prints ``WEIGHTS`` for ``gsanet.segment.engine.evidence``. A thing is a subject if most of it is in the mask of the
 data set. The examples are frames of DAVIS train, and images of DUTS_val that move, partly rest or stand still.
 """
 
@@ -22,7 +22,7 @@ from gsanet.flow.methods import flow_method
 from gsanet.model.input_size import network_size
 from gsanet.runtime.interface import NetworkInput
 from gsanet.runtime.load import load_runtime
-from gsanet.segment.engine.subjects import subject_features
+from gsanet.segment.engine.evidence import subject_features
 from gsanet.segment.motion.inputs import flow_input_image
 from gsanet.segment.networks.load import load_mask_network
 from gsanet.segment.networks.things import Kind
@@ -78,7 +78,7 @@ def main() -> None:
         ]
         found = [first([one], [])[0].probability for one in inputs]
         for probability in found + [only_a_part(rng, one) for one in found[:1]]:
-            evidence += [*subject_features(things, probability)[living]]
+            evidence += [*subject_features(things, probability, image)[living]]
             for own in (things[number].probability for number in living):
                 is_subject.append(weighted_mean(resize(truth.astype(np.float32), (len(own), own.shape[1])), own) > 0.5)
                 areas.append(own.mean())

@@ -1,12 +1,5 @@
-"""Encodes the views of all labelled images once, because the encoder is frozen.
+"""Encodes the views of all labelled images once, because the encoder is frozen."""
 
-    python -m training.things.features DATA runs/things/labels -o runs/things/features
-
-Each file has the views of 32 images. Existing files stay. It stops at the first image without labels, so it can run
-beside the labelling.
-"""
-
-import argparse
 from collections.abc import Iterable
 from pathlib import Path
 
@@ -17,11 +10,8 @@ from gsanet.segment.networks.load import load_mask_network
 from gsanet.segment.networks.mask_network import FULL_FRAME
 from gsanet.utils.files import atomic_write
 from gsanet.video.resize import resize
-from training.things.images import LabelledImage, read_coco, read_labelled
-from training.things.labels import Labels, images_to_label
+from training.things.images import LabelledImage
 from training.things.views import draw_views
-
-IMAGES_PER_FILE = 32
 
 CELL = 7
 """Side of a cell of the masks, in pixels: half a patch."""
@@ -60,28 +50,3 @@ def write_views(file: Path, seed: int, images: Iterable[LabelledImage]) -> None:
         samples = [encode(view) for image in images for view in draw_views(rng, image, images)]
         with atomic_write(file, parents=True) as temporary:
             torch.save(samples, temporary)
-
-
-def main() -> None:
-    """Writes the features of COCO, and then those of the model-labelled images."""
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("data", type=Path)
-    parser.add_argument("labels", type=Path)
-    parser.add_argument("-o", "--out", type=Path, required=True)
-    parser.add_argument("--count", type=int, default=1304, help="images of DUTS")
-    arguments = parser.parse_args()
-    write_views(arguments.out / VALIDATION, 0, read_coco(arguments.data / "COCO_small", validation=True))
-    coco = [*read_coco(arguments.data / "COCO_small", validation=False)]
-    for first in range(0, len(coco), IMAGES_PER_FILE):
-        write_views(arguments.out / f"coco-{first:05d}.pt", first, coco[first : first + IMAGES_PER_FILE])
-    images = images_to_label(arguments.data, arguments.count)
-    for first in range(0, len(images), IMAGES_PER_FILE):
-        files = {arguments.labels / f"{image.rgb.stem}.npz": image for image in images[first : first + IMAGES_PER_FILE]}
-        if not all(file.exists() for file in files):
-            break
-        labelled = (read_labelled(image, Labels.load(file)) for file, image in files.items())
-        write_views(arguments.out / f"labelled-{first:05d}.pt", first, labelled)
-
-
-if __name__ == "__main__":
-    main()

@@ -10,6 +10,7 @@ from pycocotools.coco import COCO
 
 from gsanet.data.layout import FrameFiles
 from gsanet.segment.networks.things import Kind
+from gsanet.segment.result import nearest_label
 from gsanet.utils.masks import large_components
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask, read_rgb
@@ -41,20 +42,36 @@ def read_labelled(files: FrameFiles, labels: Labels) -> LabelledImage:
     """An image with model-labelled things. What the prominent mask has beside them is one more thing."""
     masks = [labels.ids == number for number in range(1, len(labels.kinds) + 1)]
     things = [
-        Instance(mask, int(kind), float(labels.prominent[mask].mean() > 0.5))
+        Instance(mask, int(kind), float(_is_in(mask, labels)))
         for mask, kind in zip(masks, labels.kinds, strict=True)
         if mask.any()
     ]
-    rest = labels.prominent & (labels.ids == 0)
-    if things:  # two outlines of the same thing differ a little
+    rest = labels.prominent & ~np.isin(labels.ids, [n for n, mask in enumerate(masks, 1) if _is_in(mask, labels)])
+    if any(thing.prominent for thing in things):  # two outlines of the same thing differ a little
         rest = cv2.morphologyEx(rest.view(np.uint8), cv2.MORPH_OPEN, np.ones((7, 7), np.uint8)) > 0
+    parts = [mask for mask in large_components(rest, 0) if mask.sum() > 0.1 * labels.prominent.sum()]
+    things = _with_drawn_outline([*things, *(Instance(mask, Kind.OTHER, 1) for mask in parts)], labels.prominent)
     ignored = labels.ids == UNLABELLED
-    for mask in large_components(rest, 0):
-        if mask.sum() > 0.1 * labels.prominent.sum():
-            things.append(Instance(mask, Kind.OTHER, 1))
-        else:  # a part that SAM has missed
-            ignored |= mask
     return LabelledImage(read_rgb(files.rgb), with_held_things(things), ignored)
+
+
+def _is_in(mask: Mask, labels: Labels) -> bool:
+    return bool(2 * np.count_nonzero(labels.prominent[mask]) > np.count_nonzero(mask))
+
+
+def _with_drawn_outline(things: list[Instance], prominent: Mask) -> list[Instance]:
+    """Shares the *prominent* mask among its things. People drew it, so its outline is better than that of SAM."""
+    ids = np.zeros(prominent.shape, np.uint16)
+    for id, thing in enumerate(things, 1):
+        if thing.prominent:
+            ids[thing.mask] = id
+    nearest, outlined = nearest_label(ids), []
+    for id, thing in enumerate(things, 1):
+        outside = thing.mask & ~prominent
+        if thing.prominent and outside.sum() < 0.2 * thing.mask.sum():  # otherwise, people drew only a part of it
+            outside[:] = False
+        outlined.append(thing._replace(mask=outside | (prominent & (nearest == id))))
+    return [thing for thing in outlined if thing.mask.any()]
 
 
 def read_coco(folder: Path, *, validation: bool) -> Iterator[LabelledImage]:

@@ -1,12 +1,10 @@
 """Labels whole things in DUTS and DAVIS with DETR and SAM 2.1. The labels are model-labelled.
 
-    python -m training.things.label DATA -o runs/things/labels
-
-DETR finds and names the things. SAM draws their outlines, in images with a person or an animal. Existing files stay, so
-a second call continues the first one.
+DETR finds and names the things. SAM draws their outlines, in images with a person or an animal. A single thing that
+fits the mask of the data set gets this mask instead.
 """
 
-import argparse
+from collections.abc import Iterable
 from pathlib import Path
 from typing import NamedTuple
 
@@ -16,15 +14,16 @@ import torch
 from numpy.typing import NDArray
 from transformers import DetrForObjectDetection, Sam2Config, Sam2Model
 
+from gsanet.data.layout import FrameFiles
 from gsanet.data.mask_rules import read_mask_annotation
-from gsanet.runtime.allocator import keep_freed_memory
+from gsanet.runtime.precision import choose_precision
 from gsanet.segment.networks.image_network import normalized_input
 from gsanet.segment.networks.things import Kind
 from gsanet.utils.masks import distance_to
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask, read_rgb
 from gsanet.video.resize import resize
-from training.things.labels import SURROUNDINGS, UNLABELLED, Labels, images_to_label, kind_of
+from training.things.labels import SURROUNDINGS, UNLABELLED, Labels, kind_of
 
 DETECTOR, DETECTOR_SIDE = "facebook/detr-resnet-50", 384
 """With the side of a square that has as many pixels as its input."""
@@ -58,11 +57,13 @@ class Labeller:
     """DETR and SAM 2.1."""
 
     def __init__(self) -> None:
-        self._detector = DetrForObjectDetection.from_pretrained(DETECTOR).eval()
+        self._dtype = getattr(torch, choose_precision("auto", torch.device("cpu")))
+        options = {"dtype": self._dtype, "attn_implementation": "eager"}  # fused attention is slow in bfloat16
+        self._detector = DetrForObjectDetection.from_pretrained(DETECTOR, **options).eval()
         config = Sam2Config.from_pretrained(SAM)
         config.prompt_encoder_config.image_size = SAM_SIDE
         config.vision_config.backbone_feature_sizes = [[SAM_SIDE // stride] * 2 for stride in (4, 8, 16)]
-        self._sam = Sam2Model.from_pretrained(SAM, config=config).eval()
+        self._sam = Sam2Model.from_pretrained(SAM, config=config, **options).eval()
 
     def __call__(self, image: ImageArray, prominent: Mask) -> Labels:
         """Labels of an *image* (H,W,3), with the mask (H,W) of its data set."""
@@ -70,7 +71,11 @@ class Labeller:
         sure = [found for found in detections if found.score >= SURE and _area(found.box) >= MIN_AREA * prominent.size]
         sure = sorted(sure, key=lambda found: (found.kind == Kind.OTHER, -_area(found.box)))[:MAX_THINGS]
         has_living = any(found.kind != Kind.OTHER for found in sure)
-        masks = self._outline(image, sure, prominent) if has_living else [None] * len(sure)
+        masks: list[Mask | None] = [None] * len(sure)
+        if len(sure) == 1 and _box_iou(sure[0].box, _box(prominent)) >= SAME_BOX:
+            masks = [prominent]
+        elif has_living:
+            masks = self._outline(image, sure, prominent)
         things = [(mask, found.kind) for found, mask in zip(sure, masks, strict=True) if mask is not None]
         outlined = [found for found, mask in zip(sure, masks, strict=True) if mask is not None]
         ids = np.zeros(prominent.shape, np.uint8)
@@ -87,9 +92,9 @@ class Labeller:
     def _detect(self, image: ImageArray) -> list[Detection]:
         height, width = image.shape[:2]
         scale = DETECTOR_SIDE / (height * width) ** 0.5
-        output = self._detector(pixel_values=_normalized(image, (round(scale * height), round(scale * width))))
-        scores, classes = output.logits[0].softmax(-1)[:, :-1].max(-1)
-        centers, sides = output.pred_boxes[0].split(2, -1)
+        output = self._detector(pixel_values=self._input(image, (round(scale * height), round(scale * width))))
+        scores, classes = output.logits[0].float().softmax(-1)[:, :-1].max(-1)
+        centers, sides = output.pred_boxes[0].float().split(2, -1)
         boxes = torch.cat([centers - sides / 2, centers + sides / 2], -1).clip(0, 1) * torch.tensor([width, height] * 2)
         detections: list[Detection] = []
         for number in scores.argsort(descending=True):
@@ -109,19 +114,23 @@ class Labeller:
         scale = SAM_SIDE / torch.tensor([width, height])
         points = [_inner_point(found, detections, prominent) for found in detections]
         output = self._sam(
-            pixel_values=_normalized(image, (SAM_SIDE, SAM_SIDE)),
+            pixel_values=self._input(image, (SAM_SIDE, SAM_SIDE)),
             input_boxes=torch.from_numpy(np.stack([found.box for found in detections]))[None] * scale.repeat(2),
             input_points=(torch.tensor([point or (0, 0) for point in points]) * scale)[None, :, None],
             input_labels=torch.tensor([1 if point else -1 for point in points])[None, :, None],
         )
         outlines: list[Mask | None] = []
         for found, logits, scores in zip(detections, output.pred_masks[0], output.iou_scores[0], strict=True):
-            masks = [resize(values.numpy(), (height, width)) > 0 for values in logits]
+            masks = [resize(values.float().numpy(), (height, width)) > 0 for values in logits]
             fits = np.array([_box_iou(found.box, _box(mask)) for mask in masks])
             areas = np.array([np.count_nonzero(mask) for mask in masks])
-            best = int(np.argmax(fits + scores.numpy() + 0.5 * areas / max(1, areas.max())))  # a whole, not its part
+            wholeness = 0.5 * areas / max(1, areas.max())
+            best = int(np.argmax(fits + scores.float().numpy() + wholeness))
             outlines.append(masks[best] if fits[best] >= SIMILAR_BOX else None)
         return outlines
+
+    def _input(self, image: ImageArray, size: tuple[int, int]) -> torch.Tensor:
+        return torch.from_numpy(normalized_input(image, size)).to(self._dtype, memory_format=torch.channels_last)
 
 
 def _inner_point(found: Detection, detections: list[Detection], prominent: Mask) -> tuple[int, int] | None:
@@ -135,10 +144,6 @@ def _inner_point(found: Detection, detections: list[Detection], prominent: Mask)
         return None
     row, column = np.unravel_index(distance_to(np.pad(~own, 1, constant_values=True))[1:-1, 1:-1].argmax(), own.shape)
     return int(column), int(row)
-
-
-def _normalized(image: ImageArray, size: tuple[int, int]) -> torch.Tensor:
-    return torch.from_numpy(normalized_input(image, size))
 
 
 def _inside(box: Box, mask: Mask) -> Mask:
@@ -160,20 +165,10 @@ def _box_iou(a: Box, b: Box) -> float:
     return shared / max(1.0, _area(a) + _area(b) - shared)
 
 
-def main() -> None:
-    """Writes one file of labels for each image."""
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("data", type=Path)
-    parser.add_argument("-o", "--out", type=Path, required=True)
-    parser.add_argument("--count", type=int, default=1304, help="images of DUTS")
-    arguments = parser.parse_args()
-    keep_freed_memory()
+def write_labels(images: Iterable[FrameFiles], folder: Path) -> None:
+    """Writes one file of labels for each image that has none."""
     labeller = Labeller()
-    for files in images_to_label(arguments.data, arguments.count):
-        file = arguments.out / f"{files.rgb.stem}.npz"
+    for files in images:
+        file = folder / f"{files.rgb.stem}.npz"
         if not file.exists() and files.gt is not None:
             labeller(read_rgb(files.rgb), read_mask_annotation(files.gt)).save(file)
-
-
-if __name__ == "__main__":
-    main()

@@ -17,6 +17,13 @@ ANIMALS = {"bird", "cat", "dog", "horse", "sheep", "cow", "elephant", "bear", "z
 SURROUNDINGS = {"dining table", "bed", "couch", "bench", "tie", "oven", "sink", "refrigerator", "book"}
 """Classes that are no things of their own."""
 
+WITH_PEOPLE = (
+    *("sun_", "ILSVRC2013", "ILSVRC2014", "n02802426", "n03124170", "n03127747", "n03379051", "n03494278", "n03513137"),
+    *("n03770439", "n03942813", "n04019541", "n04023962", "n04039381", "n04118538", "n04254680", "n04259630"),
+    *("n04356056", "n04409515", "n04509417", "n04540053", "n03720891", "n03814639", "n03141823", "n03372029"),
+)
+"""Beginnings of the names of images that often show people: scenes, and ImageNet's hats, clothes, sports and music."""
+
 FRAME_STEP = 10
 """Distance of the labelled frames of a video."""
 
@@ -31,12 +38,12 @@ HELD_OUT = (
 
 
 def images_to_label(data: Path, count: int) -> list[FrameFiles]:
-    """Frames of the training videos, and *count* images of DUTS. Scenes come first: they show more people."""
+    """Frames of the training videos, and *count* images of DUTS. Those :data:`WITH_PEOPLE` come first."""
     videos = sequences(data / "DAVIS_train", need_gt=True, check_sizes=False)
     frames = [frame for video in videos if video.name not in HELD_OUT for frame in video.frames[::FRAME_STEP]]
     pairs = image_pairs(data / "DUTS_train", check_sizes=False)
     shuffled = [pairs[number] for number in np.random.default_rng(0).permutation(len(pairs))]
-    shuffled.sort(key=lambda pair: not pair.name.startswith(("sun_", "ILSVRC2013", "ILSVRC2014")))
+    shuffled.sort(key=lambda pair: not pair.name.startswith(WITH_PEOPLE))
     return frames + shuffled[:count]
 
 

@@ -1,12 +1,5 @@
-"""Trains the head that sees whole things, and exports it.
+"""Trains the head that sees whole things, and exports it."""
 
-    python -m training.things.train runs/things/features -o runs/things
-
-It writes ``lite.refiner.things.onnx``. The package has this file in ``src/gsanet/weights``. A second call continues
-from the last checkpoint in the folder.
-"""
-
-import argparse
 import math
 from collections import defaultdict
 from collections.abc import Sequence
@@ -17,12 +10,13 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from gsanet.runtime.allocator import keep_freed_memory
 from gsanet.runtime.onnx.session import new_session
+from gsanet.runtime.precision import choose_precision
 from gsanet.segment.networks.things import Kind, find_things
 from gsanet.utils.files import atomic_write
+from training.muon import Muon
 from training.things.features import VALIDATION, Sample
-from training.things.network import FEATURES, ThingsHead, coordinates
+from training.things.network import FEATURES, Patches, ThingsHead, coordinates
 
 BATCH, SEEDS = 8, 20
 LEARNING_RATE, WARMUP = 2e-3, 100
@@ -38,7 +32,8 @@ def loss_of(head: ThingsHead, batch: Sequence[Sample]) -> Tensor:
     """The loss of views of the same size."""
     features = torch.stack([sample["features"] for sample in batch]).float()
     noise = NOISE * (torch.randn(len(batch), 1, 1, FEATURES) + torch.randn(features.shape[1:])) / 2**0.5
-    patches = head.embed(features + noise)
+    with torch.autocast("cpu", enabled=choose_precision("auto", features.device) == "bfloat16"):
+        patches = Patches(*(tensor.float() for tensor in head.embed(features + noise)))
     count = 1 + max(len(sample["kinds"]) for sample in batch)  # the last thing is empty: the background
 
     def padded(name: str, value: float) -> Tensor:
@@ -97,7 +92,7 @@ def train(head: ThingsHead, samples: Sequence[Sample], steps: int, checkpoint: P
     by_size = defaultdict(list)
     for sample in samples:
         by_size[sample["features"].shape].append(sample)
-    optimizer, done, losses = torch.optim.AdamW(head.parameters(), weight_decay=0.05, betas=(0.9, 0.98)), 0, []
+    optimizer, done, losses = Muon(head.parameters(), weight_decay=0.05, betas=(0.9, 0.98)), 0, []
     if checkpoint.exists():
         state = torch.load(checkpoint, weights_only=True)
         head.load_state_dict(state["head"])
@@ -134,7 +129,7 @@ def export(head: ThingsHead, file: Path) -> None:
     assert program is not None
     for node in program.model.graph:
         node.metadata_props.clear()  # they name the paths of this machine
-    with atomic_write(file) as temporary:
+    with atomic_write(file, parents=True) as temporary:
         temporary.write_bytes(program.model_proto.SerializeToString())
 
 
@@ -150,24 +145,13 @@ def validate(file: Path, samples: Sequence[Sample]) -> dict[Kind, float]:
     return {kind: float(np.mean(values)) for kind, values in sorted(scores.items())}
 
 
-def main() -> None:
-    """Trains, exports, and prints the scores on the validation images of COCO."""
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("features", type=Path)
-    parser.add_argument("-o", "--out", type=Path, required=True)
-    parser.add_argument("--steps", type=int, default=4400)
-    arguments = parser.parse_args()
-    keep_freed_memory()
-    files = sorted(arguments.features.glob("*-*.pt"))
-    samples = [sample for file in files for sample in torch.load(file, weights_only=True, mmap=True)]
+def train_head(features: Path, steps: int, checkpoint: Path, file: Path) -> None:
+    """Trains on a folder of *features*, exports to *file*, and prints the scores on the validation images of COCO."""
+    samples = [one for own in sorted(features.glob("*-*.pt")) for one in torch.load(own, weights_only=True, mmap=True)]
     print(f"{len(samples)} views", flush=True)
     torch.manual_seed(0)
-    head, file = ThingsHead(), arguments.out / "lite.refiner.things.onnx"
-    train(head, samples, arguments.steps, arguments.out / "checkpoint.pt")
+    head = ThingsHead()
+    train(head, samples, steps, checkpoint)
     export(head, file)
-    for kind, iou in validate(file, torch.load(arguments.features / VALIDATION, weights_only=True)).items():
+    for kind, iou in validate(file, torch.load(features / VALIDATION, weights_only=True)).items():
         print(f"{kind.name.lower()}: IoU {100 * iou:.1f}")
-
-
-if __name__ == "__main__":
-    main()

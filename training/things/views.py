@@ -7,9 +7,10 @@ import numpy as np
 from numpy.random import Generator
 
 from gsanet.segment.networks.things import Kind
+from gsanet.utils.masks import distance_to
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask
-from gsanet.video.resize import resize
+from gsanet.video.resize import limit_size, resize
 from training.things.images import Instance, LabelledImage
 
 SIZES = {(196, 364): 0.45, (280, 280): 0.2, (364, 196): 0.1, (224, 308): 0.15, (280, 504): 0.1}
@@ -18,7 +19,7 @@ SIZES = {(196, 364): 0.45, (280, 280): 0.2, (364, 196): 0.1, (224, 308): 0.15, (
 BODY_PARTS = ((-0.1, 0.4), (-0.15, 0.6), (-0.05, 0.75), (0.2, 0.65), (0.3, 0.7), (0.5, 1.1), (0.65, 1.15))
 """Top and bottom of a close-up, relative to the body: head and shoulders, torso, hands, legs."""
 
-SCREENS = ((0, 190, 60), (20, 240, 20), (0, 70, 190), (245, 245, 245), (15, 15, 15))
+SCREENS = ((0, 190, 60), (20, 240, 20), (0, 70, 190), (245, 245, 245), (200, 200, 200), (15, 15, 15))
 """Colors of plain backgrounds."""
 
 Size = tuple[int, int]
@@ -26,7 +27,7 @@ Size = tuple[int, int]
 
 def draw_views(rng: Generator, image: LabelledImage, others: Sequence[LabelledImage]) -> Iterator[LabelledImage]:
     """One to five views of an image. People get the most. *others* give backgrounds and things to paste."""
-    living = [thing for thing in _large_things(image) if thing.kind != Kind.OTHER]
+    living = [thing for thing in large_things(image) if thing.kind != Kind.OTHER]
     makers: list[Callable[[Size], LabelledImage]] = [lambda size: wide_shot(rng, image, size)]
     if living:
         subject = living[rng.integers(len(living))]
@@ -35,6 +36,8 @@ def draw_views(rng: Generator, image: LabelledImage, others: Sequence[LabelledIm
             makers += makers[1:]
         else:
             del makers[rng.integers(1, 3)]
+    elif (large := large_things(image)) and rng.random() < 0.2:
+        makers.append(lambda size: product(rng, image, large[0], others, size))
     for make in makers:
         view = make([*SIZES][rng.choice(len(SIZES), p=[*SIZES.values()])])
         yield view._replace(rgb=degrade(rng, view.rgb))
@@ -66,9 +69,8 @@ def composite(rng: Generator, image: LabelledImage, others: Sequence[LabelledIma
     view = wide_shot(rng, others[int(rng.integers(len(others)))], size)
     view = view._replace(things=[thing._replace(prominent=thing.prominent and np.nan) for thing in view.things])
     if rng.random() < 0.2:
-        color = np.array(SCREENS[rng.integers(len(SCREENS))]) + rng.normal(0, 12, 3)
-        view = LabelledImage(np.full((*size, 3), color.clip(0, 255), np.uint8), [], np.zeros(size, bool))
-    donors = [(other, thing) for other in others for thing in _large_things(other)]
+        view = screen(rng, size)
+    donors = [(other, thing) for other in others for thing in large_things(other)]
     living = [pair for pair in donors if pair[1].kind != Kind.OTHER]
     people = [pair for pair in living if pair[1].kind == Kind.PERSON] or living
     tall = size[0] * (rng.uniform(0.15, 0.4) if rng.random() < 0.25 else rng.uniform(0.55, 1.1))
@@ -78,11 +80,35 @@ def composite(rng: Generator, image: LabelledImage, others: Sequence[LabelledIma
         group = people if rng.random() < 0.7 else living
         view = paste(rng, view, *group[rng.integers(len(group))], tall * rng.uniform(0.8, 1.1), prominent=1)
     subject = max((thing for thing in image.things if thing.kind != Kind.OTHER), key=lambda thing: thing.mask.sum())
-    view = paste(rng, view, image, subject, tall, prominent=1, reflect=rng.random() < 0.3)
+    near = close_up(rng, image._replace(things=[subject]), subject, size)
+    if near.things and rng.random() < 0.35:
+        view, tall = _cover(view, near.rgb, near.things[0].mask, near.things[0]._replace(prominent=1)), size[0]
+    else:
+        view = paste(rng, view, image, subject, tall, prominent=1, reflect=rng.random() < 0.4)
     held = [pair for pair in donors if pair[1].kind == Kind.OTHER]
-    if held and subject.kind == Kind.PERSON and view.things and rng.random() < 0.4:
-        view = hold(rng, view, *held[rng.integers(len(held))], tall * rng.uniform(0.12, 0.3))
+    if held and subject.kind == Kind.PERSON and view.things and rng.random() < 0.6:
+        view = hold(rng, view, *held[rng.integers(len(held))], tall * rng.uniform(0.12, 0.4))
     return view
+
+
+def screen(rng: Generator, size: Size) -> LabelledImage:
+    """A plain background in uneven light."""
+    color = np.array(SCREENS[rng.integers(len(SCREENS))]) + rng.normal(0, 12, 3)
+    light = resize(rng.uniform(0.8, 1.05, (2, 2)).astype(np.float32), size)[..., None]
+    return LabelledImage((light * color).clip(0, 255).astype(np.uint8), [], np.zeros(size, bool))
+
+
+def product(
+    rng: Generator, image: LabelledImage, thing: Instance, others: Sequence[LabelledImage], size: Size
+) -> LabelledImage:
+    """A *thing* before a plain background. Its body has another image as a print, so its handles look different."""
+    depth = distance_to(~thing.mask)
+    radius = depth.max() * rng.uniform(0.4, 0.8)
+    body = thing.mask & (distance_to(depth > radius) < radius * rng.uniform(0.8, 1.4))
+    body[: int(np.quantile(np.nonzero(thing.mask)[0], rng.uniform(0, 0.3)))] = False
+    texture = resize(others[int(rng.integers(len(others)))].rgb, (body.shape[0], body.shape[1]))
+    printed = image._replace(rgb=_blend(image.rgb, texture, body * rng.uniform(0.7, 1)))
+    return paste(rng, screen(rng, size), printed, thing, size[0] * rng.uniform(0.5, 0.85), prominent=1)
 
 
 def paste(
@@ -157,7 +183,20 @@ def degrade(rng: Generator, rgb: ImageArray) -> ImageArray:
     return (255 * (rgb / 255) ** np.exp(rng.normal(0, 0.2))).astype(np.uint8)
 
 
-def _large_things(image: LabelledImage) -> list[Instance]:
+def far_away(rng: Generator, rgb: ImageArray) -> ImageArray:
+    """The image (h,w,3) as an enlarged crop of a wide shot: few pixels, haze, noise and compression."""
+    height, width = rgb.shape[:2]
+    small = limit_size(rgb, int(rng.integers(48, 128)))
+    if rng.random() < 0.5:
+        small = np.repeat(cv2.cvtColor(small, cv2.COLOR_RGB2GRAY)[..., None], 3, axis=2)
+    haze = rng.uniform(0, 0.6)
+    hazy = (1 - haze) * small + haze * rng.uniform(80, 200) + rng.normal(0, rng.uniform(0, 4), (*small.shape[:2], 1))
+    _, data = cv2.imencode(".jpg", hazy.clip(0, 255).astype(np.uint8), [cv2.IMWRITE_JPEG_QUALITY, 75])
+    return resize(np.asarray(cv2.imdecode(data, cv2.IMREAD_COLOR)), (height, width))
+
+
+def large_things(image: LabelledImage) -> list[Instance]:
+    """The things that have enough pixels for a close-up."""
     return [thing for thing in image.things if thing.mask.mean() > 0.03]
 
 
