@@ -319,7 +319,7 @@ def main() -> None:
                 links += [state.link, *(None for _ in state.duplicates)]
                 shots += [shot] * (1 + len(state.duplicates))
             for masks in ([truth > 0 for truth in truths], masks_with_gaps(truths, rng)):
-                tracker = Tracker(flow_source.size, load_mask_network)
+                tracker = Tracker(flow_source.size, load_mask_network())
                 tracked = [
                     tracker(mask, frame, t / FPS, link, shot)
                     for t, (mask, frame, link, shot) in enumerate(zip(masks, frames, links, shots, strict=True))

@@ -14,7 +14,7 @@ from pathlib import Path
 import numpy as np
 
 from gsanet import open_clip
-from gsanet.segment.tracking.recognition import SAME, Appearance
+from gsanet.segment.networks.recognition import SAME, Appearance
 from gsanet.video.images.io import read_rgb
 
 

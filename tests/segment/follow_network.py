@@ -2,13 +2,15 @@
 
 import numpy as np
 
-from gsanet.segment.networks.mask_network import MaskNetwork
+from gsanet.segment.networks.mask_network import MaskNetwork, SecondNetwork
 
 SIZE = (96, 160)
 
 
 class Network(MaskNetwork):
     """Returns the expected mask."""
+
+    predict = SecondNetwork.predict
 
     def __init__(self):
         super().__init__(None, None)

@@ -55,10 +55,14 @@ def test_subjects_are_whole_and_bystanders_stay_out(shared, segmenter, name):
     ("clip", "options", "frame", "inside", "outside"),
     [
         ("65_enters_empty_room/clip.mp4", {}, 30, [(410, 300)], [(120, 290)]),
+        ("65_enters_empty_room/clip.mp4", {}, 5, [], [(120, 290), (530, 310)]),
         ("66_listener_dropped/clip.mp4", {}, 16, [(170, 290), (450, 290)], [(320, 60)]),
         ("67_after_dissolve/clip.mp4", {}, 28, [(250, 236)], [(520, 60)]),
         ("67_after_dissolve/clip.mp4", {}, 10, [(250, 200)], [(520, 60)]),
         ("68_hint_after_return/clip.mp4", {"hint": "340,260"}, 39, [(340, 260)], [(120, 290)]),
+        ("68_hint_after_return/clip.mp4", {}, 20, [], [(120, 290), (530, 320)]),
+        ("70_hint_and_cuts/clip.mp4", {"hint": "210,290"}, 14, [(320, 290)], [(60, 60)]),
+        ("71_thing_before_body/ball.mp4", {}, 10, [(225, 280), (330, 290)], [(60, 60)]),
         ("69_box_takes_neighbor/mug.mp4", {"hint": "396,200,86,104"}, 8, [(435, 260)], [(340, 60)]),
         (
             "73_second_mask_replaces/clip.mp4",
@@ -68,6 +72,7 @@ def test_subjects_are_whole_and_bystanders_stay_out(shared, segmenter, name):
             [],
         ),
         ("74_game_sky/clip.mp4", {}, 0, [(305, 245)], [(100, 100), (550, 100)]),
+        ("76_glossy_floor/clip.mp4", {}, 0, [(200, 100)], [(200, 300), (200, 340)]),
     ],
     ids=lambda value: value[:2] if isinstance(value, str) else "",
 )

@@ -14,7 +14,7 @@ from gsanet.runtime.precision import PRECISIONS, choose_precision
 from gsanet.runtime.torch_runtime import TorchRuntime, choose_device
 from gsanet.segment import Options, Segmenter
 from gsanet.segment.engine.pipeline import Pipeline
-from gsanet.segment.networks.mask_network import MaskNetwork
+from gsanet.segment.networks.mask_network import MaskNetwork, SecondNetwork
 from gsanet.segment.options import QUALITY, measured_quality
 from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import write_rgb
@@ -254,6 +254,8 @@ def test_refine_size_is_the_input_of_the_second_network(tiny_runtime, tiny_frame
     pixels = []
 
     class Network(MaskNetwork):
+        predict = SecondNetwork.predict
+
         def _features(self, rgb, merged):
             pixels.append(rgb.shape[0] * rgb.shape[1])
             return np.zeros((rgb.shape[0] // 14, rgb.shape[1] // 14, 2), np.float32)

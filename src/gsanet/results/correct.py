@@ -248,9 +248,8 @@ def _follow_shots(
                 masks[index] = with_removed(masks[index], read_stored_mask(files[nearest]))
         if any(mask.any() for mask in masks.values()):
             network = load_mask_network(refine, device, options.refine_size)
-            results = follow_objects(
-                shot, masks, network, options, link=partial(link_frames, options=options, known=last_mask)
-            )
+            link = partial(link_frames, options=options, known=last_mask)
+            results = follow_objects(shot, masks, network, options, link=link)
         else:
             results = read_results(shot, out, threshold)
             if masks:

@@ -6,8 +6,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.segment.networks.predicted_iou import UNSURE
-from gsanet.segment.result import FrameResult
+from gsanet.segment.result import UNSURE, FrameResult
 from gsanet.video.inputs.image_sequence import shorten_list
 
 

@@ -347,7 +347,7 @@ DEFAULT_QUALITY: Quality = "balanced"
 def measured_quality(config: GSANetConfig, model: str = "lite") -> Quality:
     """The preset with which a model is measured unless the user chooses one.
 
-    The second network of the other presets has seen all videos of DAVIS train. It would hide what *model* learned.
+    The second network of the other presets has seen videos of DAVIS train. It would hide what *model* learned.
     """
     return "plain" if config.square or model != "lite" else DEFAULT_QUALITY
 

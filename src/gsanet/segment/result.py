@@ -32,6 +32,9 @@ Value = TypeVar("Value")
 Ids = NDArray[np.uint16]
 """Label image: the ID of the object at each pixel, 0 for none."""
 
+UNSURE = 0.88
+"""Frames with a lower predicted IoU are worth a look."""
+
 _TRANSPARENT_FORMATS = frozenset(("PNG", "WEBP", "TIFF", "AVIF", "JPEG2000"))
 """Image formats, by PIL's names, that store transparency."""
 
@@ -160,8 +163,7 @@ class FrameResult:
     @property
     def low_res_probability(self) -> ProbMap:
         """The probability map at the size at which it is stored, (h,w)."""
-        stored: ProbMap = vars(self)["_probability"]
-        return stored
+        return vars(self)["_probability"]
 
     @low_res_probability.setter
     def low_res_probability(self, probability: ProbMap) -> None:

@@ -11,8 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.segment import FrameResult
-from gsanet.segment.networks.predicted_iou import UNSURE
-from gsanet.segment.result import nearest_label
+from gsanet.segment.result import UNSURE, nearest_label
 from gsanet.utils.masks import object_mask
 from gsanet.video.resize import limit_size, resize
 from gsanet.video.writers.audio import WRONG_SOUND, AudioSource, attach_sound

@@ -7,6 +7,7 @@ from states import moving
 
 from gsanet.segment.engine.follower import KnownFrame, ObjectFollower, _most_crowded
 from gsanet.segment.motion.frames import FrameInfo, FrameState
+from gsanet.segment.networks.mask_network import FULL_FRAME, ScoredMap
 
 IMAGE = np.zeros((*SIZE, 3), np.uint8)
 
@@ -106,6 +107,47 @@ def test_a_given_object_must_be_more_certain_to_come_back_than_to_stay(certainty
     follower = ObjectFollower(Finding(), [KnownFrame(IMAGE, HERE)])
     assert follower.step(frame(1), HERE).any() == stays
     assert follower.step(frame(2), np.zeros_like(HERE)).any() == is_back
+
+
+class Scoring(Network):
+    """Returns the expected mask with fixed scores, and counts the frames in the memory."""
+
+    def __init__(self, iou, visibility):
+        super().__init__()
+        self.scores = iou, visibility
+
+    def predict(self, crop, mask, clicks=(), memory=()):
+        self.remembered = len(memory)
+        return ScoredMap(self.segment(crop, mask), *self.scores)
+
+
+@pytest.mark.parametrize(("iou", "remembered"), [(0.9, 1), (0.4, 0)])
+def test_the_predicted_iou_decides_whether_a_frame_is_remembered(iou, remembered):
+    network, first = Scoring(iou, 1), frame(0, HERE)
+    follower = ObjectFollower(network)
+    follower.step(frame(1, HERE), follower.step(first, np.zeros_like(HERE)))
+    assert network.remembered == remembered and first.predicted_iou == pytest.approx(iou)
+
+
+def test_a_hidden_object_has_an_empty_mask_that_is_sure():
+    state = frame(1)
+    assert not ObjectFollower(Scoring(0.9, 0.05), [KnownFrame(IMAGE, HERE)]).step(state, HERE).any()
+    assert state.predicted_iou == pytest.approx(0.95)
+
+
+def test_an_unsure_object_is_searched_in_the_full_frame():
+    class Moved(Network):
+        def predict(self, crop, mask, clicks=(), memory=()):
+            is_search = crop.box == FULL_FRAME
+            return ScoredMap(crop.take((THERE if is_search else HERE)[0]), 0.9 if is_search else 0.3, 1)
+
+    maps = ObjectFollower(Moved(), [KnownFrame(IMAGE, HERE)]).step(frame(1), HERE)
+    assert overlap(maps > 0.5, THERE > 0) > 0.9
+
+
+def test_a_memory_that_holds_the_room_beside_a_subject_is_erased():
+    frames = [frame(0, np.ones_like(HERE)), *(frame(index, HERE, subjects=HERE[0]) for index in range(1, 5))]
+    assert shown(*frames) == [(True, True)] * 4 + [(True, False)]
 
 
 def test_the_memory_is_spread_over_the_shot():

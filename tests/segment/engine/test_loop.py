@@ -136,3 +136,14 @@ def test_masks_of_a_longer_interval_have_to_agree_better(interval, segmented):
     follower = Growing()
     list(follow(clip(9, interval=8), follower, Options(keyframe_overlap=0.8, keyframe_interval=interval)))
     assert sorted(follower.frames) == segmented
+
+
+@pytest.mark.parametrize(("online", "ious"), [(False, [0.5, 0.9, 0.9, 0.9, 0.9]), (True, [0.5, 0.5, 0.5, 0.5, 0.9])])
+def test_warped_frames_have_the_predicted_iou_of_a_segmented_one(online, ious):
+    class Scoring(WholeSquare):
+        def step(self, frame, last):
+            frame.predicted_iou = 0.9 if frame.info.index else 0.5
+            return super().step(frame, last)
+
+    followed = follow(clip(5), Scoring(), Options(online=online, keyframe_overlap=0))
+    assert [frame.predicted_iou for frame, _ in followed] == ious

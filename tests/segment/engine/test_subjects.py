@@ -1,26 +1,54 @@
-"""The choice of subjects among whole things. Each image lists its things."""
+"""The choice of subjects among whole things. The network is a fake one, which knows the things of each image."""
 
 from types import SimpleNamespace
 
 import numpy as np
 import pytest
+from movers import texture
 from states import SHAPE, moving, square
 
 from gsanet.segment.engine.subjects import choose_subjects
 from gsanet.segment.motion.frames import FrameInfo, FrameState
+from gsanet.segment.networks.recognition import Appearance
 from gsanet.segment.networks.things import Kind, Thing, find_things
 
 NOTHING = np.zeros(SHAPE, np.float32)
 MAN, WOMAN = (Thing(square(left), Kind.PERSON, 0.9, 3) for left in (8, 26))
+CUSHION = np.roll(square(17), 10, 0)
+ROOM = texture(0, SHAPE, 60, 120)
 
 
-def choose(things, found, lookahead=1.0, kind=None, cuts=(0,)):
+@pytest.fixture(autouse=True)
+def _recognition_by_color(monkeypatch):
+    monkeypatch.setattr(Appearance, "of", lambda image, mask: Appearance(*[image[mask].mean(0)] * 2))
+
+
+def draw(things):
+    """The room with a red thing on the left, or a green one on the right."""
+    image = ROOM.copy()
+    for thing in things:
+        image[thing.probability > 0] = (250, 0, 0) if thing.probability[:, :20].any() else (0, 250, 0)
+    return image
+
+
+def choose(things, found, lookahead=1.0, kind=None, cuts=(0,), samples=True, images=None):
     """The final map of each key frame. They are a quarter of a second apart."""
+    images = images or [*map(draw, things)]
     frames = [
-        FrameState(FrameInfo(t, t / 4, "", SHAPE, own), None, None if t in cuts else moving(0), found=probability)
-        for t, (own, probability) in enumerate(zip(things, found, strict=True))
+        FrameState(FrameInfo(t, t / 4, "", SHAPE, image), None, None if t in cuts else moving(0), found=probability)
+        for t, (image, probability) in enumerate(zip(images, found, strict=True))
     ]
-    return [frame.found for frame in choose_subjects(frames, SimpleNamespace(find_things=list), lookahead, kind)]
+    known = {id(image): own for image, own in zip(images, things, strict=True)}
+    network = SimpleNamespace(find_things=lambda image: known[id(image)])
+
+    def sample(after, seconds):
+        return [frames[t] for time in seconds if (t := after.index + round(4 * time)) < len(frames) * samples]
+
+    return [frame.found for frame in choose_subjects(frames, network, lookahead, kind, sample)]
+
+
+def shows(found, probability):
+    return bool(found[probability > 0].mean() > 0.5)
 
 
 def test_a_head_gets_its_body():
@@ -31,15 +59,51 @@ def test_a_head_gets_its_body():
 @pytest.mark.parametrize(("lookahead", "cuts", "is_in"), [(1, (0,), True), (0, (0,), False), (1, (0, 1), False)])
 def test_a_subject_is_in_the_mask_before_it_moves(lookahead, cuts, is_in):
     found = [NOTHING, *[MAN.probability] * 3]
-    assert choose([[MAN._replace(prominence=0)]] * 4, found, lookahead, cuts=cuts)[0].any() == is_in
+    assert choose([[MAN._replace(prominence=0)]] * 4, found, lookahead, cuts=cuts, samples=False)[0].any() == is_in
 
 
-@pytest.mark.parametrize(("frames", "prominence", "joins"), [(5, 8, True), (2, 8, False), (5, -3, False)])
-def test_a_prominent_newcomer_who_stays_joins(frames, prominence, joins):
-    things = [[MAN], *[[MAN, WOMAN._replace(prominence=prominence)]] * frames, [MAN]]
-    np.testing.assert_array_equal(
-        choose(things, [MAN.probability] * len(things))[1], MAN.probability + joins * WOMAN.probability
-    )
+@pytest.mark.parametrize(("samples", "acts", "is_in"), [(True, True, True), (True, False, False), (False, True, False)])
+def test_somebody_who_acts_later_in_the_shot_is_a_subject_from_its_start(samples, acts, is_in):
+    things = [[MAN, WOMAN._replace(prominence=2)]] * 30
+    found = [MAN.probability + WOMAN.probability * (acts and t > 9) for t in range(30)]
+    assert shows(choose(things, found, samples=samples)[0], WOMAN.probability) == is_in
+
+
+@pytest.mark.parametrize(("frames", "joins"), [(2, False), (8, False), (16, True)])
+def test_a_passer_by_stays_out_although_the_first_network_finds_her(frames, joins):
+    things = [*[[MAN]] * 6, *[[MAN, WOMAN]] * frames, *[[MAN]] * 12]
+    chosen = choose(things, [sum(thing.probability for thing in own) for own in things])
+    assert all(shows(found, MAN.probability) for found in chosen)
+    assert {shows(found, WOMAN.probability) for found in chosen[6 : 6 + frames]} == {joins}
+
+
+@pytest.mark.parametrize(("prominence", "joins"), [(20, True), (-3, False)])
+def test_a_newcomer_who_is_not_found_joins_if_she_is_prominent(prominence, joins):
+    things = [[MAN], *[[MAN, WOMAN._replace(prominence=prominence)]] * 14]
+    assert shows(choose(things, [MAN.probability] * len(things))[1], WOMAN.probability) == joins
+
+
+def test_a_room_is_empty_until_its_subject_enters():
+    chosen = choose([[]] * 10 + [[MAN]] * 20, [CUSHION] * 10 + [MAN.probability] * 20)
+    assert not np.any(chosen[:10]) and all(shows(found, MAN.probability) for found in chosen[10:])
+
+
+def test_a_still_object_stays_if_the_shot_has_no_subject():
+    np.testing.assert_array_equal(choose([[]] * 30, [CUSHION] * 30), [CUSHION] * 30)
+
+
+def test_an_object_that_moves_stays_before_a_subject_enters():
+    things = [[]] * 10 + [[MAN]] * 20
+    images = [*map(draw, things)]
+    for t, image in enumerate(images[:10]):
+        image[CUSHION > 0] = 60 * t % 256
+    assert shows(choose(things, [CUSHION] * 10 + [MAN.probability] * 20, images=images)[0], CUSHION)
+
+
+def test_background_beside_a_subject_is_left_out_if_it_is_found_only_once():
+    things = [[MAN._replace(prominence=-1)], *[[MAN]] * 3]
+    first = choose(things, [MAN.probability + CUSHION, *[MAN.probability] * 3])[0]
+    assert shows(first, MAN.probability) and not shows(first, CUSHION)
 
 
 def test_few_frames_wait_in_slow_motion():

@@ -1,31 +1,11 @@
-"""The predicted IoU of masks, and the times that a user should check."""
+"""The times that a user should check."""
 
-import cv2
 import numpy as np
 
 from gsanet import open_clip
 from gsanet.results.clip_folder import write_results
 from gsanet.results.summary import ClipSummary
 from gsanet.segment import FrameResult
-from gsanet.segment.motion.frames import FlowLink
-from gsanet.segment.networks.predicted_iou import UNSURE, IouPredictor
-
-STILL = FlowLink(np.zeros((90, 160, 2), np.float32), np.ones((90, 160), np.float32))
-
-
-def disc(x, blur=0.5):
-    return cv2.GaussianBlur(cv2.circle(np.zeros((90, 160), np.float32), (x, 45), 25, 1, -1), (0, 0), blur)
-
-
-def test_a_sharp_and_steady_mask_is_sure():
-    predict = IouPredictor()
-    assert min(predict(disc(50), None, disc(50)), predict(disc(50), STILL)) > 0.93
-
-
-def test_a_vague_mask_that_jumps_away_from_what_was_found_is_unsure():
-    predict = IouPredictor()
-    predict(disc(50), None, disc(50))
-    assert predict(0.8 * disc(110, blur=6), STILL, disc(50)) < UNSURE
 
 
 def results(ious):

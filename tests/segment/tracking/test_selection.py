@@ -54,7 +54,7 @@ def choose(links, online=False, **options):
     object_choice = parse_object_choice(options.get("object"), options.get("hint"))
     assert object_choice is not None
     clip = open_clip(np.stack([item.image for item, _ in links]), fps=Fraction(FPS))
-    return list(select_objects(iter(links), object_choice, clip, load_mask_network, size=448, online=online))
+    return list(select_objects(iter(links), object_choice, clip, load_mask_network(), size=448, online=online))
 
 
 def test_all_objects_cover_the_whole_mask():

@@ -46,5 +46,4 @@ def _clean(probability: ProbMap, threshold: float) -> ProbMap:
     mirrored = np.clip(2 * np.float32(threshold) - probability, 0, 1)
     # A pixel is in the mask if its probability is above the threshold, not at it.
     above = np.nextafter(np.float32(threshold), np.float32(1))
-    cleaned: ProbMap = np.where(changed, np.where(holes, np.maximum(mirrored, above), mirrored), probability)
-    return cleaned
+    return np.where(changed, np.where(holes, np.maximum(mirrored, above), mirrored), probability)

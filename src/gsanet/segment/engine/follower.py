@@ -5,6 +5,7 @@ from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple, Protocol
 
 import numpy as np
+from numpy.typing import NDArray
 
 from gsanet.data.prompts import less_certain
 from gsanet.segment.engine.settings import SETTINGS
@@ -36,6 +37,7 @@ class Follower(Protocol):
 
     def start_shot(self) -> None:
         """Forgets all frames that were not given."""
+        return
 
     def step(self, frame: FrameState, last: Maps) -> Maps:
         """Maps of a key frame. *last* are those of the last one, warped to it; zeros at the start of a shot."""
@@ -52,6 +54,16 @@ class KnownFrame(NamedTuple):
     """(K,H,W), 0 and 1"""
     distractors: ProbMap | None = None
     """Other things in the frame, such as a second person, (H,W)."""
+
+
+class _Segmented(NamedTuple):
+    """The K objects of a frame, in a crop."""
+
+    crop: EncodedCrop
+    maps: Maps
+    ious: NDArray[np.float32]
+    """As the network predicts them, (K,). 0 for a hidden object."""
+    visibilities: NDArray[np.float32]
 
 
 class ObjectFollower(Follower):
@@ -89,8 +101,7 @@ class ObjectFollower(Follower):
     def step(self, frame: FrameState, last: Maps) -> Maps:
         if frame.found is None:
             return self._segment_keyframe(frame, last)
-        self._erased = ()
-        found = resize(frame.found, (last.shape[1], last.shape[2]))
+        self._erased, found = (), resize(frame.found, (last.shape[1], last.shape[2]))
         if self._given:
             expected = [_expect_given(own, found * ~object_mask(_other_maps(last, k))) for k, own in enumerate(last)]
             return self._segment_keyframe(frame, np.stack(expected))
@@ -100,9 +111,13 @@ class ObjectFollower(Follower):
                 self._segment_keyframe(later, shown[None], certain=later.found[None])
                 self._last_maps = ()
         if not object_mask(found).any():
-            return self._segment_keyframe(frame, less_certain(last)) if self._memory[0] else last
+            if self._memory[0] and object_mask(last).any():
+                maps = self._segment_keyframe(frame, less_certain(last))
+                return maps * ((frame.predicted_iou or 0) >= SETTINGS.certain)
+            frame.predicted_iou = 1.0
+            return np.zeros_like(last)
         if self._memory[0]:
-            is_lost = frame.link is not None and not object_mask(last).any()
+            is_lost = frame.link is not None and not object_mask(last).any() and not frame.has_subjects
             is_same = iou_at_least(object_mask(last[0]), object_mask(found), SETTINGS.same_object)
             certain = np.float32(0.5) * (last + found) if is_same else None
             maps = self._segment_keyframe(frame, last if is_lost else less_certain(found)[None], certain)
@@ -110,15 +125,15 @@ class ObjectFollower(Follower):
                 return maps
         erased = [own for index, own in self._memory[0].items() if index < frame.info.index]
         self.start_shot()
-        maps = self._segment_keyframe(frame, found[None])
-        self._erased = erased
+        maps, self._erased = self._segment_keyframe(frame, found[None]), erased
         return maps
 
     @timed("refine")
     def segment_between(self, frame: FrameState, expected: Maps) -> Maps:
         if not (self._given or self._memory[0] or object_mask(expected).any()):
+            frame.predicted_iou = 1.0  # the shot has no object yet
             return expected
-        return _paste(*self._segment(frame, less_certain(expected), certain=expected))
+        return self._finish(frame, self._segment(frame, less_certain(expected), certain=expected))
 
     def _has_missed(self, frame: FrameState, probability: ProbMap) -> bool:
         """Whether the memory leads away from the subjects: it shows something else, or lacks a part of them."""
@@ -128,7 +143,10 @@ class ObjectFollower(Follower):
             subjects = object_mask(frame.subjects)
             if wide_parts(subjects & ~mask, SETTINGS.part_width).sum() > SETTINGS.missing * subjects.sum():
                 return True
-        if mask[object_mask(frame.found)].mean() >= SETTINGS.covered:
+        found = object_mask(frame.found)
+        # Without subjects, the first network may find only a part of the object.
+        compared = found | mask if frame.has_subjects else found
+        if (mask & found)[compared].mean() >= SETTINGS.covered:
             self._missed_since = None
         elif self._missed_since is None:
             self._missed_since = frame.info.time
@@ -136,19 +154,32 @@ class ObjectFollower(Follower):
 
     def _segment_keyframe(self, frame: FrameState, expected: Maps, certain: Maps | None = None) -> Maps:
         """Maps (K,h,w) of a frame, which joins the memory of each object that is certain in it."""
-        crop, in_crop = self._segment(frame, expected, certain)
-        for number, probability in enumerate(in_crop):
-            if frame.shows_motion and mean_probability(probability) >= SETTINGS.certain:
+        segmented = self._segment(frame, expected, certain)
+        is_sure = segmented.ious >= SETTINGS.certain
+        if self._given and segmented.crop.box != FULL_FRAME and not is_sure[self.objects].all():
+            searched = self._segment(frame, expected * is_sure[:, None, None])  # the crop may miss the object
+            segmented = max(segmented, searched, key=lambda own: own.ious[self.objects].sum())
+        for number, probability in enumerate(segmented.maps):
+            if frame.shows_motion and segmented.ious[number] >= SETTINGS.certain:
                 frames = self._memory[number]
-                frames[frame.info.index] = self._network.remember(crop, probability)
+                frames[frame.info.index] = self._network.remember(segmented.crop, probability)
                 if len(frames) > SETTINGS.remembered:
                     del frames[_most_crowded(sorted(frames))]
-        maps = _paste(crop, in_crop)
+        maps = self._finish(frame, segmented)
         self._last_maps = tuple(maps)
         return maps
 
-    def _segment(self, frame: FrameState, expected: Maps, certain: Maps | None = None) -> tuple[EncodedCrop, Maps]:
-        """A crop around the *expected* maps (K,h,w), and the maps of the objects in it.
+    def _finish(self, frame: FrameState, segmented: _Segmented) -> Maps:
+        """Sets the predicted IoU of a frame, and returns its maps (K,h,w)."""
+        crop, maps, ious, visibilities = segmented
+        # An empty mask is right if the object is hidden.
+        frame.predicted_iou = float(np.where(ious > 0, ious, 1 - visibilities)[self.objects].min())
+        side = max(crop.frame_size) * len(crop.rgb) / (crop.frame_size[0] * (crop.box.bottom - crop.box.top))
+        size = limited_size(crop.frame_size, int(np.clip(side, *_MAP_SIDES)))
+        return np.stack([crop.paste(probability, size) for probability in maps])
+
+    def _segment(self, frame: FrameState, expected: Maps, certain: Maps | None = None) -> _Segmented:
+        """Segments a crop around the *expected* maps (K,h,w).
 
         Args:
             certain: maps that are nearly final. The network sees less detail where they are certain.
@@ -167,15 +198,16 @@ class ObjectFollower(Follower):
                 memory = [*self._given.get(number, ()), *self._erased, *others]
                 # A lost object may be anywhere, but hardly in the place of another one.
                 mask = crop.take(np.minimum(0.5, 1 - _other_maps(expected, number)) if is_lost else probability)
-                in_crop.append(self._network.segment(crop, mask, memory=memory))
-            if not any(touches_crop_edge(probability, box) for probability in in_crop[self.objects]):
+                in_crop.append(self._network.predict(crop, mask, memory=memory))
+            if not any(touches_crop_edge(own.probability, box) for own in in_crop[self.objects]):
                 break
-        maps = separate_objects(np.stack(in_crop))
+        probabilities, ious, visibilities = (np.array(values, np.float32) for values in zip(*in_crop, strict=True))
+        maps = separate_objects(probabilities)
         for number, is_lost in enumerate(lost):
             is_known = self._given or self._memory[number]
-            if mean_probability(maps[number]) < (SETTINGS.certain if is_lost else SETTINGS.visible if is_known else 0):
-                maps[number] = 0
-        return crop, maps
+            if visibilities[number] < (SETTINGS.returned if is_lost else SETTINGS.visible if is_known else 0):
+                maps[number] = ious[number] = 0
+        return _Segmented(crop, maps, ious, visibilities)
 
 
 def _expect_given(last: ProbMap, found: ProbMap) -> ProbMap:
@@ -190,23 +222,9 @@ def _expect_given(last: ProbMap, found: ProbMap) -> ProbMap:
     return less_certain(np.float32(0.5) * (np.where(is_neighbor | is_added, last, found) + last))
 
 
-def _paste(crop: EncodedCrop, maps: Maps) -> Maps:
-    """The *maps* (K,h,w) of a crop as maps of the full frame."""
-    side = max(crop.frame_size) * len(crop.rgb) / (crop.frame_size[0] * (crop.box.bottom - crop.box.top))
-    size = limited_size(crop.frame_size, int(np.clip(side, *_MAP_SIDES)))
-    return np.stack([crop.paste(probability, size) for probability in maps])
-
-
 def _other_maps(maps: Maps, number: int) -> ProbMap:
     """Maximum of the *maps* (K,h,w) without one of them, (h,w)."""
-    others: ProbMap = np.delete(maps, number, 0).max(0, initial=0)
-    return others
-
-
-def mean_probability(probability: ProbMap) -> float:
-    """Mean probability of the object's pixels; 0 without an object."""
-    mask = object_mask(probability)
-    return float(probability[mask].mean()) if mask.any() else 0.0
+    return np.delete(maps, number, 0).max(0, initial=0)
 
 
 def _most_crowded(times: Sequence[int]) -> int:
@@ -223,5 +241,4 @@ def separate_objects(maps: Maps) -> Maps:
         return maps
     clipped = maps.clip(1e-6, 1 - 1e-6)
     odds = clipped / (1 - clipped)
-    separate: Maps = odds / (1 + odds.sum(0))
-    return separate
+    return odds / (1 + odds.sum(0))

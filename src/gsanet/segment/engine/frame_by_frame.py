@@ -20,9 +20,6 @@ class FrameByFrame(Follower):
     def __init__(self, find: Callable[[FrameState], ProbMap], correct: ImageRefiner | None = None) -> None:
         self._find, self._correct = find, correct
 
-    def start_shot(self) -> None:
-        """There is nothing to forget."""
-
     def step(self, frame: FrameState, last: Maps) -> Maps:
         found = self._find(frame)
         if self._correct is not None:

@@ -37,6 +37,7 @@ def follow(
         given: maps (K,H,W) by index of the frame. They hold exactly.
     """
     last = np.zeros((1, 1, 1), np.float32)  # maps of the last segmented frame
+    iou: float | None = None  # its predicted IoU
     links: list[FlowLink] = []  # of the frames since then
     intervals = split_at_keyframes(
         frames, lambda frame: options.online or frame.is_keyframe or frame.info.index in given
@@ -54,14 +55,15 @@ def follow(
         is_key = frame.is_keyframe or not new_links
         is_warped = options.online and not is_key and reliable_part(expected[0], flow) >= options.keyframe_overlap
         if is_warped:
+            frame.predicted_iou = iou
             yield frame, expected
             continue
         if frame.info.index in given:
-            maps = given[frame.info.index]
+            maps, frame.predicted_iou = given[frame.info.index], 1.0
         else:
             maps = follower.step(frame, expected) if is_key else follower.segment_between(frame, expected)
         yield from zip(interval, _fill(follower, options, interval, last, maps), strict=True)
-        last, links = maps, []
+        last, iou, links = maps, frame.predicted_iou, []
 
 
 def _fill(follower: Follower, options: Options, frames: Sequence[FrameState], start: Maps, end: Maps) -> Iterator[Maps]:
@@ -80,5 +82,7 @@ def _fill(follower: Follower, options: Options, frames: Sequence[FrameState], st
             yield from _fill(follower, options, frames[: middle + 1], start, in_middle)
             yield from _fill(follower, options, frames[middle + 1 :], in_middle, end)
             return
+        for frame in frames[:-1]:
+            frame.predicted_iou = frames[-1].predicted_iou
         yield from interpolated
     yield end

@@ -4,8 +4,8 @@ A :class:`FrameState` passes through all stages of :meth:`Pipeline.run`. Each st
 it and fills in its own fields.
 """
 
-from collections.abc import Generator, Iterable, Iterator
-from contextlib import ExitStack, closing, nullcontext
+from collections.abc import Generator, Iterable, Iterator, Sequence
+from contextlib import ExitStack, closing, nullcontext, suppress
 from functools import cached_property
 from typing import TypeAlias
 
@@ -18,17 +18,23 @@ from gsanet.segment.engine.settings import SETTINGS
 from gsanet.segment.engine.smoothing import LOOKAHEAD, smooth_over_time
 from gsanet.segment.engine.subjects import choose_subjects, with_mask_of
 from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
-from gsanet.segment.motion.frames import FlowLink, FrameState
+from gsanet.segment.motion.frames import FlowLink, FrameInfo, FrameState
 from gsanet.segment.motion.large_frames import NETWORK_SIDE, queue_size, reread_images
 from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.motion.planning import plan_frames, skip_quiet_keyframes
 from gsanet.segment.networks.finder import FramePredictor
 from gsanet.segment.networks.image_network import ImageNetwork
 from gsanet.segment.networks.load import ImageRefiner, load_mask_network, load_refinement_network
-from gsanet.segment.networks.predicted_iou import IouPredictor
-from gsanet.segment.networks.references import ReferenceBank, assign_references, build_reference_bank, no_references
+from gsanet.segment.networks.references import (
+    ReferenceBank,
+    assign_references,
+    build_reference_bank,
+    no_references,
+    sample_frames,
+)
 from gsanet.segment.options import Options
 from gsanet.segment.result import FrameResult, no_image
+from gsanet.utils.errors import GsanetError
 from gsanet.utils.limits import MAX_REFINE_SIDE
 from gsanet.utils.threads import prefetch
 from gsanet.video.clip import Clip, Frame
@@ -158,6 +164,18 @@ class Pipeline:
         count, encode = self._runtime.config.references, self._runtime.encode_references
         return build_reference_bank(self.clip, self.views, self.flow_source, count, encode, self.options.online)
 
+    def _sample(self, after: FrameInfo, times: Sequence[float]) -> Iterator[FrameState]:
+        """The frames at these *times* in seconds *after* one, with what the first network finds. Online, none."""
+        last = 0 if self.options.online else (self.clip.length or 0) - 2
+        indices = {min(last, after.index + round(seconds * self.clip.fps)) for seconds in times}
+        later = sorted(index for index in indices if index > after.index)
+        frames = sample_frames(self.clip, later, self.views, self.flow_source, image_side=NETWORK_SIDE, brighten=True)
+        with suppress(GsanetError):  # the pipeline reports a damaged frame when it gets there
+            for frame in frames:
+                frame.references = self.references(frame)
+                frame.found = self._predictor.find(frame)
+                yield frame
+
     def _results(self, frames: Iterable[FrameState], linker: FlowLinker) -> Iterator[LinkedResult]:
         """One result for each frame and for each of its duplicates."""
         shot = -1
@@ -205,10 +223,7 @@ class Pipeline:
                 frames = (with_mask_of(frame, network.find_prominent) for frame in frames)
             else:
                 lookahead = 0 if options.online else SETTINGS.lookahead
-                frames = choose_subjects(frames, network, lookahead, kind)
-        predict_iou = IouPredictor()
+                frames = choose_subjects(frames, network, lookahead, kind, self._sample)
         for frame, maps in follow(frames, follower, options):
-            if isinstance(follower, ObjectFollower):
-                frame.predicted_iou = predict_iou(maps[0], frame.link, frame.found if frame.is_keyframe else None)
             frame.finish(maps[0])
             yield frame

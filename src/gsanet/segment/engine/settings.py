@@ -9,24 +9,30 @@ class EngineSettings:
 
     lookahead: float = 1.0
     """Time for which a frame with a new thing waits, so that later frames help to choose its subjects."""
+    samples: tuple[float, ...] = (2, 4, 8, 16, 32)
+    """Times after it at which single frames are sampled, if the choice is in doubt."""
+    doubt: float = 4.0
+    """A thing whose mean logit is less than this below :attr:`sure` is in doubt."""
+    still: float = 0.7
+    """Minimum share of what the first network finds that other frames show as background, for an empty mask."""
     quiet: float = 0.8
     """A key frame is skipped if the flow fails on less than this share of what ``keyframe_overlap`` allows."""
     longest_skip: int = 4
     """Intervals from one key frame to the next in a quiet scene."""
     sure: float = 1.0
     """Minimum mean logit of a subject. Below it, the first network decides alone."""
-    stay: float = 0.7
-    """Time for which a newcomer has to stay beside earlier subjects. One who leaves before is a passer-by."""
     same_object: float = 0.3
     """Minimum intersection over union of two masks of the same object."""
     previews: int = 2
     """Later key frames that fill the memory before the first frame of a shot."""
     remembered: int = 5
     """Frames in the memory of an object, beside the given ones. They are evenly spread over the shot."""
-    certain: float = 0.8
-    """Minimum mean probability of an object in a frame of the memory, and of a lost one that comes back."""
+    certain: float = 0.6
+    """Minimum predicted IoU of a frame in the memory."""
     visible: float = 0.7
-    """The same of a remembered object in any frame. Below it, the object is hidden."""
+    """Minimum predicted visibility of a remembered object. Below it, the object is hidden."""
+    returned: float = 0.8
+    """The same of a lost object."""
     lost: float = 2e-4
     """An object with a smaller part of the frame is lost. The network then searches the full frame."""
     part_width: float = 0.03

@@ -3,12 +3,11 @@
 Most errors of a network that sees single frames last for one frame: a missed part, or an added one. So each map is
 averaged with those of all earlier frames and of a few later ones. The weights differ from pixel to pixel. They are zero
 where the flow leads to another color, as at motion boundaries and occlusions. The average starts anew at each shot cut.
-On the development split it raises J&F from 79.5 to 81.9.
 """
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
 from itertools import pairwise
+from typing import NamedTuple
 
 import numpy as np
 
@@ -33,8 +32,7 @@ LOOKAHEAD = 3
 less, and more than three score the same."""
 
 
-@dataclass(frozen=True, slots=True)
-class _PendingFrame:
+class _PendingFrame(NamedTuple):
     """A frame that waits for later ones."""
 
     frame: FrameState
@@ -103,12 +101,10 @@ def _add_future(pending: list[_PendingFrame], count: int) -> list[FrameState]:
 def _blend(current: ProbMap, warped: ProbMap, weight: float, confidence: ProbMap) -> ProbMap:
     """Weighted mean of a frame's map and the warped average. *weight* applies where the confidence is 1."""
     warped_weight = weight * confidence
-    blended: ProbMap = ((1 - weight) * current + warped_weight * warped) / (1 - weight + warped_weight)
-    return blended
+    return ((1 - weight) * current + warped_weight * warped) / (1 - weight + warped_weight)
 
 
 def _add_change(probability: ProbMap, change: ProbMap) -> ProbMap:
     """Adds a change of lower resolution. Details of the map are kept, because only the change is enlarged."""
     size = (probability.shape[0], probability.shape[1])
-    changed: ProbMap = np.clip(probability + resize(change, size), 0, 1)
-    return changed
+    return np.clip(probability + resize(change, size), 0, 1)

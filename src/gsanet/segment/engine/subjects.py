@@ -1,137 +1,203 @@
 """Chooses the subjects of a shot among its whole things (docs/engine.md).
 
 The first network finds what moves or stands out, often only a head or an arm. The second one sees whole people and
-animals. Each of them is linked from key frame to key frame, and gets one decision from all frames that show it.
+animals. Each of them is linked from key frame to key frame, and gets one decision from all frames that show it. If its
+first second leaves a doubt, samples from the rest of the shot vote, too.
 """
 
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import takewhile
-from typing import TypeAlias
+from typing import NamedTuple, TypeAlias
 
 import numpy as np
-from numpy.typing import NDArray
 
+from gsanet.segment.engine.evidence import Evidence
 from gsanet.segment.engine.settings import SETTINGS
-from gsanet.segment.motion.frames import FlowLink, FrameState
+from gsanet.segment.motion.frames import FlowLink, FrameInfo, FrameState
 from gsanet.segment.motion.keyframes import total_backward_flow
+from gsanet.segment.motion.links import CUT
 from gsanet.segment.networks.mask_network import SecondNetwork
-from gsanet.segment.networks.things import Kind, Thing
-from gsanet.utils.masks import iou_at_least, object_mask, weighted_mean
+from gsanet.segment.networks.recognition import SAME
+from gsanet.segment.networks.things import RELIABLE, Thing
+from gsanet.utils.masks import CERTAIN, iou_at_least, object_mask
 from gsanet.utils.threads import DeferredErrors
 from gsanet.utils.types import ImageArray, ProbMap
+from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize
-
-WEIGHTS = np.array([4.01, -0.61, 0.42, -0.16, -0.91, -5.49, 3.82, -1.04, -3.16])
-"""Logistic regression on :func:`subject_features`. ``python -m training.things.choice`` fits it."""
 
 _MAX_WAITING = 48
 """Frames that wait with their images. Without a limit, slow motion would take gigabytes."""
 
-
-def subject_features(things: Sequence[Thing], found: ProbMap) -> NDArray[np.float64]:
-    """Evidence that each of K *things* is a subject, (K,9), from what the first network has *found* (h,w)."""
-    maps = np.stack([thing.probability for thing in things])
-    found = resize(found, (maps.shape[1], maps.shape[2]))
-    areas, found_on = maps.sum((1, 2)), (maps * found).sum((1, 2))
-    rows, columns = np.meshgrid(*(np.linspace(-1, 1, side, dtype=np.float32) for side in found.shape), indexing="ij")
-    share, mean = found_on / (found.sum() + 1), found_on / areas
-    return np.column_stack(
-        [
-            mean,
-            share,
-            [thing.prominence for thing in things],
-            np.log(areas / areas[found_on.argmax()]).clip(max=0),  # size beside the main thing
-            [np.hypot(weighted_mean(rows, own), weighted_mean(columns, own)) for own in maps],  # from the middle
-            np.concatenate([maps[:, 0], maps[:, -1], maps[:, :, 0], maps[:, :, -1]], 1).mean(1),  # cut by the frame
-            [thing.score for thing in things],
-            mean[found_on.argmax()] * (1 - share),  # how clearly something else is found
-            np.ones(len(things)),
-        ]
-    )
+Sampler: TypeAlias = Callable[[FrameInfo, Sequence[float]], Iterable[FrameState]]
+"""Returns the frames that are these seconds after a frame, with what the first network finds in them."""
 
 
-@dataclass
+@dataclass(eq=False)
 class _Track:
-    """One thing in several key frames."""
+    """One person or animal in several key frames."""
 
     first_seen: float
-    due: float
-    """Time until which it has to stay. A thing that leaves before is a passer-by."""
-    is_passer_by: bool = False
-    evidence: float = 0
-    """Sum of the logits that it is a subject, each less :attr:`EngineSettings.sure`."""
+    is_newcomer: bool
+    """It appeared beside a subject."""
+    votes: float = 0
+    count: int = 0
+    is_reviewed: bool = False
+    later_votes: float = 0
+    """Sum of its votes in samples."""
+    passes_until: float = -np.inf
+    """Time at which it has left, if it is a passer-by."""
 
     @property
-    def is_subject(self) -> bool:
-        return self.evidence > 0 and not self.is_passer_by
+    def score(self) -> float:
+        """Positive for a subject."""
+        return self.votes / self.count + self.later_votes
 
 
-_Seen: TypeAlias = tuple[Thing, _Track]
+class _KeyFrame(NamedTuple):
+    """A key frame, and the track of each of its things."""
+
+    evidence: Evidence
+    tracks: list[_Track]
 
 
-class _ShotTracks:
-    """Links the people and animals of one shot from key frame to key frame.
+class _Shot:
+    """Links the people and animals of a shot from key frame to key frame. Arguments: see :func:`choose_subjects`."""
 
-    Args:
-        stay: seconds for which a newcomer has to stay beside earlier subjects.
-        kind: as for :func:`choose_subjects`.
-    """
-
-    def __init__(self, stay: float, kind: int | None) -> None:
-        self._stay, self._kind = stay, kind
-        self._last: list[_Seen] = []
-        self._time = 0.0
-        """Of the last key frame."""
-        self._has_subject = False
-        self.links: list[FlowLink] = []
+    def __init__(self, network: SecondNetwork, kind: int | None, sample: Sampler) -> None:
+        self._network, self._kind, self._sample = network, kind, sample
+        self._recent: deque[_KeyFrame] = deque(maxlen=2)
+        self._links: list[FlowLink] = []
         """Of the frames since the last key frame."""
+        self._clearest: list[Evidence] = []
+        """The key frame with the highest votes, as soon as there is one."""
+        self._samples: list[Evidence] = []
+        self._sampled = -np.inf
 
-    def add(self, things: Sequence[Thing], found: ProbMap, time: float) -> list[_Seen]:
-        """The people and animals among the *things* of the next key frame, with their tracks."""
-        flow = total_backward_flow(self.links) if self._last else None
-        before = [(object_mask(flow.warp(thing.probability)[0]), track) for thing, track in self._last if flow]
-        self._last, self.links = [], []
-        for thing, logit in zip(things, subject_features(things, found) @ WEIGHTS if things else (), strict=True):
-            if thing.kind == Kind.OTHER:
-                continue
-            mask = object_mask(thing.probability)
-            same = (track for other, track in before if iou_at_least(mask, other, SETTINGS.same_object))
-            track = next(same, _Track(time, time + self._stay * self._has_subject))
-            track.evidence += logit - SETTINGS.sure if self._kind is None else (thing.kind == self._kind) - 0.5
-            self._last.append((thing, track))
-        for _, track in before:
-            track.is_passer_by = self._time < track.due and not any(track is own for _, own in self._last)
-        self._time = time
-        self._has_subject |= any(track.is_subject for _, track in self._last)
-        return self._last
+    def add(self, frame: FrameState) -> _KeyFrame | None:
+        """Adds the next frame. Returns None unless it is a key frame."""
+        self._links += [frame.link] if frame.link else []
+        if not frame.is_keyframe or frame.found is None:
+            return None
+        evidence = Evidence(frame, self._network)
+        known = self._continued_tracks(evidence.things)
+        has_subject = any(track and track.score > 0 for track in known)
+        tracks = [track or _Track(evidence.time, has_subject) for track in known]
+        for track, thing, vote in zip(tracks, evidence.things, evidence.votes, strict=True):
+            track.votes += vote if self._kind is None else (thing.kind == self._kind) - 0.5
+            track.count += 1
+        self._clearest = [max([*self._clearest, evidence], key=lambda own: own.strength)]
+        self._recent.append(_KeyFrame(evidence, tracks))
+        self._links = []
+        return self._recent[-1]
+
+    def _continued_tracks(self, things: Sequence[Thing]) -> list[_Track | None]:
+        """For each of the *things* in the next key frame, the track that the flow leads to it."""
+        before = []
+        if self._recent and (last := self._recent[-1]).tracks:
+            flow = total_backward_flow(self._links)
+            masks = (object_mask(flow.warp(thing.probability)[0]) for thing in last.evidence.things)
+            before = [*zip(last.tracks, masks, strict=True)]
+        return [
+            next((track for track, other in before if iou_at_least(mask, other, SETTINGS.same_object)), None)
+            for mask in (object_mask(thing.probability) for thing in things)
+        ]
+
+    def with_subjects(self, frame: FrameState, key: _KeyFrame | None) -> FrameState:
+        """The frame with its subjects, and without what other frames show to be a passer-by or background."""
+        if key is None:
+            return frame
+        evidence, is_reliable = key.evidence, False
+        found, subjects = evidence.found, np.zeros_like(evidence.found)
+        for thing, track in zip(evidence.things, key.tracks, strict=True):
+            if self._kind is None and not track.is_reviewed:
+                self._review(track)
+            probability = resize(thing.probability, found.shape[:2])
+            if evidence.time < track.passes_until:
+                found = found * (probability < CERTAIN)
+            elif track.score > 0:
+                subjects = np.minimum(subjects + probability, 1)
+                is_reliable |= thing.score >= RELIABLE
+        if self._kind is not None:
+            found = subjects
+        elif not is_reliable and self._is_furniture(evidence, object_mask(subjects if subjects.any() else found)):
+            found = subjects = np.zeros_like(found)  # an empty room
+        elif subjects.any():
+            found = found * (1 - evidence.background([*self._clearest, *self._samples]))
+        return replace(frame, found=np.maximum(subjects, found), subjects=subjects)
+
+    def _review(self, track: _Track) -> None:
+        """Lets later frames vote: a newcomer may only pass by, and somebody who rests may act later."""
+        now, tracks = self._recent[-1]
+        if track.is_newcomer and track.score > 0:
+            track.is_reviewed = True
+            if track not in tracks:
+                track.passes_until = now.time
+                return
+            for later in self._sample_shot(SETTINGS.samples[:1]):
+                if later.strength and not later.votes_for(now, tracks.index(track), 0):
+                    track.passes_until = later.time
+        elif -SETTINGS.doubt < track.score <= 0 and track in tracks:
+            number = tracks.index(track)
+            if now.things[number].score >= RELIABLE:
+                votes = sum(vote for later in self._later() for vote in later.votes_for(now, number, SAME))
+                track.is_reviewed, track.later_votes = True, max(0, votes)
+
+    def _is_furniture(self, evidence: Evidence, mask: Mask) -> bool:
+        """Whether what a *mask* (h,w) shows stands still, and is background in frames that have a subject."""
+        near = [key.evidence for key in self._recent if key.evidence is not evidence][-1:]
+        if not mask.any() or any(evidence.unchanged(other)[mask].mean() < SETTINGS.still for other in near):
+            return False
+        return bool(evidence.background([*self._clearest, *self._later()])[mask].mean() >= SETTINGS.still)
+
+    def _later(self) -> list[Evidence]:
+        """Samples of the rest of the shot. New ones are taken when the last one is reached."""
+        now = self._recent[-1].evidence.time
+        if now >= self._sampled + max(SETTINGS.samples, default=0):
+            self._samples, self._sampled = self._sample_shot(SETTINGS.samples), now
+        return [sample for sample in self._samples if sample.time > now]
+
+    def _sample_shot(self, seconds: Sequence[float]) -> list[Evidence]:
+        """The frames these *seconds* after the newest key frame, up to the first one that shows another place."""
+        now = self._recent[-1].evidence
+        samples = (Evidence(frame, self._network) for frame in self._sample(now.info, seconds))
+        return [*takewhile(lambda sample: now.overlap(sample) >= CUT, samples)]
 
 
 def choose_subjects(
-    frames: Iterable[FrameState], network: SecondNetwork, lookahead: float, kind: int | None = None
+    frames: Iterable[FrameState],
+    network: SecondNetwork,
+    lookahead: float,
+    kind: int | None = None,
+    sample: Sampler = lambda *_: (),
 ) -> Iterator[FrameState]:
     """Adds the whole subjects to what the first network has found in each key frame.
 
     Args:
         lookahead: seconds for which a new thing is watched, while its frames wait. Online, it is 0.
         kind: all things of this :class:`Kind` are the subjects, and nothing else is.
+        sample: reads later frames of the clip. Without it, the frames that wait decide alone.
     """
-    waiting: deque[tuple[FrameState, list[_Seen]]] = deque()
+    waiting: deque[tuple[FrameState, _KeyFrame | None]] = deque()
+
+    def pop() -> FrameState:
+        oldest = shot.with_subjects(*waiting.popleft())
+        if oldest.link is None:
+            oldest.previews = [shot.with_subjects(later, key) for later, key in waiting if key]
+        return oldest
+
     source = DeferredErrors(frames)
     for frame in source:
         if frame.link is None:
-            shot = _ShotTracks(min(SETTINGS.stay, lookahead) if kind is None else 0, kind)
-        else:
-            shot.links.append(frame.link)
-        seen = []
-        if frame.is_keyframe and frame.found is not None:
-            seen = shot.add(network.find_things(frame.image), frame.found, frame.info.time)
-        waiting.append((frame, seen))
+            while waiting:
+                yield pop()
+            shot = _Shot(network, kind, sample)
+        waiting.append((frame, shot.add(frame)))
         while waiting and (frame.info.time - _newest_arrival(*waiting[0]) >= lookahead or len(waiting) > _MAX_WAITING):
-            yield _pop(waiting, kind)
+            yield pop()
     while waiting:
-        yield _pop(waiting, kind)
+        yield pop()
     source.raise_deferred()
 
 
@@ -143,26 +209,7 @@ def with_mask_of(frame: FrameState, find: Callable[[ImageArray], ProbMap]) -> Fr
     return frame
 
 
-def _newest_arrival(frame: FrameState, seen: Sequence[_Seen]) -> float:
+def _newest_arrival(frame: FrameState, key: _KeyFrame | None) -> float:
     """Time at which the newest thing in a frame appeared. At the start of a shot, all is new."""
-    return max((track.first_seen for _, track in seen), default=-np.inf) if frame.link else frame.info.time
-
-
-def _pop(waiting: deque[tuple[FrameState, list[_Seen]]], kind: int | None) -> FrameState:
-    """The oldest frame with its subjects. At the start of a shot, it gets the key frames that wait, too."""
-    frame = _with_subjects(*waiting.popleft(), kind)
-    if frame.link is None:
-        same_shot = takewhile(lambda item: item[0].link is not None, waiting)
-        frame.previews = [_with_subjects(later, seen, kind) for later, seen in same_shot if later.is_keyframe]
-    return frame
-
-
-def _with_subjects(frame: FrameState, seen: Sequence[_Seen], kind: int | None) -> FrameState:
-    if frame.found is None or not frame.is_keyframe:
-        return frame
-    size = (frame.found.shape[0], frame.found.shape[1])
-    subjects = np.zeros(size, np.float32)
-    for thing, track in seen:
-        if track.is_subject:
-            subjects = np.minimum(subjects + resize(thing.probability, size), 1)
-    return replace(frame, found=np.maximum(subjects, frame.found) if kind is None else subjects, subjects=subjects)
+    tracks = key.tracks if key else ()
+    return max((track.first_seen for track in tracks), default=-np.inf) if frame.link else frame.info.time

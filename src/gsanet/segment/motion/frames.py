@@ -9,6 +9,7 @@ from typing import NamedTuple, TypeAlias
 from gsanet.flow.color_wheel import Flow
 from gsanet.runtime.interface import Reference
 from gsanet.segment.motion.inputs import FrameInputs
+from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.clip import Frame
 from gsanet.video.resize import limit_size
@@ -81,6 +82,7 @@ class FrameState:
     probability: ProbMap | None = None
     """The final map."""
     predicted_iou: float | None = None
+    """By the second network. A warped map has that of a segmented frame near it."""
     slots: dict[str, ProbMap] = field(default_factory=dict)
     """Slot maps by name, if they were requested."""
     render_flow: Callable[[], ImageArray] | None = None
@@ -91,6 +93,11 @@ class FrameState:
         """The image (H,W,3). Only valid if the second network runs."""
         assert self.info.image is not None, "the pipeline keeps no images"
         return self.info.image
+
+    @property
+    def has_subjects(self) -> bool:
+        """Whether a person or an animal was chosen in this frame."""
+        return self.subjects is not None and bool(object_mask(self.subjects).any())
 
     def get_inputs(self) -> FrameInputs:
         """The network inputs. Only valid before :meth:`finish`."""

@@ -31,16 +31,14 @@ def reread_images(clip: Clip) -> Iterator[Callable[[FrameInfo], ImageArray]]:
     That function raises a GsanetError if the clip has changed in the meantime.
     """
     frames = iter(clip)
-    try:
 
-        def image_of(info: FrameInfo) -> ImageArray:
-            for frame in frames:
-                if frame.index == info.index:
-                    if frame.image.shape[:2] == info.size:
-                        return frame.image
-                    break
+    def image_of(info: FrameInfo) -> ImageArray:
+        frame = next((own for own in frames if own.index == info.index), None)
+        if frame is None or frame.image.shape[:2] != info.size:
             raise clip_changed_error(clip, info.index)
+        return frame.image
 
+    try:
         yield image_of
     finally:
         if isinstance(frames, Generator):

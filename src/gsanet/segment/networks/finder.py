@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import closing
+from dataclasses import dataclass
 from functools import partial
 from typing import TypeVar
 
@@ -19,42 +20,32 @@ from gsanet.video.resize import resize
 Result = TypeVar("Result")
 
 
+@dataclass(frozen=True)
 class FramePredictor:
-    """Runs the network on the frames of a clip, several of them in parallel.
+    """Runs the network on the frames of a clip, several of them in parallel."""
 
-    Args:
-        views: inputs for each frame, whose predictions are averaged.
-        wait: whether frames that need no prediction wait for the next one that does, so that more run in parallel.
-        slots: whether frames get slot maps.
-        batch: frames per forward pass.
-        workers: frames in parallel, with one thread each. Threads that share one frame synchronize after every layer,
-            which is slower.
-    """
-
-    def __init__(
-        self,
-        runtime: Runtime,
-        views: Sequence[InputView],
-        *,
-        wait: bool = False,
-        slots: bool = False,
-        batch: int = 1,
-        workers: int = 1,
-    ) -> None:
-        self._runtime, self._views = runtime, views
-        self._wait, self._slots = wait, slots
-        self._batch, self._workers = batch, workers
+    runtime: Runtime
+    views: Sequence[InputView]
+    """Inputs for each frame, whose predictions are averaged."""
+    wait: bool = False
+    """Whether frames that need no prediction wait for the next one that does, so that more run in parallel."""
+    slots: bool = False
+    """Whether frames get slot maps."""
+    batch: int = 1
+    """Frames per forward pass."""
+    workers: int = 1
+    """Frames in parallel, with one thread each. Threads that share one frame synchronize after every layer."""
 
     def predict_frames(self, frames: Iterable[FrameState]) -> Generator[FrameState, None, None]:
         """Sets what the network finds in the frames that need it, and the flow renderer of all frames."""
         tasks = (partial(self._predict_batch, batch) for batch in self._batches(frames))
         # With key frames, a batch has several frames, so none should wait in addition to those in progress.
-        with closing(self._parallel(tasks, 0 if self._wait else 1)) as batches:
+        with closing(self._parallel(tasks, 0 if self.wait else 1)) as batches:
             for batch in batches:
                 yield from batch
 
     def _parallel(self, tasks: Iterable[Callable[[], Result]], queued: int = 0) -> Generator[Result, None, None]:
-        return parallel_map(tasks, self._workers, partial(self._runtime.limit_threads, self._workers), queued)
+        return parallel_map(tasks, self.workers, partial(self.runtime.limit_threads, self.workers), queued)
 
     def _batches(self, frames: Iterable[FrameState]) -> Iterator[list[FrameState]]:
         """Groups consecutive frames that have the same references."""
@@ -65,7 +56,7 @@ class FramePredictor:
                 yield batch
                 batch = []
             batch.append(frame)
-            if len(batch) >= self._batch and (frame.is_keyframe or self._slots or not self._wait):
+            if len(batch) >= self.batch and (frame.is_keyframe or self.slots or not self.wait):
                 yield batch
                 batch = []
         if batch:
@@ -74,14 +65,14 @@ class FramePredictor:
 
     def _predict_batch(self, batch: list[FrameState]) -> list[FrameState]:
         """Runs the network on the full frames of a batch, where that is needed."""
-        selected = [frame for frame in batch if (frame.is_keyframe and frame.found is None) or self._slots]
+        selected = [frame for frame in batch if (frame.is_keyframe and frame.found is None) or self.slots]
         if selected:
             inputs = [frame.get_inputs() for frame in selected]
             maps, slots = self._predict_full_frames(inputs, selected[0].references)
             for frame, probability, slot_maps in zip(selected, maps, slots, strict=True):
                 frame.found, frame.slots = probability, slot_maps
         for frame in batch:
-            frame.render_flow = frame.get_inputs().flow_renderer(self._views[0])
+            frame.render_flow = frame.get_inputs().flow_renderer(self.views[0])
         return batch
 
     @timed("network")
@@ -89,10 +80,10 @@ class FramePredictor:
         self, frames: Sequence[FrameInputs], references: References
     ) -> tuple[list[ProbMap], list[dict[str, ProbMap]]]:
         """The probability map of each frame, averaged over the views, and its slot maps."""
-        inputs = [[frame.full_frame(view) for frame in frames] for view in self._views]
+        inputs = [[frame.full_frame(view) for frame in frames] for view in self.views]
         # Slot maps come from the first view.
-        predictions = [self._runtime(view, references[k], self._slots and k == 0) for k, view in enumerate(inputs)]
-        maps = [average_views(frame_predictions, self._views) for frame_predictions in zip(*predictions, strict=True)]
+        predictions = [self.runtime(view, references[k], self.slots and k == 0) for k, view in enumerate(inputs)]
+        maps = [average_views(frame_predictions, self.views) for frame_predictions in zip(*predictions, strict=True)]
         return maps, [prediction.slots for prediction in predictions[0]]
 
     def find(self, frame: FrameState) -> ProbMap:

@@ -1,6 +1,7 @@
 """Reference frames of a clip: which frames they are, and their encoded features (docs/method.md, sections 1 and 3)."""
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import Any
 
 from gsanet.runtime.interface import NetworkInput, Reference
 from gsanet.segment.motion.flow_source import FlowSource, compute_flow
@@ -74,12 +75,17 @@ def build_reference_bank(
         return OnlineReferenceBank(views, count, encode)
     if length == 1:
         return no_references(views)
-    indices = reference_indices(length, count)
-    needed_indices = {neighbor for index in indices for neighbor in _with_neighbors(index, length, views, flow_source)}
-    neighbors = clip.frames_at(needed_indices)
-    inputs = [frame.get_inputs() for frame in compute_flow(neighbors, views, flow_source, only=indices)]
+    inputs = [frame.get_inputs() for frame in sample_frames(clip, reference_indices(length, count), views, flow_source)]
     features = [encode(frame.full_frame(view) for frame in inputs) for view in views]
     return lambda _: features
+
+
+def sample_frames(
+    clip: Clip, indices: Sequence[int], views: Sequence[InputView], flow_source: FlowSource, **options: Any
+) -> Iterator[FrameState]:
+    """The frames with these *indices*, without links. *options* are those of :func:`compute_flow`."""
+    needed = {other for index in indices for other in _with_neighbors(index, clip.length or 0, views, flow_source)}
+    return compute_flow(clip.frames_at(needed), views, flow_source, only=indices, **options)
 
 
 def no_references(views: Sequence[InputView]) -> ReferenceBank:

@@ -19,7 +19,6 @@ from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.motion.neighbors import with_neighbors
 from gsanet.segment.networks.load import load_mask_network, load_refinement_network
 from gsanet.segment.networks.mask_network import INPUT_SIDE, Click, SecondNetwork
-from gsanet.segment.networks.predicted_iou import IouPredictor
 from gsanet.segment.options import Options
 from gsanet.segment.prompts.clicks import apply_clicks
 from gsanet.segment.prompts.other_objects import find_distractors
@@ -101,22 +100,19 @@ def follow_objects(
         frames: Iterator[Frame] = _backwards(clip, start, first)
         known = [_MaskedFrame(next(frames), masks[first]), *other_memory_frames(first, first)]
         with closing(ResultBuffer(clip)) as earlier:
-            for result in islice(
-                propagate(known, frames, {-index: points for index, points in clicks.items()}), 1, None
-            ):
+            reversed_clicks = {-index: points for index, points in clicks.items()}
+            for result in islice(propagate(known, frames, reversed_clicks), 1, None):
                 result.index = -result.index
                 earlier.put(result)
             yield from earlier.pop_all()
     for begin, end in pairwise([*sorted(masks), clip.length or 0]):
         frames = clip.frames_at(range(begin, end)) if masks.keys() != {0} else iter(clip)
         known = [_MaskedFrame(next(frames), masks[begin])]
-        if end == begin + 1:  # no frame lies between two masks
-            results: Iterable[FrameResult] = [
-                _result(known[0].frame, _to_maps(masks[begin], ids), ids, options.threshold)
-            ]
-        else:
+        if end != begin + 1:
             results = propagate([*known, *other_memory_frames(begin, end)], frames, clicks)
-        yield from (result for result in results if result.index >= start)
+            yield from (result for result in results if result.index >= start)
+        elif begin >= start:  # no frame lies between two masks
+            yield _result(known[0].frame, _to_maps(masks[begin], ids), ids, options.threshold)
 
 
 def follow_live(
@@ -126,11 +122,8 @@ def follow_live(
 
     Frames before the first one with a mask or a click have empty masks. A result waits for one frame at most.
     """
-    propagate = _MaskPropagator(
-        network, options, partial(link_frames, options=options.change({"keyframe_interval": 2}))
-    )
-    first = min(masks or clicks)
-    frames = iter(clip)
+    link = partial(link_frames, options=options.change({"keyframe_interval": 2}))
+    propagate, first, frames = _MaskPropagator(network, options, link), min(masks or clicks), iter(clip)
     for frame in frames:
         nothing = np.zeros(frame.image.shape[:2], np.uint16)
         if frame.index < first:
@@ -205,7 +198,7 @@ class _MaskPropagator:
 
     def _propagate(
         self, known: list[_MaskedFrame], ids: list[int], frames: Iterator[Frame]
-    ) -> Iterator[tuple[Frame, Maps, float]]:
+    ) -> Iterator[tuple[Frame, Maps, float | None]]:
         """The *frames*, of which the first is the first *known* one, with the maps (K,h,w) of *ids* and their IoU."""
         states = self.link(frames)
         start = next(states)
@@ -215,12 +208,11 @@ class _MaskPropagator:
             distractors = given[0].distractors
             first = np.stack([*first, np.zeros_like(first[0]) if distractors is None else distractors])
         follower = ObjectFollower(self.network, given, self.options.refine_size or INPUT_SIDE)
-        offline, predict_iou = self.options.change({"online": False}), IouPredictor()
+        offline = self.options.change({"online": False})
         for state, maps in follow(chain([start], states), follower, offline, {start.info.index: first}):
-            iou = predict_iou(maps[follower.objects].max(0), state.link)
             for info in (state.info, *state.duplicates):
                 assert info.image is not None
-                yield Frame(info.index, info.time, info.name, info.image), maps, iou
+                yield Frame(info.index, info.time, info.name, info.image), maps, state.predicted_iou
 
     def _known_frame(self, known: _MaskedFrame, ids: Sequence[int], found: ProbMap | None) -> KnownFrame:
         """A frame for the memory. Its distractors are what the user has removed, and what else was *found* (h,w)."""

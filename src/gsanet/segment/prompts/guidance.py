@@ -2,7 +2,6 @@
 
 from collections.abc import Callable, Generator, Sequence
 from contextlib import closing
-from functools import partial
 from itertools import starmap
 from typing import TypeAlias
 
@@ -38,11 +37,9 @@ def run_pipeline(pipeline: Pipeline) -> Results:
         if options.choice is None:
             yield from (result for result, _ in results)
         else:
-            size = pipeline.flow_source.size
-            open_network = partial(load_mask_network, options.refine, pipeline.device, options.refine_size)
-            yield from select_objects(
-                results, options.choice, pipeline.clip, open_network, size=size, online=options.online
-            )
+            network = load_mask_network(options.refine, pipeline.device, options.refine_size)
+            clip, size = pipeline.clip, pipeline.flow_source.size
+            yield from select_objects(results, options.choice, clip, network, size=size, online=options.online)
 
 
 def follow_prompts(clip: Clip, options: Options, open_pipeline: Callable[[Clip, Options], Pipeline]) -> Results:

@@ -6,7 +6,6 @@ from itertools import pairwise
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.segment.engine.follower import mean_probability
 from gsanet.segment.engine.settings import SETTINGS
 from gsanet.segment.networks.mask_network import FULL_FRAME, SecondNetwork
 from gsanet.utils.masks import iou_at_least, object_mask, overlapping_components
@@ -52,9 +51,9 @@ def with_earlier_objects(
         found = np.zeros(mask.shape, np.uint16)
         for id in ids:
             memory = network.remember(known, known.take((earlier == id).astype(np.float32)))
-            in_crop = network.segment(crop, np.full(crop.rgb.shape[:2], 0.5, np.float32), memory=[memory])
-            if mean_probability(in_crop) >= SETTINGS.certain:
-                found[object_mask(crop.paste(in_crop, crop.frame_size))] = id
+            in_crop = network.predict(crop, np.full(crop.rgb.shape[:2], 0.5, np.float32), memory=[memory])
+            if in_crop.visibility >= SETTINGS.returned:
+                found[object_mask(crop.paste(in_crop.probability, crop.frame_size))] = id
         if found.any() and not iou_at_least(found > 0, mask > 0, _APART):
             unused = np.setdiff1d(np.arange(1, 2**16), np.union1d(ids, mask))
             for id, new_id in zip(np.intersect1d(ids, mask), unused, strict=False):

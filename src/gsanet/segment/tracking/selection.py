@@ -10,7 +10,7 @@ without a hint keeps the objects that earlier hints chose. A warning names the s
 """
 
 from collections import Counter
-from collections.abc import Callable, Generator, Iterable
+from collections.abc import Generator, Iterable
 from contextlib import closing
 from math import ceil
 
@@ -49,7 +49,7 @@ def select_objects(
     results: Iterable[LinkedResult],
     choice: ObjectChoice,
     clip: Clip,
-    open_network: Callable[[], SecondNetwork],
+    network: SecondNetwork,
     *,
     size: int,
     online: bool,
@@ -58,14 +58,13 @@ def select_objects(
 
     Args:
         results: in frame order.
-        open_network: as for :class:`Tracker`.
         size: long side of the flow in the links, at most.
         online: no result waits for later frames.
 
     Raises:
         GsanetError: there is no object at a hint, or none with a requested ID. For a live clip this is a note.
     """
-    tracker, selector = Tracker(size, open_network), _ObjectSelector(choice, clip, online)
+    tracker, selector = Tracker(size, network), _ObjectSelector(choice, clip, online)
     source = DeferredErrors(results)
     shot = -1
     with closing(ResultBuffer(clip)) as buffer:
