@@ -7,10 +7,11 @@ The sets are in `../shared`, or in the folder GSANET_SHARED:
 - subjects, moving, everyday: J of the labelled frames. A clip is right if no such frame has a J below 90.
 - scenes: rendered clips with a second object (objects.py). In `entering`, there is no prompt, and both objects count.
   In the others, the pasted object is followed from its true first mask. J is of all frames together.
+- rooms: rendered clips in which a person enters late, returns, rests or passes by (rooms.py). J as for scenes.
 - dissolves: J after one video has dissolved into another one.
 - davis: J&F of 15 videos of DAVIS train.
 
-The last three use networks that have not seen these videos. The outputs of all networks stay in `runs/quality`, so a
+The last four use networks that have not seen these videos. The outputs of all networks stay in `runs/quality`, so a
 second run computes only what has changed.
 """
 
@@ -21,11 +22,11 @@ import hashlib
 import json
 import os
 import pickle
-from collections import Counter
-from collections.abc import Callable, Iterator
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import closing
 from functools import cache, partial
-from itertools import pairwise
+from itertools import pairwise, product
 from pathlib import Path
 from typing import Any, NamedTuple
 from zlib import crc32
@@ -34,14 +35,15 @@ import cv2
 import numpy as np
 import onnxruntime
 from objects import ObjectSequence, load_sequence, render_clip
+from rooms import FPS, ROOMS, render_room, room_files
 
-from gsanet import Segmenter
+from gsanet import FrameResult, Segmenter, open_clip
 from gsanet.data.layout import Video, sequences
 from gsanet.data.mask_rules import read_mask_annotation
 from gsanet.evaluation import boundary_accuracy, region_similarity
 from gsanet.evaluation.compare import bootstrap
 from gsanet.segment.engine.settings import SETTINGS
-from gsanet.segment.networks.predicted_iou import UNSURE
+from gsanet.segment.result import UNSURE
 from gsanet.utils.files import atomic_write
 from gsanet.video.images.io import read_rgb
 from gsanet.weights.packaged import find_weights
@@ -72,8 +74,16 @@ class Score(NamedTuple):
     """Of a frame."""
 
 
-NAMED: Counter[tuple[bool, bool]] = Counter()
-"""Labelled frames by whether their J is below :data:`BAD`, and whether gsanet is unsure of them."""
+PREDICTED: defaultdict[str, list[tuple[float, float]]] = defaultdict(list)
+"""J and the predicted IoU of each frame, for the labelled clips and for the videos of DAVIS."""
+
+
+def frame_j(result: FrameResult, mask: np.ndarray, truth: np.ndarray, group: str) -> float:
+    """J of the *mask* of a result. It is recorded in :data:`PREDICTED`."""
+    j = 100 * region_similarity(mask, truth)
+    if result.predicted_iou is not None:
+        PREDICTED[group].append((j, result.predicted_iou))
+    return j
 
 
 Clips = Iterator[tuple[str, Callable[[Segmenter], Score]]]
@@ -94,8 +104,7 @@ def score_labelled(clip: Path, labels: Path, segmenter: Segmenter) -> Score:
             if file := files.pop(result.index, None):
                 label = cv2.imread(str(file), cv2.IMREAD_GRAYSCALE)
                 mask = cv2.resize(result.mask.view(np.uint8), label.shape[::-1], interpolation=cv2.INTER_NEAREST) > 0
-                scores.append(100 * region_similarity(mask & (label != IGNORED), label == 255))
-                NAMED[scores[-1] < BAD, result.predicted_iou is not None and result.predicted_iou < UNSURE] += 1
+                scores.append(frame_j(result, mask & (label != IGNORED), label == 255, "labelled clips"))
             if not files:
                 break
     return Score(float(np.mean(scores)), min(scores))
@@ -110,9 +119,10 @@ def davis_videos() -> dict[str, Video]:
 def score_video(name: str, segmenter: Segmenter) -> Score:
     """J&F of a video, without its first and last frame."""
     frames = davis_videos()[name].frames
-    masks = segmenter.segment([read_rgb(frame.rgb) for frame in frames])
-    truths = (read_mask_annotation(frame.gt) for frame in frames)
-    scores = [50 * (region_similarity(*pair) + boundary_accuracy(*pair)) for pair in zip(masks, truths, strict=True)]
+    scores = []
+    for result, frame in zip(segmenter.stream([read_rgb(frame.rgb) for frame in frames]), frames, strict=True):
+        truth = read_mask_annotation(frame.gt)
+        scores.append((frame_j(result, result.mask, truth, "davis") + 100 * boundary_accuracy(result.mask, truth)) / 2)
     return Score(float(np.mean(scores[1:-1])), min(scores[1:-1]))
 
 
@@ -134,6 +144,18 @@ def score_scene(scene: str, number: int, segmenter: Segmenter) -> Score:
             break
     truth = np.stack(labels) > 0 if scene == "entering" else np.stack(labels) == 2
     masks = segmenter.segment(np.stack(frames), masks=() if scene == "entering" else {0: truth[0]})
+    return score_together(masks, truth)
+
+
+def score_room(scene: str, number: int, segmenter: Segmenter) -> Score:
+    """J of a rendered clip in a room."""
+    people = [scene_objects()[IN_SCENES.index(name)] for name in ("hike", "lucia")][:: (-1) ** number]
+    frames, truth = render_room(scene, room_files(SHARED / "data/COCO_small")[number], people)
+    return score_together(segmenter.segment(open_clip(frames, fps=FPS)), truth)
+
+
+def score_together(masks: np.ndarray, truth: np.ndarray) -> Score:
+    """J of all *masks* (T,H,W) together."""
     together = region_similarity(np.concatenate(masks), np.concatenate(truth))
     return Score(100 * together, 100 * min(map(region_similarity, masks, truth)))
 
@@ -149,15 +171,18 @@ def score_dissolve(first: str, second: str, segmenter: Segmenter) -> Score:
     return Score(float(np.mean(scores)), min(scores))
 
 
+def rendered_clips(score: Callable[[str, int, Segmenter], Score], scenes: Iterable[str]) -> Clips:
+    """Some clips of each scene."""
+    for scene, number in product(scenes, range(CLIPS_PER_SCENE)):
+        yield f"{scene}-{number}", partial(score, scene, number)
+
+
 SETS: dict[str, Callable[[], Clips]] = {
     "subjects": partial(labelled_clips, "subjects"),
     "moving": partial(labelled_clips, "subjects/moving"),
     "everyday": partial(labelled_clips, "everyday"),
-    "scenes": lambda: (
-        (f"{scene}-{number}", partial(score_scene, scene, number))
-        for scene in SCENES
-        for number in range(CLIPS_PER_SCENE)
-    ),
+    "scenes": partial(rendered_clips, score_scene, SCENES),
+    "rooms": partial(rendered_clips, score_room, ROOMS),
     "dissolves": lambda: (("-".join(pair), partial(score_dissolve, *pair)) for pair in pairwise(DISSOLVED)),
     "davis": lambda: ((name, partial(score_video, name)) for name in HELD_OUT),
 }
@@ -195,6 +220,14 @@ def print_set(name: str, scores: dict[str, Score], stored: dict[str, list[float]
     print(f"| **{name}** | mean | **{mean:.1f}** | {right} of {len(scores)} right | {change} |", flush=True)
 
 
+def print_unsure(group: str, js: np.ndarray, predicted: np.ndarray) -> None:
+    """Prints how many bad and good frames have a low *predicted* IoU, for thresholds around that of gsanet."""
+    is_bad = js < BAD
+    for threshold in UNSURE + np.array([-0.04, -0.02, 0, 0.02, 0.04]):
+        bad, good = (f"{np.sum(predicted[own] < threshold)} of {own.sum()}" for own in (is_bad, ~is_bad))
+        print(f"Predicted IoU below {threshold:.2f} in {group}: {bad} frames with a J below {BAD}, and {good} others")
+
+
 def main() -> None:
     """Prints a row for each clip and for each set."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -216,7 +249,7 @@ def main() -> None:
     onnxruntime.InferenceSession = CachedSession
     print("| set | clip | score | lowest | difference |\n|---|---|---|---|---|")
     for name in arguments.sets.split(","):
-        model, refine = HELD_OUT_NETWORKS if name in ("scenes", "dissolves", "davis") else ("lite", "lite")
+        model, refine = HELD_OUT_NETWORKS if name in ("scenes", "rooms", "dissolves", "davis") else ("lite", "lite")
         with find_weights(model) as weights:
             CachedSession.folder = arguments.cache / hashlib.sha1(weights.read_bytes()).hexdigest()
         segmenter = Segmenter.from_pretrained(model, quality=arguments.quality, runtime="onnx", refine=refine)
@@ -231,8 +264,8 @@ def main() -> None:
         if arguments.store:
             stored[name] = before | {clip: [round(value, 2) for value in score] for clip, score in scores.items()}
             arguments.stored.write_text(json.dumps(stored).replace("], ", "],\n  ").replace("}, ", "},\n ") + "\n")
-    for is_bad, frames in ((True, f"with a J below {BAD}"), (False, "others")) if NAMED else ():
-        print(f"Unsure: {NAMED[is_bad, True]} of {NAMED[is_bad, True] + NAMED[is_bad, False]} labelled frames {frames}")
+    for group, frames in PREDICTED.items():
+        print_unsure(group, *np.transpose(frames))
 
 
 if __name__ == "__main__":
