@@ -1,5 +1,7 @@
 """Fake networks and a clip, for tests of following objects."""
 
+from types import SimpleNamespace
+
 import numpy as np
 
 from gsanet.segment.networks.mask_network import MaskNetwork, SecondNetwork
@@ -13,7 +15,7 @@ class Network(MaskNetwork):
     predict = SecondNetwork.predict
 
     def __init__(self):
-        super().__init__(None, None)
+        super().__init__(SimpleNamespace(get_providers=lambda: ["cpu"]), None)
 
     def _features(self, rgb, merged):
         return np.ones((rgb.shape[0] // 14, rgb.shape[1] // 14, 2), np.float32)
