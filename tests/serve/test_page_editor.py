@@ -50,7 +50,7 @@ def test_a_phone_shows_all_buttons(page, clip, tmp_path):
     page.set_viewport_size({"width": 390, "height": 844})
     drop(page, Path(shutil.copy(clip, tmp_path / f"{'holiday_' * 12}.mp4")))
     wait_until(page, DONE)
-    page.evaluate("document.querySelector('#sound').hidden = false")
+    page.evaluate("for (const id of ['sound', 'next-unsure']) document.getElementById(id).hidden = false")
     for selector in ("#transport label", "#jobs li > :last-child", "#redo"):
         box = page.locator(selector).bounding_box()
         assert box["x"] + box["width"] <= 390 - 12, selector
