@@ -5,6 +5,7 @@ from __future__ import annotations
 import subprocess
 import sys
 from dataclasses import replace
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -264,6 +265,7 @@ def test_refine_size_is_the_input_of_the_second_network(tiny_runtime, tiny_frame
             return mask
 
     monkeypatch.setattr("gsanet.segment.networks.load.MaskNetwork", Network)
-    monkeypatch.setattr("gsanet.segment.engine.pipeline.load_refinement_network", lambda *_: Network(None, None))
+    network = Network(SimpleNamespace(get_providers=lambda: ["cpu"]), None)
+    monkeypatch.setattr("gsanet.segment.engine.pipeline.load_refinement_network", lambda *_: network)
     Segmenter(tiny_runtime, size=256, refine="lite", **options).segment(tiny_frames[:2])
     np.testing.assert_allclose(pixels, side**2, rtol=0.2)
