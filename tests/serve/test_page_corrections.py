@@ -127,10 +127,10 @@ def test_a_tap_adds_a_thing_to_the_whole_clip(page, rabbit):
     point(page, STONE)
     run(page, "#apply")
     assert cut_out(page) == (False, True)
-    animal = "#things [aria-label=Animal][aria-pressed=false]"
-    page.hover(animal)
+    thing = "#things [aria-pressed=false]"
+    page.hover(thing)
     assert page.is_visible("#pointed")
-    run(page, animal)
+    run(page, thing)
     assert cut_out(page) == (True, True) and page.locator("#objects [aria-pressed=true]").count() == 2
     run(page, "#undo")
     assert cut_out(page) == (False, True)
@@ -138,7 +138,7 @@ def test_a_tap_adds_a_thing_to_the_whole_clip(page, rabbit):
     assert cut_out(page) == (True, True)
 
     run(page, "#undo")
-    page.wait_for_selector(animal)
+    page.wait_for_selector(thing)
     with page.expect_request("**/corrections") as request:
         at(page, *RABBIT)  # the same in the image
     assert '"hint"' in request.value.post_data and '"whole":true' in request.value.post_data
