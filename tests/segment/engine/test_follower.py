@@ -145,11 +145,6 @@ def test_an_unsure_object_is_searched_in_the_full_frame():
     assert overlap(maps > 0.5, THERE > 0) > 0.9
 
 
-def test_a_memory_that_holds_the_room_beside_a_subject_is_erased():
-    frames = [frame(0, np.ones_like(HERE)), *(frame(index, HERE, subjects=HERE[0]) for index in range(1, 5))]
-    assert shown(*frames) == [(True, True)] * 4 + [(True, False)]
-
-
 def test_the_memory_is_spread_over_the_shot():
     times = []
     for time in range(40):

@@ -143,10 +143,7 @@ class ObjectFollower(Follower):
             subjects = object_mask(frame.subjects)
             if wide_parts(subjects & ~mask, SETTINGS.part_width).sum() > SETTINGS.missing * subjects.sum():
                 return True
-        found = object_mask(frame.found)
-        # Without subjects, the first network may find only a part of the object.
-        compared = found | mask if frame.has_subjects else found
-        if (mask & found)[compared].mean() >= SETTINGS.covered:
+        if mask[object_mask(frame.found)].mean() >= SETTINGS.covered:
             self._missed_since = None
         elif self._missed_since is None:
             self._missed_since = frame.info.time
