@@ -57,6 +57,10 @@ def test_only_a_whole_subject_joins_at_once(is_subject):
     assert shown(frame(0, HERE), frame(1, both, subjects=both[0] * is_subject))[1] == (True, is_subject)
 
 
+def test_the_memory_finds_a_subject_that_the_first_network_misses():
+    assert shown(frame(0, HERE), *(frame(index, 0 * HERE) for index in range(1, 6))) == [(True, False)] * 6
+
+
 def test_later_key_frames_correct_the_first_one():
     assert shown(frame(0, HERE + THERE, previews=[frame(1, HERE)])) == [(True, False)]
 

@@ -110,10 +110,7 @@ class ObjectFollower(Follower):
                 shown = less_certain(later.found) if self._memory[0] else later.found
                 self._segment_keyframe(later, shown[None], certain=later.found[None])
                 self._last_maps = ()
-        if not object_mask(found).any():
-            if self._memory[0] and object_mask(last).any():
-                maps = self._segment_keyframe(frame, less_certain(last))
-                return maps * ((frame.predicted_iou or 0) >= SETTINGS.certain)
+        if not (self._memory[0] or object_mask(found).any()):
             frame.predicted_iou = 1.0
             return np.zeros_like(last)
         if self._memory[0]:
@@ -143,7 +140,8 @@ class ObjectFollower(Follower):
             subjects = object_mask(frame.subjects)
             if wide_parts(subjects & ~mask, SETTINGS.part_width).sum() > SETTINGS.missing * subjects.sum():
                 return True
-        if mask[object_mask(frame.found)].mean() >= SETTINGS.covered:
+        found = object_mask(frame.found)
+        if (mask & found).sum() >= SETTINGS.covered * found.sum():
             self._missed_since = None
         elif self._missed_since is None:
             self._missed_since = frame.info.time
