@@ -85,8 +85,17 @@ def run_stage(
         weights_hash, source = "", init_from_imagenet(model, recipe.backbone_weights)
     else:
         weights_hash, source = fingerprint(weights), f"pretrained, {init_from_checkpoint(model, weights)} tensors"
+    return _fit(fabric, stage, model, out, source, weights_hash, quiet)
+
+
+def train_model(stage: Stage, model: nn.Module, out: Path, *, quiet: bool = False) -> Path:
+    """Like :func:`run_stage`, for any *model* with its initial weights. :meth:`Stage.save` must be able to write it."""
+    return _fit(launch_fabric(stage.recipe), stage, model, out, "the given model", "", quiet)
+
+
+def _fit(fabric: Fabric, stage: Stage, model: nn.Module, out: Path, source: str, pretrained: str, quiet: bool) -> Path:
     with readable_errors(out, stage.name), lock_folder(fabric, folder := RunFolder(out)):
-        return _Trainer(fabric, stage, model, folder, source, weights_hash).fit(quiet)
+        return _Trainer(fabric, stage, model, folder, source, pretrained).fit(quiet)
 
 
 @contextmanager
@@ -117,7 +126,7 @@ def readable_errors(out: Path, stage: str) -> Iterator[None]:
 
 class _Trainer:
     def __init__(
-        self, fabric: Fabric, stage: Stage, model: AnyModel, folder: RunFolder, started_from: str, pretrained: str
+        self, fabric: Fabric, stage: Stage, model: nn.Module, folder: RunFolder, started_from: str, pretrained: str
     ) -> None:
         self.fabric, self.stage, self.folder, self.started_from = fabric, stage, folder, started_from
         self.recipe, self.config = stage.recipe, stage.config
