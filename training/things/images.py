@@ -9,12 +9,12 @@ import numpy as np
 from pycocotools.coco import COCO
 
 from gsanet.data.layout import FrameFiles
-from gsanet.segment.networks.things import Kind
+from gsanet.segment.networks.things import SURROUNDINGS, Kind, kind_of
 from gsanet.segment.result import nearest_label
 from gsanet.utils.masks import large_components
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask, read_rgb
-from training.things.labels import SURROUNDINGS, UNLABELLED, Labels, kind_of
+from training.things.labels import UNLABELLED, Labels
 
 VALIDATION_STEP = 10
 """Every tenth image of COCO is for validation."""

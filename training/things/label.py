@@ -1,56 +1,38 @@
 """Labels whole things in DUTS and DAVIS with DETR and SAM 2.1. The labels are model-labelled.
 
 DETR finds and names the things. SAM draws their outlines, in images with a person or an animal. A single thing that
-fits the mask of the data set gets this mask instead.
+fits the mask of the data set gets this mask instead. The box of an unsure person or animal stays unlabelled.
 """
 
 from collections.abc import Iterable
 from pathlib import Path
-from typing import NamedTuple
 
-import cv2
 import numpy as np
 import torch
-from numpy.typing import NDArray
-from transformers import DetrForObjectDetection, Sam2Config, Sam2Model
+from transformers import Sam2Config, Sam2Model
 
 from gsanet.data.layout import FrameFiles
 from gsanet.data.mask_rules import read_mask_annotation
 from gsanet.runtime.precision import choose_precision
+from gsanet.segment.networks.detr import SAME_BOX, SURE, Detection, Detector, box_area, box_iou, inside_box, mask_box
 from gsanet.segment.networks.image_network import normalized_input
 from gsanet.segment.networks.things import Kind
 from gsanet.utils.masks import distance_to
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask, read_rgb
 from gsanet.video.resize import resize
-from training.things.labels import SURROUNDINGS, UNLABELLED, Labels, kind_of
+from gsanet.weights.packaged import DETR_REPOSITORY, SAM2_REPOSITORY
+from training.things.labels import UNLABELLED, Labels
 
-DETECTOR, DETECTOR_SIDE = "facebook/detr-resnet-50", 384
-"""With the side of a square that has as many pixels as its input."""
-
-SAM, SAM_SIDE = "facebook/sam2.1-hiera-tiny", 512
-
-SURE, POSSIBLE = 0.85, 0.5
-"""Scores of DETR. The box of a person or an animal with a score between them is not labelled."""
+SAM_SIDE = 512
 
 MIN_AREA = 0.004
 """Of a labelled box, relative to the image."""
 
 MAX_THINGS = 10
 
-SAME_BOX, SIMILAR_BOX = 0.85, 0.65
-"""IoU of two boxes of the same thing, and of a box with that of a mask of SAM that is accepted."""
-
-Box = NDArray[np.float32]
-"""Left, top, right and bottom in pixels."""
-
-
-class Detection(NamedTuple):
-    """A thing that DETR has found."""
-
-    box: Box
-    kind: int
-    score: float
+SIMILAR_BOX = 0.65
+"""Minimum IoU of a box with that of a mask of SAM."""
 
 
 class Labeller:
@@ -59,20 +41,22 @@ class Labeller:
     def __init__(self) -> None:
         self._dtype = getattr(torch, choose_precision("auto", torch.device("cpu")))
         options = {"dtype": self._dtype, "attn_implementation": "eager"}  # fused attention is slow in bfloat16
-        self._detector = DetrForObjectDetection.from_pretrained(DETECTOR, **options).eval()
-        config = Sam2Config.from_pretrained(SAM)
+        self._detector = Detector(DETR_REPOSITORY, **options)
+        config = Sam2Config.from_pretrained(SAM2_REPOSITORY)
         config.prompt_encoder_config.image_size = SAM_SIDE
         config.vision_config.backbone_feature_sizes = [[SAM_SIDE // stride] * 2 for stride in (4, 8, 16)]
-        self._sam = Sam2Model.from_pretrained(SAM, config=config, **options).eval()
+        self._sam = Sam2Model.from_pretrained(SAM2_REPOSITORY, config=config, **options).eval()
 
     def __call__(self, image: ImageArray, prominent: Mask) -> Labels:
         """Labels of an *image* (H,W,3), with the mask (H,W) of its data set."""
-        detections = self._detect(image)
-        sure = [found for found in detections if found.score >= SURE and _area(found.box) >= MIN_AREA * prominent.size]
-        sure = sorted(sure, key=lambda found: (found.kind == Kind.OTHER, -_area(found.box)))[:MAX_THINGS]
+        detections = self._detector(image)
+        sure = [
+            found for found in detections if found.score >= SURE and box_area(found.box) >= MIN_AREA * prominent.size
+        ]
+        sure = sorted(sure, key=lambda found: (found.kind == Kind.OTHER, -box_area(found.box)))[:MAX_THINGS]
         has_living = any(found.kind != Kind.OTHER for found in sure)
         masks: list[Mask | None] = [None] * len(sure)
-        if len(sure) == 1 and _box_iou(sure[0].box, _box(prominent)) >= SAME_BOX:
+        if len(sure) == 1 and box_iou(sure[0].box, mask_box(prominent)) >= SAME_BOX:
             masks = [prominent]
         elif has_living:
             masks = self._outline(image, sure, prominent)
@@ -87,22 +71,6 @@ class Labeller:
         for number, (mask, _) in enumerate(things, 1):
             ids[mask] = number
         return Labels(ids, np.array([kind for _, kind in things], np.uint8), prominent)
-
-    @torch.inference_mode()
-    def _detect(self, image: ImageArray) -> list[Detection]:
-        height, width = image.shape[:2]
-        scale = DETECTOR_SIDE / (height * width) ** 0.5
-        output = self._detector(pixel_values=self._input(image, (round(scale * height), round(scale * width))))
-        scores, classes = output.logits[0].float().softmax(-1)[:, :-1].max(-1)
-        centers, sides = output.pred_boxes[0].float().split(2, -1)
-        boxes = torch.cat([centers - sides / 2, centers + sides / 2], -1).clip(0, 1) * torch.tensor([width, height] * 2)
-        detections: list[Detection] = []
-        for number in scores.argsort(descending=True):
-            name, box = self._detector.config.id2label[int(classes[number])], boxes[number].numpy()
-            is_new = all(_box_iou(box, other.box) < SAME_BOX for other in detections)
-            if scores[number] >= POSSIBLE and name not in SURROUNDINGS and is_new:
-                detections.append(Detection(box, kind_of(name), float(scores[number])))
-        return detections
 
     @torch.inference_mode()
     def _outline(self, image: ImageArray, detections: list[Detection], prominent: Mask) -> list[Mask | None]:
@@ -122,7 +90,7 @@ class Labeller:
         outlines: list[Mask | None] = []
         for found, logits, scores in zip(detections, output.pred_masks[0], output.iou_scores[0], strict=True):
             masks = [resize(values.float().numpy(), (height, width)) > 0 for values in logits]
-            fits = np.array([_box_iou(found.box, _box(mask)) for mask in masks])
+            fits = np.array([box_iou(found.box, mask_box(mask)) for mask in masks])
             areas = np.array([np.count_nonzero(mask) for mask in masks])
             wholeness = 0.5 * areas / max(1, areas.max())
             best = int(np.argmax(fits + scores.float().numpy() + wholeness))
@@ -136,33 +104,14 @@ class Labeller:
 def _inner_point(found: Detection, detections: list[Detection], prominent: Mask) -> tuple[int, int] | None:
     """Column and row of a prominent pixel that lies deep in the box of this thing, and in no other box."""
     own = np.zeros_like(prominent)
-    _inside(found.box, own)[:] = _inside(found.box, prominent)
+    inside_box(found.box, own)[:] = inside_box(found.box, prominent)
     for other in detections:
         if other is not found:
-            _inside(other.box, own)[:] = False
-    if np.count_nonzero(own) < 0.25 * _area(found.box):
+            inside_box(other.box, own)[:] = False
+    if np.count_nonzero(own) < 0.25 * box_area(found.box):
         return None
     row, column = np.unravel_index(distance_to(np.pad(~own, 1, constant_values=True))[1:-1, 1:-1].argmax(), own.shape)
     return int(column), int(row)
-
-
-def _inside(box: Box, mask: Mask) -> Mask:
-    left, top, right, bottom = box.round().astype(int)
-    return mask[top : bottom + 1, left : right + 1]
-
-
-def _box(mask: Mask) -> Box:
-    left, top, width, height = cv2.boundingRect(cv2.medianBlur(mask.view(np.uint8), 3))
-    return np.array([left, top, left + width, top + height], np.float32)
-
-
-def _area(box: Box) -> float:
-    return float(np.prod((box[2:] - box[:2]).clip(0)))
-
-
-def _box_iou(a: Box, b: Box) -> float:
-    shared = _area(np.concatenate([np.maximum(a[:2], b[:2]), np.minimum(a[2:], b[2:])]))
-    return shared / max(1.0, _area(a) + _area(b) - shared)
 
 
 def write_labels(images: Iterable[FrameFiles], folder: Path) -> None:

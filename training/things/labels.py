@@ -7,15 +7,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.data.layout import FrameFiles, image_pairs, sequences
-from gsanet.segment.networks.things import Kind
 from gsanet.utils.files import atomic_write
 from gsanet.video.images.io import Mask
-
-ANIMALS = {"bird", "cat", "dog", "horse", "sheep", "cow", "elephant", "bear", "zebra", "giraffe"}
-"""Classes of COCO."""
-
-SURROUNDINGS = {"dining table", "bed", "couch", "bench", "tie", "oven", "sink", "refrigerator", "book"}
-"""Classes that are no things of their own."""
 
 WITH_PEOPLE = (
     *("sun_", "ILSVRC2013", "ILSVRC2014", "n02802426", "n03124170", "n03127747", "n03379051", "n03494278", "n03513137"),
@@ -45,11 +38,6 @@ def images_to_label(data: Path, count: int) -> list[FrameFiles]:
     shuffled = [pairs[number] for number in np.random.default_rng(0).permutation(len(pairs))]
     shuffled.sort(key=lambda pair: not pair.name.startswith(WITH_PEOPLE))
     return frames + shuffled[:count]
-
-
-def kind_of(name: str) -> int:
-    """Kind of a class of COCO."""
-    return Kind.PERSON if name == "person" else Kind.ANIMAL if name in ANIMALS else Kind.OTHER
 
 
 class Labels(NamedTuple):

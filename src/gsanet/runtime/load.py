@@ -25,6 +25,7 @@ from typing import TYPE_CHECKING, get_args
 
 from gsanet.compat.runtime_fixed_size import FixedSizeNetwork, has_fixed_size
 from gsanet.runtime.allocator import give_back_freed_memory, share_freed_memory
+from gsanet.runtime.free import FreeRuntime
 from gsanet.runtime.interface import Runtime, RuntimeName
 from gsanet.runtime.onnx.metadata import packaged_graph
 from gsanet.runtime.onnx.providers import ONLY_ONNX, has_provider, import_onnxruntime, session_providers
@@ -34,7 +35,7 @@ from gsanet.utils.files import cache_folder
 from gsanet.utils.version import __version__
 from gsanet.weights.file_hash import hash_weights
 from gsanet.weights.header import read_config
-from gsanet.weights.packaged import find_weights, packaged_weights
+from gsanet.weights.packaged import FREE, find_weights, packaged_weights
 
 if TYPE_CHECKING:
     from gsanet.model import GSANet
@@ -109,7 +110,7 @@ def load_runtime(
 
     Args:
         name_or_path: name of packaged weights (``lite``), a file, a repository on the hub (``owner/name``), or an
-            exported ``.onnx`` file or its folder.
+            exported ``.onnx`` file or its folder. Also ``free``, the model for commercial use.
         runtime: ``torch``, ``onnx`` or ``auto``. ``auto`` is PyTorch with ``gsanet[torch]`` and a GPU. It is
             also PyTorch if ONNX Runtime does not support the device, the precision or the structure of the model.
             Otherwise it is ONNX Runtime, which starts in a tenth of the time and is about as fast on a CPU
@@ -119,6 +120,8 @@ def load_runtime(
         GsanetError: the weights do not exist, or this runtime cannot run them here.
     """
     _checked(runtime)
+    if name_or_path == FREE:
+        return _open_free(runtime, device, precision)
     on_gpu = device not in _INT8_DEVICES or (device == "auto" and runtime != "onnx" and has_gpu())
     if precision == "int8" and on_gpu:
         raise GsanetError("int8 only speeds up CPUs: use precision auto on a GPU, or the device cpu")
@@ -141,6 +144,16 @@ def load_runtime(
             loaded = _open_torch(file, device, precision)
         loaded.weights = hash_weights(file)
     return loaded
+
+
+def _open_free(runtime: RuntimeName, device: str, precision: str) -> Runtime:
+    if runtime == "onnx" or precision not in ("auto", "float32"):
+        raise GsanetError(f"the model {FREE} runs in PyTorch and in float32: leave out runtime and precision")
+    if not (has_torch() and _find_module("transformers")):
+        raise GsanetError(f"the model {FREE} needs more packages: run `pip install 'gsanet[sam2]'`")
+    from gsanet.utils.device import choose_device
+
+    return FreeRuntime(str(choose_device(device)))
 
 
 def _require_onnx_can(device: str, precision: str) -> None:

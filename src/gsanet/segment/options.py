@@ -20,7 +20,7 @@ from gsanet.utils.config import config_dataclass
 from gsanet.utils.deprecation import renamed_attributes
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.limits import MAX_FLOW_SIDE, MAX_INPUT_SIDE, MAX_REFINE_SIDE, MAX_SCALE, THRESHOLD
-from gsanet.weights.packaged import REFINER, find_refiner, find_sam2
+from gsanet.weights.packaged import FREE, REFINER, find_refiner, find_sam2
 
 if TYPE_CHECKING:
     from gsanet.flow.sequence import Direction
@@ -186,6 +186,8 @@ class Options:
             find_refiner(self.refine)
         from gsanet.flow.methods import METHODS, check_methods
 
+        if self.free_weights and any("weights" in METHODS[name].settings for name in self.methods):
+            raise GsanetError(f"flow {self.flow} has weights of its own, which the model {FREE} avoids: leave out flow")
         if self.methods:
             check_methods(self.methods, weights=self.flow_weights)
         elif self.flow != "none" and not Path(self.flow).is_dir():
@@ -261,6 +263,8 @@ class Options:
             "flow_directions": self.flow == "none" and self.flow_directions == "both" and "without flow",
             "mask_start": (isinstance(self.masks, Mapping) or not self.masks) and "without mask files",
         }
+        if self.free_weights:
+            reasons |= dict.fromkeys(("size", "flip", "scales", "flow_directions"), f"with the model {FREE}")
         for name in self._given[1]:
             if (reason := reasons.get(name)) and (value := getattr(self, name)) is not None:
                 warn_no_effect(f"--{'no-' * (value is False)}{name.replace('_', '-')}", str(reason))
@@ -271,6 +275,25 @@ class Options:
         omitted = {name for name in optional if getattr(self, name) in (None, "", (), {})}
         masks = {"masks": [str(mask) for mask in self.masks]}  # files, or indices of arrays
         return {name: value for name, value in {**asdict(self), **masks}.items() if name not in omitted}
+
+    @property
+    def free_weights(self) -> bool:
+        """Whether only weights that allow commercial use may be opened. This excludes all files in the package."""
+        return self.refine == FREE
+
+    def with_free_weights(self) -> Options:
+        """A copy in which the networks of the model ``free`` replace the second network of the preset.
+
+        Raises:
+            GsanetError: the user has chosen another second network, or flow with weights.
+        """
+        if self.free_weights:
+            return self
+        if "refine" in self.given:
+            raise GsanetError(f"the model {FREE} has its own second network: leave out refine")
+        changed = replace(self, refine=FREE, refine_size=self.given.get("refine_size"))
+        vars(changed)["_given"] = self._given
+        return changed
 
     @property
     def has_prompts(self) -> bool:
@@ -349,7 +372,7 @@ def measured_quality(config: GSANetConfig, model: str = "lite") -> Quality:
 
     The second network of the other presets has seen videos of DAVIS train. It would hide what *model* learned.
     """
-    return "plain" if config.square or model != "lite" else DEFAULT_QUALITY
+    return "plain" if config.square or model not in ("lite", FREE) else DEFAULT_QUALITY
 
 
 def preset(quality: Quality | None, changes: Mapping[str, Any]) -> Options:

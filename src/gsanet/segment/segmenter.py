@@ -18,6 +18,7 @@ from numpy.typing import NDArray
 from gsanet.runtime.interface import Precision, Runtime, RuntimeName
 from gsanet.runtime.load import load_runtime, make_runtime, renamed_runtime
 from gsanet.segment.engine.pipeline import Pipeline
+from gsanet.segment.free_model import options_for, warn_of_duration
 from gsanet.segment.live import segment_beside
 from gsanet.segment.options import OptionChanges, Options, Quality, preset
 from gsanet.segment.prompts.guidance import follow_prompts, run_pipeline
@@ -82,11 +83,21 @@ class Segmenter:
         name: str = "",
         **changes: Unpack[OptionChanges],
     ) -> None:
-        self.options = _resolve_options(options, quality, changes)
+        options = _resolve_options(options, quality, changes)
         self.runtime = make_runtime(model, device, precision, renamed_runtime(runtime, backend))
+        self.options = options
         self.name = name or self.runtime.config.backbone
         self.batch = _check_batch(self.runtime.batch if batch is None else batch)
         self._process = os.getpid()
+
+    @property
+    def options(self) -> Options:
+        """Options of all clips. With the model ``free``, they name its networks."""
+        return self._options
+
+    @options.setter
+    def options(self, options: Options) -> None:
+        self._options = options_for(self.runtime, options)
 
     @classmethod
     def from_pretrained(
@@ -107,7 +118,7 @@ class Segmenter:
 
         Args:
             name_or_path: a name inside the package, a file, a repository on the hub (``owner/name``), or an exported
-                model (ONNX).
+                model (ONNX). ``free`` is the model for commercial use (``gsanet[sam2]``).
             runtime: ``onnx`` (ONNX Runtime, on the CPU), ``torch`` (PyTorch, also on a GPU; ``gsanet[torch]``), or
                 ``auto`` (:func:`gsanet.runtime.load.load_runtime`).
             precision: also ``int8``: ONNX Runtime, with the weights in the package.
@@ -160,8 +171,9 @@ class Segmenter:
         self._require_own_process()
         batch_size = self.batch if batch is None else _check_batch(batch)
         clip = open_clip(to_frames(source))
-        options = self.options.change(changes)
+        options = self.with_options(**changes).options
         options.warn_without_effect()
+        warn_of_duration(clip, options, self.runtime.device)
 
         open_pipeline = partial(Pipeline, self.runtime, batch=batch_size, slots=slots, images=images)
 
@@ -208,7 +220,7 @@ class Segmenter:
             GsanetError: an option is invalid, or *fps* is not above 0.
         """
         self._require_own_process()
-        options = self.options.change({**changes, "online": True})
+        options = options_for(self.runtime, self.options.change({**changes, "online": True}))
         if options.has_prompts:
             raise GsanetError("a live session takes no masks or excluded points: pass the frames to Segmenter.stream")
         options.warn_without_effect()

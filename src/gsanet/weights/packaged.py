@@ -21,6 +21,12 @@ REFINER = "lite"
 SAM2 = "sam2"
 """Name of SAM 2.1 in its smallest version."""
 
+FREE = "free"
+"""Name of the model whose weights all allow commercial use, and of its second network."""
+
+DETR_REPOSITORY, SAM2_REPOSITORY = "facebook/detr-resnet-50", "facebook/sam2.1-hiera-tiny"
+"""Its networks on the hub. Both are under Apache-2.0."""
+
 _REPOSITORY = re.compile(r"\w[\w.-]*/\w[\w.-]*")
 
 
@@ -41,6 +47,8 @@ def find_weights(name_or_path: str | os.PathLike[str]) -> Iterator[Path]:
     elif "/" not in name and "\\" not in name and packaged_file.is_file():
         with resources.as_file(packaged_file) as file:
             yield file
+    elif name == FREE:
+        raise GsanetError(f"the model {FREE} only segments: it has no weights file to train or to export")
     elif Path(name).is_dir():  # a run's folder such as runs/mine, not a repository
         raise GsanetError(f"{name} is a folder: give a weights file. For a training run, this is {Path(name, BEST)}")
     elif _REPOSITORY.fullmatch(name) and not name.endswith((".safetensors", ".pth", ".pt")):
@@ -54,11 +62,11 @@ def find_sam2(name_or_path: str | os.PathLike[str]) -> str | None:
     """Name or folder of a SAM 2 model for ``transformers``. None if *name_or_path* is no such model.
 
     Args:
-        name_or_path: ``sam2``, a repository on the hub (``owner/name``), or a folder.
+        name_or_path: ``sam2``, ``free``, a repository on the hub (``owner/name``), or a folder.
     """
     name, path = os.fspath(name_or_path), Path(name_or_path)
-    if name == SAM2:
-        return "facebook/sam2.1-hiera-tiny"
+    if name in (SAM2, FREE):
+        return SAM2_REPOSITORY
     is_repository = _REPOSITORY.fullmatch(name) and not path.exists() and path.suffix not in (".onnx", ".safetensors")
     return name if is_repository or (path / "config.json").is_file() else None
 

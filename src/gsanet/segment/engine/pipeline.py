@@ -17,6 +17,7 @@ from gsanet.segment.engine.loop import follow
 from gsanet.segment.engine.settings import SETTINGS
 from gsanet.segment.engine.smoothing import LOOKAHEAD, smooth_over_time
 from gsanet.segment.engine.subjects import choose_subjects, with_mask_of
+from gsanet.segment.free_model import with_prominent_subjects
 from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
 from gsanet.segment.motion.frames import FlowLink, FrameInfo, FrameState
 from gsanet.segment.motion.large_frames import NETWORK_SIDE, queue_size, reread_images
@@ -24,7 +25,7 @@ from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.motion.planning import plan_frames, skip_quiet_keyframes
 from gsanet.segment.networks.finder import FramePredictor
 from gsanet.segment.networks.image_network import ImageNetwork
-from gsanet.segment.networks.load import ImageRefiner, load_mask_network, load_refinement_network
+from gsanet.segment.networks.load import ImageRefiner, load_free_network, load_mask_network, load_refinement_network
 from gsanet.segment.networks.references import (
     ReferenceBank,
     assign_references,
@@ -109,6 +110,7 @@ class Pipeline:
             batch=batch,
             # All threads work on the newest frame of a live clip.
             workers=1 if clip.live or not threads else runtime.workers,
+            instead=load_free_network(self.device, options.refine_size) if options.free_weights else None,
         )
 
     def run(self) -> Generator[LinkedResult, None, None]:
@@ -219,6 +221,8 @@ class Pipeline:
             follower = ObjectFollower(network, input_side=self.refiner_side)
             if isinstance(refiner, ImageNetwork):
                 frames = (with_mask_of(frame, refiner) for frame in frames)
+            elif options.free_weights and kind is None:
+                frames = with_prominent_subjects(frames, network)
             elif is_photo and kind is None:
                 frames = (with_mask_of(frame, network.find_prominent) for frame in frames)
             else:

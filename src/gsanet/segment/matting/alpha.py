@@ -73,11 +73,14 @@ def matte(image: ImageArray, region: Region | None) -> NDArray[np.uint16]:
     return values
 
 
-def estimate_alpha(image: ImageArray, probability: ProbMap, threshold: float, last: Estimate | None) -> Region | None:
+def estimate_alpha(
+    image: ImageArray, probability: ProbMap, threshold: float, last: Estimate | None, *, free_weights: bool = False
+) -> Region | None:
     """Alpha of the object in a frame (H,W,3), whose map (h,w) may have any size. None without an object.
 
     Args:
         last: of the frame before. It keeps the edge from flickering.
+        free_weights: whether the guided filter replaces the packaged network.
     """
     if (box := bounding_box(object_mask(probability, threshold))) is None:
         return None
@@ -98,7 +101,7 @@ def estimate_alpha(image: ImageArray, probability: ProbMap, threshold: float, la
         probability = np.interp(probability, (0, threshold, 1), (0, 0.5, 1)).astype(np.float32)
     inside = resize(probability, (size[0] // CELL, size[1] // CELL)) > 0.5
     if inside.any():
-        alpha, slopes = estimate(pixels, probability, *_warp_last(last, place, pixels))
+        alpha, slopes = estimate(pixels, probability, *_warp_last(last, place, pixels), free_weights)
         _limit_to_band(alpha, inside, max(2.0, BAND * long_side / (CELL * scale) - 1))
         _remove_specks(alpha, probability > 0.5)
     else:  # the object is smaller than a cell

@@ -37,12 +37,20 @@ _HALF_CONFIDENCE = np.float32(12)
 """Difference of gray values after warping at which the confidence of the flow is 0.5."""
 
 
-def matting_name() -> str:
-    """The network of all cut-outs, from the variable ``GSANET_MATTING``: ``lite``, ``none`` or an ONNX file."""
-    return os.environ.get("GSANET_MATTING") or PACKAGED
+def matting_name(free_weights: bool = False) -> str:
+    """The network of all cut-outs, from the variable ``GSANET_MATTING``: ``lite``, ``none`` or an ONNX file.
+
+    With *free_weights*, the default is ``none``, and ``lite`` raises a GsanetError.
+    """
+    name = os.environ.get("GSANET_MATTING") or (NONE if free_weights else PACKAGED)
+    if free_weights and name == PACKAGED:
+        raise GsanetError(f"matting {PACKAGED} is for non-commercial use: leave it out with the model free")
+    return name
 
 
-def estimate(image: ImageArray, probability: ProbMap, last: ProbMap, confidence: ProbMap) -> tuple[ProbMap, ProbMap]:
+def estimate(
+    image: ImageArray, probability: ProbMap, last: ProbMap, confidence: ProbMap, free_weights: bool = False
+) -> tuple[ProbMap, ProbMap]:
     """Alpha (4h,4w) of an *image* (4h,4w,3), not clipped, and its slope in each color from 0 to 1, (h,w,3).
 
     Args:
@@ -50,7 +58,7 @@ def estimate(image: ImageArray, probability: ProbMap, last: ProbMap, confidence:
         last: alpha of the last frame, warped to this one, (4h,4w).
         confidence: of that warp, (h,w).
     """
-    if (session := open_matting(matting_name())) is None:
+    if (session := open_matting(matting_name(free_weights))) is None:
         fit = _guided_filter(resize(image, confidence.shape), resize(probability, confidence.shape))
         large = resize(fit, probability.shape)
         return (large[..., :3] * image).sum(2) / 255 + large[..., 3], fit[..., :3]

@@ -11,6 +11,7 @@ import numpy as np
 from gsanet.runtime.interface import Prediction, Runtime
 from gsanet.segment.motion.frames import FrameState, References
 from gsanet.segment.motion.inputs import FrameInputs
+from gsanet.segment.networks.mask_network import SecondNetwork
 from gsanet.segment.options import InputView
 from gsanet.utils.threads import DeferredErrors, parallel_map
 from gsanet.utils.timing import timed
@@ -35,6 +36,8 @@ class FramePredictor:
     """Frames per forward pass."""
     workers: int = 1
     """Frames in parallel, with one thread each. Threads that share one frame synchronize after every layer."""
+    instead: SecondNetwork | None = None
+    """Finds the subjects for a model without a first network. Frames then need their images."""
 
     def predict_frames(self, frames: Iterable[FrameState]) -> Generator[FrameState, None, None]:
         """Sets what the network finds in the frames that need it, and the flow renderer of all frames."""
@@ -66,7 +69,10 @@ class FramePredictor:
     def _predict_batch(self, batch: list[FrameState]) -> list[FrameState]:
         """Runs the network on the full frames of a batch, where that is needed."""
         selected = [frame for frame in batch if (frame.is_keyframe and frame.found is None) or self.slots]
-        if selected:
+        if self.instead is not None and not self.slots:
+            for frame in selected:
+                frame.found = self.find(frame)
+        elif selected:
             inputs = [frame.get_inputs() for frame in selected]
             maps, slots = self._predict_full_frames(inputs, selected[0].references)
             for frame, probability, slot_maps in zip(selected, maps, slots, strict=True):
@@ -90,6 +96,8 @@ class FramePredictor:
         """What the network finds in a frame. It runs now, if it has not been asked before."""
         if frame.found is not None:
             return frame.found
+        if self.instead is not None:
+            return self.instead.find_prominent(frame.image)
         # With as many threads as in other frames, which changes the rounding.
         ((maps, _),) = self._parallel([partial(self._predict_full_frames, [frame.get_inputs()], frame.references)])
         return maps[0]

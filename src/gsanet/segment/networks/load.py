@@ -1,9 +1,9 @@
 """Opens the second network, which refines masks and follows objects."""
 
 import logging
-from functools import cache
+from functools import cache, lru_cache
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from gsanet.compat.segment_refiner import CorrectionNetwork
 from gsanet.runtime.load import has_torch, resolve_device
@@ -16,7 +16,10 @@ from gsanet.segment.networks.image_network import ImageNetwork
 from gsanet.segment.networks.mask_network import MaskNetwork, SecondNetwork
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.processes import thread_count
-from gsanet.weights.packaged import REFINER, find_refiner, find_sam2
+from gsanet.weights.packaged import DETR_REPOSITORY, FREE, REFINER, SAM2_REPOSITORY, find_refiner, find_sam2
+
+if TYPE_CHECKING:
+    from gsanet.segment.networks.free import FreeNetwork
 
 log = logging.getLogger("gsanet")
 
@@ -37,6 +40,8 @@ def load_refinement_network(
         GsanetError: there is no such network, or a library that it needs is missing.
     """
     device = device if device.startswith(("cuda", "mps")) else "cpu"
+    if name_or_file == FREE:
+        return load_free_network(device, side)
     if (name := find_sam2(name_or_file)) is not None:
         return _open_sam2(name, device, side)
     return _open_network(name_or_file, device)
@@ -50,6 +55,16 @@ def load_mask_network(refine: str | None = None, device: str = "auto", side: int
     """
     network = load_refinement_network(refine or REFINER, resolve_device(device), side)
     return load_mask_network(REFINER, device) if isinstance(network, ImageRefiner) else network
+
+
+@lru_cache(2)  # clients of a server may ask for any side, and each takes 300 MB
+def load_free_network(device: str, side: int | None) -> "FreeNetwork":
+    """The networks of the model ``free``. Arguments and errors as for :func:`load_refinement_network`."""
+    try:
+        from gsanet.segment.networks.free import FreeNetwork
+    except ImportError as error:
+        raise GsanetError(f"the model {FREE} needs more packages ({error}): run `pip install 'gsanet[sam2]'`") from None
+    return FreeNetwork(DETR_REPOSITORY, SAM2_REPOSITORY, device, side)
 
 
 @cache

@@ -32,22 +32,19 @@ _MEMORY = ("maskmem_features", "maskmem_pos_enc", "object_pointer")
 """What SAM 2 reads of an earlier frame."""
 
 
-class Sam2Network(SecondNetwork):
-    """Segments the object that earlier frames show.
+class Sam2Follower(SecondNetwork):
+    """The model and its memory. Subclasses segment an object that no earlier frame shows.
 
     Args:
         name: model on the Hugging Face hub, or its folder.
         side: of the input, in pixels. None: :data:`_SIDE`.
-        first: segments the object if no earlier frame shows it, and applies clicks.
 
     Raises:
         GsanetError: there is no such model, or it cannot be downloaded.
     """
 
-    def __init__(self, name: str, device: str, side: int | None, first: SecondNetwork) -> None:
-        if device == "cpu" and side is None:
-            log.warning("SAM 2 is slow on a CPU: --refine-size 512 makes it ten times as fast")
-        self.device, self._first = device, first
+    def __init__(self, name: str, device: str, side: int | None) -> None:
+        self.device = device
         self._side = max(1, round((side or _SIDE) / _MULTIPLE)) * _MULTIPLE
         # It warns about a setting in the published models.
         logging.getLogger("transformers.models.sam2_video.configuration_sam2_video").setLevel(logging.ERROR)
@@ -65,9 +62,6 @@ class Sam2Network(SecondNetwork):
                 "folder with the model"
             ) from None
 
-    def find_things(self, image: ImageArray) -> list[Thing]:
-        return self._first.find_things(image)
-
     def encode(
         self, image: ImageArray, box: CropBox, side: int = INPUT_SIDE, expected: Maps | None = None
     ) -> EncodedCrop:
@@ -84,16 +78,6 @@ class Sam2Network(SecondNetwork):
         )
         session.add_new_frame(torch.from_numpy(normalized_input(rgb, (self._side, self._side))))
         return EncodedCrop(box, frame_size, rgb, session)
-
-    def segment(
-        self, crop: EncodedCrop, mask: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[Any] = ()
-    ) -> ProbMap:
-        """Arguments as for :meth:`SecondNetwork.segment`. The *mask* and *clicks* only count without *memory*."""
-        if memory:
-            output, _ = self._run(crop, memory)
-            return resize(output.pred_masks[0, 0].float().sigmoid().cpu().numpy(), mask.shape)
-        first = self._first.encode(crop.rgb, FULL_FRAME, self._side)
-        return resize(self._first.segment(first, first.take(mask), [crop.move(click) for click in clicks]), mask.shape)
 
     def remember(self, crop: EncodedCrop, mask: ProbMap) -> Any:
         """The crop as an earlier frame of others, with the *mask* (h,w) of the object."""
@@ -118,3 +102,30 @@ class Sam2Network(SecondNetwork):
             session.obj_with_new_inputs = [1]
         output = self._model(session, frame=session.get_frame(0), frame_idx=0, run_mem_encoder=mask is not None)
         return output, frames.get(0)
+
+
+class Sam2Network(Sam2Follower):
+    """Segments the object that earlier frames show.
+
+    Args:
+        first: segments the object if no earlier frame shows it, and applies clicks.
+    """
+
+    def __init__(self, name: str, device: str, side: int | None, first: SecondNetwork) -> None:
+        if device == "cpu" and side is None:
+            log.warning("SAM 2 is slow on a CPU: --refine-size 512 makes it ten times as fast")
+        super().__init__(name, device, side)
+        self._first = first
+
+    def find_things(self, image: ImageArray) -> list[Thing]:
+        return self._first.find_things(image)
+
+    def segment(
+        self, crop: EncodedCrop, mask: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[Any] = ()
+    ) -> ProbMap:
+        """Arguments as for :meth:`SecondNetwork.segment`. The *mask* and *clicks* only count without *memory*."""
+        if memory:
+            output, _ = self._run(crop, memory)
+            return resize(output.pred_masks[0, 0].float().sigmoid().cpu().numpy(), mask.shape)
+        first = self._first.encode(crop.rgb, FULL_FRAME, self._side)
+        return resize(self._first.segment(first, first.take(mask), [crop.move(click) for click in clicks]), mask.shape)

@@ -21,6 +21,12 @@ _MIN_SCORE = 0.3
 RELIABLE = 0.7
 """Minimum score of a thing that a user can choose."""
 
+ANIMALS = {"bird", "cat", "dog", "horse", "sheep", "cow", "elephant", "bear", "zebra", "giraffe"}
+"""Classes of COCO."""
+
+SURROUNDINGS = {"dining table", "bed", "couch", "bench", "tie", "oven", "sink", "refrigerator", "book"}
+"""Classes that are no things of their own."""
+
 
 class Kind(IntEnum):
     """What a thing is."""
@@ -28,6 +34,11 @@ class Kind(IntEnum):
     PERSON = 0
     ANIMAL = 1
     OTHER = 2
+
+
+def kind_of(name: str) -> Kind:
+    """Kind of a class of COCO."""
+    return Kind.PERSON if name == "person" else Kind.ANIMAL if name in ANIMALS else Kind.OTHER
 
 
 class Thing(NamedTuple):

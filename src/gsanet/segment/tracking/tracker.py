@@ -204,7 +204,7 @@ class Tracker:
             nearest = nearest_label(np.argmax([np.full_like(own[0], THRESHOLD), *own], axis=0).astype(np.uint16))
             parts = sorted((mask & (nearest == number) for number in visible_ids(nearest * mask)), key=np.count_nonzero)
             if id in self._gallery:
-                parts.sort(key=lambda part: Appearance.of(image, part).similarity(self._gallery[id][0]))
+                parts.sort(key=lambda part: Appearance.of(image, part, self._network).similarity(self._gallery[id][0]))
             for part in parts[:-1]:  # the most similar one keeps the ID, or else the largest
                 ids[part] = self._new_id()
             if id in self._tracks:
@@ -213,7 +213,8 @@ class Tracker:
     def _restore_ids(self, ids: Ids, image: ImageArray, time: float) -> None:
         """Changes *ids* (h,w): a new object gets the ID that it had before it was away."""
         for id in reversed(visible_ids(ids)):
-            view, since = Appearance.of(image, ids == id), self._tracks[id].first_seen if id in self._tracks else time
+            view = Appearance.of(image, ids == id, self._network)
+            since = self._tracks[id].first_seen if id in self._tracks else time
             # An object that comes in from the side shows little of itself at first.
             if time - since <= _LOST_SECONDS and (earlier := self._gallery.find(view, since, visible_ids(ids))):
                 ids[ids == id] = earlier

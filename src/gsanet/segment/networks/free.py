@@ -1,0 +1,139 @@
+"""The networks of the model ``free``: DETR finds things, and SAM 2.1 outlines and follows them (docs/licenses.md)."""
+
+import hashlib
+import threading
+import time
+from collections import OrderedDict
+from collections.abc import Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Any
+
+import numpy as np
+
+from gsanet.segment.motion.inputs import CropBox
+from gsanet.segment.networks.detr import SURE, Detector
+from gsanet.segment.networks.mask_network import FULL_FRAME, INPUT_SIDE, Click, EncodedCrop, Features
+from gsanet.segment.networks.prominence import choose_prominent, prominence
+from gsanet.segment.networks.sam2 import Sam2Follower
+from gsanet.segment.networks.sam2_prompts import PromptedImage, to_maps
+from gsanet.segment.networks.things import MAX_THINGS, Kind, Thing
+from gsanet.utils.masks import object_mask
+from gsanet.utils.timing import timed
+from gsanet.utils.types import ImageArray, Maps, ProbMap
+from gsanet.video.resize import limit_size
+
+_CPU_SIDE = 512
+"""Default side of SAM's input on a CPU, where its full size takes ten times as long."""
+
+_MAP_SIDE = 640
+"""Long side of the maps of things."""
+
+_MIN_SCORE = 0.1
+"""Of the best detection in an image without a sure one. Things of unknown classes have low scores."""
+
+_CACHED = 6
+"""Frames whose features are kept. The search for things runs some key frames ahead of following."""
+
+
+@dataclass
+class _Frame:
+    crop: EncodedCrop
+    things: list[Thing] | None = None
+
+
+class FreeNetwork(Sam2Follower):
+    """A second network that also finds the subjects. It sees full frames, so one encoding serves both tasks.
+
+    Args:
+        detector, sam: models on the Hugging Face hub, or their folders.
+        side: of SAM's input, in pixels. None: that of its training, or :data:`_CPU_SIDE`.
+
+    Raises:
+        GsanetError: a model cannot be downloaded.
+    """
+
+    def __init__(self, detector: str, sam: str, device: str, side: int | None) -> None:
+        super().__init__(sam, device, _CPU_SIDE if side is None and device == "cpu" else side)
+        self._detector = Detector(detector, device)
+        self._frames: OrderedDict[tuple[tuple[int, ...], bytes], _Frame] = OrderedDict()
+        self._lock = threading.RLock()  # threads share the cached frames, whose sessions have a state
+
+    def _frame(self, image: ImageArray) -> _Frame:
+        key = (image.shape, hashlib.sha256(image.tobytes()).digest())
+        with self._lock:
+            frame = self._frames.pop(key, None) or _Frame(super().encode(image, FULL_FRAME))
+            self._frames[key] = frame
+            if len(self._frames) > _CACHED:
+                self._frames.popitem(last=False)
+        return frame
+
+    def encode(
+        self, image: ImageArray, box: CropBox, side: int = INPUT_SIDE, expected: Maps | None = None
+    ) -> EncodedCrop:
+        """The full *image* (H,W,3), which contains every *box*."""
+        return self._frame(image).crop
+
+    @timed("things")
+    def find_things(self, image: ImageArray) -> list[Thing]:
+        with self._lock:
+            frame = self._frame(image)
+            if frame.things is None:
+                frame.things = self._outline_things(image, PromptedImage(self._model, frame.crop))
+            return frame.things
+
+    def _outline_things(self, image: ImageArray, prompted: PromptedImage) -> list[Thing]:
+        detections = self._detector(image, _MIN_SCORE)
+        detections = [found for found in detections if found.score >= SURE] or detections[:1]
+        detections.sort(key=lambda found: found.kind == Kind.OTHER)  # people keep the pixels of their bags
+        things: list[Thing] = []
+        for found in detections[:MAX_THINGS]:
+            probability = whole = limit_size(prompted.in_box(found.box), _MAP_SIDE)
+            for earlier in things:
+                probability = np.minimum(probability, 1 - earlier.probability)
+            if 2 * object_mask(probability).sum() > object_mask(whole).sum():  # non-maximum suppression
+                things.append(Thing(probability, found.kind, found.score, prominence(probability, found.kind)))
+        return things
+
+    def find_prominent(self, image: ImageArray) -> ProbMap:
+        found = np.zeros(limit_size(self._frame(image).crop.rgb, _MAP_SIDE).shape[:2], np.float32)
+        for thing in choose_prominent(self.find_things(image)):
+            found += thing.probability
+        return found.clip(max=1)
+
+    def segment(
+        self, crop: EncodedCrop, mask: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[Any] = ()
+    ) -> ProbMap:
+        """Arguments as for :meth:`SecondNetwork.segment`. A *mask* without clicks and memory is already SAM's."""
+        with self._lock:
+            if memory:
+                output, _ = self._run(crop, memory)
+                mask = to_maps(output.pred_masks, mask.shape)[0]
+            return self._apply_clicks(PromptedImage(self._model, crop), mask, clicks) if clicks else mask
+
+    @staticmethod
+    def _apply_clicks(prompted: PromptedImage, mask: ProbMap, clicks: Sequence[Click]) -> ProbMap:
+        in_boxes, points = [], []
+        for click in clicks:
+            if click.width and click.on_object:
+                middle, half = np.array([click.x, click.y]), np.array([click.width, click.height]) / 2
+                in_boxes.append(prompted.in_box(np.concatenate([middle - half, middle + half], dtype=np.float32)))
+            else:
+                points.append(click)
+        return prompted.at_points(points, np.max(in_boxes, axis=0) if in_boxes else mask)
+
+    def remember(self, crop: EncodedCrop, mask: ProbMap) -> Any:
+        with self._lock:
+            return super().remember(crop, mask)
+
+    def describe(self, image: ImageArray, side: int) -> Features:
+        """See :class:`gsanet.segment.networks.recognition.Describer`."""
+        return self._detector.features(image, side)
+
+    @cached_property
+    def seconds_per_keyframe(self) -> float:
+        """Time for finding and following in one frame, as measured now on a blank image."""
+        image, started = np.zeros((64, 64, 3), np.uint8), time.perf_counter()
+        found, crop = self.find_prominent(image), self.encode(image, FULL_FRAME)
+        self.segment(crop, found, memory=[self.remember(crop, found)])
+        return time.perf_counter() - started

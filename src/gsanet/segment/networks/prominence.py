@@ -1,0 +1,32 @@
+"""Chooses the subjects of the model ``free`` by size and place. No constant here is fitted to research data."""
+
+import math
+from collections.abc import Sequence
+
+import numpy as np
+
+from gsanet.segment.networks.things import Kind, Thing
+from gsanet.utils.masks import object_mask
+from gsanet.utils.types import ProbMap
+
+_OTHER_WEIGHT = 0.1
+"""Weight of a thing's pixels, relative to those of a person or an animal."""
+
+_SIMILAR = 0.25
+"""Minimum weighted area of a subject, relative to the largest one. It is that of somebody twice as far away."""
+
+
+def prominence(probability: ProbMap, kind: Kind) -> float:
+    """Logarithm of the area of a thing (h,w). A pixel counts less the nearer it is to the left or right border."""
+    weights = 1 - np.abs(np.linspace(-1, 1, probability.shape[1]))
+    area = float(object_mask(probability).mean(0) @ weights) / len(weights)
+    return math.log(area * (_OTHER_WEIGHT if kind == Kind.OTHER else 1) + 1e-9)
+
+
+def choose_prominent(things: Sequence[Thing]) -> list[Thing]:
+    """The most prominent of the *things*, and similar ones: either people and animals, or other things."""
+    if not things:
+        return []
+    main = max(things, key=lambda thing: thing.prominence)
+    alike = [thing for thing in things if (thing.kind == Kind.OTHER) == (main.kind == Kind.OTHER)]
+    return [thing for thing in alike if thing.prominence >= main.prominence + math.log(_SIMILAR)]
