@@ -1,17 +1,11 @@
-"""Connects the model ``free`` to the engine: its options, its subjects, and its time on a CPU."""
+"""The model ``free`` in a Segmenter: its options, and its time on a CPU."""
 
 import logging
 import math
-from collections.abc import Iterable, Iterator
-from dataclasses import replace
 
 from gsanet.runtime.free import FreeRuntime
 from gsanet.runtime.interface import Runtime
-from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.networks.load import load_free_network
-from gsanet.segment.networks.mask_network import SecondNetwork
-from gsanet.segment.networks.prominence import choose_prominent
-from gsanet.segment.networks.things import RELIABLE, Kind
 from gsanet.segment.options import Options
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip
@@ -31,15 +25,6 @@ def options_for(runtime: Runtime, options: Options) -> Options:
     if options.free_weights:
         raise GsanetError(f"refine {FREE} is a part of the model {FREE}: choose this model, and leave out refine")
     return options
-
-
-def with_prominent_subjects(frames: Iterable[FrameState], network: SecondNetwork) -> Iterator[FrameState]:
-    """Marks what was found in a key frame as its subjects, if it is people or animals."""
-    for frame in frames:
-        is_searched = frame.is_keyframe and frame.found is not None
-        things = choose_prominent(network.find_things(frame.image)) if is_searched else []
-        is_living = any(thing.kind != Kind.OTHER and thing.score >= RELIABLE for thing in things)
-        yield replace(frame, subjects=frame.found) if is_living else frame
 
 
 def warn_of_duration(clip: Clip, options: Options, device: str) -> None:

@@ -17,7 +17,6 @@ from gsanet.segment.engine.loop import follow
 from gsanet.segment.engine.settings import SETTINGS
 from gsanet.segment.engine.smoothing import LOOKAHEAD, smooth_over_time
 from gsanet.segment.engine.subjects import choose_subjects, with_mask_of
-from gsanet.segment.free_model import with_prominent_subjects
 from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
 from gsanet.segment.motion.frames import FlowLink, FrameInfo, FrameState
 from gsanet.segment.motion.large_frames import NETWORK_SIDE, queue_size, reread_images
@@ -26,6 +25,7 @@ from gsanet.segment.motion.planning import plan_frames, skip_quiet_keyframes
 from gsanet.segment.networks.finder import FramePredictor
 from gsanet.segment.networks.image_network import ImageNetwork
 from gsanet.segment.networks.load import ImageRefiner, load_free_network, load_mask_network, load_refinement_network
+from gsanet.segment.networks.prominence import with_prominent_subjects
 from gsanet.segment.networks.references import (
     ReferenceBank,
     assign_references,

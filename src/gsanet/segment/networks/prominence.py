@@ -1,11 +1,14 @@
 """Chooses the subjects of the model ``free`` by size and place. No constant here is fitted to research data."""
 
 import math
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 
 import numpy as np
 
-from gsanet.segment.networks.things import Kind, Thing
+from gsanet.segment.motion.frames import FrameState
+from gsanet.segment.networks.mask_network import SecondNetwork
+from gsanet.segment.networks.things import RELIABLE, Kind, Thing
 from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ProbMap
 
@@ -30,3 +33,12 @@ def choose_prominent(things: Sequence[Thing]) -> list[Thing]:
     main = max(things, key=lambda thing: thing.prominence)
     alike = [thing for thing in things if (thing.kind == Kind.OTHER) == (main.kind == Kind.OTHER)]
     return [thing for thing in alike if thing.prominence >= main.prominence + math.log(_SIMILAR)]
+
+
+def with_prominent_subjects(frames: Iterable[FrameState], network: SecondNetwork) -> Iterator[FrameState]:
+    """Marks what was found in a key frame as its subjects, if it is people or animals."""
+    for frame in frames:
+        is_searched = frame.is_keyframe and frame.found is not None
+        things = choose_prominent(network.find_things(frame.image)) if is_searched else []
+        is_living = any(thing.kind != Kind.OTHER and thing.score >= RELIABLE for thing in things)
+        yield replace(frame, subjects=frame.found) if is_living else frame
