@@ -53,7 +53,7 @@ def segmenting(
         return
     from statistics import median
 
-    from gsanet.results.profile import STAGES, describe_machine, profile_process, profile_stages
+    from gsanet.results.profile import PARTS, STAGES, describe_machine, profile_process, profile_stages
     from gsanet.results.writer import parse_outputs
     from gsanet.segment import Segmenter
     from gsanet.video.sample_clip import sample_clip
@@ -78,10 +78,11 @@ def segmenting(
             f"{i:3}  {run['import']:6.2f} s  {run['load']:9.2f} s  {run['first_frame']:9.2f} s  "
             f"{run['frames_per_second']:18.1f}  {run['peak_mb']:8.0f} MB"
         )
-    total = sum(stages.values())
+    total = sum(value for name, value in stages.items() if name not in PARTS)
     typer.echo("\nstage     CPU ms per frame")
     for name, value in stages.items():
-        typer.echo(f"{name:9} {value:8.2f} {value / total:5.0%}   {STAGES[name]}")
+        if value or name not in PARTS:
+            typer.echo(f"{name:9} {value:8.2f} {value / total:5.0%}   {STAGES[name]}")
     frame_time = median([1000 / run["frames_per_second"] for run in runs])
     typer.echo(f"{'sum':9} {total:8.2f}  100%   with all cores, a frame takes {frame_time:.2f} ms")
 

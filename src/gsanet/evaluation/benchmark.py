@@ -163,6 +163,7 @@ def benchmark(
     davis_layout: bool = False,
     workers: int = 1,
     step: SequenceProgress | None = None,
+    progress: SequenceProgress | None = None,
 ) -> Evaluation:
     """Segments *data* and evaluates the masks. ``facts`` of the result contains speed, device and model.
 
@@ -173,6 +174,7 @@ def benchmark(
         davis_layout: write ``<sequence>/00000.png`` instead of ``<sequence>/masks/00000.png``. An object has the same
             pixel value as in the ground truth, because some scorers compare values.
         step: called after each segmented frame.
+        progress: called after each evaluated sequence.
 
     Raises:
         GsanetError: as :func:`~gsanet.evaluation.evaluate`, or images are missing.
@@ -206,6 +208,7 @@ def benchmark(
         split=split,
         stability=stability,
         workers=workers,
+        progress=progress,
     )
     count = sum(map(len, images.values()))
     options = segmenter.options.to_dict()

@@ -4,7 +4,7 @@ import platform
 import sys
 import tempfile
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import closing, suppress
 from multiprocessing.connection import Connection
 from pathlib import Path
@@ -23,19 +23,43 @@ from gsanet.utils.processes import cpu_count, thread_count
 from gsanet.utils.timing import measure_stages, timed
 from gsanet.utils.version import __version__
 from gsanet.utils.worker_process import WorkerProcess
+from gsanet.video.clip import Frame
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.open_clip import open_clip
+from gsanet.video.trim import TimeRange, TrimmedClip
 
 STAGES = {
+    "decode": "video to RGB",
     "flow": "optical flow between neighboring frames",
+    "prepare": "RGB and flow images for the first network",
     "network": "the first network",
+    "rgb": "  of this: encoder and multi-scale fusion of the RGB stream",
+    "motion": "  of this: the same of the flow stream",
+    "slots": "  of this: clusters, aggregation, slot attention of both streams",
+    "resize": "its maps to one size, and their mean",
     "things": "the search for whole things",
     "refine": "the second network",
     "smooth": "warping from key frames, smoothing and cleaning",
     "write": "edges of cut-outs, and result files",
-    "other": "decoding, resizing, and opening the networks",
+    "other": "reducing frames, and opening the networks",
 }
-"""Name of each stage, in order, with its meaning."""
+"""Name of each stage, in order, with its meaning. Programs read these names, so none is ever removed."""
+
+PARTS = ("rgb", "motion", "slots")
+"""Stages that are part of ``network``. Only PyTorch measures them."""
+
+
+class _TimedClip(TrimmedClip):
+    """Clip whose reading is the stage ``decode``."""
+
+    def __iter__(self) -> Iterator[Frame]:
+        frames = super().__iter__()
+        while True:
+            with timed("decode"):
+                frame = next(frames, None)
+            if frame is None:
+                return
+            yield frame
 
 
 def profile_stages(
@@ -50,14 +74,16 @@ def profile_stages(
     Raises:
         GsanetError: the clip cannot be read.
     """
-    clip = open_clip(source, end=frames / float(open_clip(source).fps))
+    whole = open_clip(source)
+    clip = _TimedClip(whole, TimeRange(end=frames / float(whole.fps)))
     clock = time.process_time if segmenter.runtime.device == "cpu" else time.perf_counter
-    with measure_stages(clock) as seconds, tempfile.TemporaryDirectory() as folder:
+    with measure_stages(clock) as seconds, segmenter.runtime.timed(timed), tempfile.TemporaryDirectory() as folder:
         pipeline = Pipeline(segmenter.runtime, clip, segmenter.options, threads=False)
         with timed("write"), ClipWriter(Path(folder), clip, save) as writer, timed("other"):
             for result in in_sequence(run_pipeline(pipeline)):
                 with timed("write"):
                     writer.add(result)
+    seconds["network"] += sum(seconds[part] for part in PARTS)
     return {stage: 1000 * seconds[stage] / (result.index + 1) for stage in STAGES}
 
 

@@ -1,6 +1,7 @@
 """Interface of all runtimes: NumPy arrays in, NumPy arrays out. This module does not import PyTorch."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from typing import Literal, NamedTuple, Protocol, TypeAlias
 
 import numpy as np
@@ -13,6 +14,9 @@ Precision = Literal["auto", "float32", "bfloat16", "int8"]
 
 Reference: TypeAlias = object
 """Features of one reference frame of one view. Each runtime has its own type, and only accepts its own."""
+
+Timer: TypeAlias = Callable[[str], AbstractContextManager[object]]
+"""Measures a block as the stage with this name."""
 
 
 class NetworkInput(NamedTuple):
@@ -63,6 +67,10 @@ class Runtime(Protocol):
             others: number of compute threads for threads that start later.
         """
         return
+
+    def timed(self, timer: Timer) -> AbstractContextManager[None]:
+        """Context in which *timer* measures the parts ``rgb``, ``motion`` and ``slots``, if this runtime has them."""
+        return nullcontext()
 
     def encode_references(self, inputs: Iterable[NetworkInput]) -> list[Reference]:
         """Encodes the reference frames of one view, and returns the features of each.

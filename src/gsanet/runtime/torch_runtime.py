@@ -2,8 +2,8 @@
 
 import re
 import threading
-from collections.abc import Iterable, Sequence
-from contextlib import AbstractContextManager
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from copy import deepcopy
 
 import numpy as np
@@ -12,7 +12,7 @@ from torch import Tensor, nn
 
 from gsanet.model import GSANet, ReferenceFeatures
 from gsanet.runtime.fuse import fold_batch_norms
-from gsanet.runtime.interface import NetworkInput, Prediction, Reference, Runtime
+from gsanet.runtime.interface import NetworkInput, Prediction, Reference, Runtime, Timer
 from gsanet.runtime.precision import choose_precision, compute_in_float32
 from gsanet.utils.device import autocast, choose_device
 
@@ -124,6 +124,32 @@ class TorchRuntime(Runtime):
             Prediction(probability, {name: value[i] for name, value in arrays.items()})
             for i, probability in enumerate(probabilities)
         ]
+
+    @contextmanager
+    def timed(self, timer: Timer) -> Iterator[None]:
+        """See :meth:`Runtime.timed`. Uses forward hooks, which are removed at the end."""
+        parts: dict[str, list[nn.Module]] = {"rgb": [self.model.rgb], "motion": [self.model.flow]}
+        if self.config.slot_attention:
+            parts["slots"] = [self.model.rgb_slots, self.model.flow_slots]
+        hooks = []
+        for name, modules in parts.items():
+            for module in modules:
+                block = ExitStack()
+
+                def before(*_: object, name: str = name, block: ExitStack = block) -> None:
+                    block.enter_context(timer(name))
+
+                def after(*_: object, block: ExitStack = block) -> None:
+                    if self._device.type == "cuda":
+                        torch.cuda.synchronize(self._device)
+                    block.close()
+
+                hooks += [module.register_forward_pre_hook(before), module.register_forward_hook(after)]
+        try:
+            yield
+        finally:
+            for hook in hooks:
+                hook.remove()
 
     def _inputs(self, frames: Sequence[NetworkInput]) -> tuple[Tensor, Tensor]:
         """Normalized RGB and flow images, (B,3,h,w) each, in channels-last layout."""

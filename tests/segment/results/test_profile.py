@@ -10,7 +10,7 @@ from typer.testing import CliRunner
 
 from gsanet.cli.app import app
 from gsanet.results import profile
-from gsanet.results.profile import STAGES, profile_process, profile_stages
+from gsanet.results.profile import PARTS, STAGES, profile_process, profile_stages
 from gsanet.segment import Segmenter
 from gsanet.utils.errors import GsanetError
 
@@ -19,14 +19,25 @@ def test_each_stage_is_timed(tiny_runtime, tiny_clip, monkeypatch):
     monkeypatch.setattr(profile.time, "process_time", itertools.count().__next__)
     stages = profile_stages(Segmenter(tiny_runtime, quality="plain"), tiny_clip, save=("masks", "overlay"), frames=5)
     assert list(stages) == list(STAGES)
-    assert [name for name, value in stages.items() if value] == ["flow", "network", "write", "other"]
+    assert [name for name, value in stages.items() if value] == [
+        "decode",
+        "flow",
+        "prepare",
+        "network",
+        *PARTS,
+        "resize",
+        "write",
+        "other",
+    ]
 
 
 def test_stages_add_up_to_the_time_of_the_run(tiny_runtime, tiny_clip, monkeypatch):
     ticks = itertools.count()
     monkeypatch.setattr(profile.time, "process_time", ticks.__next__)
     stages = profile_stages(Segmenter(tiny_runtime), tiny_clip, save=("masks",), frames=3)
-    assert 3 * sum(stages.values()) / 1000 == pytest.approx(next(ticks) - 1)
+    assert 3 * sum(value for name, value in stages.items() if name not in PARTS) / 1000 == pytest.approx(
+        next(ticks) - 1
+    )
 
 
 def test_command_prints_measured_stages_and_writes_json(tiny_weights, short_clip, tmp_path, monkeypatch):

@@ -86,7 +86,8 @@ class FramePredictor:
         self, frames: Sequence[FrameInputs], references: References
     ) -> tuple[list[ProbMap], list[dict[str, ProbMap]]]:
         """The probability map of each frame, averaged over the views, and its slot maps."""
-        inputs = [[frame.full_frame(view) for frame in frames] for view in self.views]
+        with timed("prepare"):
+            inputs = [[frame.full_frame(view) for frame in frames] for view in self.views]
         # Slot maps come from the first view.
         predictions = [self.runtime(view, references[k], self.slots and k == 0) for k, view in enumerate(inputs)]
         maps = [average_views(frame_predictions, self.views) for frame_predictions in zip(*predictions, strict=True)]
@@ -103,6 +104,7 @@ class FramePredictor:
         return maps[0]
 
 
+@timed("resize")
 def average_views(predictions: Sequence[Prediction], views: Sequence[InputView]) -> ProbMap:
     """The mean probability map of the views of a frame, at the size of the largest view."""
     size = max((view.size for view in views), key=lambda size: size[0] * size[1])
