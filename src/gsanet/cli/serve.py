@@ -9,6 +9,8 @@ from gsanet.cli import options as opt
 from gsanet.cli.app import add_options, app, command
 from gsanet.cli.commands import register
 from gsanet.serve.limits import Limits
+from gsanet.utils.errors import Interrupted
+from gsanet.utils.startup import stop_signal
 
 WHERE = "Where"
 """Heading in the help."""
@@ -57,7 +59,7 @@ def serve(
 
     The page is at http://127.0.0.1:7860, the REST service below /v1, and its description at /docs. Nothing leaves this
     machine. Ctrl-C stops the server. The next one on this port has its results until --keep ends, and runs its
-    unfinished jobs again.
+    unfinished jobs again. A server on any port deletes expired jobs.
 
     Args:
         host: Address to listen on. The default accepts only this machine; others, such as 0.0.0.0, need --token.
@@ -73,16 +75,21 @@ def serve(
     if token == "new":
         token = secrets.token_urlsafe(18)
         typer.echo(f"token: {token}")
-    run(
-        host=host,
-        port=port,
-        token=token,
-        limits=limits,
-        arguments={"name_or_path": model, **arguments},
-        page=page,
-        option_help=option_help(),
-        on_ready=typer.echo,
-    )
+    last_lines: list[str] = []
+    try:
+        run(
+            host=host,
+            port=port,
+            token=token,
+            limits=limits,
+            arguments={"name_or_path": model, **arguments},
+            page=page,
+            option_help=option_help(),
+            on_ready=typer.echo,
+            on_stop=last_lines.append,
+        )
+    except KeyboardInterrupt:  # the server passes the signal on after its shutdown
+        raise Interrupted("".join(last_lines) or "stopped", stop_signal.code or 130) from None
 
 
 def option_help() -> dict[str, str]:

@@ -15,6 +15,7 @@ from typing import Any
 from gsanet.serve.clicks import ClickedMasks
 from gsanet.serve.exports import run_exports
 from gsanet.serve.job import JOB_JSON, RESULTS, STATE, Kind, ServedJob
+from gsanet.serve.jobs_folder import remove_expired_jobs
 from gsanet.serve.limits import Limits, RequestError
 from gsanet.serve.openapi import JobStatus, Progress, ResultFile
 from gsanet.serve.probe import MediaProbe
@@ -24,6 +25,9 @@ from gsanet.utils.errors import GsanetError
 
 _EXPIRY_INTERVAL = 2.0
 """Seconds between two checks for expired jobs."""
+
+_SWEEP_INTERVAL = 60.0
+"""Seconds between two checks for expired jobs of stopped servers."""
 
 _MIN_FREE = 200_000_000
 """Free bytes on the disk below which the oldest results are deleted."""
@@ -182,10 +186,15 @@ class JobQueue:
         return max(0.0, (job.ended or 0) + 60 * self.limits.keep - time.time())
 
     def _expire_jobs(self) -> None:
-        while not self._closed.wait(_EXPIRY_INTERVAL):
+        next_sweep = 0.0
+        while not self._closed.is_set():
+            if time.monotonic() >= next_sweep:
+                remove_expired_jobs(self.root, self.limits.keep)
+                next_sweep = time.monotonic() + _SWEEP_INTERVAL
             for job in self._jobs.copy().values():
                 if job.ended is not None and not self._seconds_kept(job):
                     self.remove(job)
+            self._closed.wait(_EXPIRY_INTERVAL)
 
 
 def _stored_jobs(root: Path) -> Iterator[ServedJob]:

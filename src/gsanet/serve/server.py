@@ -1,12 +1,10 @@
 """ASGI application with the web page and the REST service, and the server that runs it."""
 
 import mimetypes
-import os
 import socket
-import tempfile
-from collections.abc import AsyncIterator, Callable, Iterator, Mapping
+from collections.abc import AsyncIterator, Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, asynccontextmanager, closing, contextmanager
+from contextlib import asynccontextmanager, closing
 from pathlib import Path
 from typing import Any
 
@@ -19,12 +17,12 @@ from starlette.staticfiles import StaticFiles
 from starlette.types import ASGIApp
 
 from gsanet.serve.job_queue import JobQueue
+from gsanet.serve.jobs_folder import describe_files, jobs_folder
 from gsanet.serve.limits import Limits, RequestError
 from gsanet.serve.rest import create_routes
 from gsanet.serve.sample import add_sample
 from gsanet.serve.security import SHORTEST_TOKEN, SecurityMiddleware, error_response, is_loopback
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import TempFolder, try_lock
 from gsanet.utils.version import __version__
 
 _ABOUT = (
@@ -50,6 +48,7 @@ def application(
     token: str | None = None,
     page: bool = True,
     option_help: Mapping[str, str] | None = None,
+    on_stop: Callable[[str], object] = lambda line: None,
 ) -> ASGIApp:
     """Create the ASGI application. It closes the job queue *queue* at shutdown.
 
@@ -58,6 +57,7 @@ def application(
         token: access token. None: clients on this machine need no token, and others have no access.
         page: whether to add the web page to the REST service.
         option_help: help text of each option, for the documentation page.
+        on_stop: called at shutdown, with a line that says where the files of the jobs are.
     """
 
     @asynccontextmanager
@@ -65,6 +65,7 @@ def application(
         on_start()
         yield
         await to_thread.run_sync(queue.close)  # SIGTERM ends the process right after this shutdown step
+        on_stop(describe_files(queue.root, queue.limits.keep))
 
     for suffix, media_type in _MEDIA_TYPES.items():
         mimetypes.add_type(media_type, suffix)
@@ -111,12 +112,13 @@ def serve(
     page: bool = True,
     option_help: Mapping[str, str] | None = None,
     on_ready: Callable[[str], object] = print,
+    on_stop: Callable[[str], object] = lambda line: None,
 ) -> None:
     """Run the server until Ctrl-C or SIGTERM. The next server on this port continues with its jobs.
 
     Args:
         limits, arguments: as for :class:`~gsanet.serve.job_queue.JobQueue`.
-        token, page, option_help: as for :func:`application`.
+        token, page, option_help, on_stop: as for :func:`application`.
         on_ready: called with the URL when the server is ready.
 
     Raises:
@@ -126,9 +128,10 @@ def serve(
     import uvicorn
 
     check_host(host, token)
+    limits = limits or Limits()
     with (
         _listening(host, port) as server_socket,
-        _jobs_folder(port) as root,
+        jobs_folder(port, limits.keep) as root,
         closing(JobQueue(root, limits, arguments)) as queue,
     ):
         address = address_of(host, server_socket.getsockname()[1])
@@ -138,30 +141,14 @@ def serve(
         if sample is not None:
             sample.result()
             queue.clicked_masks.start()  # the first click then takes no longer than others
-        app = application(queue, lambda: on_ready(address), token=token, page=page, option_help=option_help)
+        app = application(
+            queue, lambda: on_ready(address), token=token, page=page, option_help=option_help, on_stop=on_stop
+        )
         config = uvicorn.Config(
             app, log_level="critical", server_header=False, http="h11", ws="none",
             timeout_graceful_shutdown=3, timeout_keep_alive=20,
         )  # fmt: skip
         uvicorn.Server(config).run([server_socket])
-
-
-@contextmanager
-def _jobs_folder(port: int) -> Iterator[Path]:
-    """Private folder for the jobs of this user and port. That of a random port is deleted at the end."""
-    with ExitStack() as stack:
-        try:
-            user = os.getuid() if hasattr(os, "getuid") else 0  # on Windows, each user has a temporary folder
-            root = Path(tempfile.gettempdir(), f"gsanet-jobs-{user}-{port}")
-            root = root if port else stack.enter_context(closing(TempFolder("serve"))).path
-            root.mkdir(mode=0o700, exist_ok=True)
-            if root.lstat().st_uid != user or try_lock(stack.enter_context((root / "lock").open("ab"))) is False:
-                raise OSError(0, f"{root} belongs to another user or server")
-        except OSError as error:
-            raise GsanetError(
-                f"cannot create a folder for uploads and results: {error.strerror}. Set TMPDIR to another folder"
-            ) from None
-        yield root
 
 
 def _listening(host: str, port: int) -> socket.socket:

@@ -1,0 +1,104 @@
+"""Folders with the jobs of servers: one for each user and port, in the temporary folder."""
+
+import json
+import os
+import shutil
+import tempfile
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack, closing, contextmanager, suppress
+from pathlib import Path
+from typing import BinaryIO
+
+from gsanet.serve.job import STATE
+from gsanet.serve.limits import Limits
+from gsanet.utils.errors import GsanetError
+from gsanet.utils.files import TempFolder, try_lock, write_text
+
+_USER = os.getuid() if hasattr(os, "getuid") else 0  # on Windows, each user has a temporary folder
+
+_PREFIX = f"gsanet-jobs-{_USER}-"
+
+_LOCK, _KEEP = "lock", "keep"
+"""Files in a folder: the lock of its server, and the minutes for which that server keeps jobs."""
+
+_LOCK_SECONDS = 3.0
+"""Time limit to get the lock. Another server holds it while it deletes expired jobs."""
+
+
+@contextmanager
+def jobs_folder(port: int, keep: float) -> Iterator[Path]:
+    """Private folder for the jobs of this user and port. That of a random port is deleted at the end.
+
+    Args:
+        keep: minutes after which later servers may delete a job.
+
+    Raises:
+        GsanetError: the folder cannot be created, or another server uses it.
+    """
+    with ExitStack() as stack:
+        try:
+            root = Path(tempfile.gettempdir(), f"{_PREFIX}{port}")
+            root = root if port else stack.enter_context(closing(TempFolder("serve"))).path
+            root.mkdir(mode=0o700, exist_ok=True)
+            if root.lstat().st_uid != _USER or not _wait_for_lock(stack.enter_context((root / _LOCK).open("ab"))):
+                raise OSError(0, f"{root} belongs to another user or server")
+        except OSError as error:
+            raise GsanetError(
+                f"cannot create a folder for uploads and results: {error.strerror}. Set TMPDIR to another folder"
+            ) from None
+        write_text(root / _KEEP, str(keep))
+        yield root
+
+
+def remove_expired_jobs(own: Path, keep: float) -> None:
+    """Delete the expired jobs of this user's stopped servers, beside the folder *own* of this server.
+
+    Args:
+        keep: minutes of this server. Folders of earlier releases lack their own value. They get this one, or the
+            default if that is longer.
+    """
+    for root in own.parent.glob(f"{_PREFIX}*"):
+        with suppress(OSError):
+            if root == own or root.is_symlink() or root.lstat().st_uid != _USER:
+                continue
+            with (root / _LOCK).open("r+b") as lock:
+                if try_lock(lock):
+                    _remove_jobs(root, before=time.time() - 60 * _minutes_kept(root, max(keep, Limits().keep)))
+
+
+def describe_files(root: Path, keep: float) -> str:
+    """One line that says where the files of a stopped server are."""
+    if not root.name.startswith(_PREFIX) or not any(root.glob(f"*/{STATE}")):
+        return "stopped; no uploads or results are kept"
+    return f"stopped; uploads and results are in {root}. Any later server deletes those older than {keep:g} minutes"
+
+
+def _wait_for_lock(file: BinaryIO) -> bool:
+    end = time.monotonic() + _LOCK_SECONDS
+    while try_lock(file) is False:
+        if time.monotonic() > end:
+            return False
+        time.sleep(0.05)
+    return True
+
+
+def _minutes_kept(root: Path, default: float) -> float:
+    try:
+        return float((root / _KEEP).read_text())
+    except (OSError, ValueError):
+        return default
+
+
+def _remove_jobs(root: Path, before: float) -> None:
+    for folder in filter(Path.is_dir, root.iterdir()):
+        if _end_time(folder) < before:
+            shutil.rmtree(folder, ignore_errors=True)
+
+
+def _end_time(folder: Path) -> float:
+    """End of a job (system clock). For an unfinished job or upload, the time of its last change."""
+    try:
+        return float(json.loads((folder / STATE).read_bytes())["ended"])
+    except (OSError, ValueError, TypeError, KeyError):
+        return folder.stat().st_mtime

@@ -1,0 +1,60 @@
+"""Files of stopped servers."""
+
+import json
+import os
+import socket
+import time
+
+import pytest
+from serve_client import start_server
+
+from gsanet.serve.jobs_folder import jobs_folder, remove_expired_jobs
+from waiting import wait_until
+
+
+@pytest.fixture(autouse=True)
+def _temporary_folder(monkeypatch, tmp_path):
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+
+
+def add_job(root, minutes_ago, finished=True):
+    folder, then = root / f"{minutes_ago}-{finished}", time.time() - 60 * minutes_ago
+    folder.mkdir()
+    (folder / "job.json").write_text(json.dumps({"ended": then if finished else None}))
+    os.utime(folder, (then, then))
+    return folder
+
+
+def test_jobs_expire_after_the_time_of_their_own_server(tmp_path):
+    with jobs_folder(1, keep=100) as root:
+        jobs = [add_job(root, minutes, finished) for minutes in (90, 110) for finished in (True, False)]
+    remove_expired_jobs(tmp_path / "own", keep=1)
+    assert [job.exists() for job in jobs] == [True, True, False, False]
+
+
+def test_jobs_of_an_earlier_release_stay_for_the_default_time(tmp_path):
+    with jobs_folder(1, keep=1) as root:
+        jobs = [add_job(root, 50), add_job(root, 70)]
+    (root / "keep").unlink()
+    remove_expired_jobs(tmp_path / "own", keep=1)
+    assert [job.exists() for job in jobs] == [True, False]
+
+
+@pytest.mark.process
+def test_a_server_cleans_up_after_stopped_ones_and_names_its_own_folder(tmp_path, capfd):
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        port = free.getsockname()[1]
+    with jobs_folder(1, keep=1) as root:
+        of_stopped = add_job(root, 5)
+    with jobs_folder(2, keep=1) as root:
+        of_running = add_job(root, 5)
+        server, _ = start_server("--no-page", temp=tmp_path, port=port)
+        try:
+            wait_until(lambda: not of_stopped.exists())
+            (own,) = tmp_path.glob(f"gsanet-jobs-*-{port}")
+            add_job(own, 0)
+        finally:
+            server.terminate()
+            server.wait()
+    assert of_running.exists()
+    assert f"uploads and results are in {own}." in capfd.readouterr().err.splitlines()[-1]
