@@ -21,6 +21,7 @@ from gsanet.video.color.container_crop import Crop
 from gsanet.video.color.hdr import HLG, LINEAR, PQ, tone_map
 from gsanet.video.color.orientation import UPRIGHT, Orientation, of_angle, of_matrix
 from gsanet.video.color.tags import SWSCALE_MATRICES, default_matrix
+from gsanet.video.color.yuv import is_plain_yuv, yuv_to_rgb
 
 _KINDS = {LINEAR: "linear light", PQ: "high dynamic range (PQ)", HLG: "high dynamic range (HLG)"}
 """Display names of transfer functions."""
@@ -29,6 +30,10 @@ _ORDER = "be" if sys.byteorder == "big" else "le"
 
 _SIXTEEN_BITS, _WITH_ALPHA = f"gbrp16{_ORDER}", f"gbrap16{_ORDER}"
 """Planar 16-bit formats. They are faster than RGB48, in which PyAV 16 turns HDR blue."""
+
+_ACCURATE = 0x2 | 0x2000 | 0x40000
+"""Flags of swscale: BILINEAR, FULL_CHR_H_INT and ACCURATE_RND. Without the last two, 8-bit RGB is two levels too dark.
+Older PyAV has no names for them."""
 
 
 class DisplayInfo(NamedTuple):
@@ -112,6 +117,18 @@ class RgbConverter:
             return to_uint8(self.values(frame), self._levels)
         return cast(NDArray[np.uint8], self._converted(frame, "rgba" if _has_alpha(frame) else "rgb24"))
 
+    def has_more_bits(self, frame: VideoFrame) -> bool:
+        """Whether :meth:`to_16_bits` takes this frame: color of more than 8 bits, without tone mapping."""
+        components = frame.format.components
+        return self._tone is None and len(components) >= 3 and components[0].bits > 8 and not is_16_bit(frame)
+
+    def to_16_bits(self, frame: VideoFrame) -> NDArray[np.uint16]:
+        """Returns the displayed frame (H,W,3), with 256 times the values of 8 bits. swscale uses this scale for YUV."""
+        values = self.values(frame)
+        if frame.format.is_rgb:
+            values = values - (values >> 8)
+        return self._info.orientation.apply(self._info.crop.apply(values))
+
     def values(self, frame: VideoFrame) -> NDArray[np.uint16]:
         """Returns the stored 16-bit values (H,W,3)."""
         return cast(NDArray[np.uint16], self._converted(frame, _SIXTEEN_BITS))
@@ -134,9 +151,12 @@ class RgbConverter:
         is_gray = len(frame.format.components) < 3
         codes = (frame.colorspace, self._info.matrix, default_matrix(frame.width, frame.height))
         matrix = next(SWSCALE_MATRICES[code] for code in codes if code in SWSCALE_MATRICES)
+        if pixels == "rgb24" and is_plain_yuv(frame):
+            return yuv_to_rgb(frame, matrix)
         return self._converter.reformat(
             frame,
             format=pixels,
+            interpolation=_ACCURATE if pixels in ("rgb24", "rgba") and not is_rgb else None,
             src_colorspace=None if is_rgb else matrix,
             dst_colorspace=None if is_rgb else 0,  # none for RGB; older PyAV needs it to convert the range
             src_color_range=None if is_rgb else ColorRange.JPEG if is_gray else frame.color_range,

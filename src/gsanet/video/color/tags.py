@@ -36,12 +36,16 @@ def tag_stream(context: VideoCodecContext, matrix: int) -> None:
 
 
 def rgb_to_yuv(converter: VideoReformatter, image: ImageArray, pixels: str, matrix: int) -> VideoFrame:
-    """Converts RGB (H,W,3) or RGBA (H,W,4) to a tagged frame in the pixel format *pixels*."""
-    rgb_format = "rgba" if image.shape[-1] == 4 else "rgb24"
+    """Converts RGB (H,W,3) or RGBA (H,W,4) to a tagged frame in the pixel format *pixels*.
+
+    RGBA may have 16 bits (:mod:`gsanet.video.color.source_colors`).
+    """
+    rgb_format = "rgb24" if image.shape[-1] == 3 else "rgba" if image.itemsize == 1 else "rgba64le"
     image = np.ascontiguousarray(image)
     # If rows are not a multiple of 64 bytes, the vector code of swscale reads beyond their end. Other images need no
     # copy, which would take 100 MB for 8K.
-    create_frame = VideoFrame.from_ndarray if image.strides[0] % 64 else VideoFrame.from_numpy_buffer
+    needs_copy = image.strides[0] % 64 or image.itemsize > 1
+    create_frame = VideoFrame.from_ndarray if needs_copy else VideoFrame.from_numpy_buffer
     rgb_frame = create_frame(image, format=rgb_format)
     frame = converter.reformat(
         rgb_frame,

@@ -1,21 +1,24 @@
 """Reads video files with PyAV (FFmpeg)."""
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
+from copy import copy
 from fractions import Fraction
 from functools import cached_property
 from itertools import chain, pairwise
 from math import ceil
 from pathlib import Path
 from statistics import median_low
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import av
 from av.video.frame import VideoFrame
+from numpy.typing import NDArray
 
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import DEFAULT_FPS, Clip, Frame, standard_rate
+from gsanet.video.color.alpha import ON_WHITE
 from gsanet.video.color.bit_depth import ALL_BITS, Levels, ValueRange, clip_levels, sampled_frames, value_range
 from gsanet.video.color.container_crop import container_crop
 from gsanet.video.color.frame_to_rgb import DisplayInfo, RgbConverter, is_16_bit, is_float
@@ -56,6 +59,9 @@ class VideoFile(Clip):
         fps: frame rate of a raw stream (:attr:`VideoDecoder.has_timestamps`); by default its own. Other files have
             times.
 
+    Attributes:
+        has_more_bits: whether the file has finer steps of color than its 8-bit frames.
+
     Raises:
         GsanetError: the file is unreadable, has no video, or no frame can be decoded.
     """
@@ -64,6 +70,7 @@ class VideoFile(Clip):
         if path.stat().st_size == 0:
             raise GsanetError(f"{path} is empty (0 bytes)")
         self._file = path
+        self._yields_16_bits = False
         with VideoDecoder(path) as decoder:
             stream = decoder.stream
             self._has_timestamps = decoder.has_timestamps
@@ -82,6 +89,7 @@ class VideoFile(Clip):
             self._display_info = display_info.with_first_frame(first, stream)
             height, width = self._display_info.orientation.size(*display_info.crop.size(first.height, first.width))
             notes = RgbConverter(self._display_info).conversion_notes(first)
+            self.has_more_bits = RgbConverter(self._display_info).has_more_bits(first) and ON_WHITE not in notes
             self._first = first.pts
             self._is_16_bit = is_16_bit(first)
             self._marked_interlaced = bool(first.interlaced_frame)
@@ -138,7 +146,7 @@ class VideoFile(Clip):
         index = -1
         clock = MonotonicTimestamps(self.fps)
         with VideoDecoder(self._file) as decoder:
-            converter = RgbConverter(self._display_info, self._levels)
+            converter = self._converter()
             for index, decoded in self._progressive(enumerate(decoder.frames())):
                 if decoder.broken or "_index" in vars(self):
                     self._correct_index(index, decoded.pts)
@@ -165,6 +173,16 @@ class VideoFile(Clip):
                 yield frame
                 if not remaining:
                     return
+
+    def with_16_bits(self) -> "VideoFile":
+        """The same clip with images of 16 bits (:meth:`RgbConverter.to_16_bits`). It needs :attr:`has_more_bits`."""
+        clip = copy(self)
+        clip._yields_16_bits = True
+        return clip
+
+    def _converter(self) -> Callable[[VideoFrame], NDArray[Any]]:
+        converter = RgbConverter(self._display_info, self._levels)
+        return converter.to_16_bits if self._yields_16_bits else converter
 
     def _correct_index(self, index: int, stamp: int | None) -> None:
         """Corrects the index, which was built from packets, after decoding frame *index* with timestamp *stamp*."""
@@ -193,7 +211,7 @@ class VideoFile(Clip):
         """Yields frames by index with their displayed image. Ends if a frame is not where the index says."""
         times = self._index.frames
         with VideoDecoder(self._file) as decoder:
-            converter = RgbConverter(self._display_info, self._levels)
+            converter = self._converter()
             neighbors = (-1, 0, 1) if self._is_interlaced else (0,)
             needed = {index + offset for index in indices for offset in neighbors} & {*range(len(times))}
             frames = self._decode_at(decoder, sorted(needed))
