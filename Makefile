@@ -1,5 +1,5 @@
 # Everything below sets itself up in .venv, with the versions of constraints.txt.
-#   make demo       segment the bundled clip and say where the result is (the light installation: no PyTorch)
+#   make demo       put the rabbit of the bundled clip on a new background (the light installation: no PyTorch)
 #   make test       lint, types and tests: run it before a commit (installs everything, several GB)
 #   make test-all   the same with the slow tests and the lowest allowed versions: run it before a release
 #   make fast       the quick tests: files, images, videos, datasets, scores and the engine
@@ -40,7 +40,7 @@ $(READY): pyproject.toml constraints.txt | $(BIN)/python
 	touch $(LIGHT) $(READY)
 
 demo: $(LIGHT)
-	$(BIN)/gsanet demo --quality best -o out
+	$(BIN)/gsanet demo -o out
 
 docs: $(LIGHT)
 	$(PIP) -e '.[docs]'

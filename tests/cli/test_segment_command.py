@@ -167,7 +167,7 @@ def test_demo_prints_where_its_results_are(gsanet, short_clip, tiny_weights, tmp
         code, out, err = gsanet("demo", "-o", tmp_path, "--model", tiny_weights)
         assert code == 0, err
     paths = [Path(line.split()[-1]) for line in out.splitlines()[1:]]
-    assert [path.name for path in paths] == ["overlay.mp4", "masks", "panel"]
+    assert [path.name for path in paths] == ["overlay.mp4", "masks", "panel", "composite.mp4"]
     assert all(path.exists() for path in paths)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 
 import pytest
@@ -54,3 +55,28 @@ def test_formats_that_cannot_be_written(gsanet, tiny_clip, tmp_path, name):
     code, _, err = gsanet("segment", tiny_clip, "-o", tmp_path / name)
     assert code == 1 and f"cannot write {tmp_path / name}: end its name with .webm, .webp" in err
     assert not any(tmp_path.iterdir())
+
+
+def test_edits_reach_files_and_folders(gsanet, short_clip, tiny_weights, tmp_path):
+    options = ("--model", tiny_weights, "--end", 0.5, "--grow", 200, "--feather", 1.5, "--invert", "--crop")
+    code, out, err = gsanet("segment", short_clip, "-o", tmp_path / "p{id}.mp4", "--save", "matte", *options)
+    assert code == 0 and sorted(out.splitlines()) == sorted(map(str, tmp_path.glob("p[0-9]*.mp4"))), err
+    assert not next(iter(VideoFile(tmp_path / "p1.mp4"))).image.any(), "the grown subject covers the frame"
+    assert gsanet("segment", short_clip, "-o", tmp_path, "--save", "matte,panel", *options)[0] == 0
+    edits = json.loads((tmp_path / "short" / "summary.json").read_text())["edits"]
+    assert edits == {"grow": 200, "feather": 1.5, "invert": True, "crop": True}
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        (["out", "--invert"], "invert changes only cut-outs, mattes and composites: save one of alpha,"),
+        (["out{id}"], "{id} needs a local file as --out"),
+        (["{id:02}.mov"], "{id:02} in {id:02}.mov is unknown"),
+        (["a.mov", "--grow", 999], "grow must be at most 200, got 999"),
+    ],
+)
+def test_wrong_edits_and_placeholders(gsanet, short_clip, tmp_path, monkeypatch, arguments, message):
+    monkeypatch.chdir(tmp_path)
+    code, _, err = gsanet("segment", short_clip, "-o", *arguments)
+    assert code == 1 and message in err and err.count("\n") == 1 and not any(tmp_path.iterdir())

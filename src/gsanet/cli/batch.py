@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Sequence
 from contextlib import closing, nullcontext
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -20,6 +20,7 @@ from gsanet.utils.files import is_url
 from gsanet.utils.startup import stop_signal
 
 if TYPE_CHECKING:
+    from gsanet.results.edits import Edits
     from gsanet.results.jobs import ClipJob
     from gsanet.segment import Segmenter
     from gsanet.video.inputs.clip_spec import ClipSpec
@@ -85,6 +86,7 @@ class BatchRun:
         time_range: TimeRange,
         missing: Sequence[str],
         preview: bool = False,
+        edits: Edits | None = None,
     ) -> BatchReport:
         """Segments each clip into a folder. Prints finished clips on stdout, errors and progress on stderr.
 
@@ -93,6 +95,7 @@ class BatchRun:
         Args:
             missing: as in :class:`gsanet.workers.report.BatchReport`.
             preview: show small frames, which only this process can do.
+            edits: of the cut-outs of all clips.
 
         Raises:
             GsanetError: the only clip failed, the model cannot be loaded, no worker can start, or existing results may
@@ -122,6 +125,8 @@ class BatchRun:
         else:
             jobs = plan_clips(clips, Path(config.out), config.existing, time_range, self.share)
             segmenter = Segmenter.from_pretrained(config.model, **config.arguments) if jobs else None
+        if edits is not None:
+            jobs = [replace(job, edits=edits) for job in jobs]
         if not jobs:
             typer.echo("no clips for this shard", err=True)
         report = BatchReport(outcomes_of(jobs, config.out), engine=self.engine, missing=missing)

@@ -83,6 +83,25 @@ def time_range(
     return TimeRange(start_time, end_time, every)
 
 
+def edits(
+    grow: Annotated[int, typer.Option(metavar="PIXELS")] = 0,
+    feather: Annotated[float, typer.Option(metavar="PIXELS")] = 0,
+    invert: Annotated[bool, typer.Option("--invert")] = False,
+    crop: Annotated[bool, typer.Option("--crop")] = False,
+) -> Any:
+    """Edits of cut-outs, as :class:`~gsanet.results.edits.Edits`.
+
+    Args:
+        grow: Move the edge of the cut-out outward; a negative number shrinks it. From -200 to 200.
+        feather: Soften the edge: it fades over about this many pixels on each side. At most 200.
+        invert: Keep the background, and drop the subject.
+        crop: Crop the cut-out to one steady box around the subject, for the whole clip.
+    """
+    from gsanet.results.edits import Edits
+
+    return Edits(grow=grow, feather=feather, invert=invert, crop=crop)
+
+
 def image_settings(
     fps: Annotated[float | None, typer.Option(metavar="N", show_default="24")] = None,
     levels: Annotated[str | None, typer.Option(metavar="LOW,HIGH", show_default="by the values of the clip")] = None,

@@ -21,6 +21,7 @@ from gsanet.utils.files import is_url
 from gsanet.utils.input_files import check_not_input, protect_inputs
 
 if TYPE_CHECKING:
+    from gsanet.results.edits import Edits
     from gsanet.video.inputs.clip_spec import ClipSpec
 
 DEFAULT_SAVE = "masks,overlay"
@@ -28,13 +29,14 @@ DEFAULT_SAVE = "masks,overlay"
 _FOLDER_OPTIONS = ("resume", "preview", "truth", "jobs", "shard", "report")
 """Options that need a folder as ``--out``."""
 
-_CLIP_NAME = "{name}"
-"""Placeholder in the path of a file. It stands for the name of the clip."""
+_DEMO_BACKGROUND = Path(__file__).parents[1] / "serve" / "static" / "backgrounds" / "sunset.webp"
 
 
 @command(
-    "gsanet segment holiday.mp4 -o out",
     "gsanet segment holiday.mp4 -o holiday.webm",
+    "gsanet segment holiday.mp4 -o new.mp4 --background blur",
+    "gsanet segment holiday.mp4 -o out",
+    "gsanet segment holiday.mp4 -o sticker.webp --crop --grow -1 --feather 2",
     "gsanet segment clips/*.mp4 -o 'cutouts/{name}.webm'",
     "gsanet segment clips/*.mp4 frames_folder -o out --save masks,cutout --resume",
     "gsanet segment holiday.mp4 -o out --quality best --overwrite",
@@ -45,6 +47,7 @@ _CLIP_NAME = "{name}"
 )
 @add_options("time_range", opt.time_range, panel=FRAMES)
 @add_options("image_settings", opt.image_settings, panel=FRAMES)
+@add_options("edits", opt.edits, panel="Cut-out")
 @add_options("batch_run", BatchRun, panel="Many clips")
 @opt.segmenter_options(*opt.PARAMETERS)
 def segment(
@@ -69,10 +72,11 @@ def segment(
     *,
     time_range: Any,
     image_settings: dict[str, Any],
+    edits: Any,
     batch_run: BatchRun,
     arguments: dict[str, Any],
 ) -> None:
-    """Find the prominent object in videos, and write its masks.
+    """Remove the background from videos and photos, or write their masks.
 
     Masks have the names and the size of the frames. A clip that cannot be read does not stop the others, and the exit
     code is then 1.
@@ -82,7 +86,7 @@ def segment(
             /dev/video0) or a pipe (-).
         out: Folder of the results, with a subfolder for each clip: FOLDER/holiday/. It may be a URL such as
             s3://BUCKET/FOLDER. A name that ends with .webm, .webp, .mov, .mp4, .gif or .png gives one file per clip:
-            {name}.webm has the name of the clip.
+            {name}.webm has the name of the clip, and person{id}.mov is one file for each object.
         save: What to write, separated by commas.
         resume: Skip clips that are finished, and segment the others.
         overwrite: Replace existing results.
@@ -96,6 +100,7 @@ def segment(
     """
     from gsanet.results.background import check_background
     from gsanet.results.clip_file import is_output_file
+    from gsanet.results.file_names import ID
     from gsanet.results.ground_truth import PANELS
     from gsanet.results.jobs import input_files
     from gsanet.results.writer import parse_outputs
@@ -125,25 +130,27 @@ def segment(
                 raise GsanetError(f"--{used[0]} needs a folder as --out, and {out} is a file")
             content = None if save == DEFAULT_SAVE else save
             options = {"save": content, "background": background, "overwrite": overwrite, **time_range.to_dict()}
-            failed, count = _write_files(clip_specs, Path(out), model, arguments, **options), len(clip_specs)
+            failed, count = _write_files(clip_specs, Path(out), model, arguments, edits, **options), len(clip_specs)
         else:
             config = BatchConfig(
                 out=out,
                 model=model,
                 arguments=arguments,
-                save=parse_outputs(save, background),
+                save=parse_outputs(save, background, edits),
                 background=check_background(background),
                 existing="overwrite" if overwrite else "resume" if resume else "error",
                 working_directory=str(Path.cwd()),
                 truth=None if truth is None else str(truth),
             )
+            if ID in out:
+                raise GsanetError(f"{ID} needs a local file as --out, such as 'person{ID}.mov', and {out} is not one")
             if preview and is_url(out):
                 raise GsanetError(f"--preview needs a local folder as --out, and {out} is not one")
             if out.startswith("memory:"):  # fsspec supports it, but each worker would have its own memory
                 raise GsanetError(f"results at {out} are lost when the command ends: choose another --out")
             if truth is not None and PANELS.isdisjoint(config.save):
                 raise GsanetError("--truth needs `--save panel`")
-            report = batch_run.run(clip_specs, config, time_range, search.missing, preview)
+            report = batch_run.run(clip_specs, config, time_range, search.missing, preview, edits)
             failed, count = report.failed, len(report.outcomes)
     if failed := search.missing + failed:
         raise GsanetError(
@@ -152,7 +159,7 @@ def segment(
 
 
 def _write_files(
-    clips: Sequence[ClipSpec], file: Path, model: str, arguments: Mapping[str, Any], **options: Any
+    clips: Sequence[ClipSpec], file: Path, model: str, arguments: Mapping[str, Any], edits: Edits, **options: Any
 ) -> list[str]:
     """Segments each clip into a file, and prints the paths of the files.
 
@@ -168,34 +175,38 @@ def _write_files(
         Interrupted: a signal arrived. Finished files are kept.
     """
     from gsanet.results.clip_file import choose_content, segment_to_file
+    from gsanet.results.file_names import NAME, FileName
     from gsanet.results.folders import unique_folder_names
     from gsanet.segment import Segmenter
     from gsanet.video.inputs.image_sequence import shorten_list
 
-    choose_content(file, options["save"], options["background"])
-    paths = [Path(str(file).replace(_CLIP_NAME, name)) for name in unique_folder_names(clips)]
-    if len({*paths}) < len(clips):
-        example = file.with_name(f"{_CLIP_NAME}{file.suffix}")
+    choose_content(file, options["save"], options["background"], edits)
+    names = [FileName.parse(file, name) for name in unique_folder_names(clips)]
+    if len({*names}) < len(clips):
+        example = file.with_name(f"{NAME}{file.suffix}")
         raise GsanetError(f"{file} is one file, and there are {len(clips)} clips: use -o '{example}', or a folder")
-    for path in paths:
+    existing = [str(path) for name in names for path in name.existing()]
+    for path in map(Path, existing):
         check_not_input(path)
-    existing = [str(path) for path in paths if path.exists()]
     if existing and not options["overwrite"]:
         exist = "exists" if len(existing) == 1 else "exist"
         raise GsanetError(f"{shorten_list(existing, MAX_NAMES)} {exist} already: --overwrite replaces existing files")
     failed = []
     segmenter = Segmenter.from_pretrained(model, **arguments)
-    for clip, path in zip(clips, paths, strict=True):
+    options |= edits.given()
+    for clip, name in zip(clips, names, strict=True):
+        path = Path(name)
+        written: list[Path] = []
         try:
             with handle_stop(f"stopped; {path} was not written"), frame_progress(path.name) as progress:
-                segment_to_file(clip, path, segmenter=segmenter, progress=progress, **options)
+                segment_to_file(clip, name, segmenter=segmenter, progress=progress, on_file=written.append, **options)
         except GsanetError as error:
             if len(clips) == 1 or isinstance(error, Interrupted):
                 raise
             typer.echo(f"gsanet: {error}", err=True)
             failed.append(clip.display_name)
         else:
-            typer.echo(path)
+            typer.echo("\n".join(map(str, written)))
     return failed
 
 
@@ -242,9 +253,10 @@ def demo(
     *,
     arguments: dict[str, Any],
 ) -> None:
-    """Segment the five-second clip that comes with gsanet.
+    """Cut the rabbit out of the clip that comes with gsanet.
 
-    Writes masks, the clip with the object tinted, and images of the optical flow and the slot maps.
+    Writes the rabbit on another background, as an MP4 file. Also writes masks, the clip with the object tinted, and
+    images of the optical flow and the slot maps.
 
     Args:
         out: Folder of the results, which go to FOLDER/bunny/.
@@ -259,9 +271,11 @@ def demo(
     folder = job.folder
     with handle_stop("stopped; nothing was written"), frame_progress(folder.name) as progress:
         segmenter = Segmenter.from_pretrained(model, **arguments)
-        summary = segment_clip(segmenter, job, save=("masks", "overlay", "panel"), progress=progress)
+        save = ("masks", "overlay", "panel", "composite")
+        summary = segment_clip(segmenter, job, save=save, background=str(_DEMO_BACKGROUND), progress=progress)
     frames, seconds = summary["frames"], summary["seconds"]
     typer.echo(result_line(ClipReport(job.source.display_name, str(folder), "done", frames, seconds)))
-    typer.echo(f"look at   {folder / 'overlay.mp4'}")
+    typer.echo(f"overlay   {folder / 'overlay.mp4'}")
     typer.echo(f"masks     {folder / 'masks'}")
     typer.echo(f"slot maps {folder / 'panel'}")
+    typer.echo(f"look at   {folder / 'composite.mp4'}")

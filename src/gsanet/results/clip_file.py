@@ -2,21 +2,25 @@
 
 import os
 from collections.abc import Callable, Sequence
-from functools import lru_cache
+from contextlib import ExitStack, closing
+from functools import lru_cache, partial
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any, NamedTuple, TypeVar
 
 import numpy as np
 from PIL import Image
 from typing_extensions import Unpack
 
-from gsanet.results.background import DEFAULT_BACKGROUND, open_background
+from gsanet.results.background import TRANSPARENT, Background, check_background, open_background
 from gsanet.results.clip_folder import write_results
+from gsanet.results.edits import NO_EDITS, Box, Edits, steady_box
+from gsanet.results.file_names import FileName
 from gsanet.results.jobs import input_files
+from gsanet.results.queues import queue_depth
 from gsanet.results.render import FrameRenderer
-from gsanet.results.writer import VIDEOS
-from gsanet.segment.motion.large_frames import queue_size
-from gsanet.segment.object_choice import prompt_text
+from gsanet.results.two_passes import Progress, Results, TwoPasses
+from gsanet.results.writer import CUTOUTS, VIDEOS
+from gsanet.segment.object_choice import ALL, prompt_text
 from gsanet.segment.options import OptionChanges, warn_no_effect
 from gsanet.segment.prompts.mask_sources import mask_files
 from gsanet.segment.result import FrameResult
@@ -25,9 +29,9 @@ from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import make_folder
 from gsanet.utils.input_files import check_not_input, protect_inputs
 from gsanet.utils.threads import BackgroundWriter
-from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip
 from gsanet.video.color.alpha import composite_on_white
+from gsanet.video.color.source_colors import SourceColors
 from gsanet.video.images.display import orientation_of_image, rgb_or_rgba
 from gsanet.video.images.io import SUFFIXES, encode_image, open_bytes
 from gsanet.video.inputs.clip_spec import ClipSpec
@@ -40,6 +44,8 @@ Data = TypeVar("Data")
 
 CONTENTS = ("cutout", "overlay", "composite", "masks", "matte")
 """Contents of an output file, attributes of a :class:`FrameRenderer`."""
+
+_MATTES = ("masks", "matte")
 
 
 def is_output_file(out: str | os.PathLike[str]) -> bool:
@@ -55,67 +61,115 @@ def segment_to_file(
     segmenter: Segmenter | None = None,
     save: str | None = None,
     background: str | os.PathLike[str] | Sequence[int] | None = None,
+    grow: int = 0,
+    feather: float = 0,
+    invert: bool = False,
+    crop: bool = False,
     overwrite: bool = False,
     start: float | str = 0.0,
     end: float | str | None = None,
     every: int = 1,
     progress: Callable[[int, int | None], None] | None = None,
+    on_file: Callable[[Path], object] | None = None,
     **changes: Unpack[OptionChanges],
 ) -> Path:
     """Segments one clip into one file. The suffix of *file* decides its format.
 
     Args:
         source: a video, a folder of frames, an image, or another name that :func:`gsanet.open_clip` takes.
+        file: ``{name}`` in it is the name of the clip. With ``{id}``, each object gets a file with all frames.
         segmenter: the default one if None.
         save: what the file shows: ``cutout``, ``overlay``, ``composite``, ``masks`` or ``matte``. If None, the
             composite if there is a *background*, else the cut-out, or the overlay in MP4, which has no transparency.
         background: of the composite (:func:`gsanet.results.background.open_background`).
+        grow, feather, invert, crop: edits of the cut-out (:class:`gsanet.results.edits.Edits`).
         overwrite: whether to replace an existing file.
         start, end, every: the frames to segment, as in :func:`gsanet.open_clip`.
         progress: called with the number of finished frames and the number of all frames, if it is known.
+        on_file: called with the path of each finished file.
         changes: options that replace those of the segmenter, such as ``masks`` or ``hint``.
 
     Returns:
-        The path of the file.
+        The path of the file; with ``{id}``, that of the first object.
 
     Raises:
         GsanetError: the clip cannot be read, the file exists or cannot be written, or its format cannot hold the clip.
     """
     path, chosen = Path(file), None if background is None else str(prompt_text(background))
-    content = choose_content(path, save, chosen)
-    if path.exists() and not overwrite:
-        raise GsanetError(f"{path} exists already: --overwrite replaces it (from Python overwrite=True)")
+    edits = Edits(grow=grow, feather=feather, invert=invert, crop=crop)
+    content = choose_content(path, save, chosen, edits)
     clip = open_clip(source, start=start, end=end, every=every)
+    name = FileName.parse(file, clip.name)
+    if (existing := name.existing()) and not overwrite:
+        raise GsanetError(f"{existing[0]} exists already: --overwrite replaces it (from Python overwrite=True)")
     _check_length(clip, path)
-    backdrop = open_background(chosen or DEFAULT_BACKGROUND, clip.pixel_aspect) if content == "composite" else None
+    backdrop = check_background(chosen) if content == "composite" else TRANSPARENT
     if chosen and content != "composite":
         warn_no_effect("--background", f"with --save {save}")
-    is_matte, size = content in ("masks", "matte"), H264.encoded_size(clip.width, clip.height)
-    if CLIP_FORMATS.get(path.suffix.lower()) is H264 and not is_matte and size != (clip.width, clip.height):
+    keeps_size, size = content in _MATTES, H264.encoded_size(clip.width, clip.height)
+    if CLIP_FORMATS.get(path.suffix.lower()) is H264 and not (keeps_size or crop) and size != (clip.width, clip.height):
         clip.add_warning(f"{path} has {size[0]}x{size[1]} pixels, as players of H.264 need: .webm keeps the size")
     segmenter = (segmenter or Segmenter.from_pretrained()).with_options(**changes)
+    if name.has_id and not (segmenter.options.choice or segmenter.options.has_prompts):
+        segmenter = segmenter.with_options(object=ALL)
     fps = source.fps if isinstance(source, ClipSpec) else None
-    with protect_inputs(input_files([source], chosen, *mask_files(segmenter.options.masks))):
-        check_not_input(path)
-        make_folder(path.parent)
-        depth = queue_size(clip.width * clip.height, 2)
-        with (
-            OutputFile(path, clip, fps=fps, is_matte=is_matte) as output,
-            BackgroundWriter[tuple[ImageArray, float]](lambda frame: output.write(*frame), depth) as encoder,
-        ):
+    with protect_inputs(input_files([source], chosen, *mask_files(segmenter.options.masks))), ExitStack() as stack:
+        for other in existing:
+            check_not_input(other)
+        boxes: dict[int | None, Box | None] = {None: None}
+        if crop or name.has_id:
+            passes = stack.enter_context(closing(TwoPasses(clip, progress)))
+            passes.read(segmenter.stream(clip, images=False), per_object=name.has_id)
+            boxes = {id: passes.box(edits, id) for id in passes.ids} if name.has_id else {None: passes.box(edits)}
+            results, progress = passes.results(), passes.progress
+        else:
+            results = segmenter.stream(clip)
+        if not boxes:
+            raise GsanetError(f"no object was found in {clip.name}, so {path} was not written: show one with --hint")
+        targets = []
+        for id, box in boxes.items():
+            make_folder(name.path(id).parent)
+            output = stack.enter_context(OutputFile(name.path(id), clip, fps=fps, is_matte=keeps_size))
+            targets.append(_Target(output, id, box, open_background(backdrop, clip.pixel_aspect)))
+        _write_targets(results, clip, targets, content, edits, progress)
+    if on_file is not None:
+        for target in targets:
+            on_file(target.output.path)
+    return targets[0].output.path
 
-            def write(result: FrameResult) -> None:
-                encoder.put((getattr(FrameRenderer(result, backdrop), content), result.time))
 
-            write_results(segmenter.stream(clip), clip, write, progress)
-    return path
+class _Target(NamedTuple):
+    """An open file, with its object (None for all), its crop and its background."""
+
+    output: OutputFile
+    id: int | None
+    box: Box | None
+    background: Background | None
 
 
-def choose_content(file: Path, save: str | None, background: str | None = None) -> str:
+def _write_targets(
+    results: Results, clip: Clip, targets: Sequence[_Target], content: str, edits: Edits, progress: Progress | None
+) -> None:
+    """Renders the results in one thread, and encodes them in another one."""
+    takes_more_bits = targets[0].output.path.suffix.lower() == ".mov" and content in ("cutout", "composite")
+    source = SourceColors.of(clip) if takes_more_bits else None
+    depth = queue_depth(clip, bytes_per_pixel=8 if source else 4)
+    with BackgroundWriter[Callable[[], None]](lambda encode: encode(), depth) as encoder:
+
+        def write(result: FrameResult) -> None:
+            remainder = source.remainder(result.name, result.image) if source else None
+            for output, id, box, background in targets:
+                frame = FrameRenderer(result if id is None else result.only(id), background, edits=edits, box=box)
+                encoder.put(partial(output.write, frame.render(content, remainder), result.time))
+
+        write_results(results, clip, write, progress)
+
+
+def choose_content(file: Path, save: str | None, background: str | None = None, edits: Edits = NO_EDITS) -> str:
     """Chooses the contents of *file*, a key of :data:`CONTENTS`.
 
     Raises:
-        GsanetError: the format is unknown or cannot store these contents.
+        GsanetError: the format is unknown or cannot store these contents, or these do not show the *edits*.
     """
     suffix = file.suffix.lower()
     if suffix not in CLIP_FORMATS | IMAGE_FORMATS:
@@ -134,6 +188,7 @@ def choose_content(file: Path, save: str | None, background: str | None = None) 
         raise GsanetError(f"{file} can show one of {', '.join(CONTENTS)}, not {save}: save the rest into a folder")
     if not transparent and (content == "cutout" or (content == "composite" and background == "transparent")):
         raise GsanetError(f"{file.suffix} has no transparency: choose .webm, .webp or .mov, or a background")
+    edits.require_cutout(content in CUTOUTS, f"{file} shows the {content}; give a --background, or --save matte")
     return content
 
 
@@ -147,12 +202,20 @@ def _check_length(clip: Clip, file: Path) -> None:
 
 
 def remove(
-    data: Data, *, segmenter: Segmenter | None = None, overwrite: bool = False, **changes: Unpack[OptionChanges]
+    data: Data,
+    *,
+    segmenter: Segmenter | None = None,
+    overwrite: bool = False,
+    grow: int = 0,
+    feather: float = 0,
+    invert: bool = False,
+    crop: bool = False,
+    **changes: Unpack[OptionChanges],
 ) -> Data:
     """Cuts out the most prominent object. The result has the type of *data*.
 
     ====================  ============================================================================================
-    array, PIL image      RGBA, of the same size
+    array, PIL image      RGBA, of the same size unless it is cropped
     bytes of an image     bytes of a PNG
     path of an image      path of a new file beside it: ``dog.jpg`` gives ``dog-cutout.png``
     path of a video       the same, ``dog-cutout.webm``
@@ -161,6 +224,7 @@ def remove(
     Args:
         segmenter: the default one if None. It is loaded once per process.
         overwrite: whether to replace an existing file, if *data* is a path.
+        grow, feather, invert, crop: edits of the cut-out (:class:`gsanet.results.edits.Edits`).
         changes: options that replace those of the segmenter, such as ``masks`` or ``hint``.
 
     Raises:
@@ -168,21 +232,23 @@ def remove(
     """
     segmenter = (segmenter or _default_segmenter()).with_options(**changes)
     result: Any
+    edits = Edits(grow=grow, feather=feather, invert=invert, crop=crop)
     if isinstance(data, str | os.PathLike):
         source = Path(data)
         suffix = ".png" if open_clip(source).length == 1 else ".webm"
-        file = source.with_name(f"{source.stem}-cutout{suffix}")
-        result = segment_to_file(source, file, segmenter=segmenter, save="cutout", overwrite=overwrite)
+        file = FileName((str(source.with_name(f"{source.stem}-cutout{suffix}")),))  # braces in it are no placeholders
+        result = segment_to_file(source, file, segmenter=segmenter, save="cutout", overwrite=overwrite, **edits.given())
         return type(data)(result)  # type: ignore[call-arg]
     if isinstance(data, bytes):
         with open_bytes(data, "the image") as image:
             pixels = orientation_of_image(image).apply(rgb_or_rgba(image))
-        result = encode_image(Image.fromarray(remove(pixels, segmenter=segmenter)), "PNG")
+        result = encode_image(Image.fromarray(remove(pixels, segmenter=segmenter, **edits.given())), "PNG")
     elif isinstance(data, Image.Image):
-        result = Image.fromarray(remove(rgb_or_rgba(data), segmenter=segmenter))
+        result = Image.fromarray(remove(rgb_or_rgba(data), segmenter=segmenter, **edits.given()))
     elif isinstance(data, np.ndarray) and data.ndim == 3:
         (frame,) = segmenter.stream(data if data.shape[-1] == 3 else composite_on_white(data))
-        result = frame.cutout
+        box = steady_box((item.box for item, _ in frame.selected_objects()), data.shape[:2], edits) if crop else None
+        result = FrameRenderer(frame, edits=edits, box=box).cutout
     else:
         raise GsanetError(f"remove() takes a path, bytes, a PIL image or an array (H,W,3), not {type(data).__name__}")
     return result

@@ -6,6 +6,7 @@ import platform
 import time
 from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
 from contextlib import closing, nullcontext
+from dataclasses import replace
 from functools import partial
 from importlib import metadata
 from itertools import groupby
@@ -16,13 +17,15 @@ import cv2
 from typing_extensions import Unpack
 
 from gsanet.results.background import DEFAULT_BACKGROUND, check_background
+from gsanet.results.edits import Edits
 from gsanet.results.folders import atomic_folder, copy_tree, lock_folders
 from gsanet.results.jobs import ClipJob, Existing, input_files, plan_clips, result_settings, skip_finished
+from gsanet.results.queues import RESULT_BYTES, queue_depth
 from gsanet.results.stored_masks import read_results
 from gsanet.results.summary import ClipSummary, UnsureTimes
+from gsanet.results.two_passes import find_crop
 from gsanet.results.writer import DEFAULT, NEED_SLOTS, NO_IMAGE, ClipWriter, copy_user_files, parse_outputs
 from gsanet.runtime.load import runtime_version
-from gsanet.segment.motion.large_frames import queue_size
 from gsanet.segment.object_choice import ALL, prompt_text
 from gsanet.segment.options import OptionChanges
 from gsanet.segment.prompts.follow import refiner_device
@@ -95,9 +98,13 @@ def segment_clip(
             slots = watch is not None or not NEED_SLOTS.isdisjoint(save)
             images = watch is not None or not NO_IMAGE.issuperset(save)
             results = segmenter.stream(clip, slots=slots, images=images, **tracked)
-        with atomic_folder(job.folder) as folder:
-            kinds = job.added_outputs or save
-            with ClipWriter(folder, clip, kinds, background=background, truth=truth, fps=job.source.fps) as writer:
+        kinds = job.added_outputs or save
+        with atomic_folder(job.folder) as folder, find_crop(results, clip, job.edits, progress) as cropped:
+            results, box, progress = cropped
+            settings |= {"crop_box": list(box)} if box else {}
+            with ClipWriter(
+                folder, clip, kinds, background=background, truth=truth, fps=job.source.fps, edits=job.edits, box=box
+            ) as writer:
                 write_results(results, clip, writer.add, progress, watch)
                 if job.added_outputs:
                     copy_tree(job.folder, folder)
@@ -138,7 +145,7 @@ def write_results(
         if progress is not None:
             progress(result.index + 1, total)
 
-    depth = queue_size(clip.width * clip.height, count=4)
+    depth = queue_depth(clip, RESULT_BYTES)
     with closing(results), BackgroundWriter(write_next, depth) as queue:
         for result in in_sequence(results):
             queue.put(result)
@@ -153,6 +160,10 @@ def segment_to_folder(
     segmenter: Segmenter | None = None,
     save: Sequence[str] = DEFAULT,
     background: str | os.PathLike[str] | Sequence[int] | None = None,
+    grow: int = 0,
+    feather: float = 0,
+    invert: bool = False,
+    crop: bool = False,
     existing: Existing = "error",
     start: float | str = 0.0,
     end: float | str | None = None,
@@ -168,6 +179,7 @@ def segment_to_folder(
         segmenter: the default one if None.
         save: outputs (:data:`gsanet.results.writer.KINDS`), as a list or as text with commas.
         background: of a ``composite`` (:func:`gsanet.results.background.open_background`). It adds this output.
+        grow, feather, invert, crop: edits of the cut-out (:class:`gsanet.results.edits.Edits`).
         existing: how to handle existing results: ``error``, ``overwrite``, or ``resume``, which keeps them if source
             and settings are the same.
         start, end: time range to segment, in seconds or as ``1:02.5``.
@@ -187,13 +199,14 @@ def segment_to_folder(
             f"segment_to_folder takes the name of a clip, not a {type(source).__name__}: "
             "pass frames to Segmenter.stream"
         )
-    kinds = parse_outputs(save, background)
+    edits = Edits(grow=grow, feather=feather, invert=invert, crop=crop)
+    kinds = parse_outputs(save, background, edits)
     background = check_background(prompt_text(background))
     clip = parse_clip(source)
     if message := clip.missing_message:
         raise GsanetError(message)
     time_range = TimeRange(parse_time(start), None if end is None else parse_time(end), every)
-    jobs = plan_clips([clip], Path(out), existing, time_range)
+    jobs = [replace(job, edits=edits) for job in plan_clips([clip], Path(out), existing, time_range)]
     segmenter = (segmenter or Segmenter.from_pretrained()).with_options(**changes)
     (job,) = skip_finished(jobs, segmenter, kinds, background)
     if not job.finished:
@@ -208,7 +221,9 @@ def _extended_summary(clip: Clip, job: ClipJob, frames: ClipSummary, settings: M
     from_masks = {*previous["saved"]} - {"masks", "frames", "flow", "slots"}
     if from_masks and previous.get("mask_hashes", hashes) != hashes:
         clip.add_warning(f"its masks were edited: `gsanet correct {job.folder}` updates its other outputs, too")
-    added = {key: value for key, value in settings.items() if key.startswith(("background", "matting"))}
+    added = {
+        key: value for key, value in settings.items() if key.startswith(("background", "matting", "edits", "crop_box"))
+    }
     return {**previous, **added, "saved": sorted({*previous["saved"], *job.added_outputs})}
 
 

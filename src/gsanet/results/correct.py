@@ -16,11 +16,13 @@ from numpy.typing import NDArray
 
 from gsanet.results.background import DEFAULT_BACKGROUND, background_hash, check_background
 from gsanet.results.clip_folder import write_results, write_summary
+from gsanet.results.edits import Edits
 from gsanet.results.folders import atomic_folder, copy_tree, lock_folders
 from gsanet.results.ground_truth import PANELS
 from gsanet.results.jobs import input_files, read_summary
 from gsanet.results.stored_masks import FROM_OBJECTS, find_masks, read_results, read_stored_mask
 from gsanet.results.summary import hash_mask
+from gsanet.results.two_passes import find_crop
 from gsanet.results.writer import CUTOUTS, ClipWriter
 from gsanet.segment.matting.network import PACKAGED, matting_name
 from gsanet.segment.motion.frames import FrameInfo
@@ -29,6 +31,7 @@ from gsanet.segment.options import Options
 from gsanet.segment.prompts.follow import follow_objects, link_frames, with_removed
 from gsanet.segment.prompts.mask_frames import frame_index
 from gsanet.segment.result import FrameResult
+from gsanet.utils.config import parse_config
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.input_files import protect_inputs
 from gsanet.utils.types import ProbMap
@@ -108,13 +111,17 @@ def correct_results(
     background = _find_background(summary, out, spec) if "composite" in outputs else DEFAULT_BACKGROUND
 
     with protect_inputs(input_files([spec], background)), lock_folders([out]), atomic_folder(out) as new:
-        with ClipWriter(new, opened, outputs, background=background, fps=spec.fps) as writer:
-            results = _follow_shots(opened, out, summary, edited, corrected, device)
+        edits = parse_config(Edits, summary.get("edits") or {})
+        followed = _follow_shots(opened, out, summary, edited, corrected, device)
+        with (
+            find_crop(followed, opened, edits, progress) as (results, box, progress),
+            ClipWriter(new, opened, outputs, background=background, fps=spec.fps, edits=edits, box=box) as writer,
+        ):
             write_results(results, opened, writer.add, progress)
             for name in corrected:  # the file of the user stays
                 (new / files[name].relative_to(out)).unlink(missing_ok=True)
             copy_tree(out, new)
-        changes = writer.summary.to_dict()
+        changes = writer.summary.to_dict() | ({"crop_box": list(box)} if box else {})
         if "ids" in changes:  # the masks do not show the objects that were not chosen
             others = [item for item in summary.get("ids", ()) if not item["picked"]]
             changes["ids"] = sorted((*others, *changes["ids"]), key=lambda item: item["id"])

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, Literal, get_args
 
 from gsanet.compat.segment_summaries import release_of, settings_in_this_release
 from gsanet.results.background import DEFAULT_BACKGROUND, background_hash
+from gsanet.results.edits import NO_EDITS, Edits
 from gsanet.results.folders import unique_folder_names
 from gsanet.results.ground_truth import PANELS, find_ground_truth
 from gsanet.results.stored_masks import missing_sources
@@ -67,6 +68,8 @@ class ClipJob:
     """The summary of existing results, if they may be kept."""
     added_outputs: tuple[str, ...] = ()
     """Outputs to add to existing results, made from their masks."""
+    edits: Edits = NO_EDITS
+    """Edits of the cut-outs."""
 
 
 def plan_clips(
@@ -162,6 +165,7 @@ def skip_finished(
         default_hashes = {key: settings.get(key) for key in ("weights", "flow_hash", "background_hash")}
         stored = {"part": TimeRange().to_dict(), **default_hashes, **job.previous_summary}
         stored.setdefault("matting", PACKAGED if CUTOUTS & {*stored.get("saved", ())} else settings.get("matting"))
+        stored.setdefault("edits", {} if CUTOUTS & {*stored.get("saved", ())} else settings.get("edits"))
         missing = set(save) - set(stored.get("saved", ()))
         has_moved = stored["background_hash"] and stored["background_hash"] == settings.get("background_hash")
         if "composite" in missing or has_moved:  # existing results have no other background
@@ -233,6 +237,7 @@ def result_settings(
     if not CUTOUTS.isdisjoint(save):
         open_matting(name := matting_name())  # a wrong file fails before the clip is segmented
         settings["matting"] = name if name in (PACKAGED, NONE) else hash_files([Path(name)])
+        settings["edits"] = job.edits.given()
     if not PANELS.isdisjoint(save):
         files = [] if truth is None else [*find_ground_truth(Path(truth), job.source.name).values()]
         settings["truth_hash"] = hash_files(files) if files else None

@@ -1,16 +1,19 @@
 """Renders frames, masks and flow for output files."""
 
 from functools import cached_property
+from typing import Any
 
 import cv2
 import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.results.background import Background, composite
+from gsanet.results.edits import NO_EDITS, Box, Edits, edit_matte, masked_image, with_alpha
 from gsanet.results.ground_truth import Truth
 from gsanet.segment.matting.overlay import TINT
 from gsanet.segment.result import FrameResult
 from gsanet.utils.types import ImageArray
+from gsanet.video.color.source_colors import add_remainder
 from gsanet.video.resize import resize, resize_mask
 
 _DIFFERENCES = np.array([(255, 255, 255), (40, 90, 255), TINT, (190, 190, 190)], np.uint8)
@@ -91,11 +94,22 @@ class FrameRenderer:
     Args:
         background: for :attr:`composite`; transparent if None.
         truth: ground truth for :attr:`panel`.
+        edits: of the cut-out, the matte and the composite.
+        box: their crop (:func:`gsanet.results.edits.steady_box`); None for the whole frame.
     """
 
-    def __init__(self, result: FrameResult, background: Background | None = None, truth: Truth | None = None) -> None:
+    def __init__(
+        self,
+        result: FrameResult,
+        background: Background | None = None,
+        truth: Truth | None = None,
+        edits: Edits = NO_EDITS,
+        box: Box | None = None,
+    ) -> None:
         self.result = result
         self._background, self._truth = background, truth
+        self._edits = edits
+        self._crop = np.s_[:, :] if box is None else np.s_[box[1] : box[1] + box[3], box[0] : box[0] + box[2]]
 
     @property
     def masks(self) -> ImageArray:
@@ -114,20 +128,36 @@ class FrameRenderer:
 
     @cached_property
     def cutout(self) -> ImageArray:
-        """:attr:`gsanet.segment.result.FrameResult.cutout`."""
-        return self.result.cutout
+        """:attr:`gsanet.segment.result.FrameResult.cutout` after the edits."""
+        if not self._edits.changes_alpha:
+            return np.ascontiguousarray(self.result.cutout[self._crop])
+        image, alpha = self.result.image[self._crop], cv2.convertScaleAbs(self.alpha, alpha=1 / 257)
+        if self._edits.invert:
+            return masked_image(image, alpha)
+        return with_alpha(self.result.cutout[self._crop], image, alpha)
+
+    @cached_property
+    def alpha(self) -> NDArray[np.uint16]:
+        """:attr:`gsanet.segment.result.FrameResult.matte` after the edits."""
+        return np.ascontiguousarray(edit_matte(self.result.matte, self._edits)[self._crop])
 
     @property
     def matte(self) -> ImageArray:
-        """:attr:`gsanet.segment.result.FrameResult.matte` as a gray image, RGB."""
-        return np.repeat((self.result.matte >> 8).astype(np.uint8)[..., None], 3, axis=2)
+        """:attr:`alpha` as a gray image, RGB."""
+        return np.repeat((self.alpha >> 8).astype(np.uint8)[..., None], 3, axis=2)
 
     @cached_property
     def composite(self) -> ImageArray:
         """The object on the background, RGB. Without a background it is the cut-out, RGBA."""
         if self._background is None:
             return self.cutout
-        return composite(self.cutout, self._background(self.result, self.cutout[..., 3]))
+        cropped = self.result.copy_with(image=self.result.image[self._crop])
+        return composite(self.cutout, self._background(cropped, self.cutout[..., 3]))
+
+    def render(self, content: str, remainder: NDArray[np.int16] | None = None) -> NDArray[Any]:
+        """The attribute *content*. With the *remainder* of a source (:class:`SourceColors`), it has 16 bits."""
+        image: ImageArray = getattr(self, content)
+        return image if remainder is None else add_remainder(image, self.cutout[..., 3], remainder[self._crop])
 
     @cached_property
     def panel(self) -> ImageArray:

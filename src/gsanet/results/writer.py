@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 
 from gsanet.results.annotations import RECORDS, yolo_name
 from gsanet.results.background import DEFAULT_BACKGROUND, open_background
+from gsanet.results.edits import NO_EDITS, Box, Edits
 from gsanet.results.folders import link_or_copy
 from gsanet.results.ground_truth import PANELS, open_ground_truth
 from gsanet.results.render import FrameRenderer, to_uint8_gray
@@ -23,6 +24,7 @@ from gsanet.segment.result import FrameResult
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import make_folder
 from gsanet.video.clip import Clip
+from gsanet.video.color.source_colors import SourceColors
 from gsanet.video.images.io import SUFFIXES, write_ids, write_image, write_mask
 from gsanet.video.open_clip import may_be_image
 from gsanet.video.writers.exr import write_exr
@@ -32,8 +34,8 @@ from gsanet.video.writers.output_file import OutputFile
 IMAGES: dict[str, Callable[[FrameRenderer], Mapping[str, NDArray[Any]]]] = {
     "masks": lambda frame: {"masks": frame.result.mask},
     "cutout": lambda frame: {"cutout": frame.cutout},
-    "matte": lambda frame: {"matte": frame.result.matte},
-    "exr": lambda frame: {"exr": np.dstack((frame.cutout[..., :3], frame.result.matte))},
+    "matte": lambda frame: {"matte": frame.alpha},
+    "exr": lambda frame: {"exr": np.dstack((frame.cutout[..., :3], frame.alpha))},
     "panel": lambda frame: {"panel": frame.panel},
     "slots": lambda frame: {f"slots/{name}": to_uint8_gray(values) for name, values in frame.result.slots.items()},
     "flow": lambda frame: {"flow": frame.result.flow},
@@ -99,11 +101,12 @@ def copy_user_files(folder: Path, target: Path) -> None:
             link_or_copy(file, target / path)
 
 
-def parse_outputs(save: str | Iterable[str], background: object = None) -> tuple[str, ...]:
+def parse_outputs(save: str | Iterable[str], background: object = None, edits: Edits = NO_EDITS) -> tuple[str, ...]:
     """Checks a list or a text of outputs: ``masks,overlay``. A *background* adds the composite to the default ones.
 
     Raises:
-        GsanetError: an output is unknown, the list is empty, or it has no composite for the background.
+        GsanetError: an output is unknown, the list is empty, or it has no composite for the background, or no
+            cut-out for the *edits*.
     """
     names = (save if isinstance(save, str) else ",".join(save)).split(",")
     kinds = tuple(dict.fromkeys(name.strip() for name in names if name.strip()))
@@ -114,6 +117,7 @@ def parse_outputs(save: str | Iterable[str], background: object = None) -> tuple
         kinds += ("composite",)
     if background is not None and str(background) != DEFAULT_BACKGROUND and "composite" not in kinds:
         raise GsanetError("a background is only for the output composite: save it, too, or remove the background")
+    edits.require_cutout(not CUTOUTS.isdisjoint(kinds), f"save one of {', '.join(sorted(CUTOUTS))}")
     return kinds
 
 
@@ -127,6 +131,7 @@ class ClipWriter(AbstractContextManager["ClipWriter"]):
         background: of a composite (:func:`gsanet.results.background.open_background`).
         truth: a folder of ground truth, for panels (:func:`gsanet.results.ground_truth.open_ground_truth`).
         fps: constant frame rate of the videos. If None, frames keep their times.
+        edits, box: as for :class:`FrameRenderer`.
 
     Raises:
         GsanetError: the background is invalid, or the clip has no ground truth.
@@ -141,9 +146,13 @@ class ClipWriter(AbstractContextManager["ClipWriter"]):
         background: str = DEFAULT_BACKGROUND,
         truth: str | os.PathLike[str] | None = None,
         fps: Fraction | None = None,
+        edits: Edits = NO_EDITS,
+        box: Box | None = None,
     ) -> None:
         self.folder = folder
         self.summary = ClipSummary()
+        self._edits, self._box = edits, box
+        self._source = SourceColors.of(clip) if "prores" in kinds else None
         self._truth = None if truth is None else open_ground_truth(Path(truth), clip.name)
         self._background = open_background(background, clip.pixel_aspect) if "composite" in kinds else None
         self._images = [IMAGES[kind] for kind in kinds if kind in IMAGES]
@@ -171,14 +180,16 @@ class ClipWriter(AbstractContextManager["ClipWriter"]):
         Raises:
             GsanetError: a file cannot be written.
         """
-        frame = FrameRenderer(result, self._background, self._truth)
+        frame = FrameRenderer(result, self._background, self._truth, self._edits, self._box)
         for images_of in self._images:
             for folder, image in images_of(frame).items():
                 make_folder(self.folder / folder)
                 write = self._writers.get(folder, self._write_image)
                 write(self.folder / folder / f"{result.name}.{'exr' if folder == 'exr' else 'png'}", image)
         for content, file in self._videos:
-            file.write(getattr(frame, content), result.time)
+            source = self._source if file.path.suffix == ".mov" else None
+            remainder = source.remainder(result.name, result.image) if source else None
+            file.write(frame.render(content, remainder), result.time)
         for record in self._records:
             record.add(result)
         self.summary.add(result)

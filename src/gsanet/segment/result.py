@@ -236,6 +236,19 @@ class FrameResult:
             return [(TrackedObject.of(1, mask), mask)] if mask.any() else []
         return [(item, self.ids == item.id) for item in self.objects if item.picked]
 
+    def only(self, id: int) -> FrameResult:
+        """This frame with one of its objects. It is empty if the frame lacks it. Without tracking, the ID is 1."""
+        ids = self.mask.astype(np.uint16) if self.ids is None else self.ids
+        own = ids == id
+        # The soft border around a mask belongs to the nearest object.
+        nearest = nearest_label(ids) == id if own.any() else own
+        objects = tuple(item for item in self.objects if item.id == id)
+        return FrameResult(
+            self.index, self.time, self.name, vars(self)["_image"], self.resize_probability() * nearest,
+            vars(self)["_flow"], self.slots, self.size, ids * own, objects, self.shot, self.threshold,
+            self.predicted_iou,
+        )  # fmt: skip
+
     def to_supervision(self) -> Any:
         """The selected objects as ``supervision.Detections``, with masks, boxes and IDs.
 

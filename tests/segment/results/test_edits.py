@@ -1,0 +1,180 @@
+"""Grow, feather, invert, crop, one file per object, and the colors of written files."""
+
+import json
+from fractions import Fraction
+from pathlib import Path
+from types import SimpleNamespace
+
+import av
+import numpy as np
+import pytest
+from PIL import Image
+
+from gsanet import GsanetError, Segmenter, open_clip, remove, segment_to_file, segment_to_folder
+from gsanet.results.correct import correct_results
+from gsanet.results.edits import Edits, edit_matte, steady_box, with_alpha
+from gsanet.results.file_names import FileName
+from gsanet.results.queues import RESULT_BYTES, queue_depth
+from gsanet.segment.result import result_from_masks
+from gsanet.video import VideoWriter
+from gsanet.video.readers.memory import to_frames
+
+RADIUS = np.hypot(*np.mgrid[-80:81, -80:81])
+DISK = np.where(RADIUS <= 40, 65535, 0).astype(np.uint16)
+
+
+def object_ids(index):
+    """Object 1 moves to the right. Object 2 appears in the third frame."""
+    ids = np.zeros((64, 96), np.uint16)
+    ids[16:44, 12 + 4 * index : 36 + 4 * index] = 1
+    ids[20:50, 64:84] = 2 * (index >= 2)
+    return ids
+
+
+@pytest.fixture(autouse=True)
+def _known_masks(monkeypatch):
+    def stream(self, source, **options):
+        for frame in open_clip(to_frames(source)):
+            ids = object_ids(frame.index)
+            yield result_from_masks(frame, (ids > 0).astype(np.float32), ids)
+
+    monkeypatch.setattr(Segmenter, "stream", stream)
+
+
+@pytest.fixture
+def clip(tmp_path):
+    with VideoWriter(tmp_path / "clip.mp4", Fraction(12), crf=0) as writer:
+        for index in range(4):
+            writer.write(np.array([(40, 40, 40), (220, 90, 60), (230, 220, 90)], np.uint8)[object_ids(index)])
+    return tmp_path / "clip.mp4"
+
+
+def rgba(file):
+    with av.open(str(file)) as video:
+        return np.array([frame.to_ndarray(format="rgba") for frame in video.decode(video=0)])
+
+
+@pytest.mark.parametrize("grow", [-20, -3, 1, 7, 25])
+def test_a_disk_stays_a_disk_with_another_radius(grow):
+    matte = edit_matte(DISK, Edits(grow=grow))
+    assert matte[38 + grow > RADIUS].min() == 65535 and not matte[42 + grow < RADIUS].any()
+    assert np.sqrt(np.count_nonzero(matte) / np.pi) == pytest.approx(40 + grow, abs=0.7)
+
+
+def test_feather_fades_on_both_sides_of_the_edge():
+    row = edit_matte(DISK, Edits(feather=10))[80, 80:] / 65535
+    assert row[[0, 30, 40, 50, 60]] == pytest.approx([1, 0.97, 0.48, 0.02, 0], abs=0.03)
+
+
+@pytest.mark.parametrize("value", [0, 65535])
+def test_the_border_of_the_frame_is_no_edge(value):
+    assert (edit_matte(np.full((20, 30), value, np.uint16), Edits(grow=-5, feather=4)) == value).all()
+
+
+def test_added_opacity_shows_the_image_and_the_rest_keeps_the_estimated_color():
+    cutout = np.array([[(200, 0, 0, alpha) for alpha in (255, 128, 128, 0)]], np.uint8)
+    edited = with_alpha(cutout, np.full((1, 4, 3), 100, np.uint8), np.array([[90, 60, 255, 255]], np.uint8))
+    assert edited[0].tolist() == [[200, 0, 0, 90], [200, 0, 0, 60], [100, 100, 100, 255], [100, 100, 100, 255]]
+
+
+def test_invert_leaves_nothing_of_the_subject(segmenter, clip):
+    image = next(iter(open_clip(clip))).image
+    plain, inverted = (remove(image, segmenter=segmenter, invert=invert) for invert in (False, True))
+    np.testing.assert_allclose(inverted[..., 3], 255 - plain[..., 3], atol=1)
+    assert not inverted[30, 24].any() and inverted[5, 80].tolist() == [*image[5, 80], 255]
+
+
+def test_one_crop_holds_the_subject_of_all_frames(segmenter, clip, tmp_path):
+    seen = []
+    whole = rgba(segment_to_file(clip, tmp_path / "a.mov", segmenter=segmenter, grow=2))
+    file = segment_to_file(
+        clip, tmp_path / "b.mov", segmenter=segmenter, grow=2, crop=True, progress=lambda *done: seen.append(done)
+    )
+    np.testing.assert_array_equal(rgba(file)[..., 3] > 127, whole[:, 12:54, 8:88, 3] > 127)
+    assert seen == sorted(seen) and seen[-1] == (4, 4)
+    assert remove(Image.new("RGB", (96, 64)), segmenter=segmenter, crop=True).size == (28, 32)
+    assert steady_box([], (64, 96), Edits()) == (0, 0, 96, 64)
+
+
+def test_a_folder_keeps_its_edits_and_its_whole_masks(segmenter, clip, tmp_path):
+    def run(save, **edits):
+        return segment_to_folder(clip, tmp_path / "out", segmenter=segmenter, save=save, existing="resume", **edits)
+
+    run(["masks"])
+    folder = run(["masks", "matte", "composite"], crop=True, invert=True)
+    correct_results(folder, background="red")
+    summary = json.loads((folder / "summary.json").read_text())
+    assert (summary["edits"], summary["crop_box"]) == ({"invert": True, "crop": True}, [10, 14, 76, 38])
+    assert [open_clip(folder / name).width for name in ("masks", "matte", "composite.mp4")] == [96, 76, 76]
+    assert rgba(folder / "composite.mp4")[0, 16, 14] == pytest.approx((255, 0, 0, 255), abs=20)
+    run(["matte"], crop=True, invert=True)
+    with pytest.raises(GsanetError, match=r"other settings \(.*invert True there, none now"):
+        run(["matte"], crop=True)
+
+
+def test_each_object_gets_a_file_with_all_frames(segmenter, clip, tmp_path):
+    files = []
+    first = segment_to_file(clip, tmp_path / "{name}{id}.mov", segmenter=segmenter, on_file=files.append)
+    assert files == [first, tmp_path / "clip2.mov"]
+    assert [rgba(file)[:, 30, [30, 74], 3].T.tolist() for file in files] == [
+        [[255, 255, 255, 255], [0, 0, 0, 0]],
+        [[0, 0, 0, 0], [0, 0, 255, 255]],
+    ]
+    with pytest.raises(GsanetError, match=r"clip1\.mov exists already"):
+        segment_to_file(clip, tmp_path / "clip{id}.mov", segmenter=segmenter)
+    segment_to_file(clip, tmp_path / "clip{id}.mov", segmenter=segmenter, overwrite=True, crop=True, background=clip)
+    assert [rgba(file).shape[1:3] for file in files] == [(32, 40), (34, 24)]
+
+
+def test_braces_that_are_no_placeholders(segmenter, tmp_path):
+    (tmp_path / "{old}").mkdir()
+    name = FileName.parse(tmp_path / "{old}" / "{{a}}{name}.png", "{id}")
+    assert not name.has_id and Path(name) == tmp_path / "{old}" / "{a}{id}.png"
+    Image.new("RGB", (96, 64)).save(tmp_path / "{x}.png")
+    assert remove(tmp_path / "{x}.png", segmenter=segmenter) == tmp_path / "{x}-cutout.png"
+
+
+@pytest.mark.parametrize(
+    ("name", "options", "message"),
+    [
+        ("{object}.mov", {}, r"\{object\} in .* is unknown: use \{name\} or \{id\}"),
+        ("{id}.mov", {}, "clip has more than 1 objects"),
+        ("a.mov", {"grow": 1.5}, "grow must be a whole number"),
+        ("a.mov", {"feather": -1}, "feather must be at least 0"),
+        ("a.mp4", {"crop": True}, "crop changes only cut-outs.* give a --background"),
+    ],
+)
+def test_refusals_write_nothing(segmenter, clip, tmp_path, monkeypatch, name, options, message):
+    monkeypatch.setattr("gsanet.results.two_passes.MAX_OBJECTS", 1)
+    with pytest.raises(GsanetError, match=message):
+        segment_to_file(clip, tmp_path / name, segmenter=segmenter, **options)
+    assert [*tmp_path.iterdir()] == [clip]
+
+
+def test_a_live_source_cannot_be_cropped(segmenter, tiny_frames, tmp_path):
+    with pytest.raises(GsanetError, match="can be read only once"):
+        segment_to_file(iter(tiny_frames), tmp_path / "a.mov", segmenter=segmenter, crop=True)
+
+
+def test_prores_keeps_ten_bits(segmenter, tmp_path):
+    levels = [600, 601, 602, 603, 604]  # two levels in 8 bits
+    with av.open(str(tmp_path / "ten.mkv"), "w") as file:
+        stream = file.add_stream("ffv1", rate=10, width=96, height=64, pix_fmt="yuv422p10le")
+        for level in levels:
+            frame = av.VideoFrame(96, 64, "yuv422p10le")
+            for plane, value in zip(frame.planes, (level, 490, 541), strict=True):
+                plane.update(np.full(plane.buffer_size // 2, value, "<u2"))
+            file.mux(stream.encode(frame))
+        file.mux(stream.encode(None))
+    options = {"segmenter": segmenter, "start": 0.1, "grow": 10}
+    folder = segment_to_folder(tmp_path / "ten.mkv", tmp_path, save=["prores"], **options)
+    for path in (folder / "prores.mov", segment_to_file(tmp_path / "ten.mkv", tmp_path / "a.mov", **options)):
+        with av.open(str(path)) as video:
+            for frame, level in zip(video.decode(video=0), levels[1:], strict=True):
+                values = [np.frombuffer(plane, "<u2").reshape(64, -1)[28, 28] / 4 for plane in frame.planes]
+                assert values == pytest.approx([level, 490, 541, 1023.75], abs=0.5)  # decoded with 12 bits
+
+
+def test_queues_of_writers_hold_fewer_large_frames():
+    clips = [SimpleNamespace(width=height * 16 // 9, height=height) for height in (720, 1440, 2160, 4320)]
+    assert [queue_depth(clip, RESULT_BYTES) for clip in clips] == [4, 2, 1, 0]
