@@ -19,7 +19,10 @@ from gsanet.segment.options import QUALITY as PRESETS
 from gsanet.utils.errors import GsanetError
 
 _WEIGHTS = "Weights: lite (inside the package), a file"
-_MODEL = f"{_WEIGHTS}, owner/name on the Hugging Face hub, or what `gsanet export` wrote."
+_MODEL = (
+    f"{_WEIGHTS}, free (for commercial use; needs gsanet[sam2]), owner/name on the Hugging Face hub, or what "
+    "`gsanet export` wrote."
+)
 
 Model = Annotated[str, typer.Option(help=_MODEL, metavar="MODEL", rich_help_panel=QUALITY)]
 ModelArgument = Annotated[str, typer.Argument(help=_MODEL, metavar="MODEL")]
@@ -51,7 +54,7 @@ def _use_matting(context: typer.Context, name: str | None) -> str | None:
 
 
 _MATTING = "Network for the edges of cut-outs: lite (inside the package, non-commercial), none, or an ONNX file."
-_MATTING_DEFAULT = "the variable GSANET_MATTING, else lite"
+_MATTING_DEFAULT = "the variable GSANET_MATTING, else lite; none with --model free"
 Matting = Annotated[
     str | None,
     typer.Option(help=_MATTING, metavar="lite|none|FILE", show_default=_MATTING_DEFAULT, callback=_use_matting),

@@ -92,7 +92,8 @@ def segment_clip(
         if progress is not None:
             progress(0, clip.length)
         if job.added_outputs:
-            results = read_results(clip, job.folder, options.threshold)
+            stored = read_results(clip, job.folder, options.threshold)
+            results = (result.copy_with(free_weights=options.free_weights) for result in stored)
         else:
             tracked: OptionChanges = {"object": ALL} if "ids" in save and options.choice is None else {}
             slots = watch is not None or not NEED_SLOTS.isdisjoint(save)

@@ -42,7 +42,7 @@ from gsanet.video.inputs.fingerprint import source_fingerprint
 from gsanet.video.inputs.image_sequence import shorten_list
 from gsanet.video.open_clip import open_clip
 from gsanet.video.trim import TimeRange, TrimmedClip, parse_time
-from gsanet.weights.packaged import REFINER, find_sam2
+from gsanet.weights.packaged import FREE, REFINER, find_sam2
 
 log = logging.getLogger("gsanet")
 
@@ -102,7 +102,9 @@ def correct_results(
     if unchanged:
         opened.add_warning(f"{', '.join(sorted(unchanged))} cannot be corrected: still with the masks of the first run")
     outputs = sorted(saved - unchanged - {"flow", "slots"})  # neither flow nor slot maps depend on the masks
-    if CUTOUTS & {*outputs} and matting_name() == PACKAGED != summary.get("matting", PACKAGED):
+    if CUTOUTS & {*outputs} and matting_name(_has_free_weights(summary)) == PACKAGED != summary.get(
+        "matting", PACKAGED
+    ):
         raise GsanetError(f"the cut-outs of {out} were made with another --matting: give it again")
     if background is not None:
         if "composite" not in outputs:
@@ -265,8 +267,15 @@ def _follow_shots(
                     "`gsanet segment` with --hint or --exclude"
                 )
         for result in results:
-            yield result.copy_with(index=first + result.index, shot=number, **without_ids)
+            yield result.copy_with(
+                index=first + result.index, shot=number, free_weights=_has_free_weights(summary), **without_ids
+            )
         first += shot.length or 0
+
+
+def _has_free_weights(summary: Mapping[str, Any]) -> bool:
+    """Whether the results come from the model for commercial use."""
+    return bool((summary.get("options") or {}).get("refine") == FREE)
 
 
 def _main_object(summary: Mapping[str, Any], start: float, end: float | None) -> int:

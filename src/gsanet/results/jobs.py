@@ -235,7 +235,9 @@ def result_settings(
     if "composite" in save:
         settings |= background_hash(background)
     if not CUTOUTS.isdisjoint(save):
-        open_matting(name := matting_name())  # a wrong file fails before the clip is segmented
+        open_matting(
+            name := matting_name(segmenter.options.free_weights)
+        )  # a wrong file fails before the clip is segmented
         settings["matting"] = name if name in (PACKAGED, NONE) else hash_files([Path(name)])
         settings["edits"] = job.edits.given()
     if not PANELS.isdisjoint(save):

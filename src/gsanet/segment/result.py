@@ -146,6 +146,8 @@ class FrameResult:
     """A pixel with a higher probability is in the mask."""
     predicted_iou: float | None = None
     """Estimate of the mask's intersection over union with the true one. None without the second network."""
+    free_weights: bool = False
+    """Whether the cut-out avoids the packaged network for edges, which is for non-commercial use."""
 
     @property
     def mask(self) -> NDArray[np.bool_]:
@@ -193,7 +195,9 @@ class FrameResult:
         """Starts from the alpha of the frame before, if that was computed (:func:`in_sequence`)."""
         estimates: dict[int, Estimate | None] = vars(self).get("_estimates", {})
         last = estimates.get(self.index - 1)
-        region = estimate_alpha(self.image, self.low_res_probability, self.threshold, last)
+        region = estimate_alpha(
+            self.image, self.low_res_probability, self.threshold, last, free_weights=self.free_weights
+        )
         estimates.clear()
         estimates.update({self.index - 1: last, self.index: region and region.small})
         return region
@@ -246,7 +250,7 @@ class FrameResult:
         return FrameResult(
             self.index, self.time, self.name, vars(self)["_image"], self.resize_probability() * nearest,
             vars(self)["_flow"], self.slots, self.size, ids * own, objects, self.shot, self.threshold,
-            self.predicted_iou,
+            self.predicted_iou, self.free_weights,
         )  # fmt: skip
 
     def to_supervision(self) -> Any:
