@@ -81,7 +81,7 @@ def test_pages_fit_the_window_and_have_no_internal_words(help_page):
         for columns in (80, 120):
             out = help_page(command_name, columns)
             assert out.startswith(f"Usage: {' '.join(['gsanet', *command_name.split()])} "), command_name
-            text = out.partition("  Examples:\n")[0]  # a terminal wraps examples, which can then be copied
+            text = re.sub(r"(?m)^    gsanet .*", "", out)  # a terminal wraps examples, which can then be copied
             assert max(map(len, text.splitlines())) < columns, command_name
             assert not [word for word in JARGON if word in out], command_name
             assert "\x1b" not in out, f"{command_name}: colors in a pipe"
@@ -258,3 +258,27 @@ def test_completion_suggests_the_choices():
     (save,) = (param for param in COMMANDS["segment"].params if param.name == "save")
     items = save.shell_complete(typer.Context(COMMANDS["segment"]), "masks,ove")
     assert [item.value for item in items] == ["masks,overlay"]
+
+
+@pytest.mark.parametrize("command_name", ["", "segment"])
+def test_first_screen_has_the_purpose_and_three_examples(help_page, command_name):
+    lines = help_page(command_name).splitlines()[:20]
+    assert lines[2].startswith("  Remove the background")
+    assert sum(line.startswith("    gsanet ") for line in lines) == 3
+
+
+def test_options_for_research_come_last(help_page):
+    page = help_page("segment")
+    titles = re.findall(r"^(\w[\w ()]*):$", page, re.MULTILINE)
+    assert titles[:2] == ["Arguments", "Results"] and titles[-2:] == ["Motion (optical flow)", "Research"]
+    assert all(f"\n  {name} " in page.partition("\nResearch:")[2] for name in ("--scales", "--flip", "--truth"))
+
+
+def test_arguments_keep_the_help_that_click_erases(monkeypatch):
+    """As Click 8.5 does with Typer up to 0.25. ``.ci/lowest`` has the real versions."""
+    init = typer.core.TyperArgument.__init__
+    monkeypatch.setattr(
+        typer.core.TyperArgument, "__init__", lambda self, **values: init(self, **values | {"help": None})
+    )
+    clips = typer.main.get_command(app).commands["segment"].params[0]
+    assert clips.help.startswith("Videos")

@@ -18,9 +18,13 @@ _ARGS = "\nArgs:\n"
 app = typer.Typer(
     name="gsanet",
     cls=Group,
-    help="Segments the most prominent object of a video. It needs no clicks and no prompts.\n\n"
+    help="Remove the background from a video. gsanet finds the subject without clicks or prompts.\n\n"
     "`gsanet COMMAND --help` says what a command does, with examples.",
-    epilog=examples("gsanet demo", "gsanet segment holiday.mp4 --out out"),
+    epilog=examples(
+        "gsanet demo",
+        "gsanet segment holiday.mp4 -o holiday.webm",
+        "gsanet segment holiday.mp4 -o new.mp4 --background blur",
+    ),
     context_settings={"help_option_names": ["--help", "-h"], "max_content_width": 100},
     no_args_is_help=True,
     pretty_exceptions_enable=False,

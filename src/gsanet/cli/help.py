@@ -3,6 +3,7 @@
 Typer's own tables have only 20 characters per line for the text in a window of 80.
 """
 
+import inspect
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -21,18 +22,45 @@ from gsanet.utils.input_files import check_not_input, protect_inputs
 RESULTS, FRAMES, QUALITY, MOTION, MACHINE = ("Results", "Which frames", "Quality", "Motion (optical flow)", "Machine")
 """Headings of options that several commands share (``rich_help_panel``)."""
 
+_RESEARCH = "Research"
+_RESEARCH_OPTIONS = frozenset(
+    {"truth", "size", "flip", "scales", "keyframes", "keyframe_interval", "keyframe_overlap", "smooth", "refine_size"}
+)
+"""Parameters that move from their shared heading to :data:`_RESEARCH`."""
+
+_RANKS = {"Arguments": -1, MOTION: 1, _RESEARCH: 2}
+"""Order of headings. All others have 0."""
+
+_FIRST_EXAMPLES = 3
+"""Examples above the options. The others end the page."""
+
 _REPORTS = frozenset({"--html", "--json", "--report"})
 OUTPUTS = _REPORTS | {"-o", "--out"}
 """Options that name an output. All other options and arguments are inputs, which no output may replace."""
 
 
 def examples(*lines: str) -> str:
-    """Creates the end of a help page (``epilog``)."""
+    """Creates the examples of a help page (``epilog``)."""
     return "\n  ".join(["\b\nExamples:", *lines])  # \b keeps the line breaks
+
+
+def _write_examples(command: Any, formatter: Any, title: str, chosen: slice) -> None:
+    """Writes some of the lines that :func:`examples` has joined."""
+    if lines := (command.epilog or "").splitlines()[2:][chosen]:
+        formatter.write_paragraph()
+        formatter.write("".join(f"  {line}\n" for line in (f"{title}:", *lines)))
 
 
 class Command(TyperCommand):
     """Command whose help lists options by group."""
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
+        for param in self.params:
+            # Click 8.5 erases the help that Typer up to 0.25 has given to an argument.
+            if isinstance(param, TyperArgument) and param.help is None and self.callback is not None:
+                annotation = inspect.signature(self.callback).parameters[str(param.name)].annotation
+                param.help = annotation.__metadata__[0].help
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         """Parses the command line. An empty output is an error: a shell variable without a value would be this folder.
@@ -59,9 +87,17 @@ class Command(TyperCommand):
         options = [param for param in self.params if param.required and not isinstance(param, TyperArgument)]
         return [*arguments, *(f"{min(param.opts, key=len)} {param.metavar}" for param in options), "[OPTIONS]"]
 
+    def format_arguments(self, ctx: Any, formatter: Any) -> None:
+        """Keeps Click 8.5 from listing the arguments a second time."""
+
     def format_options(self, ctx: Any, formatter: Any) -> None:
-        """Writes arguments and options by group."""
+        """Writes the first examples, and then arguments and options by group."""
+        _write_examples(self, formatter, "For example", slice(_FIRST_EXAMPLES))
         _write_parameters(self, ctx, formatter)
+
+    def format_epilog(self, ctx: Any, formatter: Any) -> None:
+        """Writes the other examples."""
+        _write_examples(self, formatter, "More examples", slice(_FIRST_EXAMPLES, None))
 
 
 class Group(TyperGroup):
@@ -85,11 +121,16 @@ class Group(TyperGroup):
         return super().resolve_command(ctx, args)
 
     def format_options(self, ctx: Any, formatter: Any) -> None:
-        """Writes subcommands by group, in the order of :data:`gsanet.cli.commands.GROUPS`, and then the options."""
+        """Writes the first examples, subcommands in the order of :data:`gsanet.cli.commands.GROUPS`, and options."""
+        _write_examples(self, formatter, "For example", slice(_FIRST_EXAMPLES))
         for title, names in (GROUPS if ctx.parent is None else {"Commands": self.commands}).items():
             with formatter.section(title):
                 formatter.write_dl([(name, self.commands[name].get_short_help_str(limit=100)) for name in names])
         _write_parameters(self, ctx, formatter)
+
+    def format_epilog(self, ctx: Any, formatter: Any) -> None:
+        """Writes the other examples."""
+        _write_examples(self, formatter, "More examples", slice(_FIRST_EXAMPLES, None))
 
 
 def _join_lists(command: Any, args: list[str]) -> list[str]:
@@ -148,10 +189,12 @@ def _write_parameters(command: Any, ctx: Any, formatter: Any) -> None:
         # Each line after the first has a choice and its meaning, separated by two spaces (gsanet.cli.choices).
         first, *choices = param.help.split("\n")
         title = getattr(param, "rich_help_panel", None) or ("Arguments" if is_argument else "Options")
+        if title in (QUALITY, RESULTS) and param.name in _RESEARCH_OPTIONS:
+            title = _RESEARCH
         rows = groups.setdefault(title, [])
         rows.append((_argument(param) if is_argument else names, first + notes))
         rows += [(f"  {value}", meaning) for value, _, meaning in (line.partition("  ") for line in choices)]
-    for title, rows in groups.items():
+    for title, rows in sorted(groups.items(), key=lambda group: _RANKS.get(group[0], 0)):
         with formatter.section(title):
             formatter.write_dl(rows, col_max=22)
 
