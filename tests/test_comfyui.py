@@ -11,6 +11,7 @@ import torch
 
 import gsanet
 from gsanet.segment.options import QUALITY
+from gsanet.utils.text_files import parse_toml
 
 FOLDER = Path(__file__).parents[1] / "integrations" / "comfyui"
 
@@ -181,8 +182,9 @@ def test_installs_only_what_is_missing(monkeypatch, capsys):
             assert f"numpy=={np.__version__}" in Path(arguments[1]).read_text().split()
 
     monkeypatch.setattr(install, "pip_install", pip_install)
+    monkeypatch.setattr(install, "build_wheel", lambda checkout, folder: checkout / "built.whl")
     install.main()
-    assert calls[0] == ("--no-deps", "--force-reinstall", str(FOLDER.resolve().parents[1]))
+    assert calls[0] == ("--no-deps", "--force-reinstall", str(FOLDER.resolve().parents[1] / "built.whl"))
     assert calls[1][0] == "--constraint" and [name.split(">")[0] for name in calls[1][2:]] == ["tifffile", "timm"]
     assert "av 14.2.0 stays" in capsys.readouterr().out
 
@@ -195,3 +197,38 @@ def test_a_copied_folder_installs_the_wheel_in_it(monkeypatch, tmp_path):
         install.main()
     (wheel := tmp_path / "gsanet-0.2.0-py3-none-any.whl").touch()
     assert install.find_source() == wheel
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="needs a shell script")
+def test_builds_with_a_python_that_ignores_pythonpath(monkeypatch, tmp_path):
+    install, python = load("install.py"), tmp_path / "python"
+    python.write_text(f'#!/bin/sh\nexec "{sys.executable}" -I "$@"\n')
+    python.chmod(0o755)
+    monkeypatch.setattr(sys, "executable", str(python))
+
+    def pip_install(option, target, tool):
+        (package := Path(target, "hatchling")).mkdir(parents=True)
+        (package / "__init__.py").touch()
+        (package / "build.py").write_text("import os\ndef build_wheel(to): os.rename('source', to + '/gsanet-1.whl')")
+
+    monkeypatch.setattr(install, "pip_install", pip_install)
+    (tmp_path / "source").touch()
+    assert install.build_wheel(tmp_path, tmp_path / "first") == tmp_path / "first" / "gsanet-1.whl"
+    with pytest.raises(SystemExit, match="cannot build a wheel"):
+        install.build_wheel(tmp_path, tmp_path / "second")
+
+
+def test_uses_the_program_uv_without_pip(monkeypatch):
+    install = load("install.py")
+    monkeypatch.setattr(install.util, "find_spec", lambda name: None)
+    monkeypatch.setattr(install.shutil, "which", lambda name: f"/bin/{name}")
+    assert install.install_command() == ["/bin/uv", "pip", "install", "--python", sys.executable]
+    monkeypatch.setattr(install.shutil, "which", lambda name: None)
+    with pytest.raises(SystemExit, match="neither pip nor uv"):
+        install.install_command()
+
+
+def test_license_and_build_tool_are_those_of_the_package():
+    node, package = (parse_toml((folder / "pyproject.toml").read_text(), "") for folder in (FOLDER, FOLDER.parents[1]))
+    assert node["project"]["license"]["text"] == package["project"]["license"]
+    assert package["build-system"]["requires"] == [load("install.py").BUILD_TOOL]

@@ -4,6 +4,7 @@ ComfyUI-Manager runs this file. A plain ``pip install`` would overwrite onnxrunt
 upgrade NumPy. Other nodes would break.
 """
 
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -16,6 +17,14 @@ FOLDER = Path(__file__).resolve().parent
 
 MODULES = {"onnxruntime": "onnxruntime", "opencv-python-headless": "cv2"}
 """Package -> its module, if other packages install the same module."""
+
+BUILD_TOOL = "hatchling>=1.27"
+BUILD_PROGRAM = """
+import sys
+sys.path.insert(0, sys.argv[1])
+from hatchling.build import build_wheel
+build_wheel(sys.argv[2])
+"""
 
 
 def find_source() -> Path | None:
@@ -48,18 +57,43 @@ def missing_requirements() -> list[str]:
     return missing
 
 
+def install_command() -> list[str]:
+    """Command that installs packages for this Python: pip, or uv in environments without pip."""
+    if util.find_spec("pip"):
+        return [sys.executable, "-m", "pip", "install"]
+    if util.find_spec("uv"):
+        return [sys.executable, "-m", "uv", "pip", "install", "--python", sys.executable]
+    if uv := shutil.which("uv"):
+        return [uv, "pip", "install", "--python", sys.executable]
+    sys.exit(f"gsanet: found neither pip nor uv: run `{sys.executable} -m ensurepip`")
+
+
 def pip_install(*arguments: str) -> None:
-    """Runs pip, or uv in environments without pip."""
-    program = ["pip"] if util.find_spec("pip") else ["uv", "pip"]
-    if subprocess.run([sys.executable, "-m", *program, "install", *arguments], check=False).returncode:
-        sys.exit(f"gsanet: cannot install {arguments[-1]} without changing other packages: see the messages above")
+    """Installs wheels only: users of ComfyUI rarely have a compiler."""
+    if subprocess.run([*install_command(), "--only-binary", ":all:", *arguments], check=False).returncode:
+        beside = " beside the installed packages" if "--constraint" in arguments else ""
+        sys.exit(f"gsanet: cannot install {arguments[-1]}{beside}: see the messages above")
     invalidate_caches()
+
+
+def build_wheel(checkout: Path, folder: Path) -> Path:
+    """Builds the wheel of a *checkout* in an empty *folder*.
+
+    pip passes its build tools in PYTHONPATH, which the embedded Python of ComfyUI's portable build ignores.
+    """
+    pip_install("--target", str(folder / "tools"), BUILD_TOOL)
+    command = [sys.executable, "-c", BUILD_PROGRAM, str(folder / "tools"), str(folder)]
+    if subprocess.run(command, cwd=checkout, check=False).returncode:
+        sys.exit(f"gsanet: cannot build a wheel of {checkout}: see the messages above")
+    return next(folder.glob("gsanet-*.whl"))
 
 
 def main() -> None:
     """Installs gsanet, then what it lacks."""
     if source := find_source():
-        pip_install("--no-deps", "--force-reinstall", str(source))
+        with tempfile.TemporaryDirectory() as folder:
+            wheel = build_wheel(source, Path(folder)) if source.is_dir() else source
+            pip_install("--no-deps", "--force-reinstall", str(wheel))
     elif installed_version("gsanet") is None:
         sys.exit(f"gsanet: its source is missing: put its wheel into {FOLDER}, or run this file in its checkout")
     if missing := missing_requirements():
