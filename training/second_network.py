@@ -7,7 +7,7 @@ DATA holds DUTS_train, DUTS_val, DAVIS_train and COCO_small. The folder ``weight
 """
 
 import argparse
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -31,6 +31,8 @@ from training.things.images import LabelledImage, read_coco, read_labelled
 from training.things.label import write_labels
 from training.things.labels import HELD_OUT, Labels, images_to_label
 from training.things.scenes import write_scenes
+from training.things.train import RECIPE as HEAD_RECIPE
+from training.things.train import export as export_head
 from training.things.train import train_head
 
 DECODER_RECIPE = Path(__file__).with_name("decoder.toml")
@@ -38,8 +40,8 @@ DECODER_RECIPE = Path(__file__).with_name("decoder.toml")
 IMAGE_MODEL = Path(__file__).parents[1] / "benchmarks" / "lite-stage1.safetensors"
 """A weak first network. The decoder learns to correct its masks."""
 
-IMAGES, HEAD_STEPS = 3200, 5000
-"""Labelled images of DUTS, and training steps of the head."""
+IMAGES = 3200
+"""Labelled images of DUTS."""
 
 CLICK_IMAGES = 2104
 """Images of DUTS whose parts and surfaces are labelled, for clicks."""
@@ -63,6 +65,8 @@ class Run:
     data: Path
     out: Path
     scale: float = 1
+    changes: Sequence[str] = ()
+    """``key=value`` for all recipes. The head has the table ``train``; decoder and clicks have ``refine``."""
 
     def label(self) -> None:
         """Labels the things in DUTS and DAVIS."""
@@ -79,9 +83,10 @@ class Run:
 
     def head(self) -> None:
         """Trains and exports the head for whole things."""
-        train_head(
-            self.out / "features", self._scaled(HEAD_STEPS), self.out / "head.pt", part_file(self._refiner, "things")
-        )
+        recipe = load_config(HEAD_RECIPE, self.changes)
+        recipe = replace(recipe, train=replace(recipe.train, steps=self._scaled(recipe.train.steps)))
+        head = train_head(recipe, self.out / "features", self.out / "head")
+        export_head(head, part_file(self._refiner, "things"))
 
     def scenes(self) -> None:
         """Writes the data folder of the decoder."""
@@ -107,7 +112,7 @@ class Run:
 
     def _recipe(self, name: str | Path, data: Path, **changes: Any) -> TrainingConfig:
         """A recipe without the held-out videos. *changes* are those of its table ``refine``."""
-        recipe = load_config(name, [], {"data": str(data)})
+        recipe = load_config(name, self.changes, {"data": str(data)})
         steps = self._scaled(recipe.refine.steps)
         return replace(recipe, refine=replace(recipe.refine, steps=steps, held_out=HELD_OUT, **changes))
 
@@ -133,10 +138,11 @@ def main() -> None:
     parser.add_argument("-o", "--out", type=Path, required=True)
     parser.add_argument("--only", nargs="+", choices=STAGES, default=STAGES, help="stages, to run others beside them")
     parser.add_argument("--scale", type=float, default=1, help="share of the images and steps, for a trial")
+    parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE", help="change a key of the recipes")
     arguments = parser.parse_args()
     keep_freed_memory()
     set_fused_attn(choose_precision("auto", torch.device("cpu")) == "float32")  # its gradient is slow in bfloat16
-    run = Run(arguments.data, arguments.out, arguments.scale)
+    run = Run(arguments.data, arguments.out, arguments.scale, arguments.set)
     for name in arguments.only:
         stage = getattr(run, name)
         print(f"{name}: {stage.__doc__}", flush=True)

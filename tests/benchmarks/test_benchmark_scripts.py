@@ -27,7 +27,6 @@ from gsanet.runtime.onnx.session import new_session
 from gsanet.segment import FrameResult
 from gsanet.segment.matting.network import INPUTS
 from gsanet.training.config import load_config
-from gsanet.utils.text_files import parse_toml
 from gsanet.video import VideoWriter
 from gsanet.video.images.io import write_mask, write_rgb
 from gsanet.weights.checkpoint import load_saliency
@@ -195,15 +194,16 @@ def matting():
     scene[40:120, 50:110, [3, 7]] = 255
     image, probability = scene[None, :128, :128, 4:7].copy(), scene[None, None, :128, :128, 7] / np.float32(255)
     image[0, scene[:128, :128, 3] > 0] = scene[0, 0, :3]
-    inputs = image, probability, probability, np.ones((1, 1, 32, 32), np.float32)
+    inputs = image, probability
     return vars(import_module("training.matting.train")), scene, inputs
 
 
 def test_train_matting(matting, tmp_path):
     script, scene, inputs = matting
     torch.manual_seed(0)
-    network, values = script["MattingNetwork"](), parse_toml(script["RECIPE"].read_text(), "the recipe")
-    script["train"](network, [scene], script["Recipe"](**values | {"steps": 2, "pairs": 2}), tmp_path / "checkpoint.pt")
+    (tmp_path / "short.toml").write_text("[train]\nimages = 1\nsteps = 2\nbatch = 2")
+    network, (recipe, weights) = script["MattingNetwork"](), script["load_recipe"](tmp_path / "short.toml")
+    script["MattingStage"](recipe, [scene], weights).fit(network, tmp_path / "run")
     with torch.no_grad():
         ((alpha,),), _ = network.eval()(*map(torch.from_numpy, inputs))
     assert alpha[80, 80] > 0.8 and alpha[16, 16] < 0.2
@@ -214,7 +214,7 @@ def test_the_true_motion_of_a_pair_aligns_its_alpha(matting):
     pairs = [samples.draw_pair(rng, [matting[1]]) for _ in range(10)]
     assert any(pair.motion.any() for pair in pairs)
     for pair in pairs:
-        warped = warp(pair.alphas[0], pair.motion + 0 * pair.flow)
+        warped = warp(pair.alphas[0], np.tile(pair.motion, (*pair.alphas[0].shape, 1)))
         np.testing.assert_array_equal(warped[8:-8, 8:-8], pair.alphas[1][8:-8, 8:-8])
 
 
@@ -225,7 +225,7 @@ def test_export_matting(matting, tmp_path):
     network = script["MattingNetwork"]()
     script["export"](network, tmp_path / "matting.onnx")
     session = new_session(str(tmp_path / "matting.onnx"), "matting")
-    outputs = session.run(None, dict(zip(INPUTS, inputs, strict=True)))
+    outputs = session.run(None, dict(zip(INPUTS[:2], inputs, strict=True)))
     with torch.no_grad():
         expected = network(*map(torch.from_numpy, inputs))
     assert all(np.abs(a - b.numpy()).max() < 1e-3 for a, b in zip(outputs, expected, strict=True))

@@ -9,23 +9,21 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from gsanet.segment.matting.network import CELL, INPUTS, MULTIPLE, OUTPUTS
+from gsanet.utils.files import atomic_write
 from training.matting.estimates import FEATURES, estimate
-
-MAX_LAST = 0.85
-"""Maximum weight of the last alpha. An error fades within a few frames."""
 
 
 class MattingNetwork(nn.Module):
     """U-Net that weights simple estimates of alpha in each cell, and corrects the result at each pixel.
 
-    Two gates then mix in the mask, where it is exact, and the alpha of the last frame, where it still fits.
+    A gate then mixes in the mask, where it is exact.
     """
 
     def __init__(self, fine: int = 24, middle: int = 40, coarse: int = 64) -> None:
         super().__init__()
         self.pixels = nn.Conv2d(3 * CELL**2, fine, 1, bias=False)
         self.stem = nn.Conv2d(FEATURES, fine, 1)
-        self.known = nn.Conv2d(CELL**2 + 4, fine, 1, bias=False)
+        self.known = nn.Conv2d(CELL**2 + 1, fine, 1, bias=False)
         sizes = ((fine, middle), (middle, coarse), (coarse, coarse))
         self.down = nn.ModuleList([_block(*size, 3, 2) for size in sizes])
         self.encode = nn.ModuleList([_block(middle, middle), _block(coarse, coarse), _block(coarse, coarse)])
@@ -34,43 +32,35 @@ class MattingNetwork(nn.Module):
         self.split = nn.Conv2d(middle, 4 * fine, 1)
         self.neighbors = nn.Conv2d(fine, fine, 3, padding=1, bias=False)
         self.last = nn.Conv2d(fine, 7 + CELL**2, 1)
-        self.gates = nn.Sequential(nn.Conv2d(fine + 4, 16, 1), nn.ReLU(), nn.Conv2d(16, 2, 1))
+        self.gates = nn.Sequential(nn.Conv2d(fine + 1, 16, 1), nn.ReLU(), nn.Conv2d(16, 1, 1))
         for layer in (self.known, self.neighbors, self.last):
             nn.init.zeros_(layer.weight)
         bias = torch.tensor([1, 0.5, 0] + [0.0] * (4 + CELL**2))  # more contrast than the estimates
         self.last.bias = nn.Parameter(bias)
 
-    def forward(self, image: Tensor, probability: Tensor, last: Tensor, confidence: Tensor) -> tuple[Tensor, Tensor]:
+    def forward(self, image: Tensor, probability: Tensor) -> tuple[Tensor, Tensor]:
         """Alpha (N,1,4h,4w), which is not clipped, and its slope in each color (N,h,w,3).
 
         Args:
             image: (N,4h,4w,3), 0 to 255.
             probability: (N,1,4h,4w)
-            last: alpha of the last frame, warped to this one, (N,1,4h,4w).
-            confidence: of that warp, (N,1,h,w). It is 0 without a last frame.
         """
         # All maps have a channel for each pixel of a cell. ONNX Runtime is slow with large maps of few channels.
         pixels = _to_cells(image).float() / 255
         with torch.no_grad():
-            probability, last = (_to_cells(values.permute(0, 2, 3, 1)) for values in (probability, last))
+            probability = _to_cells(probability.permute(0, 2, 3, 1))
             in_cells, start = _mean(probability), (4 * probability - 1.5).clamp(0, 1)
             features, estimates = estimate(pixels, in_cells)
-            sharpness, last_cells = 4 * _mean(probability * (1 - probability)), confidence * _mean(last)
-            known = [probability - in_cells, sharpness, confidence, last_cells, last_cells - confidence * in_cells]
+            known = [probability - in_cells, 4 * _mean(probability * (1 - probability))]
         x = self._u_net(torch.relu(self.pixels(pixels) + self.stem(features) + self.known(torch.cat(known, 1))))
         weights, change, corrections = self.last(x).split([3, 4, CELL**2], 1)
         coefficients = change + sum(weights[:, i : i + 1] * own for i, own in enumerate(estimates))
         products = _enlarge(coefficients[:, :3]) * pixels
         sums = torch.eye(CELL**2).repeat_interleave(3, 1)[..., None, None]
         alpha = F.conv2d(products, sums) + _enlarge(coefficients[:, 3:]) + corrections
-        with torch.no_grad():
-            clipped = alpha.clamp(0, 1)
-            from_mask, from_last = (_mean((other - clipped).abs()) for other in (start, last))
-            misfits = [confidence * 5 * values for values in (from_last, F.avg_pool2d(from_last, 3, 1, 1))]
-        of_mask, of_last = self.gates(torch.cat([x, 3 * from_mask, *misfits, confidence], 1)).chunk(2, 1)
-        of_mask, of_last = (2 * of_mask - 3).sigmoid(), MAX_LAST * confidence * (2 * of_last).sigmoid()
+        misfit = _mean((start - alpha.detach().clamp(0, 1)).abs())
+        of_mask = (2 * self.gates(torch.cat([x, 3 * misfit], 1)) - 3).sigmoid()
         alpha = alpha + _enlarge(of_mask) * (start - alpha)
-        alpha = alpha + _enlarge(of_last) * (last - alpha)
         return _pixel_shuffle(alpha, CELL), (coefficients[:, :3] * (1 - of_mask)).permute(0, 2, 3, 1)
 
     def _u_net(self, x: Tensor) -> Tensor:
@@ -119,6 +109,13 @@ def _block(inputs: int, outputs: int, side: int = 3, stride: int = 1) -> nn.Modu
     return nn.Sequential(convolution, nn.BatchNorm2d(outputs), nn.ReLU())
 
 
+def load_weights(network: nn.Module, weights: dict[str, Tensor]) -> None:
+    """Copies *weights* into the network. Those of earlier releases end with channels for the frame before: they go."""
+    own = network.state_dict()
+    kept = {name: tensor[tuple(map(slice, own[name].shape))] for name, tensor in weights.items()}
+    network.load_state_dict(kept, strict=False)
+
+
 def load_exported(network: nn.Module, file: Path) -> None:
     """Copies the weights that an ONNX file has into the network. Biases replace its batch norms, as in the file."""
     for block in network.modules():
@@ -126,21 +123,21 @@ def load_exported(network: nn.Module, file: Path) -> None:
             block[0].bias, block[1] = block[1].bias, nn.Identity()
     constants = {t.name.replace("weight_bias", "bias"): t for t in onnx.load(file).graph.initializer}
     names = network.state_dict().keys() & constants.keys()
-    network.load_state_dict({name: torch.tensor(onnx.numpy_helper.to_array(constants[name])) for name in names}, False)
+    load_weights(network, {name: torch.tensor(onnx.numpy_helper.to_array(constants[name])) for name in names})
 
 
 def export(network: nn.Module, file: Path) -> None:
     """Writes the ONNX file."""
     height, width = torch.export.Dim("height", min=1), torch.export.Dim("width", min=1)
-    maps = [torch.zeros(1, 1, 2 * side, 3 * side) for side in (CELL * MULTIPLE, CELL * MULTIPLE, MULTIPLE)]
-    example = (torch.zeros(1, *maps[0].shape[2:], 3, dtype=torch.uint8), *maps)
-    axes = ((1, CELL * MULTIPLE), (2, CELL * MULTIPLE), (2, CELL * MULTIPLE), (2, MULTIPLE))
-    sizes = tuple({axis: side * height, axis + 1: side * width} for axis, side in axes)
+    tile = CELL * MULTIPLE
+    example = (torch.zeros(1, 2 * tile, 3 * tile, 3, dtype=torch.uint8), torch.zeros(1, 1, 2 * tile, 3 * tile))
+    sizes = tuple({axis: tile * height, axis + 1: tile * width} for axis in (1, 2))
     program = torch.onnx.export(
-        network.eval(), example, dynamo=True, dynamic_shapes=sizes, input_names=list(INPUTS),
+        network.eval(), example, dynamo=True, dynamic_shapes=sizes, input_names=list(INPUTS[:2]),
         output_names=list(OUTPUTS), external_data=False, verbose=False,
     )  # fmt: skip
     assert program is not None  # only the old exporter returns None
     for node in program.model.graph.all_nodes():
         node.metadata_props.clear()  # source locations
-    program.save(str(file))
+    with atomic_write(file, parents=True) as temporary:
+        temporary.write_bytes(program.model_proto.SerializeToString())

@@ -8,7 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.flow.warping import warp
-from gsanet.segment.matting.network import CELL, flow_to_last
+from gsanet.segment.matting.network import CELL
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.resize import resize
 from training.matting.rendered_edges import Layer
@@ -38,19 +38,20 @@ class Pair(NamedTuple):
     alphas: ProbMap
     weights: ProbMap
     """Of the pixels in the loss: highest near the outline, and 0 where alpha is unknown."""
-    flow: ProbMap
-    """From the second frame to the first one, as gsanet computes it, (H,W,2)."""
-    confidence: ProbMap
-    """Of the flow, (h,w)."""
     motion: ProbMap
     """The true flow of the object, (2,)."""
 
 
-def draw_pair(rng: np.random.Generator, scenes: Sequence[ImageArray]) -> Pair:
-    """Crops at the outline of a random object. Object and background move, and the masks have different errors."""
-    number, other = rng.integers(0, len(scenes), 2)
+def draw_pair(rng: np.random.Generator, scenes: Sequence[ImageArray], number: int | None = None) -> Pair:
+    """Crops at the outline of an object. Object and background move, and the masks have different errors.
+
+    Args:
+        number: of the object's scene. None: a random one.
+    """
+    drawn, other = rng.integers(0, len(scenes), 2).tolist()
     if rng.random() < 0.4:
-        number -= number % SEGMENTED  # has a mask of gsanet
+        drawn -= drawn % SEGMENTED  # has a mask of gsanet
+    number = drawn if number is None else number
     window = _draw_window(rng, scenes[number])
     color, alpha, background, found = (window[..., c].copy() for c in (slice(3), 3, slice(4, 7), 7))
     is_photo, kind = EDGES[number % len(EDGES)] == "photo", rng.random()
@@ -77,9 +78,8 @@ def draw_pair(rng: np.random.Generator, scenes: Sequence[ImageArray]) -> Pair:
     x, y = MOVE - motions[0]
     places = np.s_[y : y + CROP, x : x + CROP], np.s_[MOVE:-MOVE, MOVE:-MOVE]
     images = _photograph(rng, [frame[place] for frame, place in zip(frames, places, strict=True)])
-    flow, confidence = flow_to_last(images[1], images[0])
     maps = (np.stack([own[0][places[0]], own[1][places[1]]]) for own in (masks, [truth] * 2, [weights] * 2))
-    return Pair(np.stack(images), next(maps), next(maps), next(maps), flow, confidence, motions[0].astype(np.float32))
+    return Pair(np.stack(images), next(maps), next(maps), next(maps), motions[0].astype(np.float32))
 
 
 def _draw_window(rng: np.random.Generator, scene: ImageArray) -> ImageArray:

@@ -22,6 +22,7 @@ from gsanet.flow.warping import warp
 from gsanet.segment.networks.crops import paste_crop
 from gsanet.segment.networks.load import load_refinement_network
 from gsanet.segment.networks.mask_network import MARGIN, WIDE_MARGIN, MaskNetwork, box_around
+from gsanet.utils.files import atomic_write
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import read_rgb
 from gsanet.video.resize import resize
@@ -67,7 +68,9 @@ def render_scenes(data: Path, folder: Path, objects: int) -> Iterator[ImageArray
     for number in range(objects):
         file = folder / f"{number:05d}.npy"
         if not file.is_file():
-            np.save(file, _render_scene(np.random.default_rng(number), files, files[order[number]], number))
+            scene = _render_scene(np.random.default_rng(number), files, files[order[number % len(files)]], number)
+            with atomic_write(file) as temporary, temporary.open("wb") as stream:
+                np.save(stream, scene)
         yield np.load(file, mmap_mode="r")
 
 

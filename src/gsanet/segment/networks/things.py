@@ -11,7 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.utils.masks import THRESHOLD, object_mask
-from gsanet.utils.types import ProbMap
+from gsanet.utils.types import Maps, ProbMap
 from gsanet.video.resize import resize
 
 MAX_THINGS = 12
@@ -55,7 +55,13 @@ class Thing(NamedTuple):
 
 def find_things(session: Any, features: NDArray[np.float32]) -> list[Thing]:
     """The things in an image with these *features* (h,w,2C), the best first. They do not overlap."""
-    masks, kinds, scores, prominence = (output[0] for output in session.run(None, {"features": features[None]}))
+    return suppress_overlaps(*(output[0] for output in session.run(None, {"features": features[None]})))
+
+
+def suppress_overlaps(
+    masks: Maps, kinds: NDArray[np.float32], scores: NDArray[np.float32], prominence: NDArray[np.float32]
+) -> list[Thing]:
+    """The best of the n proposals of the head: *masks* (n,h,w), logits of *kinds* (n,3), and two values (n,)."""
     things: list[Thing] = []
     taken = np.zeros(masks.shape[1:], np.float32)
     inside = object_mask(masks).reshape(len(masks), -1).astype(np.float32)
