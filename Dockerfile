@@ -4,6 +4,7 @@
 #   export GSANET_TOKEN="$(openssl rand -hex 16)"; echo "$GSANET_TOKEN"
 #   docker run --rm -p 127.0.0.1:7860:7860 -e GSANET_TOKEN gsanet
 #
+# Read docs/licenses.md before you distribute the image: it has non-commercial weights and GPL encoders.
 # tests/serve/container.sh runs the same steps where there is no builder.
 FROM python:3.11-slim AS wheel
 WORKDIR /src
