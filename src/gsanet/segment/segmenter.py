@@ -18,7 +18,7 @@ from numpy.typing import NDArray
 from gsanet.runtime.interface import Precision, Runtime, RuntimeName
 from gsanet.runtime.load import load_runtime, make_runtime, renamed_runtime
 from gsanet.segment.engine.pipeline import Pipeline
-from gsanet.segment.free_model import options_for, warn_of_duration
+from gsanet.segment.free_model import options_for, warn_of_duration, with_free_edges
 from gsanet.segment.live import segment_beside
 from gsanet.segment.options import OptionChanges, Options, Quality, preset
 from gsanet.segment.prompts.guidance import follow_prompts, run_pipeline
@@ -182,6 +182,8 @@ class Segmenter:
         else:
             results = run_pipeline(open_pipeline(clip, options))
         results = in_sequence(results)
+        if options.free_weights:
+            results = with_free_edges(results)
         _open_streams.add(results)
         return results
 
@@ -273,6 +275,7 @@ class LiveSegmenter:
         result = next(self._results, None)
         if result is None:
             raise GsanetError("this live session ended with an error: start a new one with Segmenter.live()")
+        result.free_weights = self._options.free_weights
         return result
 
     def _segment(self, clip: QueueClip) -> Generator[FrameResult, None, None]:

@@ -1,0 +1,197 @@
+"""The model for commercial use. Its networks have few channels and random weights here."""
+
+import json
+import logging
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import cv2
+import numpy as np
+import pytest
+
+import gsanet
+from gsanet import GsanetError, Segmenter
+from gsanet.segment.networks import load
+from gsanet.segment.networks.mask_network import FULL_FRAME, Click
+from gsanet.segment.networks.prominence import choose_prominent, prominence
+from gsanet.segment.networks.things import Kind, Thing
+from gsanet.segment.options import preset
+from gsanet.weights.packaged import DETR_REPOSITORY, SAM2_REPOSITORY
+from tiny_transformers import save_detr, save_sam2
+
+sys.path.insert(0, str(Path(__file__).parents[1] / "serve"))
+
+SIDE, REVISION = 128, "0" * 40
+
+
+def snapshot(hub, repository):
+    return hub / f"models--{repository.replace('/', '--')}" / "snapshots" / REVISION
+
+
+@pytest.fixture(scope="module")
+def hub(tmp_path_factory):
+    """A cache of the hub with both networks."""
+    hub = tmp_path_factory.mktemp("hub")
+    for repository, save in ((DETR_REPOSITORY, save_detr), (SAM2_REPOSITORY, save_sam2)):
+        references = save(snapshot(hub, repository)).parents[1] / "refs"
+        references.mkdir()
+        (references / "main").write_text(REVISION)
+    yield hub
+    load.load_free_network.cache_clear()
+
+
+@pytest.fixture
+def network(hub, monkeypatch):
+    monkeypatch.setattr(load, "DETR_REPOSITORY", str(snapshot(hub, DETR_REPOSITORY)))
+    monkeypatch.setattr(load, "SAM2_REPOSITORY", str(snapshot(hub, SAM2_REPOSITORY)))
+    return load.load_free_network("cpu", SIDE)
+
+
+@pytest.fixture
+def segmenter(network):
+    return Segmenter.from_pretrained("free", device="cpu", refine_size=SIDE)
+
+
+@pytest.fixture
+def damaged_package(hub, tmp_path, monkeypatch):
+    """New processes import a copy of gsanet in which every file of weights is damaged."""
+
+    def copy(source, target):
+        if "weights" in Path(target).relative_to(tmp_path).parts and not target.endswith((".py", ".pyc")):
+            Path(target).write_text("not for commercial use")
+        else:
+            shutil.copy2(source, target)
+
+    shutil.copytree(Path(gsanet.__file__).parent, tmp_path / "site" / "gsanet", copy_function=copy)
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path / "site"), prepend=os.pathsep)
+    monkeypatch.setenv("HF_HUB_CACHE", str(hub))
+    monkeypatch.setenv("HF_HUB_OFFLINE", "1")
+
+
+PROGRAM = f"""
+import shutil
+import gsanet, pytest
+from gsanet.cli.app import app
+from gsanet.cli.commands import register
+
+def run(line):
+    assert not app(line.split(), standalone_mode=False), line
+
+register()
+for arguments in (
+    "clip.mp4 -o cutout.webm --crop",
+    "photo.png -o cutout.png",
+    "clip.mp4 -o online --save matte --online --quality plain",
+    "clip.mp4 -o people --save matte,ids --object people",
+    "clip.mp4 -o hint --save matte --hint 10,10,70,45 --exclude 90,60",
+    "clip.mp4 -o mask --save matte --mask 00000.png",
+    "clip.mp4 -o out --save masks",
+    "clip.mp4 -o out --save masks,matte --resume",
+):
+    run(f"segment {{arguments}} --model free --refine-size {SIDE}")
+shutil.copy("00000.png", "out/clip/masks")
+run("correct out/clip")
+with gsanet.Segmenter.from_pretrained("free", quality="fast", refine_size={SIDE}).live() as live:
+    result = live.step(next(iter(gsanet.open_clip("photo.png"))).image)
+assert result.matte.any()
+with pytest.raises(gsanet.GsanetError):  # this is the damaged copy
+    result.copy_with(free_weights=False).matte
+"""
+
+
+@pytest.mark.process
+@pytest.mark.usefixtures("damaged_package")
+def test_no_command_needs_a_file_of_the_package(short_clip, tiny_frames, tmp_path):
+    shutil.copy(short_clip, tmp_path / "clip.mp4")
+    cv2.imwrite(str(tmp_path / "photo.png"), tiny_frames[0])
+    cv2.imwrite(str(tmp_path / "00000.png"), np.pad(np.full((24, 56), 255, np.uint8), 20))
+    process = subprocess.run([sys.executable, "-c", PROGRAM], cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert process.returncode == 0, process.stderr[-3000:]
+    for name in ("online", "people", "hint", "mask", "out"):
+        summary = json.loads((tmp_path / name / "clip" / "summary.json").read_text())
+        assert (summary["model"], summary["options"]["refine"], summary["matting"]) == ("free", "free", "none")
+    assert cv2.imread(str(tmp_path / "cutout.png"), cv2.IMREAD_UNCHANGED)[..., 3].any()
+
+
+@pytest.mark.parametrize(
+    ("changes", "message"),
+    [
+        ({"refine": "lite"}, "its own second network"),
+        ({"refine": "sam2"}, "its own second network"),
+        ({"refine": "none"}, "its own second network"),
+        ({"flow": "raft-small"}, "weights of its own"),
+    ],
+)
+def test_other_weights_are_refused(segmenter, tiny_frames, changes, message):
+    with pytest.raises(GsanetError, match=message):
+        Segmenter.from_pretrained("free", **changes)
+    with pytest.raises(GsanetError, match=message):
+        segmenter.stream(tiny_frames, **changes)
+    with pytest.raises(GsanetError, match=message):
+        segmenter.live(**changes)
+
+
+def test_errors_name_a_remedy(segmenter, tiny_runtime, tiny_frames, monkeypatch):
+    with pytest.raises(GsanetError, match="choose this model"):
+        Segmenter(tiny_runtime, refine="free")
+    with pytest.raises(GsanetError, match="leave out runtime"):
+        Segmenter.from_pretrained("free", runtime="onnx")
+    with pytest.raises(GsanetError, match="no slot maps"):
+        segmenter.segment(tiny_frames[0], slots=True)
+    monkeypatch.setenv("GSANET_MATTING", "lite")
+    with pytest.raises(GsanetError, match="non-commercial"):
+        [result.matte for result in segmenter.stream(tiny_frames[0])]
+    monkeypatch.setitem(sys.modules, "transformers", None)
+    with pytest.raises(GsanetError, match=r"pip install 'gsanet\[sam2\]'"):
+        Segmenter.from_pretrained("free")
+
+
+@pytest.mark.parametrize("quality", ["fast", "balanced", "best", "plain"])
+def test_presets_get_free_weights(segmenter, quality):
+    assert not preset(quality, {}).free_weights
+    segmenter.options = preset(quality, {})
+    assert segmenter.options.free_weights and segmenter.options.refine_size is None
+    assert segmenter.options.given == {"quality": quality}
+
+
+def test_a_cpu_says_how_long_it_takes(segmenter, network, tiny_frames, caplog, monkeypatch):
+    assert network.seconds_per_keyframe > 0
+    monkeypatch.setattr(network, "seconds_per_keyframe", 60)
+    with caplog.at_level(logging.WARNING, "gsanet"):
+        segmenter.stream(tiny_frames, keyframe_interval=4).close()
+    assert "takes about 3 minutes" in caplog.text
+
+
+def test_one_encoding_serves_things_clicks_and_memory(network, tiny_frames, monkeypatch):
+    image, encoded, encode = 255 - tiny_frames[0], [], network._model.get_image_features
+    monkeypatch.setattr(
+        network._model, "get_image_features", lambda *args, **options: encoded.append(1) or encode(*args, **options)
+    )
+    found, crop = network.find_prominent(image), network.encode(image.copy(), FULL_FRAME)
+    network.segment(crop, found, [Click(9, 9), Click(9, 9, on_object=False)], [network.remember(crop, found)])
+    assert len(encoded) == 1
+
+
+def square(left, side, kind):
+    probability = np.zeros((100, 200), np.float32)
+    probability[:side, left : left + side] = 1
+    return Thing(probability, kind, 1.0, prominence(probability, kind))
+
+
+def test_subjects_are_large_and_central():
+    talker, dog, table = square(80, 40, Kind.PERSON), square(50, 30, Kind.ANIMAL), square(60, 80, Kind.OTHER)
+    far, aside = square(120, 12, Kind.PERSON), square(0, 40, Kind.PERSON)
+    assert [*map(id, choose_prominent([far, table, talker, aside, dog]))] == [id(talker), id(dog)]
+    assert [*map(id, choose_prominent([far, table]))] == [id(table)]
+    assert choose_prominent([]) == []
+
+
+def test_a_close_up_fits_its_box_better_than_its_background_or_its_face():
+    from gsanet.segment.networks.sam2_prompts import fit_to_box
+
+    face = cv2.circle(np.zeros((100, 100), np.uint8), (50, 40), 38, 1, -1) > 0
+    person, box = face | (np.arange(100)[:, None] > 75), np.float32([0, 0, 100, 100])
+    assert fit_to_box(person, box) > max(fit_to_box(~person, box), fit_to_box(face, box))
