@@ -114,8 +114,9 @@ class AudioTrack(ABC):
 class CopiedAudio(AudioTrack):
     """Copies audio packets without transcoding."""
 
-    def __init__(self, source: AudioSource, stream: AudioStream, output: OutputContainer) -> None:
+    def __init__(self, source: AudioSource, stream: AudioStream, output: OutputContainer, preroll: bool = True) -> None:
         super().__init__(source, stream, output)
+        self._preroll = preroll
         self._output_stream = output.add_stream_from_template(stream)
 
     def _muxed(self) -> Iterator[float]:
@@ -128,7 +129,7 @@ class CopiedAudio(AudioTrack):
             duration = float((packet.duration or 0) * base)
             time = self._on_time(float(stamp * base), duration)
             # Decoders need the previous packet for the first audible samples, even if an edit list cuts it.
-            if time + duration <= -0.05 or (packet.is_discard and time >= 0):
+            if time + duration <= -0.05 or (packet.is_discard and time >= 0) or (time < 0 and not self._preroll):
                 continue
             yield time
             if time >= self._end:
@@ -235,7 +236,7 @@ def attach_sound(
     try:
         for stream in streams:
             if stream.codec_context.codec.canonical_name in format.copied and not (encoded or source.stereo):
-                tracks.append(CopiedAudio(source, stream, output))
+                tracks.append(CopiedAudio(source, stream, output, format.preroll))
             else:
                 tracks.append(TranscodedAudio(source, stream, output, format, stereo=encoded))
             tags = {"title": stream.metadata.get("name", ""), **stream.metadata}  # in MP4 and MOV, the title is "name"

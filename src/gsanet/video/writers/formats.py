@@ -22,6 +22,8 @@ class AudioFormat:
     """Sample rate in Hz, if the encoder supports only some."""
     bits_per_channel: int | None = None
     """Bits per second."""
+    preroll: bool = True
+    """Whether packets before time zero are copied. The container must be able to hide them."""
 
 
 @dataclass(frozen=True)

@@ -3,6 +3,7 @@
 from contextlib import AbstractContextManager
 from dataclasses import replace
 from fractions import Fraction
+from math import ceil
 from pathlib import Path
 
 from PIL import Image
@@ -61,12 +62,23 @@ class OutputFile(AbstractContextManager["OutputFile"]):
         fps: constant frame rate: frames are repeated or dropped. If None, they keep their times.
         keep_aspect: whether the images have the pixel aspect ratio of the clip. Otherwise their pixels are square.
         is_matte: whether the file must have the size of the clip. H.264 of an odd size has 4:4:4 chroma then.
+        format: replaces that of the suffix.
+        min_seconds: with *fps*, the last frame of a shorter clip is repeated until this time.
     """
 
     def __init__(
-        self, path: Path, clip: Clip, *, fps: Fraction | None = None, keep_aspect: bool = True, is_matte: bool = False
+        self,
+        path: Path,
+        clip: Clip,
+        *,
+        fps: Fraction | None = None,
+        keep_aspect: bool = True,
+        is_matte: bool = False,
+        format: VideoFormat | None = None,
+        min_seconds: float = 0,
     ) -> None:
         self.path, self._clip, self._is_matte = path, clip, is_matte
+        self._format, self._min_seconds = format, min_seconds
         self._fps = None if clip.files else fps  # image sequences have a constant rate
         self._pixel_aspect = clip.pixel_aspect if keep_aspect else Fraction(1)
         self._writer: FrameWriter | None = None
@@ -105,7 +117,7 @@ class OutputFile(AbstractContextManager["OutputFile"]):
             writer = ImageWriter(self.path, fps, self._pixel_aspect)
             writer.exif = photo_metadata(clip)
             return writer
-        format = CLIP_FORMATS[suffix]
+        format = self._format or CLIP_FORMATS[suffix]
         if not isinstance(format, VideoFormat):
             return format(self.path, fps, self._pixel_aspect)
         if format.even and self._is_matte and format.encoded_size(clip.width, clip.height) != (clip.width, clip.height):
@@ -128,5 +140,6 @@ class OutputFile(AbstractContextManager["OutputFile"]):
         elif self._fps is None:
             self._writer.close(self._clip.last_duration)
         else:
-            self._repeat(self._fps, self._time + self._clip.last_duration)
+            shortest = float(ceil(self._min_seconds * self._fps) / self._fps)
+            self._repeat(self._fps, max(shortest, self._time + self._clip.last_duration))
             self._writer.close()
