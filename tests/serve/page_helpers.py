@@ -1,7 +1,11 @@
 """Helpers that use the page like a person."""
 
 import time
-from base64 import b64encode
+from base64 import b64decode, b64encode
+from io import BytesIO
+
+import numpy as np
+from PIL import Image
 
 DONE = "document.querySelector('#editor').dataset.state === 'done' && !document.querySelector('#canvas').hidden"
 
@@ -41,6 +45,12 @@ def colors(page, *points):
         });
     }"""
     return list(page.evaluate(script, points))
+
+
+def canvas_image(page):
+    """All pixels of the canvas, RGB (H,W,3)."""
+    url = page.evaluate("document.querySelector('#canvas').toDataURL()")
+    return np.asarray(Image.open(BytesIO(b64decode(url.partition(",")[2]))).convert("RGB"), float)
 
 
 def wait_for_colors(page, expected, *points):

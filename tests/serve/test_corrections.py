@@ -5,14 +5,17 @@ import sys
 import threading
 import time
 from fractions import Fraction
+from io import BytesIO
 from multiprocessing import Pipe
 from pathlib import Path
 
 import cv2
 import numpy as np
 import pytest
+from PIL import Image
 
 from gsanet.segment.networks.things import Kind, Thing
+from gsanet.segment.prompts.follow import follow_objects
 from gsanet.segment.result import result_from_masks
 from gsanet.serve.clicks import ClickedMasks, answer_clicks, corrected_ids
 from gsanet.serve.job import ServedJob
@@ -45,7 +48,7 @@ def queue(monkeypatch, tmp_path):
     """Job queue that runs no jobs. A thread answers clicks."""
     monkeypatch.setattr("gsanet.serve.worker_group.WorkerGroup.submit", lambda self, job: None)
     for module in ("clicks", "corrections"):
-        monkeypatch.setattr(f"gsanet.serve.{module}.load_mask_network", lambda device: ClickNetwork())
+        monkeypatch.setattr(f"gsanet.serve.{module}.load_mask_network", lambda *_: ClickNetwork())
     monkeypatch.setattr("gsanet.segment.prompts.guidance.load_mask_network", lambda *_: ClickNetwork())
     ours, theirs = Pipe()
     thread = threading.Thread(target=pytest.raises, args=(EOFError, answer_clicks, theirs, "cpu"))
@@ -94,11 +97,13 @@ def correct(queue, monkeypatch):
     worker.start()
     assert ours.recv() == "ready"
 
-    def run(source, **options):
-        job = submit(queue, source, **options)
+    def run(source, job=None, on_message=lambda *message: None, **options):
+        job = job or submit(queue, source, **options)
         ours.send(job)
         while not job.over:
-            job.update(*ours.recv())
+            message = ours.recv()
+            job.update(*message)
+            on_message(*message)
         return job
 
     yield run
@@ -156,6 +161,63 @@ def test_whole_things_are_listed_added_and_removed(queue, source, correct, monke
     job = correct(job, time=0.5, hint=[other["point"]], whole=True)
     assert shown(job) == {SMALL, ADDED}
     assert shown(correct(job, time=0.75, hint=[part["point"]], whole=True)) == {SMALL, ADDED, SQUARE}
+
+
+def test_similar_things_in_one_proposal_are_listed_and_added_one_by_one(queue, source, correct, monkeypatch):
+    cups = np.zeros((64, 96), np.float32)
+    cups[4:18, 70:90] = cups[24:38, 70:90] = cups[44:60, 70:90] = 1
+    monkeypatch.setattr(ClickNetwork, "find_things", lambda self, image: [Thing(cups, Kind.OTHER, 0.6, 0)])
+    top, _, _ = sorted((thing["point"] for thing in frame_things(queue, source, UploadForm())), key=lambda xy: xy[1])
+    assert shown(correct(source, hint=[top], whole=True)) == {ADDED, SQUARE, SMALL}
+
+
+def test_earlier_frames_can_keep_their_masks(queue, source, correct):
+    job = correct(source, time=0.5, hint=[ADDED], keep_earlier=True)
+    old, new = ([read_mask(own.folder, frame) for frame in own.views] for own in (source, job))
+    assert new[:6] == old[:6] and [decode_ids(mask, (64, 96))[ADDED[::-1]] for mask in new] == [0] * 6 + [5] * 6
+    with pytest.raises(RequestError, match="quality runs the whole clip again"):
+        submit(queue, source, hint=[ADDED], keep_earlier=True, quality="best")
+
+
+def test_frames_near_the_click_come_first_without_the_first_network(source, correct, monkeypatch):
+    monkeypatch.delattr("gsanet.segment.Segmenter.stream")
+    messages = []
+    job = correct(source, time=0.5, hint=[ADDED], on_message=lambda *message: messages.append(message))
+    assert [message[1] for message in messages if message[0] == "draft"] == [6, 7, 5, 8, 4, 9, 3, 10, 2, 11, 1, 0]
+    assert [file.name for file in job.folder.glob("*.bin")] == [PREVIEW]
+
+
+def test_only_the_clicked_thing_changes(source, correct, monkeypatch):
+    def with_errors(*arguments, **options):
+        for result in follow_objects(*arguments, **options):
+            ids = result.ids.copy()
+            if result.index:  # a similar thing appears, and an object gets lost
+                ids[44:60, 70:90], ids[48:62, 4:24] = ids[ADDED[::-1]], 0
+            yield result.copy_with(ids=ids, probability=(ids > 0).astype(np.float32))
+
+    monkeypatch.setattr("gsanet.serve.corrections.follow_objects", with_errors)
+    assert shown(correct(source, time=0.5, hint=[ADDED])) == {ADDED, SQUARE, SMALL}
+
+
+def test_a_running_job_can_be_corrected(source, correct):
+    source.state, source.views = "running", source.views[:5]
+    assert shown(correct(source, time=0.25, hint=[ADDED])) == {ADDED, SQUARE, SMALL}
+
+
+def test_an_unfinished_correction_of_an_earlier_release_runs_without_its_source(queue, source, correct):
+    job = submit(queue, source, time=0.25, hint=[ADDED])
+    job.drafts = []
+    (job.folder / "earlier.bin").unlink()
+    assert shown(correct(source, job)) == {ADDED, SQUARE, SMALL}
+
+
+def test_masks_and_their_mattes_are_opaque_images(source):
+    """Safari multiplies the colors of other images by their alpha."""
+    with Image.open(BytesIO(read_mask(source.folder, source.views[0]))) as mask:
+        assert (mask.mode, mask.getpixel(SQUARE)) == ("RGB", (255, 3, 0))
+        ((name, content, _),) = mask.private_chunks
+    with Image.open(BytesIO(content)) as matte:
+        assert (name, matte.mode, matte.getpixel(SQUARE), matte.getpixel(ADDED)) == (b"maTE", "L", 255, 0)
 
 
 def test_a_correction_must_leave_an_object(source, correct):

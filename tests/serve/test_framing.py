@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from gsanet.serve.framing import crops_around
+from gsanet.serve.framing import crops_around, placed
 from gsanet.serve.preview_options import ExportOptions
 from gsanet.serve.previews import PreviewFrame
 
@@ -44,3 +44,18 @@ def test_without_an_aspect_ratio_only_a_panorama_for_social_media_is_cropped():
     assert crops((0, 0, 1000, 90), size=(90, 1000)) == [(0, 0, 1000, 90)]
     assert crops(None, social=True) == [(0, 0, 400, 200)]
     assert crops(None, size=(90, 1000), social=True) == [(260, 0, 480, 90)]
+
+
+def test_the_object_stands_at_the_bottom_of_an_uploaded_background():
+    ((_, top, _, height),) = crops((50, 50, 250, 100), aspect="9:16", background="file")
+    assert (150 - top) / height == pytest.approx(0.92, abs=0.01)
+
+
+def test_a_steady_crop_holds_the_object_of_all_frames():
+    boxes = (100, 80, 40, 40), None, (140, 90, 40, 40)
+    assert crops(*boxes, crop=True) == [(92, 72, 96, 66)] * 3
+    assert crops(*boxes, crop=True, grow=2, aspect="1:1") == [(90, 40, 100, 100)] * 3
+
+
+def test_a_smaller_subject_gets_a_larger_crop():
+    assert placed((0, 0, 400, 200), ExportOptions("png", scale=0.5, move=(0.25, 0))) == (-400, -200, 800, 400)

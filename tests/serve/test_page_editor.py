@@ -6,7 +6,21 @@ from pathlib import Path
 import av
 import numpy as np
 import pytest
-from page_helpers import DONE, colors, download, drop, open_sample, seek, wait_for_colors, wait_until
+from page_helpers import (
+    DONE,
+    canvas_image,
+    colors,
+    download,
+    drop,
+    open_sample,
+    seek,
+    show,
+    wait_for_colors,
+    wait_until,
+)
+from PIL import Image
+
+import gsanet
 
 pytestmark = pytest.mark.process
 
@@ -42,7 +56,7 @@ def test_a_crop_for_social_media_is_what_the_page_shows(page, kind, aspect, back
     with av.open(str(download(page, kind).path())) as video:
         frames = [frame.to_ndarray(format="rgb24") for frame in video.decode(video=0)]
     height, width = frames[2].shape[:2]
-    assert (len(frames), width, height) == (5, 360, round(360 / aspect))
+    assert (len(frames), width, height) == (75, 360, round(360 / aspect)), "the last of 5 frames stays until 3 s"
     assert np.abs(shown - [frames[2][int(y * height), int(x * width)] for x, y in points]).mean() < 8
 
 
@@ -106,3 +120,66 @@ def test_sound_begins_inside_the_click(browser, address):
     assert page.evaluate("window.played") == ["click"]
     assert page.get_attribute("#sound", "aria-pressed") == "true"
     page.context.close()
+
+
+def test_edge_and_backgrounds_are_in_view_on_a_small_laptop(page):
+    page.set_viewport_size({"width": 1366, "height": 650})
+    open_sample(page)
+    assert page.evaluate("document.querySelector('#tools').scrollTop") == 0
+    for selector in ("#correct", "#backgrounds", "#edge", "#feather", "#scale"):
+        box = page.locator(selector).bounding_box()
+        assert box["y"] + box["height"] <= page.locator("#save").bounding_box()["y"], selector
+
+
+@pytest.mark.parametrize(
+    ("sliders", "boxes"),
+    [({"grow": 12, "feather": 6}, ["crop"]), ({"grow": -4}, ["invert"]), ({"scale": 60, "move-x": 20}, ["outline"])],
+)
+def test_edits_look_the_same_in_the_download(page, sliders, boxes):
+    open_sample(page)
+    page.select_option("#format", "png")
+    before = canvas_image(page)
+    for name, value in sliders.items():
+        page.locator(f"#{name}").fill(str(value))
+    for name in boxes:
+        page.check(f"#{name}")
+    saved = np.asarray(Image.open(download(page, "png").path()).convert("RGB"), float)
+    wait_until(page, f"document.querySelector('#canvas').width === {saved.shape[1]}")
+    shown = canvas_image(page)
+    assert not np.array_equal(shown, before)
+    assert np.abs(shown - saved).mean() < 3 and (np.abs(shown - saved).max(axis=2) > 60).mean() < 0.01
+
+
+def test_a_drag_moves_the_subject_until_it_is_reset(page):
+    def has_rabbit():
+        return [color != [0, 0, 255] for color in colors(page, (0.36, 0.5), (0.76, 0.5))]
+
+    open_sample(page)
+    box = page.locator("#canvas").bounding_box()
+    page.mouse.move(box["x"] + 0.36 * box["width"], box["y"] + box["height"] / 2)
+    page.mouse.down()
+    page.mouse.move(box["x"] + 0.76 * box["width"], box["y"] + box["height"] / 2)
+    page.mouse.up()
+    assert has_rabbit() == [False, True] and page.get_attribute("#play", "aria-label") == "Play", "it is no click"
+    page.reload()
+    show(page, 12)
+    assert has_rabbit() == [False, True]
+    page.click("#reset")
+    assert has_rabbit() == [True, False]
+
+
+def test_the_page_works_with_the_limits_of_safari(page):
+    """It premultiplies every ImageBitmap. On iOS 16, it lacks a function of CSS."""
+    open_sample(page)
+    expected = canvas_image(page)
+    page.add_init_script(
+        """const create = createImageBitmap;
+        window.createImageBitmap = (file, options) => create(file, { ...options, premultiplyAlpha: 'premultiply' });"""
+    )
+    page.locator("#edge").fill("90")
+    loose = canvas_image(page)
+    page.reload()
+    show(page, 12)
+    assert np.array_equal(canvas_image(page), loose) and not np.array_equal(loose, expected)
+    static = Path(gsanet.__file__).parent / "serve" / "static"
+    assert not [file for file in static.glob("*.*") if b"light-dark(" in file.read_bytes()]

@@ -245,6 +245,9 @@ def test_invalid_export_options():
         {"format": "png", "tint": "clip.mp4"},
         {"format": "exe"},
         {"format": "gif", "social": True},
+        {"format": "masks", "grow": 2},
+        {"format": "coco", "per_object": True},
+        {"format": "png", "scale": 0},
         {"format": "png", "out": "folder"},
         {},
     ]:

@@ -156,6 +156,22 @@ def test_exports(client, previewed, options, name):
             assert mask.getextrema() == (0, 0), "no object was chosen"
 
 
+def test_each_object_gets_a_cropped_file(client):
+    options = json.dumps({"format": "png", "start": 2, "per_object": True, "crop": True, "invert": True})
+    export = client.post("/v1/jobs/sample/exports", files={"options": (None, options)}).json()
+    (result,) = wait_for_job(client, export["id"])["results"]
+    with zipfile.ZipFile(io.BytesIO(client.get(result["url"]).content)) as files:
+        alpha = np.asarray(Image.open(files.open("objects/object1.png")))[..., 3]
+    assert alpha.shape[1] < 400 and (alpha[0, 0], alpha[len(alpha) // 2, alpha.shape[1] // 2]) == (255, 0)
+
+
+def test_a_job_takes_edits_for_its_cutouts(client, clip):
+    job = wait_for_job(client, post(client, clip, {**SMALL, "save": ["matte"], "grow": 3, "crop": True}).json()["id"])
+    assert client.get(f"/v1/jobs/{job['id']}/results/summary.json").json()["edits"] == {"grow": 3, "crop": True}
+    assert "grow changes only cut-outs" in post(client, clip, {"grow": 3}).json()["detail"]
+    assert "give it to its export" in post(client, clip, {"grow": 3}, preview=(None, "true")).json()["detail"]
+
+
 def test_an_animation_fits_into_a_number_of_megabytes(client, previewed):
     def size(**options):
         form = {"options": (None, json.dumps({"format": "gif", "background": "original", **options}))}
@@ -206,13 +222,16 @@ def test_files_for_social_media_keep_their_limits(client, tmp_path, fps, codec, 
         file.mux([*sound.encode(samples), *sound.encode(None), *video.encode(None)])
     id = post(client, tmp_path / "a.mkv", {"size": 64, "flow": "none"}, preview=(None, "true")).json()["id"]
     wait_for_job(client, id)
-    options = json.dumps({"format": "mp4", "background": "blur", "social": True, "start": 0.08})
+    options = json.dumps({"format": "mp4", "background": "blur", "social": True, "start": 0.08, "size": 480})
     export = client.post(f"/v1/jobs/{id}/exports", files={"options": (None, options)}).json()
-    with av.open(io.BytesIO(client.get(wait_for_job(client, export["id"])["results"][0]["url"]).content)) as file:
+    content = client.get(wait_for_job(client, export["id"])["results"][0]["url"]).content
+    assert b"elst" not in content
+    with av.open(io.BytesIO(content)) as file:
         video, sound = file.streams
+        assert video.start_time == sound.start_time == 0 and video.duration * video.time_base == 3
         assert (video.width, video.height, video.average_rate) == (720, 360, expected_fps)
         assert (sound.codec.name, sound.channels, sound.rate) == ("aac", 2, 48_000)
-        assert [float(item.duration * item.time_base) for item in file.streams] == pytest.approx([1 / 6] * 2, abs=0.03)
+        assert [float(item.duration * item.time_base) for item in file.streams] == pytest.approx([3, 1 / 6], abs=0.03)
 
 
 def test_the_sample_is_ready_and_stays(client):

@@ -6,26 +6,26 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Any
 
-import cv2
 import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.load import load_mask_network
 from gsanet.segment.networks.mask_network import FULL_FRAME, Click, EncodedCrop, SecondNetwork, box_around
-from gsanet.segment.networks.things import RELIABLE, Thing
+from gsanet.segment.networks.things import Thing
 from gsanet.segment.prompts.clicks import apply_clicks
 from gsanet.segment.result import result_from_masks
 from gsanet.serve.answers import AnsweringProcess
 from gsanet.serve.job import ServedJob
 from gsanet.serve.preview_options import Correction
 from gsanet.serve.previews import PreviewFrame, decode_ids, encode_mask, read_mask
+from gsanet.serve.things import list_things, thing_at
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.masks import distance_to, object_mask, overlapping_components, wide_parts
+from gsanet.utils.masks import distance_to, large_components, overlapping_components, wide_parts
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.clip import Frame
 from gsanet.video.open_clip import open_clip
-from gsanet.video.resize import resize
+from gsanet.weights.packaged import FREE
 
 _TIMEOUT = 60.0
 """Time limit for one answer, in seconds."""
@@ -36,15 +36,12 @@ _CLICK_SIDE = 224
 _MIN_SHARE = 0.3
 """Minimum share of an encoded crop that a smaller one must have to use its features. Otherwise, they are too coarse."""
 
-_MIN_AREA, _SAME_OBJECT = 0.003, 0.8
-"""A listed thing has at least this share of the frame, and at most this share of an object."""
-
 
 class ClickedMasks(AnsweringProcess):
     """Corrects masks in a separate process, which keeps the frame and its features for the next click."""
 
-    def __init__(self, device: str = "cpu") -> None:
-        super().__init__(_TIMEOUT, answer_clicks, device)
+    def __init__(self, device: str = "cpu", free_weights: bool = False) -> None:
+        super().__init__(_TIMEOUT, answer_clicks, device, free_weights)
         self._answer = lru_cache(1)(self.ask)  # the client applies what it has seen
 
     def __call__(self, job: ServedJob, frame: PreviewFrame, correction: Correction) -> bytes:
@@ -56,7 +53,7 @@ class ClickedMasks(AnsweringProcess):
         return bytes(self._answer((job.folder, job.clip, frame, correction)))
 
 
-def answer_clicks(pipe: Connection, device: str) -> None:
+def answer_clicks(pipe: Connection, device: str, free_weights: bool = False) -> None:
     """Main function of the process for clicks."""
 
     @lru_cache(1)
@@ -64,7 +61,7 @@ def answer_clicks(pipe: Connection, device: str) -> None:
         (frame,) = open_clip(clip, start=time).frames_at([0])
         return frame, FrameNetwork(network, frame.image)
 
-    network = load_mask_network(device=device)
+    network = load_mask_network(FREE if free_weights else None, device)
     pipe.send("ready")
     while True:
         folder, clip, view, correction = pipe.recv()
@@ -78,7 +75,8 @@ def answer_clicks(pipe: Connection, device: str) -> None:
             if correction.replace and not corrected.any():
                 pipe.send("no object was found there: choose a point in its middle")
                 continue
-            pipe.send(encode_mask(result_from_masks(frame, (corrected > 0).astype(np.float32), corrected)))
+            result = result_from_masks(frame, (corrected > 0).astype(np.float32), corrected)
+            pipe.send(encode_mask(result.copy_with(free_weights=free_weights)))
             frame_network.encode_object(ids > 0)  # for the next click
         except (GsanetError, OSError):
             pipe.send("this frame cannot be read any more: open the file again")
@@ -139,13 +137,12 @@ def corrected_ids(
     clicks = [Click(*point) for point in correction.hint]
     clicks += [Click(*point, on_object=False) for point in correction.exclude if clicks or ids.any()]
     if not correction.whole:
-        return apply_clicks(network, image, ids, clicks, replace=correction.replace)
-    ids, things = ids * np.uint16(not correction.replace), network.find_things(image)
+        clicked = apply_clicks(network, image, ids, clicks, replace=correction.replace)
+        return clicked if correction.replace or not ids.any() else _with_new_objects(clicked, ids)
+    ids = ids * np.uint16(not correction.replace)
     for click in clicks:
-        maps = (resize(thing.probability, image.shape[:2]) for thing in things)
-        if (found := next((own for own in maps if object_mask(own)[click.pixel(ids.shape)]), None)) is None:
+        if (mask := thing_at(network, image, click.pixel(ids.shape))) is None:
             continue
-        mask = overlapping_components(object_mask(network(image, found)), object_mask(found))
         if not click.on_object:  # thin remains of its border go with it
             stays = wide_parts((ids > 0) & ~mask, 0.01) | (distance_to(mask) > 0.02 * ids.shape[1])
             ids = np.where(stays, ids, np.uint16(0))
@@ -154,18 +151,10 @@ def corrected_ids(
     return ids
 
 
-def list_things(network: SecondNetwork, image: ImageArray, ids: NDArray[np.uint16]) -> list[dict[str, Any]]:
-    """The clear things of an image (H,W,3) that are no object of their own in *ids* (H,W), from left to right."""
-    crop, things = network.encode(image, FULL_FRAME), []
-    scale = np.divide(ids.shape, crop.rgb.shape[:2])[::-1]
-    ids = cv2.resize(ids, crop.rgb.shape[1::-1], interpolation=cv2.INTER_NEAREST_EXACT).astype(np.uint16)
-    for thing in (thing for thing in network.find_things(image) if thing.score >= RELIABLE):
-        coarse = crop.take(thing.probability)
-        mask = overlapping_components(object_mask(network.segment(crop, coarse)), object_mask(coarse))
-        core, id = mask & object_mask(coarse), int(np.bincount(ids[mask], minlength=1).argmax())
-        if core.mean() >= _MIN_AREA and not (id and mask[ids == id].mean() > _SAME_OBJECT):
-            point = cv2.minMaxLoc(cv2.distanceTransform(core.view(np.uint8), cv2.DIST_L2, 3))[3]
-            lines = cv2.findContours(mask.view(np.uint8), cv2.RETR_LIST, cv2.CHAIN_APPROX_TC89_L1)[0]
-            (at,), *outline = (((np.reshape(xy, (-1, 2)) + 0.5) * scale).round(1).tolist() for xy in (point, *lines))
-            things.append({"kind": thing.kind.name.lower(), "point": at, "object": id, "outline": outline})
-    return sorted(things, key=lambda thing: thing["point"])
+def _with_new_objects(ids: NDArray[np.uint16], before: NDArray[np.uint16]) -> NDArray[np.uint16]:
+    """The *ids* (H,W) with a new one for each added region that touches no object. It is then followed by itself."""
+    ids, last = ids.copy(), int(before.max())
+    separate = (ids > 0) & ~overlapping_components(ids > 0, before > 0)
+    for id, region in enumerate(large_components(separate, 0), last + 1):
+        ids[region] = id
+    return ids

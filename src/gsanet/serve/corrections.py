@@ -1,66 +1,154 @@
-"""Makes all corrections of a clip hold in both directions."""
+"""Applies corrections to the masks of a preview, from each clicked frame outward."""
 
-from contextlib import closing
+from collections.abc import Callable, Generator
+from contextlib import ExitStack, closing
 from dataclasses import replace
-from itertools import islice, pairwise
+from functools import partial
+from heapq import merge
 from pathlib import Path
 
+import cv2
 import numpy as np
 
-from gsanet.segment import Segmenter
+from gsanet.segment import FrameResult, Segmenter
+from gsanet.segment.motion.frames import FrameInfo
 from gsanet.segment.networks.load import load_mask_network
-from gsanet.segment.networks.mask_network import Click
-from gsanet.segment.prompts.follow import OTHER, with_removed
-from gsanet.segment.result import Ids
-from gsanet.serve.clicks import corrected_ids
+from gsanet.segment.prompts.follow import OTHER, follow_objects, link_frames, with_removed
+from gsanet.segment.result import Ids, nearest_label, result_from_masks, visible_ids
+from gsanet.serve.changes import ClickedChanges
+from gsanet.serve.clicks import FrameNetwork, corrected_ids
+from gsanet.serve.drafts import Drafts
 from gsanet.serve.job import AFTER, BEFORE, EARLIER_MASKS, MASKS, ServedJob
-from gsanet.serve.previews import decode_ids
+from gsanet.serve.preview_options import Correction
+from gsanet.serve.previews import decode_ids, decode_mask, mask_size
 from gsanet.utils.errors import GsanetError
-from gsanet.video.clip import Clip
-from gsanet.video.trim import TimeRange, TrimmedClip
+from gsanet.utils.masks import object_mask
+from gsanet.utils.types import ProbMap
+from gsanet.video.clip import Clip, Frame
+from gsanet.video.frame_range import FrameRange
+from gsanet.video.resize import resize
+
+_QUIET_SECONDS = 2.0
+"""A corrected part is followed until the old masks have been right for this time."""
 
 
-def corrected_masks(segmenter: Segmenter, clip: Clip, job: ServedJob) -> dict[int, Ids]:
-    """Object IDs (H,W) of each corrected frame, by its index. They are also stored for the next job.
+class Corrector:
+    """Applies the new corrections of a *job* to its *drafts*, one after the other.
 
-    An earlier mask lacks what later clicks change. The objects are therefore followed from one new correction to the
-    next, and from the last one to all others. Each frame then gets its clicks again.
+    The stored masks take the place of the first network. Frames without a change keep their images and mattes.
     """
-    indices, *stored = np.load(EARLIER_MASKS).values() if job.applied else [[]]
-    masks: dict[int, Ids] = dict(zip(map(int, indices), stored, strict=True))
-    network, new = load_mask_network(device=segmenter.runtime.device), job.corrections[job.applied :]
 
-    def carry(begin: int, end: int) -> None:
-        frames = [*clip.frames_at({begin, end})]
-        ids, old = masks.get(end, np.zeros_like(masks[begin])), masks.get(end)
-        if begin != end and masks[begin].any():
-            part = TrimmedClip(clip, TimeRange(frames[0].time, frames[-1].time + 0.001))
-            with closing(segmenter.stream(part, masks={begin - frames[0].index: masks[begin]})) as results:
-                (result,) = islice(results, end - frames[0].index, end - frames[0].index + 1)
-            ids = ids if result.ids is None else result.ids
-        before, ids = ids > 0, np.where(ids == OTHER, np.uint16(0), ids)
-        for number, (index, step) in enumerate(job.corrections):
-            if index == end:
-                hint, kept = step.hint, new[0][1].objects or range(1, OTHER)
-                if number < job.applied and old is not None:  # a click does not bring a removed object back
-                    hint = tuple(point for point in hint if int(old[Click(*point).pixel(old.shape)]) in kept)
-                    if step.whole:  # a later correction may have brought a removed thing back
-                        step = replace(step, exclude=())
-                image = frames[-(begin < end)].image
-                ids = corrected_ids(network, image, ids, replace(step, hint=hint, objects=None, replace=False))
-        masks[end] = with_removed(ids, before if old is None else before | (old == OTHER))
+    def __init__(self, segmenter: Segmenter, clip: Clip, job: ServedJob, drafts: Drafts) -> None:
+        self._clip, self._job, self._drafts, self._options = clip, job, drafts, segmenter.options
+        self._network = load_mask_network(self._options.refine, segmenter.runtime.device, self._options.refine_size)
+        self._size, self._length = (clip.height, clip.width), clip.length or 0
+        indices, *stored = np.load(EARLIER_MASKS).values() if job.applied else [[]]
+        self._masks: dict[int, Ids] = dict(zip(map(int, indices), stored, strict=True))
 
-    if new:
-        last, size = new[0][0], (clip.height, clip.width)
-        before, after = (decode_ids(Path(name).read_bytes(), size) for name in (BEFORE, AFTER))
-        masks[last] = with_removed(after, (before > 0) | (masks.get(last, before) > 0))
-        for index, _ in new[1:]:
-            carry(last, index)
-            last = index
-        for others in (sorted(i for i in masks if i > last), sorted((i for i in masks if i < last), reverse=True)):
-            for begin, end in pairwise([last, *others]):
-                carry(begin, end)
-    if not any(map(np.any, masks.values())):
-        raise GsanetError("the correction leaves no object: undo it, and also click what should stay")
-    np.savez_compressed(MASKS, list(masks), *masks.values())
-    return masks
+    def run(self, progress: Callable[[int, int | None], None]) -> dict[int, Ids]:
+        """Returns the object IDs (H,W) of each corrected frame, by its index. They are also stored for the next job.
+
+        Raises:
+            GsanetError: no object is left.
+        """
+        steps = self._job.corrections[self._job.applied :]
+        for number, (index, step) in enumerate(steps):
+            if number:
+                step = replace(step, objects=None, replace=False)
+                (frame,) = self._clip.frames_at([index])
+                before = self._stored_ids(index)
+                after = corrected_ids(FrameNetwork(self._network, frame.image), frame.image, before, step)
+            else:  # the mask that the client has seen
+                before, after = (decode_ids(Path(name).read_bytes(), self._size) for name in (BEFORE, AFTER))
+            for done in self._apply(index, step, before, after):
+                progress(max(1, (number * self._length + done) // len(steps)), self._length)
+        if steps and not any(map(np.any, self._masks.values())):
+            remaining = next((index for index, view in self._drafts.views.items() if view.boxes), None)
+            if remaining is None:
+                raise GsanetError("the correction leaves no object: undo it, and also click what should stay")
+            self._masks[remaining] = self._stored_ids(remaining)  # a later run needs an object to follow
+        np.savez_compressed(MASKS, list(self._masks), *self._masks.values())
+        return self._masks
+
+    def _apply(self, index: int, step: Correction, before: Ids, after: Ids) -> Generator[int, None, None]:
+        """Applies one correction, to the nearest frames first. Yields the number of finished frames."""
+        if before.any() and not step.replace:
+            after = self._with_unused_ids(after, before)
+        self._masks[index] = with_removed(after, (before > 0) | (self._masks.get(index, before) > 0))
+        ranges = [range(index, self._length)]
+        if index and self._job.keep_earlier:
+            self._masks.setdefault(index - 1, self._stored_ids(index - 1))  # for a later run of the whole clip
+        elif index:
+            ranges.append(range(index, -1, -1))
+        with ExitStack() as stack:
+            directions = [stack.enter_context(closing(self._follow(own, step, before, after))) for own in ranges]
+            for done, _ in enumerate(merge(*directions), 1):
+                yield min(done, self._length)
+        self._masks = {own: with_removed(self._stored_ids(own), mask > 0) for own, mask in self._masks.items()}
+
+    def _follow(self, indices: range, step: Correction, before: Ids, after: Ids) -> Generator[int, None, None]:
+        """Corrects the frames with these *indices*, from the clicked one on. Yields the distance of each from it."""
+
+        def stored_map(info: FrameInfo) -> ProbMap | None:
+            return decode_mask(png)[0] if (png := self._drafts.mask(indices[info.index])) else None
+
+        masks, changes = {0: self._masks[indices[0]]}, None
+        if (step.hint or step.exclude) and not step.replace:
+            changes = ClickedChanges(_reduced(_only_kept(before, step)), _reduced(after))
+        else:  # all masks are new, and earlier corrections must hold in them
+            for index in self._masks.keys() & indices[1:]:
+                masks[indices.index(index)] = with_removed(_only_kept(self._masks[index], step), self._masks[index] > 0)
+        may_stop = changes and not changes.has_whole_objects and step.objects is None
+        last_change, part = 0, FrameRange(self._clip, indices)
+        link = partial(link_frames, options=self._options, known=stored_map)
+        for result in follow_objects(part, masks, self._network, self._options, link=link):
+            stored = self._drafts.mask(indices[result.index])
+            new = _merged(result, stored, changes, step) if changes and stored else result
+            if new is not None and (result.index or indices.step > 0):
+                self._drafts.put(indices[result.index], new)
+                last_change = result.index
+            yield result.index
+            is_quiet = result.index - last_change > _QUIET_SECONDS * self._clip.fps
+            if may_stop and is_quiet and indices[-1] in self._drafts.views:
+                return
+
+    def _stored_ids(self, index: int) -> Ids:
+        png = self._drafts.mask(index)
+        return decode_ids(png, self._size) if png else np.zeros(self._size, np.uint16)
+
+    def _with_unused_ids(self, after: Ids, before: Ids) -> Ids:
+        """The IDs *after* clicks. Added objects get IDs that no other frame has."""
+        used = [id for view in self._drafts.views.values() for id, _ in view.boxes]
+        added = [id for id in visible_ids(after) if not (before[after == id] == id).any()]
+        table = np.arange(OTHER + 1, dtype=np.uint16)
+        table[added] = max([int(before.max()), *used]) + 1 + np.arange(len(added))
+        return table[after]
+
+
+def _merged(followed: FrameResult, stored: bytes, changes: ClickedChanges, step: Correction) -> FrameResult | None:
+    """The *stored* mask of a frame with the clicked *changes* of the *followed* one. None if it stays as it is."""
+    assert followed.ids is not None
+    new_ids = _reduced(followed.ids)
+    old, nearest = decode_mask(stored)
+    gained, lost = changes.regions(_only_kept(nearest.clip(1) * object_mask(old), step), new_ids)
+    new = resize(followed.low_res_probability, new_ids.shape[:2])
+    kept = old if step.objects is None else old * np.isin(nearest, step.objects)
+    probability = np.where((gained & (new > kept)) | (lost & (new < kept)), new, kept)
+    if followed.index == 0:  # the clicked frame has every change that the client has seen
+        probability = np.where(object_mask(probability) == (new_ids > 0), probability, new)
+    ids = np.where((new_ids > 0) & ~object_mask(kept), new_ids, nearest.clip(1))
+    if np.array_equal(ids * object_mask(probability), nearest * object_mask(old)):
+        return None
+    if (labels := ids * object_mask(probability)).any():
+        ids = nearest_label(labels)
+    frame = Frame(followed.index, followed.time, followed.name, followed.image)
+    return result_from_masks(frame, probability, ids).copy_with(predicted_iou=followed.predicted_iou)
+
+
+def _only_kept(ids: Ids, step: Correction) -> Ids:
+    return ids if step.objects is None else ids * np.isin(ids, step.objects)
+
+
+def _reduced(ids: Ids) -> Ids:
+    """Object IDs (H,W) at the size of a stored mask."""
+    return np.asarray(cv2.resize(ids, mask_size(ids.shape[:2])[::-1], interpolation=cv2.INTER_NEAREST_EXACT))

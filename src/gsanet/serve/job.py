@@ -29,6 +29,9 @@ STATE = "job.json"
 MASKS, EARLIER_MASKS, BEFORE, AFTER = "masks.npz", "earlier.npz", "before.png", "after.png"
 """Files of a correction: the masks of its corrected frames, those of its source, and its first new frame."""
 
+EARLIER_PREVIEW, DRAFTS = "earlier.bin", "drafts.bin"
+"""Files of a running correction: the preview of its source, and a copy to which it appends the changed frames."""
+
 _MEASURED_FRAMES = 8
 _MEASURED_SECONDS = 2.0
 """Minimum frames and seconds after the first frame to estimate the speed. The first frame takes much longer."""
@@ -57,6 +60,14 @@ class ServedJob:
     """All corrections of the clip, the oldest first, each with the index of its frame."""
     applied: int = 0
     """Number of corrections that come from earlier jobs."""
+    keep_earlier: bool = False
+    """Whether the new corrections hold only from their frames on."""
+    runs_again: bool = False
+    """Whether the whole clip is segmented again after the new corrections."""
+    drafts: list[PreviewFrame] = field(default_factory=list)
+    """Frames in :data:`DRAFTS` until a correction is over. At first, they are those of its source."""
+    free_weights: bool = False
+    """Whether the server has the model for commercial use."""
     state: State = "waiting"
     frames: int = 0
     """Number of finished frames."""
@@ -104,13 +115,20 @@ class ServedJob:
             self.clip_info.update(*payload)
         elif kind == "view":
             self.views.append(*payload)
+        elif kind == "draft":
+            index, view = payload
+            self.drafts[index] = view
         elif kind == "done":
             self.warnings, self.results = payload
             self.end("done")
         else:
             self.end("failed", *payload)
         if self.over:
+            self.drafts = []
             self.save()
+            for name in (EARLIER_PREVIEW, DRAFTS):
+                with suppress(OSError):  # only corrections have them
+                    (self.folder / name).unlink()
 
     def save(self) -> None:
         """Store the job for the next server: when it is submitted, and when its process reports its end."""

@@ -22,6 +22,7 @@ from gsanet.serve.probe import MediaProbe
 from gsanet.serve.worker import run_worker
 from gsanet.serve.worker_group import WorkerGroup
 from gsanet.utils.errors import GsanetError
+from gsanet.weights.packaged import FREE
 
 _EXPIRY_INTERVAL = 2.0
 """Seconds between two checks for expired jobs."""
@@ -42,13 +43,15 @@ class JobQueue:
 
     Attributes:
         probe: reads the metadata of uploads.
+        free_weights: whether the model is that for commercial use.
         clicked_masks: corrects masks of single frames. Its process starts with the first click.
     """
 
     def __init__(self, root: Path, limits: Limits | None = None, arguments: Mapping[str, Any] | None = None) -> None:
         self.root, self.limits, arguments = root, limits or Limits(), arguments or {}
         self.probe = MediaProbe(self.limits)
-        self.clicked_masks = ClickedMasks(arguments.get("device", "auto"))
+        self.free_weights = arguments.get("name_or_path") == FREE
+        self.clicked_masks = ClickedMasks(arguments.get("device", "auto"), self.free_weights)
         self._jobs = {job.id: job for job in _stored_jobs(root)}
         self._closed = threading.Event()
         self._lock = threading.RLock()
@@ -69,7 +72,7 @@ class JobQueue:
         """
         self.probe.start()
         threading.Thread(target=self._expire_jobs, daemon=True).start()
-        self._groups["segmentation"].start()
+        self._groups["segmentation"].start(may_download=self.free_weights)
         for job in [job for job in self._jobs.copy().values() if not job.over]:
             shutil.rmtree(job.folder / RESULTS, ignore_errors=True)
             self.submit(job)
@@ -107,6 +110,7 @@ class JobQueue:
         """Add a job from :meth:`reserve`, whose files are complete, or a finished one that never expires."""
         with self._lock:
             if not job.over:
+                job.free_weights = self.free_weights
                 job.save()
                 self._groups[job.kind].submit(job)
             self._jobs[job.id] = job

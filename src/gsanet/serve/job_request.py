@@ -11,6 +11,7 @@ from pydantic import Field, TypeAdapter
 
 from gsanet.flow.methods import METHODS
 from gsanet.results.background import BLUR, GRAYSCALE, TRANSPARENT
+from gsanet.results.edits import Edits
 from gsanet.results.writer import DEFAULT, KINDS, parse_outputs
 from gsanet.segment.options import DEFAULT_QUALITY, Options, Quality, preset
 from gsanet.serve.preview_options import check_color
@@ -39,7 +40,7 @@ _FIRST_LINES = {
 
 
 @config_dataclass
-class ClipOptions:
+class ClipOptions(Edits):
     """Options of a job beside those of the segmenter."""
 
     quality: Quality | None = DEFAULT_QUALITY
@@ -73,6 +74,8 @@ class JobRequest:
     """Background of the result ``composite``, if the request contains no file for it."""
     values: dict[str, Any]
     """All options with their values, as JSON types."""
+    edits: Edits
+    """Edits of the cut-outs."""
 
 
 def validate_request(values: Mapping[str, Any], *, background_file: bool = False) -> JobRequest:
@@ -83,12 +86,12 @@ def validate_request(values: Mapping[str, Any], *, background_file: bool = False
     """
     checked = parse_config(JobOptions, values)
     background = check_color("background", checked.background, BLUR, GRAYSCALE, TRANSPARENT)
-    save = parse_outputs(checked.save, background_file or background)
+    save = parse_outputs(checked.save, background_file or background, checked)
     span = TimeRange(parse_time(checked.start), None if checked.end is None else parse_time(checked.end), checked.every)
     options = preset(checked.quality, {name: getattr(checked, name) for name in values if name in _ALLOWED})
     resolved = vars(checked) | {name: value for name, value in options.to_dict().items() if name in _ALLOWED}
     resolved |= {"save": list(save), "background": "file" if background_file else background or BLUR}
-    return JobRequest(options, span, save, background, resolved)
+    return JobRequest(options, span, save, background, resolved, Edits(**checked.given()))
 
 
 def schema(option_help: Mapping[str, str]) -> dict[str, Any]:

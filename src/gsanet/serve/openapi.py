@@ -95,7 +95,11 @@ class PreviewIndex(BaseModel):
     frames: list[PreviewPosition] = Field(
         description="For each frame: time in seconds, position, bytes of its JPEG image, bytes of the PNG mask that "
         "follows, and the IDs of its objects. In a mask, red is the probability. Green and blue are the low and the "
-        "high byte of the ID of the nearest object."
+        "high byte of the ID of the nearest object. Its chunk `maTE` is a gray PNG image with the opacity."
+    )
+    drafts: list[PreviewPosition] = Field(
+        description="All frames while a correction runs, in the file `preview/drafts`. Those near the points change "
+        "first. Otherwise it is empty."
     )
     unsure: list[int] = Field(description="Numbers of all frames so far whose masks have a low predicted IoU.")
 

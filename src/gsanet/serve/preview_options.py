@@ -6,6 +6,7 @@ from typing import Annotated, Any, Literal
 from pydantic import Field
 
 from gsanet.results.background import parse_color
+from gsanet.results.edits import Edits
 from gsanet.segment.options import Quality
 from gsanet.utils.config import NonNegativeFloat, NonNegativeInt, PositiveFloat, config_dataclass, parse_config
 from gsanet.utils.errors import GsanetError
@@ -15,16 +16,26 @@ Format = Literal["png", "jpg", "gif", "webp", "webm", "prores", "mp4", "masks", 
 ONE_FRAME = ("png", "jpg", "maps")
 """Formats that show only the frame at the start."""
 
+NO_CUTOUT = ("masks", "coco", "maps")
+"""Formats that show no cut-out."""
+
 Points = Annotated[tuple[tuple[NonNegativeFloat, NonNegativeFloat], ...], Field(max_length=100)]
+Shift = Annotated[float, Field(ge=-2, le=2)]
 ObjectIds = Annotated[tuple[NonNegativeInt, ...], Field(max_length=65_536)]
 
 
 @config_dataclass
-class ExportOptions:
-    """Options of ``POST /v1/jobs/{id}/exports``."""
+class _Format:
+    """The required option of an export. Fields with defaults must follow it."""
 
     format: Format
     """`masks` is a ZIP file of PNG masks. `maps` is the optical flow and the slot maps of the frame at `start`."""
+
+
+@config_dataclass
+class ExportOptions(Edits, _Format):
+    """Options of ``POST /v1/jobs/{id}/exports``."""
+
     background: str = "transparent"
     """`transparent`, `original`, `blur`, `grayscale` or a color. An uploaded `background` replaces it."""
     threshold: Annotated[float, Field(gt=0, lt=1)] = 0.5
@@ -38,15 +49,22 @@ class ExportOptions:
     aspect: Literal["9:16", "1:1"] | None = None
     """Width to height of the result. It holds the objects, and reaches beyond the frame if they need it."""
     social: bool = False
-    """Keep an `mp4` within the limits of Instagram and TikTok: 23 to 60 fps, sides of 360 to 1920, stereo AAC."""
+    """Keep an `mp4` within the limits of Instagram and TikTok: 23 to 60 fps, sides of 360 to 1920, stereo AAC, at least
+    3 s, at most 25 Mbit/s and 300 MB, no edit lists."""
     size: Annotated[int, Field(ge=16)] | None = None
-    """Maximum long side, in pixels."""
+    """Maximum long side, in pixels. With `social`, the short side keeps its 360 pixels."""
     max_megabytes: PositiveFloat | None = None
-    """Maximum size of the file. The image gets smaller until it fits."""
+    """Maximum size of the file. The image gets smaller until it fits. With `social`, the bit rate gets lower."""
     start: NonNegativeFloat = 0.0
     """First time of the clip to include, in seconds."""
     end: PositiveFloat | None = None
     """Time at which the export ends, in seconds."""
+    scale: Annotated[float, Field(ge=0.1, le=4)] = 1
+    """Size of the subject on its background. It is scaled around the middle of the lower border of the result."""
+    move: tuple[Shift, Shift] = (0, 0)
+    """Moves the subject to the right and down, as fractions of the width and the height of the result."""
+    per_object: bool = False
+    """Write one file for each object, into `objects.zip`."""
 
 
 @config_dataclass
@@ -75,6 +93,8 @@ class Corrections(Correction):
     """Points in other frames, which are applied after these. Their `objects` and `replace` have no effect."""
     quality: Quality | None = None
     """Preset of the new job; that of the corrected job if missing."""
+    keep_earlier: bool = False
+    """Whether the points hold only from their frame on. Earlier frames then keep their masks."""
 
 
 def export_options(values: Mapping[str, Any], *, background_file: bool = False) -> ExportOptions:
@@ -88,6 +108,10 @@ def export_options(values: Mapping[str, Any], *, background_file: bool = False) 
         check_color("background", options.background, "transparent", "original", "blur", "grayscale")
     for name in ("tint", "outline"):
         check_color(name, getattr(options, name))
+    advice = f"choose another format than {options.format}"
+    options.require_cutout(options.format not in NO_CUTOUT, advice)
+    if options.format in NO_CUTOUT and (options.per_object or options.scale != 1 or any(options.move)):
+        raise GsanetError(f"per_object, scale and move need a cut-out: {advice}")
     if options.social and options.format != "mp4":
         raise GsanetError(f"social needs the format mp4, got {options.format}")
     if options.format in ("jpg", "mp4") and options.background == "transparent":

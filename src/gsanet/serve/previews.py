@@ -1,5 +1,7 @@
 """Writes the frames and masks that the page plays: one file of images for each job."""
 
+import struct
+import zlib
 from contextlib import suppress
 from math import inf
 from pathlib import Path
@@ -10,10 +12,11 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet.results.edits import Box
 from gsanet.segment import FrameResult
 from gsanet.segment.result import UNSURE, nearest_label
 from gsanet.utils.masks import object_mask
-from gsanet.video.resize import limit_size, resize
+from gsanet.video.resize import limit_size, limited_size, resize
 from gsanet.video.writers.audio import WRONG_SOUND, AudioSource, attach_sound
 from gsanet.video.writers.formats import AudioFormat
 
@@ -31,8 +34,11 @@ _MASK_SIZE = 960
 
 _STEREO_AAC = AudioFormat(frozenset(), "aac", rate=48_000, bits_per_channel=64_000)
 
-Box = tuple[int, int, int, int]
-"""x, y, width and height in pixels of the frame."""
+_MATTE_CHUNK = b"maTE"
+"""Type of the private PNG chunk with the matte. Decoders skip it."""
+
+_END_BYTES = 12
+"""Size of the last chunk of a PNG file."""
 
 _JPEG = (cv2.IMWRITE_JPEG_QUALITY, 85)
 _PNG = (cv2.IMWRITE_PNG_COMPRESSION, 2)
@@ -50,6 +56,11 @@ class PreviewFrame(NamedTuple):
     boxes: tuple[tuple[int, Box], ...]
     """ID and bounding box of each object in its mask."""
     is_unsure: bool = False
+
+    @property
+    def position(self) -> tuple[float, int, int, int, list[int]]:
+        """The frame as the REST service lists it."""
+        return self.time, self.offset, self.image_bytes, self.mask_bytes, [id for id, _ in self.boxes]
 
 
 def write_frame(file: BinaryIO, result: FrameResult, frames: int | None) -> PreviewFrame:
@@ -76,14 +87,20 @@ def write_sound(clip: str, start: float, end: float) -> bool:
     return False
 
 
+def mask_size(size: tuple[int, int]) -> tuple[int, int]:
+    """Size (h,w) of the stored mask of a frame with this *size* (H,W)."""
+    return limited_size(size, _MASK_SIZE)
+
+
 def encode_mask(result: FrameResult) -> bytes:
     """Probability, object IDs and opacity as one PNG file, as the page reads it.
 
     Red is the probability. Green and blue are the low and the high byte of the ID of the nearest object, so that the
-    threshold can be lowered later. Alpha is the opacity of the cut-out, from 0 to 254. Images of earlier releases have
-    no alpha, which browsers read as 255.
+    threshold can be lowered later. The opacity of the cut-out is a gray PNG file in a chunk of this one.
+
+    Both images are opaque, because Safari multiplies colors by alpha, which destroys the values.
     """
-    alpha = limit_size(result.matte.astype(np.float32), _MASK_SIZE) * np.float32(254 / 65535)
+    alpha = cv2.convertScaleAbs(limit_size(result.matte.astype(np.float32), _MASK_SIZE), alpha=1 / 257)
     size = (alpha.shape[0], alpha.shape[1])
     probability = resize(result.low_res_probability, size)
     red = np.clip(probability * 255 + 0.5, 0, 255).astype(np.uint8)
@@ -93,13 +110,15 @@ def encode_mask(result: FrameResult) -> bytes:
     if result.ids is not None and result.ids.any():
         small = cv2.resize(result.ids, size[::-1], interpolation=cv2.INTER_NEAREST_EXACT)
         ids = nearest_label(small) if small.any() else np.full(size, result.ids.max(), np.uint16)
-    image = np.dstack(((ids >> 8).astype(np.uint8), (ids & 255).astype(np.uint8), red, np.rint(alpha).astype(np.uint8)))
-    return bytes(cv2.imencode(".png", image, _PNG)[1])
+    image = np.dstack(((ids >> 8).astype(np.uint8), (ids & 255).astype(np.uint8), red))
+    png, matte = (bytes(cv2.imencode(".png", pixels, _PNG)[1]) for pixels in (image, alpha))
+    chunk = struct.pack(">I", len(matte)) + _MATTE_CHUNK + matte + struct.pack(">I", zlib.crc32(_MATTE_CHUNK + matte))
+    return png[:-_END_BYTES] + chunk + png[-_END_BYTES:]
 
 
-def read_mask(folder: Path, frame: PreviewFrame) -> bytes:
-    """The PNG file with the mask of a frame."""
-    with (folder / PREVIEW).open("rb") as file:
+def read_mask(folder: Path, frame: PreviewFrame, name: str = PREVIEW) -> bytes:
+    """The PNG file with the mask of a frame, from the preview file with this *name*."""
+    with (folder / name).open("rb") as file:
         file.seek(frame.offset + frame.image_bytes)
         return file.read(frame.mask_bytes)
 

@@ -9,13 +9,14 @@ from anyio import to_thread
 from fastapi import APIRouter, Query, Request, Response
 from fastapi.responses import FileResponse
 
+from gsanet.results.edits import Box
 from gsanet.serve import submissions
-from gsanet.serve.job import RESULTS, Kind, ServedJob
+from gsanet.serve.job import DRAFTS, RESULTS, Kind, ServedJob
 from gsanet.serve.job_queue import JobQueue
 from gsanet.serve.limits import RequestError
 from gsanet.serve.openapi import ERRORS, FILE, Health, JobStatus, PreviewIndex, ServerLimits, job_form, options_form
 from gsanet.serve.preview_options import Correction, Corrections, ExportOptions
-from gsanet.serve.previews import PREVIEW, SOUND, Box
+from gsanet.serve.previews import PREVIEW, SOUND
 from gsanet.serve.submissions import find_job
 from gsanet.serve.uploads import RequestBody, UploadForm, receive_form
 from gsanet.utils.errors import GsanetError
@@ -102,8 +103,9 @@ def create_routes(queue: JobQueue, option_help: Mapping[str, str]) -> APIRouter:
         job = _found_preview(queue, id)
         info, url = {"fps": 24.0, "pixel_aspect": 1.0, "draft": None, **job.clip_info}, f"/v1/jobs/{id}/preview"
         sound = f"{url}/sound" if info.get("sound") else None
-        frames = [(*view[:4], [id for id, _ in view.boxes]) for view in job.views[after:]]
+        frames = [view.position for view in job.views[after:]]
         unsure = [number for number, view in enumerate(job.views[: after + len(frames)]) if view.is_unsure]
+        info["drafts"] = [view.position for view in job.drafts] if job.frames and not job.over else []
         return {**info, "url": f"{url}/file", "sound": sound, "frames": frames, "unsure": unsure}
 
     @router.get("/jobs/{id}/preview/file", tags=["preview"], response_class=FileResponse)
@@ -113,6 +115,14 @@ def create_routes(queue: JobQueue, option_help: Mapping[str, str]) -> APIRouter:
         if not job.views and job.clip_info.get("draft") is None:
             raise RequestError("the first frame is not ready yet", 404)
         return FileResponse(job.folder / PREVIEW, media_type="application/octet-stream")
+
+    @router.get("/jobs/{id}/preview/drafts", tags=["preview"], response_class=FileResponse)
+    async def get_preview_drafts(id: str) -> FileResponse:
+        """The file with the `drafts` of a running correction, or a part of it (`Range`)."""
+        job = _found_preview(queue, id)
+        if not (job.drafts and job.frames):
+            raise RequestError("only a running correction has drafts", 404)
+        return FileResponse(job.folder / DRAFTS, media_type="application/octet-stream")
 
     @router.get("/jobs/{id}/preview/sound", tags=["preview"], response_class=FileResponse)
     async def get_preview_sound(id: str) -> FileResponse:
@@ -161,7 +171,8 @@ def create_routes(queue: JobQueue, option_help: Mapping[str, str]) -> APIRouter:
         """Correct the objects of a preview. These and all earlier corrections hold for the whole clip.
 
         The answer is a new job with its own preview. The job with this ID stays as it is. With `quality` and
-        without points, the clip runs again with its corrections.
+        without points, the clip runs again with its corrections. With `keep_earlier`, frames before the points
+        keep their masks.
         """
         submit = partial(submissions.submit_correction, queue, _found_preview(queue, id))
         return await _receive(queue, request, response, "correction", submit)

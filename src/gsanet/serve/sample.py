@@ -40,7 +40,8 @@ def add_sample(queue: JobQueue) -> None:
     job.folder.mkdir()
     shutil.copyfile(sample_clip(), job.folder / job.clip)
     with (job.folder / PREVIEW).open("wb") as file:
-        job.views = [write_frame(file, result, None) for result in sample_results()]
+        results = (result.copy_with(free_weights=queue.free_weights) for result in sample_results())
+        job.views = [write_frame(file, result, None) for result in results]
     job.options = {"quality": QUALITY, **TIMES}
     job.clip_info = {"fps": float(open_clip(sample_clip()).fps), "pixel_aspect": 1.0}
     job.state, job.frames, job.total = "done", len(job.views), len(job.views)

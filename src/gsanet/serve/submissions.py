@@ -7,13 +7,14 @@ from math import inf
 from pathlib import Path
 from typing import Any
 
+from gsanet.results.edits import Box, Edits
 from gsanet.results.folders import link_or_copy
-from gsanet.serve.framing import crops_around
-from gsanet.serve.job import AFTER, BEFORE, EARLIER_MASKS, MASKS, ServedJob
+from gsanet.serve.framing import crops_around, placed
+from gsanet.serve.job import AFTER, BEFORE, EARLIER_MASKS, EARLIER_PREVIEW, MASKS, ServedJob
 from gsanet.serve.job_queue import JobQueue
 from gsanet.serve.limits import RequestError
 from gsanet.serve.preview_options import ONE_FRAME, Correction, Corrections, ExportOptions, export_options
-from gsanet.serve.previews import PREVIEW, Box, PreviewFrame, read_mask
+from gsanet.serve.previews import PREVIEW, PreviewFrame, read_mask
 from gsanet.serve.uploads import EXAMPLE, UploadForm
 from gsanet.utils.config import parse_config
 from gsanet.video.images.io import SUFFIXES
@@ -47,6 +48,8 @@ def submit_clip(queue: JobQueue, job: ServedJob, form: UploadForm) -> None:
     else:
         raise RequestError(f"the form has no clip: send it as the part file, such as {EXAMPLE}", 422)
     _take_background(queue, job, form)
+    if job.watch and (names := [field.name for field in fields(Edits) if job.options.get(field.name)]):
+        raise RequestError(f"{names[0]} does not change a preview: give it to its export", 422)
     _check_length(job, queue.limits.max_seconds)  # it validates the options, too
     queue.submit(job)
 
@@ -76,10 +79,15 @@ def submit_correction(queue: JobQueue, source: ServedJob, job: ServedJob, form: 
     is_new = bool(first.hint or first.exclude) or first.objects is not None
     if not is_new and (options.more or not options.quality):
         raise RequestError("hint or exclude must have a point", 422)
+    if options.keep_earlier and options.quality:
+        raise RequestError("quality runs the whole clip again: leave it out, or keep_earlier", 422)
+    job.keep_earlier, job.runs_again = options.keep_earlier, bool(options.quality)
     if new := [(_frame_index(source, step), step) for step in (first, *options.more) if is_new]:
         frame = source.views[new[0][0]]
         (job.folder / BEFORE).write_bytes(read_mask(source.folder, frame))
         (job.folder / AFTER).write_bytes(queue.clicked_masks(source, frame, first))
+        job.drafts = source.views.copy()
+        link_or_copy(source.folder / PREVIEW, job.folder / EARLIER_PREVIEW)
     if source.corrections and not (first.replace and first.hint):
         if not source.views:
             raise RequestError("the job has no masks yet: try again later", 409)
@@ -106,7 +114,7 @@ def correct_frame(queue: JobQueue, source: ServedJob, form: UploadForm) -> bytes
 
 
 def frame_things(queue: JobQueue, source: ServedJob, form: UploadForm) -> Any:
-    """The things in one frame of *source* (:func:`gsanet.serve.clicks.list_things`)."""
+    """The things in one frame of *source* (:func:`gsanet.serve.things.list_things`)."""
     frame = source.views[_frame_index(source, parse_config(Correction, _options(form)))]
     return queue.clicked_masks.ask((source.folder, source.clip, frame, None))
 
@@ -115,7 +123,8 @@ def export_crops(source: ServedJob, form: UploadForm) -> list[Box]:
     """The crop of each frame in a download. Raises the errors of :func:`submit_export`."""
     options, info = parse_config(ExportOptions, _options(form)), source.clip_info
     size = source.media.height, source.media.width
-    return crops_around(_exported_frames(source, options), options, size, info["pixel_aspect"], info["fps"])
+    crops = crops_around(_exported_frames(source, options), options, size, info["pixel_aspect"], info["fps"])
+    return [placed(crop, options) for crop in crops]
 
 
 def _exported_frames(source: ServedJob, options: ExportOptions) -> list[PreviewFrame]:

@@ -5,7 +5,7 @@ import logging
 import os
 import shutil
 import zipfile
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing
 from functools import partial
 from multiprocessing.connection import Connection
@@ -14,12 +14,15 @@ from typing import Any
 
 from gsanet.results.annotations import CocoWriter, CvatWriter
 from gsanet.results.clip_folder import segment_to_folder
+from gsanet.results.two_passes import Progress
 from gsanet.segment import Segmenter
 from gsanet.segment.networks.load import load_mask_network
-from gsanet.serve.corrections import corrected_masks
+from gsanet.serve.corrections import Corrector
+from gsanet.serve.drafts import Drafts
 from gsanet.serve.job import RESULTS, ServedJob
-from gsanet.serve.previews import PREVIEW, write_frame, write_sound
+from gsanet.serve.previews import PREVIEW, PreviewFrame, write_frame, write_sound
 from gsanet.utils.errors import GsanetError
+from gsanet.video.clip import Clip
 from gsanet.video.inputs.file_kinds import SUMMARY
 from gsanet.video.open_clip import open_clip
 
@@ -36,17 +39,20 @@ def run_worker(pipe: Connection, arguments: Mapping[str, Any], max_frames: int) 
     """
     logging.getLogger("gsanet").addHandler(logging.NullHandler())  # job results contain the warnings
     segmenter = Segmenter.from_pretrained(**arguments)
+    load_network = partial(load_mask_network, segmenter.options.refine, segmenter.runtime.device)
+    if segmenter.options.free_weights:
+        load_network()  # a failed download stops the server at its start
     pipe.send("ready")
-    load_mask_network(device=segmenter.runtime.device)  # before the first job needs it
+    load_network()  # before the first job needs it
     run_jobs(pipe, partial(_segment, pipe, segmenter, max_frames))
 
 
 def run_jobs(pipe: Connection, run: Callable[[ServedJob], list[str]]) -> None:
     """Run the jobs from *pipe*, each in its folder, until it closes.
 
-    Before, the process sends ``ready``. During a job it sends ``("frames", done, total)``, ``("clip", metadata)``
-    and ``("view", frame)``. The last message is ``("done", warnings, {name of a result: bytes})`` or
-    ``("failed", line)``.
+    Before, the process sends ``ready``. During a job it sends ``("frames", done, total)``, ``("clip", metadata)``,
+    ``("draft", index, frame)`` and ``("view", frame)``. The last message is
+    ``("done", warnings, {name of a result: bytes})`` or ``("failed", line)``.
 
     Args:
         run: writes the results of a job and returns its warnings.
@@ -92,6 +98,7 @@ def _segment(pipe: Connection, segmenter: Segmenter, max_frames: int, job: Serve
         save=request.save,
         background=job.background or request.background,
         progress=progress,
+        **request.edits.given(),
         **request.span.to_dict(),
     )
     summary = json.loads((folder / SUMMARY).read_text())
@@ -103,16 +110,36 @@ def _segment(pipe: Connection, segmenter: Segmenter, max_frames: int, job: Serve
     return warnings
 
 
-def _write_preview(
-    pipe: Connection, segmenter: Segmenter, job: ServedJob, progress: Callable[[int, int | None], None]
-) -> list[str]:
+def _write_preview(pipe: Connection, segmenter: Segmenter, job: ServedJob, progress: Progress) -> list[str]:
     """Segment the clip, or follow its corrected objects, and write its preview; no result files."""
     clip, times = open_clip(job.clip, **job.request.span.to_dict()), []
     pipe.send(("clip", {"fps": float(clip.fps), "pixel_aspect": float(clip.pixel_aspect)}))
     progress(0, clip.length)
     if job.corrections:
-        segmenter = segmenter.with_options(object=None, hint=None, exclude=None)
-        segmenter = segmenter.with_options(masks=corrected_masks(segmenter, clip, job))
+        views = _corrected_frames(pipe, segmenter, clip, job, progress)
+    else:
+        views = _segmented_frames(pipe, segmenter, clip, progress)
+    for view in views:
+        pipe.send(("view", view))
+        times.append(view.time)
+    if len(times) > 1:
+        pipe.send(("clip", {"sound": write_sound(job.clip, times[0], times[-1] + float(1 / clip.fps))}))
+    return clip.warnings
+
+
+def _corrected_frames(
+    pipe: Connection, segmenter: Segmenter, clip: Clip, job: ServedJob, progress: Progress
+) -> Iterator[PreviewFrame]:
+    drafts = Drafts(job, lambda index, view: pipe.send(("draft", index, view)))
+    segmenter = segmenter.with_options(object=None, hint=None, exclude=None)
+    masks = Corrector(segmenter, clip, job, drafts).run(progress)
+    if job.runs_again or not job.drafts:
+        return _segmented_frames(pipe, segmenter.with_options(masks=masks), clip, progress)
+    progress(len(drafts.views), clip.length)
+    return drafts.write_preview()
+
+
+def _segmented_frames(pipe: Connection, segmenter: Segmenter, clip: Clip, progress: Progress) -> Iterator[PreviewFrame]:
     with Path(PREVIEW).open("wb") as file:
         if not (segmenter.options.choice or segmenter.options.has_prompts):
             segmenter = segmenter.with_options(object="all")
@@ -122,12 +149,8 @@ def _write_preview(
                     pipe.send(("clip", {"draft": (frame.time, *position, [item.id for item in result.objects])}))
         with closing(segmenter.stream(clip)) as results:
             for result in results:
-                pipe.send(("view", write_frame(file, result, clip.length)))
-                times.append(result.time)
-                progress(len(times), clip.length)
-    if len(times) > 1:
-        pipe.send(("clip", {"sound": write_sound(job.clip, times[0], times[-1] + float(1 / clip.fps))}))
-    return clip.warnings
+                yield write_frame(file, result, clip.length)
+                progress(result.index + 1, clip.length)
 
 
 def pack(job: ServedJob, folder: Path) -> None:

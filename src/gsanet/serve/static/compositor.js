@@ -1,9 +1,14 @@
 // Draws a frame with its mask, its background and its effects on a canvas, with WebGL.
 
-import { COMPOSITE, MATTE } from './shader.js';
+import { COMPOSITE, FEATHER, GROW, MATTE } from './shader.js';
 
 const BACKGROUNDS = ['transparent', 'original', 'blur', 'color', 'file', 'grayscale'];
-const UNITS = ['frame', 'mask', 'kept', 'backdrop', 'matte'];
+const TARGETS = ['matte', 'ping', 'pong']; // textures with an opacity. Each pass of an edit reads one, and writes another.
+const UNITS = ['frame', 'mask', 'kept', 'backdrop', 'stored', ...TARGETS];
+const GROW_STEP = 5; // most pixels in one pass
+
+/** The subject as the server has cut it out. The names are those of an export. */
+export const UNEDITED = { grow: 0, feather: 0, invert: false, scale: 1, move: [0, 0] };
 
 const rgb = hex => [1, 3, 5].map(i => parseInt(hex.slice(i, i + 2), 16) / 255);
 
@@ -11,7 +16,9 @@ export class Compositor {
   constructor(canvas) {
     this.canvas = canvas;
     this.look = { background: 'transparent', color: '#20a060', tint: false, tintColor: '#8a3cff', outline: false, threshold: 0.5, split: 0 };
-    this.override = {}; // replaces parts of the look, and the removed objects, for a while
+    this.edits = UNEDITED;
+    this.frameHeight = null; // of the clip, whose pixels are the unit of the edits
+    this.override = {}; // replaces parts of the look, the edits and the removed objects, for a while
     this.removed = new Set(); // IDs of objects
     this.backdrop = null; // image or playing video behind the object
     this.pointed = 0;
@@ -29,7 +36,7 @@ export class Compositor {
   #setUp() {
     const { gl } = this;
     this.textures = UNITS.map((name, unit) => this.#texture(unit, name === 'kept' ? gl.NEAREST : gl.LINEAR));
-    [this.matte, this.composite] = [MATTE, COMPOSITE].map(sources => this.#program(...sources));
+    [this.matte, this.grow, this.feather, this.composite] = [MATTE, GROW, FEATHER, COMPOSITE].map(sources => this.#program(...sources));
     this.framebuffer = gl.createFramebuffer();
     this.maskSize = this.uploaded = null;
   }
@@ -40,34 +47,49 @@ export class Compositor {
    */
   show({ image, mask, crop = [0, 0, 1, 1] }, pixelAspect) {
     this.shown = [{ image, mask, crop }, pixelAspect];
-    this.crop = crop;
     if (!this.gl || this.gl.isContextLost()) return;
     const { gl, canvas } = this, width = Math.round(image.width * pixelAspect);
     const [shownWidth, shownHeight] = [width * crop[2], image.height * crop[3]].map(Math.round);
     if (canvas.width !== shownWidth || canvas.height !== shownHeight) [canvas.width, canvas.height] = [shownWidth, shownHeight];
     if (!this.maskSize || this.size[0] !== width || this.size[1] !== image.height) {
       this.size = [width, image.height];
-      gl.activeTexture(gl.TEXTURE0 + UNITS.indexOf('matte'));
-      gl.texImage2D(gl.TEXTURE_2D, 0, gl.R8, width, image.height, 0, gl.RED, gl.UNSIGNED_BYTE, null);
+      for (const name of TARGETS) {
+        gl.activeTexture(gl.TEXTURE0 + UNITS.indexOf(name));
+        gl.texImage2D(gl.TEXTURE_2D, 0, gl.R8, width, image.height, 0, gl.RED, gl.UNSIGNED_BYTE, null);
+      }
     }
     this.#upload('frame', image);
     this.#upload('mask', mask);
+    if (mask.matte) this.#upload('stored', mask.matte);
     this.maskSize = [mask.width, mask.height];
     this.draw();
   }
 
+  /** The part of the frame that the canvas shows, after the subject is scaled and moved. The server uses the same formula. */
+  get crop() {
+    const [x, y, width, height] = this.shown[0].crop, { scale, move } = { ...this.edits, ...this.override };
+    const [newWidth, newHeight] = [width / scale, height / scale];
+    return [x + (width - newWidth) / 2 - move[0] * newWidth, y + height - newHeight - move[1] * newHeight, newWidth, newHeight];
+  }
+
   draw() {
-    const { gl, canvas } = this, look = { ...this.look, ...this.override };
+    const { gl, canvas } = this, look = { ...this.look, ...this.edits, ...this.override };
     if (!this.maskSize || gl.isContextLost()) return;
     this.#setMipmaps(look.background === 'blur');
     const removed = this.override.removed ?? this.removed;
     this.#uploadKept(removed);
     gl.viewport(0, 0, ...this.size);
     this.#attach('matte');
-    this.#run(this.matte, at => gl.uniform1i(at('complete'), removed.size ? 0 : 1));
+    this.#run(this.matte, at => {
+      gl.uniform1i(at('complete'), removed.size ? 0 : 1);
+      gl.uniform1i(at('hasStored'), this.shown[0].mask.matte ? 1 : 0);
+    });
+    const edited = this.#editMatte(look);
     gl.bindFramebuffer(gl.FRAMEBUFFER, null);
     gl.viewport(0, 0, canvas.width, canvas.height);
     this.#run(this.composite, at => {
+      gl.uniform1i(at('edited'), UNITS.indexOf(edited));
+      gl.uniform1f(at('inverted'), look.invert ? 1 : 0);
       gl.uniform4fv(at('crop'), this.crop);
       const background = look.background === 'file' && !this.backdrop ? 'transparent' : look.background;
       if (background === 'file') gl.uniform2f(at('backdropSize'), ...this.#uploadBackdrop());
@@ -94,6 +116,25 @@ export class Compositor {
     gl.readPixels(column, row, 1, 1, gl.RGBA, gl.UNSIGNED_BYTE, pixel);
     gl.bindFramebuffer(gl.FRAMEBUFFER, null);
     return pixel[0] / 255 > this.look.threshold ? pixel[1] + 256 * pixel[2] : 0;
+  }
+
+  /** Grows and feathers the matte. Returns the name of the texture with the result. */
+  #editMatte({ grow, feather }) {
+    const { gl } = this, pixel = this.size[1] / (this.frameHeight ?? this.size[1]);
+    let source = 'matte';
+    const pass = (program, setUniforms) => {
+      const target = source === 'ping' ? 'pong' : 'ping';
+      this.#attach(target);
+      this.#run(program, at => {
+        gl.uniform1i(at('edited'), UNITS.indexOf(source));
+        setUniforms(at);
+      });
+      source = target;
+    };
+    const steps = Math.ceil(Math.abs(grow) * pixel / GROW_STEP), sigma = feather * pixel / 2;
+    for (let i = 0; i < steps; i++) pass(this.grow, at => gl.uniform1f(at('radius'), grow * pixel / steps));
+    for (const axis of sigma ? [[sigma, 0], [0, sigma]] : []) pass(this.feather, at => gl.uniform2fv(at('sigma'), axis));
+    return source;
   }
 
   #texture(unit, filter) {

@@ -2,11 +2,12 @@
 // clicks of all frames hold for the whole clip, in a new job. The server keeps earlier clicks with each job.
 
 import { deleteJob, getMask, submitAgain, submitCorrection } from './api.js';
+import { UNEDITED } from './compositor.js';
 import { $, clearNotices, clock, element, notice, placeOf } from './page.js';
 import { decodeMask } from './preview.js';
 import { stepOf } from './store.js';
 
-const LOOK = { background: 'original', split: 0 };
+const LOOK = { background: 'original', split: 0, ...UNEDITED };
 
 const HINTS = {
   correct: 'Click what is missing, or what should go.',

@@ -40,10 +40,20 @@ export class Downloads {
     const transparent = compositor.look.background === 'transparent';
     $('format').value = this.chosen;
     if (!$('format').selectedOptions[0] || $('format').selectedOptions[0].disabled) $('format').value = usual(job, transparent, short);
+    $('per-object').parentElement.hidden = !this.#canSplit;
     $('download').disabled = this.running.has(job.id) || job.state !== 'done';
     const text = this.#options().background === WHITE && transparent ? 'Download on white' : 'Download';
     $('download').textContent = this.running.get(job.id) ?? text;
     this.#loadCrops();
+  }
+
+  /** Whether the chosen kind of file shows the cut-out, and not its masks. */
+  get #isCutout() { return !['masks', 'coco'].includes($('format').value); }
+
+  /** Whether there can be one file for each object. */
+  get #canSplit() {
+    const { kept, ids } = this.editor.objects;
+    return this.#isCutout && (kept ?? ids).length > 1;
   }
 
   /** The part of a frame that the download shows: x, y, width and height as fractions of the frame. Undefined for all of it. */
@@ -55,8 +65,10 @@ export class Downloads {
 
   /** Asks the server for the crops of the chosen kind of file, one request at a time. */
   async #loadCrops() {
-    const { job, player } = this.editor, { format, aspect, social, start, end, objects } = this.#options();
-    const options = job.state === 'done' && (aspect || social) ? { format, aspect, social, start, end, objects } : null;
+    const { job, player, compositor: { look } } = this.editor, { format, aspect, social, crop, grow, feather, start, end, objects } = this.#options();
+    const background = look.background === 'file' ? 'file' : undefined; // the subject stands at its bottom
+    const isCropped = job.state === 'done' && (aspect || social || crop);
+    const options = isCropped ? { format, aspect, social, crop, grow, feather, background, start, end, objects } : null;
     const request = JSON.stringify([job.id, options]);
     if (request === this.request || this.loading) return;
     this.loading = true;
@@ -75,6 +87,8 @@ export class Downloads {
     if (background === 'transparent' && ['mp4', 'jpg'].includes(kind.format)) background = WHITE;
     return {
       ...kind,
+      ...(this.#isCutout ? this.editor.edits.options : {}),
+      per_object: this.#canSplit && $('per-object').checked,
       threshold: look.threshold,
       start: preview.time(start),
       end: end < preview.length ? preview.time(end) : undefined,

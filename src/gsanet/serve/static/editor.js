@@ -3,6 +3,7 @@
 import { Compositor } from './compositor.js';
 import { Corrections } from './corrections.js';
 import { Downloads } from './downloads.js';
+import { Edits } from './edits.js';
 import { History } from './history.js';
 import { Look } from './look.js';
 import { showMaps } from './maps.js';
@@ -28,6 +29,7 @@ export class Editor {
     });
     this.things = new Things(this);
     this.objects = new Objects(this);
+    this.edits = new Edits(this);
     this.downloads = new Downloads(this);
     this.look = new Look(this.compositor, () => this.downloads.draw());
     this.corrections = new Corrections(this);
@@ -50,9 +52,10 @@ export class Editor {
   /** Opens the clip with a key, or a file that is uploaded, without one. `file` is the clip, if it comes from this page. */
   open(key, file) {
     this.history.key = key;
-    const { part, edge = $('edge').defaultValue } = this.history.clip;
+    const { part, edits, edge = $('edge').defaultValue } = this.history.clip;
     this.#load();
     this.player.setPart(part);
+    this.edits.show(edits);
     this.look.setEdge(edge);
     this.#showOriginal(file);
     this.showStep();
@@ -91,6 +94,7 @@ export class Editor {
     if (job.state !== 'waiting' && await preview.update()) this.player.redraw();
     if (this.preview !== preview || !this.id) return;
     this.job = job;
+    this.compositor.frameHeight = job.height;
     this.player.update(job.progress.total, isOver(job));
     this.objects.update(preview);
     const click = this.history.step.clicks.at(-1);

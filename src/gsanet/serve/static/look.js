@@ -12,7 +12,7 @@ export class Look {
     this.onChange = onChange;
     this.own = null; // background that the person has chosen: {source, file}
     this.#restore();
-    for (const input of document.querySelectorAll('#tools input:not([type=file]), #compare, #compare-slider, #quality')) {
+    for (const input of document.querySelectorAll('#backgrounds input:not([type=file]), #edge, #tint, #tint-color, #outline, #compare, #compare-slider, #quality')) {
       input.addEventListener('input', () => this.#update());
     }
     $('background-choose').onclick = () => $('background-file').click();

@@ -51,8 +51,9 @@ export class Objects {
   /** Finds the objects in the frames of a preview. */
   update(preview) {
     const ids = [...new Set(preview.frames.flatMap(frame => frame[4]))].sort((a, b) => a - b);
-    if (preview === this.preview && ids.join() === this.ids.join()) return this.#press(); // new buttons would lose the keyboard focus
-    Object.assign(this, { ids, preview });
+    const key = `${ids} ${preview.correcting}`; // a finished correction has other images
+    if (preview === this.preview && key === this.key) return this.#press(); // new buttons would lose the keyboard focus
+    Object.assign(this, { ids, key, preview });
     this.#draw();
   }
 
@@ -92,22 +93,27 @@ export class Objects {
   }
 }
 
-/** Draws an object as it looks in its first frame. */
+/** Draws an object cut out of the middle one of its frames. In the first one, it may only just appear. */
 async function drawObject(canvas, preview, id) {
-  const [imageFile, maskFile] = await preview.file(preview.frames.findIndex(frame => frame[4].includes(id)));
+  const indices = [...preview.frames.keys()].filter(index => preview.frames[index][4].includes(id));
+  const [imageFile, maskFile] = await preview.file(indices[indices.length >> 1]);
   const [image, mask] = [await createImageBitmap(imageFile), await decodeMask(maskFile)], { width, height } = mask;
-  const context = new OffscreenCanvas(width, height).getContext('2d');
+  const context = element('canvas', { width, height }).getContext('2d');
   context.drawImage(mask, 0, 0);
-  const { data } = context.getImageData(0, 0, width, height);
+  const pixels = context.getImageData(0, 0, width, height), { data } = pixels;
   let [left, top, right, bottom] = [width, height, 0, 0];
   for (let i = 0; i < width * height; i++) {
-    // A canvas rounds the colors of pixels that are partly transparent, and their IDs with them.
-    if (data[4 * i] < 128 || data[4 * i + 3] < 254 || data[4 * i + 1] + 256 * data[4 * i + 2] !== id) continue;
+    const isOwn = data[4 * i] >= 128 && data[4 * i + 1] + 256 * data[4 * i + 2] === id;
+    data[4 * i + 3] = isOwn ? 255 : 0;
+    if (!isOwn) continue;
     const x = i % width, y = Math.floor(i / width);
     [left, top, right, bottom] = [Math.min(left, x), Math.min(top, y), Math.max(right, x + 1), Math.max(bottom, y + 1)];
   }
   if (!right) [left, top, right, bottom] = [0, 0, width, height];
-  const side = 1.15 * Math.max(right - left, bottom - top), scale = image.width / width;
-  const [x, y] = [(left + right - side) / 2, (top + bottom - side) / 2].map(value => value * scale);
-  canvas.getContext('2d').drawImage(image, x, y, side * scale, side * scale, 0, 0, SIDE, SIDE);
+  context.putImageData(pixels, 0, 0);
+  context.globalCompositeOperation = 'source-in';
+  context.drawImage(image, 0, 0, width, height);
+  const side = 1.15 * Math.max(right - left, bottom - top), small = canvas.getContext('2d');
+  small.scale(SIDE / side, SIDE / side);
+  small.drawImage(context.canvas, (side - left - right) / 2, (side - top - bottom) / 2);
 }

@@ -6,8 +6,17 @@ const GROUP = 24; // frames in one request
 const DECODED = 40; // frames in memory as pixels, the last ones
 const EXACT = { colorSpaceConversion: 'none', premultiplyAlpha: 'none' };
 
-/** The pixels of a mask file, exactly as stored. */
-export const decodeMask = blob => createImageBitmap(blob, EXACT);
+const MATTE_CHUNK = 0x6d615445; // "maTE"
+
+/** The pixels of a mask file, exactly as stored. Its property `matte` is the opacity; earlier releases have it as alpha. */
+export async function decodeMask(blob) {
+  const mask = await createImageBitmap(blob, EXACT), bytes = new DataView(await blob.arrayBuffer());
+  for (let at = 8; at < bytes.byteLength; at += 12 + bytes.getUint32(at)) { // a PNG chunk has a length, a type, data and a CRC
+    if (bytes.getUint32(at + 4) !== MATTE_CHUNK) continue;
+    mask.matte = await createImageBitmap(blob.slice(at + 8, at + 8 + bytes.getUint32(at), 'image/png'), EXACT);
+  }
+  return mask;
+}
 
 export class Preview {
   constructor(id) {
@@ -15,17 +24,20 @@ export class Preview {
     this.frames = []; // [time, position, image bytes, mask bytes, object IDs]
     this.unsure = []; // indices of the frames whose masks the network is unsure of
     this.draft = null; // the first frame, which stands for all until they are ready
+    this.correcting = false; // whether the frames are those of a running correction, which replaces them one by one
     this.files = new Map(); // index -> promise of [image, mask], compressed
     this.decoded = new Map(); // index -> {image, mask}, or a promise of it
     this.requests = new AbortController();
   }
 
-  /** Fetches the positions of new frames. Returns whether the first frame has changed. */
+  /** Fetches the positions of new frames. Returns whether known frames have changed. */
   async update() {
-    const { frames, draft: first, ...info } = await getPreview(this.id, this.draft ? 0 : this.length);
+    const { frames, draft: first, drafts, ...info } = await getPreview(this.id, this.draft || this.correcting ? 0 : this.length);
     Object.assign(this, info); // url, fps, pixel_aspect, sound, unsure
+    if (drafts.length) return this.#takeDrafts(drafts);
     const draft = frames.length || (this.length && !this.draft) ? null : first;
-    const changed = draft?.[1] !== this.draft?.[1];
+    const changed = draft?.[1] !== this.draft?.[1] || this.correcting;
+    this.correcting = false;
     if (changed) {
       this.frames = [];
       this.files = new Map();
@@ -34,6 +46,23 @@ export class Preview {
     if (changed || !draft) this.frames.push(...(draft ? [draft] : frames));
     this.draft = draft;
     return changed;
+  }
+
+  /** Takes the frames of a running correction. Returns whether any has changed. */
+  #takeDrafts(drafts) {
+    const changed = [...drafts.keys()].filter(index => drafts[index][1] !== this.frames[index]?.[1]);
+    for (const index of changed) {
+      this.files.delete(index);
+      this.decoded.delete(index);
+    }
+    Object.assign(this, { frames: drafts, correcting: true, url: `/v1/jobs/${this.id}/preview/drafts` });
+    return changed.length > 0;
+  }
+
+  /** Whether a frame directly follows the one before it in the file. */
+  #follows(index) {
+    const [, position, imageBytes, maskBytes] = this.frames[index - 1];
+    return this.frames[index]?.[1] === position + imageBytes + maskBytes;
   }
 
   /** Stops its requests, which would delay others. The next call of `ready` sends them again. */
@@ -73,6 +102,7 @@ export class Preview {
       if (decoded.size > DECODED) {
         decoded.delete(oldest);
         image?.close(); // undefined while it is loaded
+        mask?.matte?.close();
         mask?.close();
       }
     }
@@ -81,9 +111,9 @@ export class Preview {
 
   async #decode(index, decoded) {
     try {
-      const [image, mask] = await this.file(index);
+      const file = this.file(index), [image, mask] = await file;
       const frame = { image: await createImageBitmap(image, EXACT), mask: await decodeMask(mask) };
-      if (decoded.has(index)) decoded.set(index, frame);
+      if (decoded.has(index) && file === this.files.get(index)) decoded.set(index, frame);
     } catch {
       decoded.delete(index); // the next call of `ready` tries again
     }
@@ -93,7 +123,7 @@ export class Preview {
   file(index) {
     if (!this.files.has(index)) {
       let last = index;
-      while (last + 1 < this.length && last + 1 < index + GROUP && !this.files.has(last + 1)) last++;
+      while (this.#follows(last + 1) && last + 1 < index + GROUP && !this.files.has(last + 1)) last++;
       const start = this.frames[index][1];
       const [, position, imageBytes, maskBytes] = this.frames[last];
       const group = getBytes(this.url, start, position + imageBytes + maskBytes - 1, this.requests.signal);

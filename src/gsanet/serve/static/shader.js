@@ -1,4 +1,4 @@
-// GLSL in two passes: the opacity of the object, then the object on its background.
+// GLSL in three steps: the opacity of the object, its edits, and the object on its background.
 
 const vertex = (top, place) => `#version 300 es
 uniform vec4 crop; // x, y, width and height, as fractions of the image
@@ -15,7 +15,8 @@ const COMMON = `#version 300 es
 precision highp float;
 in vec2 spot, place;
 out vec4 result;
-uniform sampler2D frame, mask, kept, backdrop, matte;
+uniform sampler2D frame, mask, kept, backdrop;
+uniform sampler2D stored, matte, edited; // the opacity: from the server, of the kept objects, and after the edits
 uniform vec2 size;         // of the image, in pixels
 uniform float threshold;
 
@@ -38,6 +39,7 @@ float opacity(float probability) {
 
 const matte = `${COMMON}
 uniform bool complete;     // whether all objects are kept
+uniform bool hasStored;    // otherwise the opacity is the alpha of the mask, up to 254
 
 // Whether the probability rises so fast here that every threshold gives the same border.
 bool isSteep() {
@@ -52,25 +54,54 @@ bool isSteep() {
 
 void main() {
   vec4 pixel = texture(mask, place);
-  bool isExact = threshold == 0.5 || isSteep(); // the alpha of the mask is the opacity in downloads, for a threshold of 0.5
+  bool isExact = threshold == 0.5 || isSteep(); // the stored opacity is that of downloads, for a threshold of 0.5
   bool isKept = complete || texelFetch(kept, objectOf(nearest(place)), 0).r > 0.0;
-  result = vec4(!isKept ? 0.0 : isExact ? min(1.0, pixel.a / 0.996) : opacity(pixel.r));
+  float exact = hasStored ? texture(stored, place).r : min(1.0, pixel.a / 0.996);
+  result = vec4(!isKept ? 0.0 : isExact ? exact : opacity(pixel.r));
+}`;
+
+const grow = `${COMMON}
+uniform float radius; // a few pixels; a negative one shrinks
+
+void main() {
+  float alpha = texture(edited, place).r;
+  for (int i = 0; i < 24; i++) {
+    float angle = float(i) * (i < 16 ? 0.3927 : 0.7854), reach = i < 16 ? radius : radius / 2.0;
+    float near = texture(edited, place + reach * vec2(cos(angle), sin(angle)) / size).r;
+    alpha = radius > 0.0 ? max(alpha, near) : min(alpha, near);
+  }
+  result = vec4(alpha);
+}`;
+
+const feather = `${COMMON}
+uniform vec2 sigma; // of a Gaussian blur along one axis, in pixels
+
+void main() {
+  vec2 sum = vec2(0.0);
+  float deviation = length(sigma), reach = ceil(3.0 * deviation);
+  for (float i = -reach; i <= reach; i++) {
+    sum += exp(-0.5 * i * i / (deviation * deviation)) * vec2(texture(edited, place + i * sigma / deviation / size).r, 1.0);
+  }
+  result = vec4(sum.x / sum.y);
 }`;
 
 const composite = `${COMMON}
 uniform vec2 backdropSize; // part of the backdrop that is shown
 uniform int background;    // 0 transparent, 1 original, 2 blur, 3 color, 4 image or video, 5 grayscale
 uniform vec3 color, tint;
-uniform float tinted, outlined, dimmed, split;
+uniform float tinted, outlined, dimmed, inverted, split;
 uniform ivec2 pointed;     // ID of the object under the pointer
 
 float inside(vec2 at) { return at == clamp(at, 0.0, 1.0) ? 1.0 : 0.0; } // a crop may reach beyond the image
 
+float alphaAt(vec2 at) { return abs(inverted - texture(edited, at).r); }
+
 vec2 spiral(int i, float count) { return sqrt(float(i) / count) * vec2(cos(float(i) * 2.39996), sin(float(i) * 2.39996)); }
 
 // Color of the object itself. Pixels at its border also contain some of the old background.
-vec3 objectColor(vec3 original, float alpha) {
-  if (background == 1 || alpha <= 0.0 || alpha >= 1.0) return original;
+vec3 objectColor(vec3 original, float editedAlpha) {
+  float alpha = texture(matte, place).r;
+  if (background == 1 || inverted > 0.0 || editedAlpha <= 0.0 || alpha <= 0.0 || alpha >= 1.0) return original;
   vec4 object = vec4(0.0), behind = vec4(0.0);
   for (int i = 0; i < 40; i++) {
     vec2 near = place + spiral(i, 40.0) * 2.0 * band() / size;
@@ -80,7 +111,8 @@ vec3 objectColor(vec3 original, float alpha) {
     behind += near4 * (1.0 - covered) * (1.0 - covered);
   }
   vec3 own = object.rgb / max(object.a, 1e-4), old = behind.rgb / max(behind.a, 1e-4);
-  return clamp(own + alpha * (original - alpha * own - (1.0 - alpha) * old), 0.0, 1.0);
+  own = clamp(own + alpha * (original - alpha * own - (1.0 - alpha) * old), 0.0, 1.0);
+  return mix(own, original, max(0.0, editedAlpha - alpha) / ((1.0 - alpha) * editedAlpha)); // added opacity shows the old background
 }
 
 float nearby(vec2 at, float radius) {
@@ -88,7 +120,7 @@ float nearby(vec2 at, float radius) {
   for (int i = 0; i < 16; i++) {
     float angle = float(i) * 0.3927;
     vec2 near = at + radius * vec2(cos(angle), sin(angle)) / size;
-    most = max(most, texture(matte, near).r * inside(near));
+    most = max(most, alphaAt(near) * inside(near));
   }
   return most;
 }
@@ -97,7 +129,7 @@ vec3 blurred(vec2 at) { // without the object, which would glow around its edges
   vec4 sum = vec4(textureLod(frame, at, 5.0).rgb, 1.0) * 0.01;
   for (int i = 0; i < 40; i++) {
     vec2 near = at + spiral(i, 40.0) * 0.05 * max(size.x, size.y) / size;
-    sum += vec4(textureLod(frame, near, 3.0).rgb, 1.0) * (1.0 - 0.98 * opacity(texture(mask, near).r));
+    sum += vec4(textureLod(frame, near, 3.0).rgb, 1.0) * (1.0 - 0.98 * alphaAt(near));
   }
   return sum.rgb / sum.a;
 }
@@ -116,7 +148,7 @@ void main() {
   vec3 original = texture(frame, place).rgb * inside(place);
   if (split > 0.0 && abs(spot.x - split) < max(fwidth(spot.x), 1.0 / 900.0)) { result = vec4(1.0); return; }
   if (spot.x < split) { result = vec4(original, 1.0); return; }
-  float alpha = texture(matte, place).r * inside(place);
+  float alpha = alphaAt(place) * inside(place);
   vec3 shown = mix(objectColor(original, alpha), tint, 0.45 * tinted);
   if (alpha < 1.0) shown = mix(behind(original), shown, alpha);
   float line = max(size.x, size.y) / 300.0;
@@ -128,4 +160,6 @@ void main() {
 }`;
 
 export const MATTE = [vertex('corner.y', 'spot'), matte]; // into a texture, which has the rows of the image
+export const GROW = [MATTE[0], grow];
+export const FEATHER = [MATTE[0], feather];
 export const COMPOSITE = [vertex('1.0 - corner.y', 'crop.xy + spot * crop.zw'), composite]; // onto the canvas, which begins at the bottom

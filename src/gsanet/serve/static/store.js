@@ -16,7 +16,7 @@ function read(key, otherwise) {
 }
 
 /**
- * A clip is {key, name, steps, at, part, edge}. `steps[at]` is what the editor shows; Undo and Redo change `at`.
+ * A clip is {key, name, steps, at, part, edge, edits}. `steps[at]` is what the editor shows; Undo and Redo change `at`.
  * A step is {id, removed, clicks, replaces}: a job, the IDs of its removed objects, the clicks that are not applied yet,
  * and whether these show another object. A click is {time, x, y, adds}, with x and y from 0 to 1.
  */

@@ -110,9 +110,6 @@ export class Things {
     const side = 1.15 * Math.max(right - left, bottom - top);
     context.scale(SIDE / side, SIDE / side);
     context.translate((side - left - right) / 2, (side - top - bottom) / 2);
-    context.globalAlpha = 0.35; // its surroundings
-    context.drawImage(this.image, 0, 0, this.editor.job.width, this.editor.job.height);
-    context.globalAlpha = 1;
     this.#fill(context, thing);
     return canvas;
   }

@@ -1,0 +1,84 @@
+"""Limits a correction to what was clicked.
+
+Following a corrected mask gives new masks of all objects. They also differ from the old ones far from the click, for
+example on a similar thing. Only the differences that continue the change of the clicked frame are taken.
+"""
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from gsanet.segment.result import Ids, visible_ids
+from gsanet.utils.masks import distance_to, large_components, overlapping_components, wide_parts
+from gsanet.video.images.io import Mask
+
+_RIM = 0.006
+"""Width by which two outlines of the same object may differ, relative to the frame."""
+
+_JUMP = 0.1
+"""Largest gap between the places of a changed part in two frames, relative to the width of the frame."""
+
+_MIN_AREA = 0.3
+"""Smallest region after such a gap, relative to the part in the clicked frame."""
+
+
+@dataclass
+class _Change:
+    """A region that a click has added or removed."""
+
+    adds: bool
+    id: int
+    """ID of a whole added object; 0 for a part."""
+    area: int
+    """Pixels in the clicked frame."""
+    place: Mask
+    """Where it was last."""
+
+    def find(self, old: Ids, new: Ids) -> Mask:
+        """The region (h,w) in the next frame, from its *old* and *new* object IDs."""
+        candidates = new == self.id if self.id else _difference(old, new, adds=self.adds)
+        # Thin differences along the outlines would connect all regions. Only a thin part, such as a cane, needs them.
+        is_thin = 2 * wide_parts(self.place, _RIM).sum() < self.place.sum()
+        cores = candidates if self.id or is_thin else wide_parts(candidates, _RIM)
+        found = overlapping_components(cores, self.place)
+        if not found.any():
+            found = self._nearest(cores)
+        if found.any():
+            self.place = found
+        return found
+
+    def _nearest(self, candidates: Mask) -> Mask:
+        """The region after fast motion. A whole object may also return anywhere."""
+        distance = distance_to(self.place)
+        regions = [
+            region
+            for region in large_components(candidates, _MIN_AREA)
+            if self.id or (region.sum() >= _MIN_AREA * self.area and distance[region].min() < _JUMP * region.shape[1])
+        ]
+        return min(regions, key=lambda region: distance[region].min(), default=np.zeros_like(candidates))
+
+
+class ClickedChanges:
+    """Tracks the changes between the object IDs (h,w) *before* and *after* the clicks, in one direction of time."""
+
+    def __init__(self, before: Ids, after: Ids) -> None:
+        old_ids, new_ids = {*visible_ids(before)}, {*visible_ids(after)}
+        added, self._removed = [*(new_ids - old_ids)], [*(old_ids - new_ids)]
+        self._changes = [_Change(True, id, int((after == id).sum()), after == id) for id in added]
+        self.has_whole_objects = bool(added or self._removed)
+        for adds in (True, False):
+            parts = _difference(before, after, adds=adds) & ~np.isin(after, added)
+            self._changes += [_Change(adds, 0, int(part.sum()), part) for part in large_components(parts, 0.02)]
+
+    def regions(self, old: Ids, new: Ids) -> tuple[Mask, Mask]:
+        """Where the next frame may gain pixels, and where it may lose some. Both (h,w) include the soft border."""
+        gained, lost = np.zeros(old.shape, bool), np.isin(old, self._removed) & (new == 0)
+        for change in self._changes:
+            region = gained if change.adds else lost
+            region |= change.find(old, new)
+        reach = max(2, 2 * _RIM * old.shape[1])
+        return distance_to(gained) <= reach, distance_to(lost) <= reach
+
+
+def _difference(old: Ids, new: Ids, *, adds: bool) -> Mask:
+    return np.asarray((new > 0) & (old == 0) if adds else (old > 0) & (new == 0))

@@ -1,0 +1,69 @@
+"""Whole things of a frame, which a user adds or removes with one click."""
+
+from collections.abc import Iterator
+from typing import Any
+
+import cv2
+import numpy as np
+
+from gsanet.segment.networks.mask_network import FULL_FRAME, SecondNetwork
+from gsanet.segment.networks.things import RELIABLE, Kind
+from gsanet.segment.result import Ids
+from gsanet.utils.masks import distance_to, large_components, object_mask, overlapping_components
+from gsanet.utils.types import ImageArray
+from gsanet.video.images.io import Mask
+from gsanet.video.resize import resize_mask
+
+_RELIABLE_OTHER = 0.5
+"""Minimum score of a thing that is neither a person nor an animal. Similar things share a proposal, which lowers it."""
+
+_MIN_AREA, _SAME_OBJECT = 0.003, 0.8
+"""A listed thing has at least this share of the frame, and at most this share of an object."""
+
+_MIN_PART = 0.15
+"""Smallest part of a proposal that is a thing of its own, relative to its largest part."""
+
+_NEAR = 0.01
+"""Distance by which a closer view may extend a thing, relative to the long side."""
+
+
+def list_things(network: SecondNetwork, image: ImageArray, ids: Ids) -> list[dict[str, Any]]:
+    """The clear things of an image (H,W,3) that are no object of their own in *ids* (H,W), from left to right."""
+    things = []
+    for kind, mask in _find_things(network, image):
+        small_ids = cv2.resize(ids, mask.shape[::-1], interpolation=cv2.INTER_NEAREST_EXACT).astype(np.uint16)
+        id = int(np.bincount(small_ids[mask]).argmax())
+        if not (id and mask[small_ids == id].mean() > _SAME_OBJECT):
+            scale = np.divide(ids.shape, mask.shape)[::-1]
+            point = cv2.minMaxLoc(distance_to(~mask))[3]
+            lines = cv2.findContours(mask.view(np.uint8), cv2.RETR_LIST, cv2.CHAIN_APPROX_TC89_L1)[0]
+            (at,), *outline = (((np.reshape(xy, (-1, 2)) + 0.5) * scale).round(1).tolist() for xy in (point, *lines))
+            things.append({"kind": kind.name.lower(), "point": at, "object": id, "outline": outline})
+    return sorted(things, key=lambda thing: thing["point"])
+
+
+def thing_at(network: SecondNetwork, image: ImageArray, pixel: tuple[int, int]) -> Mask | None:
+    """Mask (H,W) of the thing at a *pixel* (row, column) of an image (H,W,3). None if there is none."""
+    for kind, small in _find_things(network, image, clear=False):
+        if (mask := resize_mask(small, image.shape[:2]))[pixel]:
+            closer = overlapping_components(object_mask(network(image, mask.astype(np.float32))), mask)
+            return closer & (distance_to(mask) <= _NEAR * max(mask.shape)) if kind == Kind.OTHER else closer
+    return None
+
+
+def _find_things(network: SecondNetwork, image: ImageArray, *, clear: bool = True) -> Iterator[tuple[Kind, Mask]]:
+    """Kinds and masks (h,w) of the things, which do not overlap. With *clear*, only large ones with a high score.
+
+    People and animals may have several parts. Of other things, each part is listed: the network proposes a row of cups
+    as one thing.
+    """
+    crop = network.encode(image, FULL_FRAME)
+    taken = np.zeros(crop.rgb.shape[:2], bool)
+    for thing in network.find_things(image):
+        coarse, is_other = crop.take(thing.probability), thing.kind == Kind.OTHER
+        is_reliable = thing.score >= (_RELIABLE_OTHER if is_other else RELIABLE)
+        whole = overlapping_components(object_mask(network.segment(crop, coarse)) & ~taken, object_mask(coarse))
+        for mask in large_components(whole, _MIN_PART) if is_other else [whole]:
+            if not clear or (is_reliable and mask.mean() >= _MIN_AREA):
+                yield thing.kind, mask
+        taken |= whole

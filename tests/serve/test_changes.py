@@ -1,0 +1,27 @@
+"""Changes of a clicked frame in the frames after it."""
+
+import numpy as np
+
+from gsanet.serve.changes import ClickedChanges
+
+
+def squares(*places):
+    """IDs with a square of 20 pixels for each (left, ID)."""
+    ids = np.zeros((60, 400), np.uint16)
+    for left, id in places:
+        ids[20:40, left : left + 20] = id
+    return ids
+
+
+def test_a_part_moves_fast_and_leaves_other_differences_alone():
+    changes = ClickedChanges(squares((0, 1)), squares((0, 1), (20, 1)))
+    for left in (10, 50, 90):
+        gained, lost = changes.regions(squares((left, 1), (350, 1)), squares((left, 1), (left + 20, 1), (300, 1)))
+        assert gained[30, left + 30] and not gained[30, 310] and not lost.any()
+
+
+def test_whole_objects_may_return_anywhere():
+    changes = ClickedChanges(squares((0, 1), (40, 2)), squares((0, 1), (80, 3)))
+    assert not np.any(changes.regions(squares((0, 1)), squares((0, 1))))
+    gained, lost = changes.regions(squares((0, 1), (300, 2)), squares((0, 1), (360, 3)))
+    assert gained[30, 370] and lost[30, 310]
