@@ -11,11 +11,11 @@ VENV   := .venv
 BIN    := $(VENV)/bin
 LIGHT  := $(VENV)/.light
 READY  := $(VENV)/.ready
-# constraints.txt has versions for Python 3.11 and later. On 3.10, pip takes the newest versions that support it.
-PIP    := $(BIN)/python -m pip install --quiet --disable-pip-version-check \
-          $$($(BIN)/python -c 'import sys; print("-c constraints.txt" * (sys.version_info >= (3, 11)))')
+# constraints.txt has versions for Linux with Python 3.11 and later. Elsewhere, pip takes the newest versions with wheels.
+PIP    := $(BIN)/python -m pip install --quiet --prefer-binary --disable-pip-version-check \
+          $$($(BIN)/python -c 'import sys; print("-c constraints.txt" * (sys.version_info >= (3, 11) and sys.platform == "linux"))')
 
-.PHONY: help demo quality test test-all lowest docs chromium fast lint format graph clean
+.PHONY: help demo quality test test-all lowest wheels docs chromium fast lint format graph clean
 
 help:
 	@sed -n '2,8s/^#   //p' Makefile
@@ -57,13 +57,16 @@ lint: $(READY)
 # sake. Each on one thread, or they wait for each other.
 # Byte code is kept, whatever the machine says: each process that a test starts would compile half a second of source.
 test: selected = -m 'not slow'
-test-all: lowest
+test-all: lowest wheels
 test test-all: lint chromium
 	at_once=$$($(BIN)/python -c 'import os; print(min(4, os.cpu_count() + 1))'); \
 	PYTHONDONTWRITEBYTECODE= OMP_NUM_THREADS=1 $(BIN)/pytest -n $$at_once --dist loadscope --no-loadscope-reorder $(selected)
 
 lowest:
 	PYTHON=$(PYTHON) .ci/lowest
+
+wheels:
+	PYTHON=$(PYTHON) .ci/wheels
 
 # For the tests of the page: Debian's own, since the browsers that drivers bring come from elsewhere.
 chromium:

@@ -13,7 +13,7 @@ from gsanet.results.ground_truth import Truth
 from gsanet.segment.matting.overlay import TINT
 from gsanet.segment.result import FrameResult
 from gsanet.utils.types import ImageArray
-from gsanet.video.color.source_colors import add_remainder
+from gsanet.video.readers.source_colors import add_remainder
 from gsanet.video.resize import resize, resize_mask
 
 _DIFFERENCES = np.array([(255, 255, 255), (40, 90, 255), TINT, (190, 190, 190)], np.uint8)

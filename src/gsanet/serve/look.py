@@ -14,7 +14,7 @@ from gsanet.segment import FrameResult
 from gsanet.segment.matting.overlay import TINT_WEIGHT
 from gsanet.serve.preview_options import ExportOptions
 from gsanet.utils.types import ImageArray
-from gsanet.video.color.source_colors import SourceColors, add_remainder
+from gsanet.video.readers.source_colors import SourceColors, add_remainder
 from gsanet.video.resize import resize
 
 _OUTLINE = 1 / 300

@@ -38,7 +38,7 @@ def tag_stream(context: VideoCodecContext, matrix: int) -> None:
 def rgb_to_yuv(converter: VideoReformatter, image: ImageArray, pixels: str, matrix: int) -> VideoFrame:
     """Converts RGB (H,W,3) or RGBA (H,W,4) to a tagged frame in the pixel format *pixels*.
 
-    RGBA may have 16 bits (:mod:`gsanet.video.color.source_colors`).
+    RGBA may have 16 bits (:mod:`gsanet.video.readers.source_colors`).
     """
     rgb_format = "rgb24" if image.shape[-1] == 3 else "rgba" if image.itemsize == 1 else "rgba64le"
     image = np.ascontiguousarray(image)
