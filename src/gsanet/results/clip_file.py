@@ -31,12 +31,12 @@ from gsanet.utils.input_files import check_not_input, protect_inputs
 from gsanet.utils.threads import BackgroundWriter
 from gsanet.video.clip import Clip
 from gsanet.video.color.alpha import composite_on_white
-from gsanet.video.readers.source_colors import SourceColors
 from gsanet.video.images.display import orientation_of_image, rgb_or_rgba
 from gsanet.video.images.io import SUFFIXES, encode_image, open_bytes
 from gsanet.video.inputs.clip_spec import ClipSpec
 from gsanet.video.inputs.file_kinds import VIDEOS as VIDEO_SUFFIXES
 from gsanet.video.open_clip import open_clip
+from gsanet.video.readers.source_colors import SourceColors
 from gsanet.video.writers.formats import H264
 from gsanet.video.writers.output_file import CLIP_FORMATS, IMAGE_FORMATS, OutputFile, is_transparent
 

@@ -24,9 +24,9 @@ from gsanet.segment.result import FrameResult
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import make_folder
 from gsanet.video.clip import Clip
-from gsanet.video.readers.source_colors import SourceColors
 from gsanet.video.images.io import SUFFIXES, write_ids, write_image, write_mask
 from gsanet.video.open_clip import may_be_image
+from gsanet.video.readers.source_colors import SourceColors
 from gsanet.video.writers.exr import write_exr
 from gsanet.video.writers.metadata import photo_metadata
 from gsanet.video.writers.output_file import OutputFile

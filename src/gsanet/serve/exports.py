@@ -29,8 +29,8 @@ from gsanet.serve.previews import SOUND, decode_mask, read_mask, write_sound
 from gsanet.serve.worker import pack, run_jobs
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip
-from gsanet.video.readers.source_colors import SourceColors
 from gsanet.video.open_clip import open_clip
+from gsanet.video.readers.source_colors import SourceColors
 from gsanet.video.resize import limited_size, resize
 from gsanet.video.trim import TimeRange, TrimmedClip
 from gsanet.video.writers.output_file import OutputFile

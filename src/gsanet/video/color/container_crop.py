@@ -7,9 +7,10 @@ from fractions import Fraction
 from pathlib import Path
 from typing import BinaryIO, NamedTuple
 
-import numpy as np
 from av.video.stream import VideoStream
 from numpy.typing import NDArray
+
+from gsanet.video.color.orientation import Values
 
 _SEGMENT, _TRACKS, _TRACK, _VIDEO = 0x18538067, 0x1654AE6B, 0xAE, 0xE0
 _CROPS = {0x54CC: "left", 0x54BB: "top", 0x54DD: "right", 0x54AA: "bottom"}
@@ -29,7 +30,7 @@ class Crop(NamedTuple):
         size = height - self.top - self.bottom, width - self.left - self.right
         return size if min(size) > 0 and min(self) >= 0 else (height, width)
 
-    def apply(self, image: NDArray[np.uint8]) -> NDArray[np.uint8]:
+    def apply(self, image: NDArray[Values]) -> NDArray[Values]:
         """Crops an image (H,W,K)."""
         height, width = self.size(*image.shape[:2])
         if (height, width) == image.shape[:2]:
