@@ -9,6 +9,7 @@ import sys
 from pathlib import Path
 
 import cv2
+import httpx
 import numpy as np
 import pytest
 
@@ -23,6 +24,7 @@ from gsanet.weights.packaged import DETR_REPOSITORY, SAM2_REPOSITORY
 from tiny_transformers import save_detr, save_sam2
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "serve"))
+from serve_client import post, start_server, wait_for_job
 
 SIDE, REVISION = 128, "0" * 40
 
@@ -116,6 +118,32 @@ def test_no_command_needs_a_file_of_the_package(short_clip, tiny_frames, tmp_pat
     assert cv2.imread(str(tmp_path / "cutout.png"), cv2.IMREAD_UNCHANGED)[..., 3].any()
 
 
+@pytest.mark.slow
+@pytest.mark.process
+@pytest.mark.usefixtures("damaged_package")
+def test_the_server_needs_no_file_of_the_package(short_clip, tmp_path):
+    def finished(answer):
+        assert answer.is_success, answer.text
+        job = wait_for_job(client, answer.json()["id"])
+        assert job["state"] == "done", job
+        return f"/v1/jobs/{job['id']}"
+
+    def form(**options):
+        return {"options": (None, json.dumps(options))}
+
+    process, url = start_server("--model", "free", temp=tmp_path)
+    try:
+        with httpx.Client(base_url=url, timeout=120) as client:
+            finished(post(client, short_clip, {"refine_size": SIDE, "save": ["matte"]}))
+            job = finished(post(client, short_clip, {"refine_size": SIDE}, preview=(None, "true")))
+            assert client.post(f"{job}/things", files=form(time=0)).is_success
+            corrected = finished(client.post(f"{job}/corrections", files=form(hint=[[48, 32]])))
+            finished(client.post(f"{corrected}/exports", files=form(format="webm")))
+    finally:
+        process.terminate()
+        process.wait(60)
+
+
 @pytest.mark.parametrize(
     ("changes", "message"),
     [
@@ -195,3 +223,14 @@ def test_a_close_up_fits_its_box_better_than_its_background_or_its_face():
     face = cv2.circle(np.zeros((100, 100), np.uint8), (50, 40), 38, 1, -1) > 0
     person, box = face | (np.arange(100)[:, None] > 75), np.float32([0, 0, 100, 100])
     assert fit_to_box(person, box) > max(fit_to_box(~person, box), fit_to_box(face, box))
+
+
+def test_a_box_takes_the_stable_mask(network, tiny_frames, monkeypatch):
+    """SAM predicts a high IoU also for a mask that leaks into a plain wall."""
+    from gsanet.segment.networks.sam2_prompts import PromptedImage
+
+    person = np.pad(np.ones((60, 56), np.float32), ((4, 0), (20, 20)))
+    leaking = np.maximum(person, np.pad(np.full((50, 72), 0.6, np.float32), ((14, 0), (12, 12))))
+    monkeypatch.setattr(PromptedImage, "_propose", lambda *_: [(leaking, 0.97), (person, 0.9)])
+    prompted = PromptedImage(network._model, network.encode(tiny_frames[0], FULL_FRAME))
+    assert prompted.in_box(np.float32([16, 4, 80, 64])) is person

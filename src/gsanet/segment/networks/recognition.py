@@ -36,7 +36,7 @@ class Appearance(NamedTuple):
     colors: Features
 
     @classmethod
-    def of(cls, image: ImageArray, mask: Mask, network: SecondNetwork | None = None) -> "Appearance":
+    def of(cls, image: ImageArray, mask: Mask, network: SecondNetwork | Describer | None = None) -> "Appearance":
         """That of the *mask* (h,w) in an *image* (H,W,3). The network sees it on gray."""
         size = (image.shape[0], image.shape[1])
         mask = resize_mask(mask, size)

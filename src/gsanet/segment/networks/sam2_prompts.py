@@ -16,6 +16,9 @@ from gsanet.video.resize import resize
 _CORNER_LABELS = (2, 3)
 """SAM 2 takes a box as two points with these labels."""
 
+_UPRIGHT = {(0.5, 0.15): 1, (0.5, 0.5): 1, (0.5, 0.85): 1, (0.05, 0.05): 0, (0.95, 0.05): 0}
+"""Place (x,y) in the box of an upright thing -> label. It has the middle axis, and not the upper corners."""
+
 _MASK_LOGIT = 6
 """Logit of a certain pixel in a mask that clicks correct."""
 
@@ -39,14 +42,16 @@ class PromptedImage:
     def in_box(self, box: Box) -> ProbMap:
         """The whole thing in a *box*.
 
-        SAM may return a part of the thing, or the background if the box fills the frame. So it is also asked with a
-        point in the middle, and the mask that fits the box best is taken.
+        SAM may return a part of the thing, or the background if the box fills the frame. So it is also asked with
+        points. The mask with the best sum of predicted IoU, stability and fit to the box is taken.
         """
         corners = box.reshape(2, 2)
         proposals = self._propose([*corners], _CORNER_LABELS)
-        proposals += self._propose([*corners, corners.mean(0)], (*_CORNER_LABELS, 1))
+        points = corners[0] + np.array([*_UPRIGHT]) * (corners[1] - corners[0])
+        proposals += self._propose([*corners, *points], (*_CORNER_LABELS, *_UPRIGHT.values()))
         scaled = box * np.float32(self._size[1] / self._frame_size[1])
-        return max(proposals, key=lambda proposal: proposal[1] + fit_to_box(object_mask(proposal[0]), scaled))[0]
+        scores = [iou + stability(found) + fit_to_box(object_mask(found), scaled) for found, iou in proposals]
+        return proposals[int(np.argmax(scores))][0]
 
     def at_points(self, clicks: Sequence[Click], known: ProbMap) -> ProbMap:
         """The object at *clicks*, which correct the map *known* (h,w). That may be empty."""
@@ -113,10 +118,16 @@ def to_maps(logits: torch.Tensor, size: tuple[int, ...]) -> list[ProbMap]:
     return [*torch.nn.functional.interpolate(logits.float(), size, mode="bilinear")[0].sigmoid().cpu().numpy()]
 
 
+def stability(probability: ProbMap) -> float:
+    """SAM's stability score of a map (h,w): the IoU of its masks at the logits -1 and 1."""
+    low = 1 / (1 + np.e)
+    return float(object_mask(probability, 1 - low).sum() / max(1, object_mask(probability, low).sum()))
+
+
 def fit_to_box(mask: Mask, box: Box) -> float:
     """Score of a *mask* (h,w) as the thing in a *box*. It reaches all sides, and fills the box more than its border."""
     inside = inside_box(box, mask)
     if not inside.size:
         return 0.0
     border = np.concatenate([inside[0], inside[-1], inside[:, 0], inside[:, -1]])
-    return box_iou(box, mask_box(mask)) + float(inside.mean() - border.mean())
+    return box_iou(box, mask_box(mask)) + 2 * float(inside.mean() - border.mean())
