@@ -116,6 +116,7 @@ def segment_to_file(
     with protect_inputs(input_files([source], chosen, *mask_files(segmenter.options.masks))), ExitStack() as stack:
         for other in existing:
             check_not_input(other)
+        make_folder(name.folder)  # a wrong one fails before the clip is segmented
         boxes: dict[int | None, Box | None] = {None: None}
         if crop or name.has_id:
             passes = stack.enter_context(closing(TwoPasses(clip, progress)))

@@ -48,6 +48,11 @@ class FileName:
         """Whether each object gets a file."""
         return len(self.parts) > 1
 
+    @property
+    def folder(self) -> Path:
+        """The innermost folder that has the files of all objects."""
+        return Path(self.parts[0] + ID).parent
+
     def path(self, id: int | None) -> Path:
         """The file of an object. Without ``{id}``, the only file."""
         return Path(str(id).join(self.parts))

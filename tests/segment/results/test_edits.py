@@ -139,6 +139,7 @@ def test_braces_that_are_no_placeholders(segmenter, tmp_path):
     [
         ("{object}.mov", {}, r"\{object\} in .* is unknown: use \{name\} or \{id\}"),
         ("{id}.mov", {}, "clip has more than 1 objects"),
+        ("clip.mp4/{id}.mov", {}, "cannot make the folder"),
         ("a.mov", {"grow": 1.5}, "grow must be a whole number"),
         ("a.mov", {"feather": -1}, "feather must be at least 0"),
         ("a.mp4", {"crop": True}, "crop changes only cut-outs.* give a --background"),
