@@ -11,9 +11,8 @@ import torch
 from safetensors.torch import load_file
 
 from gsanet.data.layout import image_pairs
+from gsanet.runtime.onnx.session import new_session
 from gsanet.segment.matting.network import open_matting
-from gsanet.segment.networks.load import load_mask_network
-from gsanet.segment.networks.mask_network import Click
 from gsanet.training.config import load_config
 from gsanet.training.pretrain import pretrain
 from gsanet.training.train_stage import train
@@ -23,7 +22,7 @@ from training import second_network
 from training.matting import scenes
 from training.matting import train as matting
 from training.things import labels, views
-from training.things.network import ThingsHead
+from training.things.network import FEATURES, ThingsHead
 from training.things.train import RECIPE as HEAD_RECIPE
 from training.things.train import train_head
 
@@ -117,13 +116,11 @@ def test_decoder_and_clicks(run, monkeypatch):
 
 
 @pytest.mark.slow
-def test_exported_second_network_runs(run, tiny_frames):
-    shutil.rmtree(run.out / "clicks", ignore_errors=True)
-    for stage in (run.head, run.decoder, run.clicks):
-        stage()
-    network = load_mask_network(str(run.out / "weights" / "lite.refiner.onnx"), "cpu")
-    assert network.find_things(tiny_frames[0])
-    assert np.isfinite(network(tiny_frames[0], np.full((64, 96), 0.5, np.float32), [Click(48, 32)])).all()
+def test_exported_head_proposes_a_mask_for_each_patch(run):
+    run.head()
+    session = new_session(str(run.out / "weights" / "lite.refiner.things.onnx"), "the head")
+    masks, *_ = session.run(None, {"features": np.ones((1, 6, 8, FEATURES), np.float32)})
+    assert masks.shape == (1, 48, 12, 16) and np.isfinite(masks).all()
 
 
 def test_edges_continue_bit_for_bit(world, tmp_path, monkeypatch):
