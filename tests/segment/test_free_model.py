@@ -203,6 +203,11 @@ def test_one_encoding_serves_things_clicks_and_memory(network, tiny_frames, monk
     assert len(encoded) == 1
 
 
+def test_loading_prints_nothing(network, capfd):
+    load.load_free_network("cpu", 64)
+    assert capfd.readouterr() == ("", "")
+
+
 def square(left, side, kind):
     probability = np.zeros((100, 200), np.float32)
     probability[:side, left : left + side] = 1

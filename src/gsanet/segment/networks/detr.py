@@ -6,9 +6,10 @@ import cv2
 import numpy as np
 import torch
 from numpy.typing import NDArray
-from transformers import DetrForObjectDetection, logging
+from transformers import DetrForObjectDetection
 
 from gsanet.segment.networks.image_network import normalized_input
+from gsanet.segment.networks.quiet_loading import quiet_loading
 from gsanet.segment.networks.things import SURROUNDINGS, Kind, kind_of
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.types import ImageArray
@@ -46,15 +47,12 @@ class Detector:
         GsanetError: the model cannot be downloaded.
     """
 
+    @quiet_loading()
     def __init__(self, name: str, device: str = "cpu", **options: Any) -> None:
-        verbosity = logging.get_verbosity()
-        logging.set_verbosity_error()  # it reports unused counters in the published model
         try:
             self._model = DetrForObjectDetection.from_pretrained(name, use_safetensors=True, **options)
         except (OSError, ValueError, RuntimeError) as error:
             raise GsanetError(f"cannot load DETR from {name} ({error_reason(error)}): check the connection") from None
-        finally:
-            logging.set_verbosity(verbosity)
         self._model.to(device).eval()
 
     @torch.inference_mode()

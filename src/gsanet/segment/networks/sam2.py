@@ -14,6 +14,7 @@ from transformers import AutoConfig, Sam2VideoConfig, Sam2VideoInferenceSession,
 from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.image_network import normalized_input
 from gsanet.segment.networks.mask_network import FULL_FRAME, INPUT_SIDE, Click, EncodedCrop, SecondNetwork
+from gsanet.segment.networks.quiet_loading import quiet_loading
 from gsanet.segment.networks.things import Thing
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.masks import object_mask
@@ -43,6 +44,7 @@ class Sam2Follower(SecondNetwork):
         GsanetError: there is no such model, or it cannot be downloaded.
     """
 
+    @quiet_loading()
     def __init__(self, name: str, device: str, side: int | None) -> None:
         self.device = device
         self._side = max(1, round((side or _SIDE) / _MULTIPLE)) * _MULTIPLE
