@@ -33,10 +33,10 @@ PRESETS = {
     # With little refinement, textureless background gets specks up to the size of a patch. The median filter removes
     # them and keeps outlines. On 12 held-out videos, it gains 0.4 points of J&F with models trained on this flow.
     "sharp": Preset(0, stride=4, descent=12, refinement=2, median=5),
-    "link": Preset(1, stride=3, descent=12, refinement=2),
+    "link": Preset(1, stride=4, descent=8, refinement=1),
     "fine": Preset(0, stride=3, descent=25, refinement=5),
 }
-"""Presets by name. ``sharp``, ``link`` and ``fine`` are our own, the others are OpenCV's. ``link`` only warps masks.
+"""Presets by name. ``sharp``, ``link`` and ``fine`` are our own, the others are OpenCV's. ``link`` only aligns frames.
 
 Smoother flow loses: 15 refinement steps with smoothness 60 cost 6 points of J&F. The network depends on sharp outlines.
 """

@@ -13,3 +13,6 @@ ProbMap: TypeAlias = NDArray[np.float32]
 
 Maps: TypeAlias = NDArray[np.float32]
 """Probability maps of K objects, (K,h,w)."""
+
+Place = tuple[slice, slice]
+"""Rows and columns of a frame. They may reach beyond it."""

@@ -42,8 +42,8 @@ REFINER_WEIGHTS_KEY = "gsanet_refiner_weights"
 """The same for the names of its weights (:mod:`gsanet.runtime.onnx.weights`)."""
 
 
-def part_file(refiner: Path, part: Literal["encoder", "clicks", "things"]) -> Path:
-    """File beside *refiner* with its encoder, its weights for clicks, or its head for things. It need not exist."""
+def part_file(refiner: Path, part: Literal["encoder", "clicks", "things", "propagation"]) -> Path:
+    """File beside *refiner* with one of its parts, such as its head for things. It need not exist."""
     return refiner.with_suffix(f".{part}.onnx")
 
 

@@ -1,0 +1,1 @@
+"""The small network that segments every frame, from the last frame and the key frames (docs/engine.md)."""

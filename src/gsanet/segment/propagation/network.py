@@ -1,0 +1,56 @@
+"""Runs the two ONNX files of the propagation network. ``training/propagation`` trains it."""
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from gsanet.runtime.onnx.metadata import part_file
+from gsanet.runtime.onnx.session import new_session
+from gsanet.segment.propagation.inputs import Inputs
+from gsanet.segment.propagation.memory import Memory
+from gsanet.utils.processes import thread_count
+from gsanet.utils.types import ImageArray, Maps, ProbMap
+
+MULTIPLE = 16
+"""Of the sides of a crop."""
+
+FEATURES = ("stride4", "stride8", "stride16")
+INPUTS = ("planes", "last", *FEATURES, "memory", "positions")
+"""Names in the ONNX files."""
+
+
+class Encoder:
+    """The first stages of the first network's RGB encoder, in a file beside the network's *file*."""
+
+    def __init__(self, file: Path) -> None:
+        self._session = _open_session(part_file(file, "encoder"))
+
+    def __call__(self, image: ImageArray) -> list[Maps]:
+        """Features (C,h,w) of an *image* (H,W,3) at strides 4, 8 and 16."""
+        return [level[0] for level in self._session.run(None, {"image": np.ascontiguousarray(image)[None]})]
+
+
+class PropagationNetwork:
+    """Segments a crop of one frame. It has no state."""
+
+    def __init__(self, file: Path) -> None:
+        self.encode = Encoder(file)
+        self._session = _open_session(file)
+
+    def logits(self, inputs: Inputs, last: ProbMap, features: Sequence[Maps], memories: Sequence[Memory]) -> ProbMap:
+        """Logits (h,w) of the object's alpha.
+
+        Args:
+            last: the map of the last frame, warped to this one, (h,w).
+            features: from :attr:`encode`.
+        """
+        memory = np.stack([own.features for own in memories])
+        values: tuple[NDArray[Any], ...] = (inputs.planes, last[None], *features, memory, inputs.positions)
+        return self._session.run(None, {name: own[None] for name, own in zip(INPUTS, values, strict=True)})[0][0, 0]
+
+
+def _open_session(file: Path) -> Any:
+    return new_session(str(file), str(file), thread_count())

@@ -1,0 +1,121 @@
+"""The state of the propagation network for one object: its last frame, its key frames and the background."""
+
+import math
+
+import cv2
+import numpy as np
+
+from gsanet.flow.warping import warp
+from gsanet.segment.propagation.background import MaskedImage, update_plate
+from gsanet.segment.propagation.inputs import Context
+from gsanet.segment.propagation.memory import Memory, remember
+from gsanet.segment.propagation.network import MULTIPLE, PropagationNetwork
+from gsanet.utils.masks import bounding_box, object_mask
+from gsanet.utils.timing import timed
+from gsanet.utils.types import ImageArray, Place, ProbMap
+from gsanet.video.resize import resize
+
+MAX_SIDE = 960
+"""Long side of the frames from which crops are taken, at most."""
+
+_MARGIN = 0.1
+"""Room for motion around the object, relative to the side of the network's input."""
+
+_REACH = 0.07
+"""Distance by which the network may move the outline of a key frame, likewise. It is the size of a hand."""
+
+_MAX_ZOOM = 1.4
+"""Small objects are enlarged by this factor at most, as in training."""
+
+_ZOOM_STEP = 1.2
+"""The scale of the frames changes when the object has grown or shrunk by this factor. Each change blurs the state."""
+
+
+class Propagator:
+    """Segments one object in consecutive frames.
+
+    Frames are scaled, so that the crop around the object has about the area of a square with this *side*.
+
+    Args:
+        first: the frame before them.
+    """
+
+    def __init__(self, network: PropagationNetwork, first: MaskedImage, side: int) -> None:
+        self._network, self._side = network, side
+        self._scale = math.inf
+        self._last = self._plate = first
+        self._memory: Memory | None = None
+
+    @timed("propagate")
+    def set_keyframe(self, keyframe: MaskedImage) -> None:
+        """Sets the key frame of the next frames. Offline, it is the last of them."""
+        size = self._choose_size(keyframe)
+        keyframe, self._last = keyframe.resized(size), self._last.resized(size)
+        earlier, self._memory = self._memory or self._remember(self._last), self._remember(keyframe)
+        self._context = Context(keyframe, self._plate.resized(size), (earlier, self._memory))
+
+    @timed("propagate")
+    def step(self, image: ImageArray) -> ProbMap:
+        """Map (h,w) of the next frame (H,W,3)."""
+        context, last = self._context, self._last
+        image = resize(image, (last.image.shape[0], last.image.shape[1]))
+        probability = np.zeros_like(last.probability)
+        if place := self._place(np.maximum(last.probability, context.keyframe.probability)):
+            inputs = context.inputs(image, last, place)
+            expected, features = warp(last.probability[place], inputs.flow), self._network.encode(image[place])
+            logits = self._network.logits(inputs, expected, features, context.memories)
+            probability[place] = 1 / (1 + cv2.exp(-logits.clip(-20, 20)))
+        self._last = MaskedImage(image, probability)
+        return probability
+
+    @property
+    def doubt(self) -> float:
+        """Expected error of the last mask away from its outline, relative to its area."""
+        probability = self._last.probability
+        errors = cv2.morphologyEx(np.minimum(probability, 1 - probability), cv2.MORPH_OPEN, np.ones((3, 3), np.uint8))
+        return float(errors.sum()) / max(1, float(probability.sum()))
+
+    def correct(self, probability: ProbMap) -> ProbMap:
+        """Mixes the map of another network into the last one, and returns it. Where both are sure, the other wins."""
+        image, own = self._last
+        self._last = MaskedImage(image, cv2.addWeighted(own, 0.3, resize(probability, own.shape[:2]), 0.7, 0))
+        return self._last.probability
+
+    @timed("propagate")
+    def finish_keyframe(self) -> ProbMap:
+        """Map (h,w) of the key frame as the next frame. Its background joins the plate.
+
+        The key frame says what the object is. Far from its outline, it holds: a former subject cannot stay.
+        """
+        image, given = self._context.keyframe
+        near = np.ones((2 * round(_REACH * self._side) + 1,) * 2, np.uint8)
+        self._last = MaskedImage(image, self.step(image).clip(cv2.erode(given, near), cv2.dilate(given, near)))
+        self._plate = update_plate(self._context.plate, self._last)
+        return self._last.probability
+
+    def _choose_size(self, keyframe: MaskedImage) -> tuple[int, int]:
+        """Size (h,w) of the scaled frames."""
+        height, width = keyframe.image.shape[:2]
+        area = height * width * max(_box_share(own.probability) for own in (keyframe, self._last))
+        scale = min((1 - 2 * _MARGIN) * self._side / math.sqrt(max(1, area)), MAX_SIDE / max(height, width), _MAX_ZOOM)
+        if not 1 / _ZOOM_STEP < scale / self._scale < _ZOOM_STEP:
+            self._scale = scale
+        rows, columns = (max(2, round(self._scale * side / MULTIPLE)) for side in (height, width))
+        return MULTIPLE * rows, MULTIPLE * columns
+
+    def _place(self, probability: ProbMap) -> Place | None:
+        """The crop around the object of a map. It lies on a fixed grid, so still pixels keep their features."""
+        if (box := bounding_box(object_mask(probability), round(_MARGIN * self._side))) is None:
+            return None
+        rows, columns = (slice(own.start - own.start % MULTIPLE, own.stop + -own.stop % MULTIPLE) for own in box)
+        return rows, columns
+
+    def _remember(self, frame: MaskedImage) -> Memory:
+        place = self._place(frame.probability) or self._place(self._last.probability) or np.s_[0:32, 0:32]
+        return remember(frame, place, self._network.encode(frame.image[place]))
+
+
+def _box_share(probability: ProbMap) -> float:
+    """The part of a map that the bounding box of its object covers."""
+    box = bounding_box(object_mask(probability))
+    return probability[box].size / probability.size if box else 0

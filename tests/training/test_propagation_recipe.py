@@ -1,0 +1,37 @@
+"""The recipe of the propagation network trains for a few steps on tiny data."""
+
+import numpy as np
+import pytest
+import torch
+from safetensors.torch import load_file
+
+from gsanet.segment.propagation.background import MaskedImage
+from gsanet.segment.propagation.inputs import Context
+from gsanet.segment.propagation.memory import remember
+from gsanet.segment.propagation.network import PropagationNetwork
+from gsanet.training.config import load_config
+from training.propagation.network import Matcher, PropagationUNet
+from training.propagation.train import RECIPE, train
+
+
+@pytest.mark.process
+def test_the_exported_network_computes_what_was_trained(world, tiny_frames, tmp_path):
+    changes = [f"data={world}", "train.images=4", "train.validate_frames=1", "train.steps=2", "train.batch=2"]
+    exported, network = PropagationNetwork(train(load_config(RECIPE, changes), tmp_path)), PropagationUNet().eval()
+    network.load_state_dict(load_file(tmp_path / "run" / "last.safetensors"))
+
+    key, place = MaskedImage(tiny_frames[0], np.tri(64, 96, dtype=np.float32)), np.s_[16:64, 0:80]
+    features, last = exported.encode(key.image[place]), key.probability[place].copy()
+    memories = [remember(key, place, features)] * 2
+    inputs = Context(key, key, memories).inputs(tiny_frames[1], key, place)
+    arrays = (inputs.planes, last[None], *features, np.stack([own.features for own in memories]), inputs.positions)
+    expected, _ = network(*(torch.from_numpy(array)[None] for array in arrays))
+    assert expected.isfinite().all()
+    np.testing.assert_allclose(exported.logits(inputs, last, features, memories), expected.detach()[0, 0], atol=1e-3)
+
+
+def test_training_finds_the_same_matches_as_inference():
+    torch.manual_seed(0)
+    levels = [torch.randn(2, channels, side, side) for channels, side in ((24, 8), (48, 4), (120, 2), (3, 8))]
+    matcher, inputs = Matcher(), (levels, torch.randn(2, 2, 2, 192, 195), 32 * torch.rand(2, 2, 2, 192, 2))
+    torch.testing.assert_close(matcher.train()(*inputs), matcher.eval()(*inputs), atol=1e-3, rtol=0)
