@@ -10,7 +10,7 @@ import pytest
 
 from gsanet import GsanetError, Segmenter
 from gsanet.evaluation import region_similarity
-from gsanet.segment.live import MAX_DELAY, segment_beside
+from gsanet.segment.live import BUFFERED, MAX_DELAY, segment_beside
 from gsanet.segment.result import result_from_masks
 from gsanet.video.readers.memory import QueueClip
 
@@ -69,6 +69,29 @@ def test_an_old_mask_and_a_cut_wait_for_the_network(session):
         assert step(moving_square(index)[0]).time - network.times[-1] <= 2 * MAX_DELAY + 0.1
     assert step(moving_square(0, seed=1)[0]).shot == 1
     assert network.times[-1] == pytest.approx(3)
+
+
+@pytest.mark.parametrize("source", ["file", "camera"])
+def test_only_frames_that_come_too_fast_wait_for_the_network(monkeypatch, source):
+    clip, network, clock = QueueClip(96, 160, Fraction(FPS)), SlowNetwork(), [0.0]
+    monkeypatch.setattr("gsanet.segment.live.monotonic", lambda: clock[0])
+    with closing(segment_beside(clip, network, 160, may_wait=True)) as results:
+        for index in range(BUFFERED + 5):
+            waits = source == "file" and index >= BUFFERED
+            if waits:
+                network.released.set()
+            elif index >= BUFFERED:  # the camera's buffer is empty
+                clock[0] += 1 / FPS
+            clip.push(moving_square(index)[0])
+            next(results)
+            assert network.times[-1] == pytest.approx(index / FPS if waits else 0)
+        network.released.set()
+
+
+def test_each_frame_has_its_own_flow(tiny_runtime):
+    with Segmenter(tiny_runtime, refine=None).live(wait=False) as live:
+        still, right, left = (live.step(moving_square(index)[0]).flow.astype(int) for index in (0, 3, 0))
+    assert np.abs(right - still).mean() > 30 and np.abs(right - left).mean() > 30
 
 
 def test_an_error_of_the_network_reaches_the_step():

@@ -31,7 +31,7 @@ from gsanet.segment.options import OptionChanges
 from gsanet.segment.prompts.follow import refiner_device
 from gsanet.segment.prompts.mask_frames import given_frames
 from gsanet.segment.prompts.mask_sources import mask_files
-from gsanet.segment.result import FrameResult, in_sequence
+from gsanet.segment.result import FrameResult
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import write_text
@@ -148,7 +148,7 @@ def write_results(
 
     depth = queue_depth(clip, RESULT_BYTES)
     with closing(results), BackgroundWriter(write_next, depth) as queue:
-        for result in in_sequence(results):
+        for result in results:
             queue.put(result)
     if unsure.ranges and total != 1:
         clip.add_warning(f"check {unsure}: the masks there are unsure")

@@ -17,7 +17,6 @@ from gsanet.runtime.load import has_torch, runtime_version
 from gsanet.segment.engine.pipeline import Pipeline
 from gsanet.segment.prompts.follow import refiner_device
 from gsanet.segment.prompts.guidance import run_pipeline
-from gsanet.segment.result import in_sequence
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.processes import cpu_count, thread_count
 from gsanet.utils.timing import measure_stages, timed
@@ -39,6 +38,7 @@ STAGES = {
     "resize": "its maps to one size, and their mean",
     "things": "the search for whole things",
     "refine": "the second network",
+    "propagate": "the network for every frame",
     "smooth": "warping from key frames, smoothing and cleaning",
     "write": "edges of cut-outs, and result files",
     "other": "reducing frames, and opening the networks",
@@ -80,7 +80,7 @@ def profile_stages(
     with measure_stages(clock) as seconds, segmenter.runtime.timed(timed), tempfile.TemporaryDirectory() as folder:
         pipeline = Pipeline(segmenter.runtime, clip, segmenter.options, threads=False)
         with timed("write"), ClipWriter(Path(folder), clip, save) as writer, timed("other"):
-            for result in in_sequence(run_pipeline(pipeline)):
+            for result in run_pipeline(pipeline):
                 with timed("write"):
                     writer.add(result)
     seconds["network"] += sum(seconds[part] for part in PARTS)

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Generator
-from contextlib import closing
+from collections.abc import Callable
 from copy import copy
 from dataclasses import dataclass
 from importlib import import_module
@@ -17,7 +16,7 @@ from numpy.typing import NDArray
 from PIL import Image
 
 from gsanet.segment.matting import overlay
-from gsanet.segment.matting.alpha import Estimate, Region, estimate_alpha, matte
+from gsanet.segment.matting.alpha import Region, estimate_alpha, matte
 from gsanet.segment.matting.colors import cutout
 from gsanet.utils.deprecation import renamed_arguments, renamed_attributes
 from gsanet.utils.errors import GsanetError
@@ -192,15 +191,7 @@ class FrameResult:
         return matte(self.image, self._estimate_alpha())
 
     def _estimate_alpha(self) -> Region | None:
-        """Starts from the alpha of the frame before, if that was computed (:func:`in_sequence`)."""
-        estimates: dict[int, Estimate | None] = vars(self).get("_estimates", {})
-        last = estimates.get(self.index - 1)
-        region = estimate_alpha(
-            self.image, self.low_res_probability, self.threshold, last, free_weights=self.free_weights
-        )
-        estimates.clear()
-        estimates.update({self.index - 1: last, self.index: region and region.small})
-        return region
+        return estimate_alpha(self.image, self.low_res_probability, self.threshold, free_weights=self.free_weights)
 
     def plot(self) -> ImageArray:
         """The overlay with a box and an ID for each selected object, RGB (H,W,3)."""
@@ -295,16 +286,6 @@ class FrameResult:
 FrameResult.__init__ = renamed_arguments(picture="image", map="probability", drawn="flow")(  # type: ignore[method-assign]
     FrameResult.__init__
 )
-
-
-def in_sequence(results: Generator[FrameResult, None, None]) -> Generator[FrameResult, None, None]:
-    """Consecutive *results* that share their last alpha. Edges then flicker less if cut-outs are read in order."""
-    estimates: dict[int, Estimate | None] = {}
-    with closing(results):
-        for result in results:
-            vars(result)["_estimates"] = estimates
-            yield result
-            del result  # frees its image before the next one is decoded
 
 
 def result_from_masks(

@@ -22,7 +22,7 @@ from gsanet.segment.free_model import options_for, warn_of_duration, with_free_e
 from gsanet.segment.live import segment_beside
 from gsanet.segment.options import OptionChanges, Options, Quality, preset
 from gsanet.segment.prompts.guidance import follow_prompts, run_pipeline
-from gsanet.segment.result import FrameResult, in_sequence
+from gsanet.segment.result import FrameResult
 from gsanet.utils.deprecation import renamed_attributes
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import DEFAULT_FPS, check_fps
@@ -181,7 +181,6 @@ class Segmenter:
             results = follow_prompts(clip, options, open_pipeline)
         else:
             results = run_pipeline(open_pipeline(clip, options))
-        results = in_sequence(results)
         if options.free_weights:
             results = with_free_edges(results)
         _open_streams.add(results)
@@ -214,8 +213,9 @@ class Segmenter:
             fps: frames per second, for steps without a time.
             slots: whether results have slot maps.
             wait: whether a step waits for the networks. If not, they run in another thread, and the step warps their
-                latest mask to its frame. Masks then depend on the speed of the machine. None: not with the preset
-                ``fast``. Sessions with slot maps or tracked objects always wait.
+                latest mask to its frame. Masks then depend on the speed of the machine. None: with the preset
+                ``fast``, only frames that come faster than *fps* wait.
+                Sessions with slot maps or tracked objects always wait.
             changes: fields of the options, which replace those of the segmenter.
 
         Raises:
@@ -226,8 +226,9 @@ class Segmenter:
         if options.has_prompts:
             raise GsanetError("a live session takes no masks or excluded points: pass the frames to Segmenter.stream")
         options.warn_without_effect()
-        wait = options.given["quality"] != "fast" if wait is None else wait
-        return LiveSegmenter(self.runtime, options, check_fps(fps), slots, wait or slots or bool(options.choice))
+        if slots or options.choice or (wait is None and options.given["quality"] != "fast"):
+            wait = True
+        return LiveSegmenter(self.runtime, options, check_fps(fps), slots, wait)
 
     def _require_own_process(self) -> None:
         if self.runtime.name == "torch" and os.getpid() != self._process:
@@ -245,7 +246,9 @@ class LiveSegmenter:
     ...         show(live.step(image).mask)
     """
 
-    def __init__(self, runtime: Runtime, options: Options, fps: Fraction, slots: bool, wait: bool = True) -> None:
+    def __init__(
+        self, runtime: Runtime, options: Options, fps: Fraction, slots: bool, wait: bool | None = True
+    ) -> None:
         # Frames that reach the other thread are far apart, so each needs the second network.
         self._options = options if wait else options.change({"keyframe_overlap": 1})
         self._runtime, self._slots, self._fps, self._wait = runtime, slots, fps, wait
@@ -268,9 +271,11 @@ class LiveSegmenter:
         if self._clip is None or self._results is None:
             height, width = to_rgb_array(image, 0).shape[:2]
             self._clip = QueueClip(height, width, self._fps)
-            size = self._options.flow_size
-            results = self._segment(self._clip) if self._wait else segment_beside(self._clip, self._segment, size)
-            self._results = in_sequence(results)
+            if self._wait:
+                self._results = self._segment(self._clip)
+            else:
+                size = self._options.flow_size
+                self._results = segment_beside(self._clip, self._segment, size, may_wait=self._wait is None)
         self._clip.push(image, time)
         result = next(self._results, None)
         if result is None:

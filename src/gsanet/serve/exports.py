@@ -19,7 +19,7 @@ from gsanet.results.two_passes import MAX_OBJECTS
 from gsanet.results.writer import ClipWriter
 from gsanet.runtime.interface import Runtime
 from gsanet.segment import FrameResult, Segmenter
-from gsanet.segment.result import in_sequence, result_from_masks
+from gsanet.segment.result import result_from_masks
 from gsanet.serve import social
 from gsanet.serve.framing import ASPECTS, crops_around, placed
 from gsanet.serve.job import RESULTS, ServedJob
@@ -86,7 +86,7 @@ def _write(
     if export.format in ("masks", "coco"):
         (folder / "clip").mkdir()
         with ClipWriter(folder / "clip", clip, (export.format,)) as writer:
-            for result in in_sequence(_results(job, export, clip, on_frame)):
+            for result in _results(job, export, clip, on_frame):
                 writer.add(result)
         pack(job, folder / "clip")
         return
@@ -109,7 +109,7 @@ def _write(
         background = None if text == "original" else open_background(text, pixel_aspect)
         source = SourceColors.of(clip) if export.format == "prores" else None
         with open_file(clip) as file:
-            for result, crop in zip(in_sequence(_results(job, export, clip, on_frame)), crops, strict=False):
+            for result, crop in zip(_results(job, export, clip, on_frame), crops, strict=False):
                 image = styled(result, export, background, placed(crop, export), limited_size(size, int(side)), source)
                 file.write(image, result.time - start)
         if (written := path.stat().st_size) <= max_bytes or side <= _MIN_SIDE or export.social:

@@ -14,7 +14,6 @@ from gsanet import GsanetError, open_clip
 from gsanet.results.background import composite
 from gsanet.segment import FrameResult, Segmenter
 from gsanet.segment.matting import network
-from gsanet.segment.result import in_sequence
 
 HEIGHT, WIDTH = 240, 426
 BACKGROUNDS = {"white": (255, 255, 255), "black": (0, 0, 0), "green": (0, 255, 0)}
@@ -131,7 +130,7 @@ def test_hair_beside_the_mask_is_in_the_cutout():
     image = (alpha * (60, 40, 30) + (1 - alpha) * (210, 215, 220)).astype(np.uint8)
     matte = result_of(image, cv2.GaussianBlur(inside / 255, (0, 0), 3)).matte / 65535
     outside = (distance_to(inside > 0) > 2) & (distance_to(inside > 0) < 6)
-    assert matte[outside & (hair > 200)].mean() > 0.45
+    assert matte[outside & (hair > 200)].mean() > 0.5
     assert matte[outside & (hair == 0)].mean() < 0.3
 
 
@@ -143,8 +142,8 @@ def test_noise_in_the_dark_gives_no_spots_beside_the_object(seed):
     noise = np.random.default_rng(seed).normal(0, 5, (HEIGHT, WIDTH, 1))
     image = np.clip(alpha * (50, 45, 52) + (1 - alpha) * (24, 28, 18) + noise, 0, 255).astype(np.uint8)
     matte = result_of(image, 1 / (1 + np.exp(-inside / 2.5))).matte
-    _, parts = cv2.connectedComponents((matte > 0.03 * 65535).astype(np.uint8))
-    assert (np.bincount(parts.ravel()) > 1).sum() == 2  # background and object; resizing may split off a pixel
+    parts, _ = cv2.connectedComponents((matte > 0.03 * 65535).astype(np.uint8))
+    assert parts == 2  # background and object
 
 
 def test_matte_is_the_alpha_of_the_cutout():
@@ -225,34 +224,12 @@ def test_a_file_replaces_the_network(tmp_path, monkeypatch):
             result_of(image, probability).matte  # noqa: B018
 
 
-def shaky_results():
-    """A still scene with noise, whose masks differ from frame to frame."""
-    image, _, alpha, _ = scene(2, 4.0)
-    rng = np.random.default_rng(0)
-    for index in range(6):
-        noisy = np.clip(image + rng.normal(0, 3, image.shape), 0, 255).astype(np.uint8)
-        probability = cv2.GaussianBlur(np.roll(alpha, rng.integers(-2, 3, 2), (0, 1)), (0, 0), 2)
-        yield FrameResult(index, index / 25, f"{index:05d}", noisy, probability, noisy, {})
-
-
-def test_the_last_alpha_keeps_an_edge_from_flickering():
-    alone, steady = (
-        np.abs(np.diff([result.matte / 65535 for result in results], axis=0)).sum()
-        for results in (shaky_results(), in_sequence(shaky_results()))
-    )
-    assert steady < 0.75 * alone
-
-
-def test_alpha_of_a_frame_does_not_change_when_it_is_read_again():
-    for result in in_sequence(shaky_results()):
-        np.testing.assert_array_equal(result.matte, result.matte)
-
-
-def test_the_last_alpha_leaves_no_trail():
-    image, _, alpha, _ = scene(0, 2.0)
-    shifted = (result_of(*(np.roll(own, 15 * i, 1) for own in (image, alpha))).copy_with(index=i) for i in range(4))
-    for result in in_sequence(shifted):
-        assert (result.matte[distance_to(result.mask) > 3] < 0.1 * 65535).all()
+def test_alpha_of_a_frame_does_not_depend_on_what_was_read_before(tiny_runtime, tiny_frames):
+    results, others = ([*Segmenter(tiny_runtime).stream(tiny_frames[:5])] for _ in range(2))
+    mattes = [result.matte for result in results]
+    assert mattes[3].any()
+    np.testing.assert_array_equal(results[3].matte, mattes[3])
+    np.testing.assert_array_equal(others[3].matte, mattes[3])
 
 
 def test_a_large_frame_gets_a_sharp_edge():

@@ -13,10 +13,9 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.flow.warping import warp
-from gsanet.segment.matting.network import CELL, MULTIPLE, estimate, flow_to_last
+from gsanet.segment.matting.network import CELL, MULTIPLE, estimate
 from gsanet.utils.masks import bounding_box, distance_to, object_mask
-from gsanet.utils.types import ImageArray, ProbMap
+from gsanet.utils.types import ImageArray, Place, ProbMap
 from gsanet.video.resize import Array, limit_size, resize
 
 LONG_SIDE = 1280
@@ -32,10 +31,7 @@ _MARGIN = 32
 """Pixels around the mask that show the background, in frames of :data:`LONG_SIDE`."""
 
 _FAINT = 0.01
-"""Alpha this close to 0 or 1 is rounded. The network's share of the last alpha never fades completely."""
-
-Place = tuple[slice, slice]
-"""Rows and columns of a frame. They may reach beyond it."""
+"""Alpha this close to 0 or 1 is rounded."""
 
 
 class Estimate(NamedTuple):
@@ -45,7 +41,7 @@ class Estimate(NamedTuple):
     pixels: ImageArray
     """(4h,4w,3)"""
     alpha: ProbMap
-    """(4h,4w)"""
+    """(4h,4w), or the size of the part if that is smaller."""
 
 
 class Region(NamedTuple):
@@ -74,12 +70,11 @@ def matte(image: ImageArray, region: Region | None) -> NDArray[np.uint16]:
 
 
 def estimate_alpha(
-    image: ImageArray, probability: ProbMap, threshold: float, last: Estimate | None, *, free_weights: bool = False
+    image: ImageArray, probability: ProbMap, threshold: float, *, free_weights: bool = False
 ) -> Region | None:
     """Alpha of the object in a frame (H,W,3), whose map (h,w) may have any size. None without an object.
 
     Args:
-        last: of the frame before. It keeps the edge from flickering.
         free_weights: whether the guided filter replaces the packaged network.
     """
     if (box := bounding_box(object_mask(probability, threshold))) is None:
@@ -101,12 +96,14 @@ def estimate_alpha(
         probability = np.interp(probability, (0, threshold, 1), (0, 0.5, 1)).astype(np.float32)
     inside = resize(probability, (size[0] // CELL, size[1] // CELL)) > 0.5
     if inside.any():
-        alpha, slopes = estimate(pixels, probability, *_warp_last(last, place, pixels), free_weights)
+        alpha, slopes = estimate(pixels, probability, free_weights)
         _limit_to_band(alpha, inside, max(2.0, BAND * long_side / (CELL * scale) - 1))
-        _remove_specks(alpha, probability > 0.5)
     else:  # the object is smaller than a cell
         alpha = (probability >= min(0.5, probability.max())).astype(np.float32)
         slopes = np.zeros((*inside.shape, 3), np.float32)
+    if len(image) < len(pixels):  # reducing alpha may split off specks, so it comes first
+        alpha, probability = (resize(values, image.shape[:2]) for values in (alpha, probability))
+    _remove_specks(alpha, probability > 0.5)
     return _enlarge(Estimate(place, pixels, alpha), slopes, image)
 
 
@@ -130,15 +127,6 @@ def _resample(values: Array, source: Place, target: Place, size: tuple[int, ...]
         matrix[1 - axis, [1 - axis, 2]] = step, density * (new.start - old.start) + (step - 1) / 2
     flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
     return cv2.warpAffine(values, matrix, (size[1], size[0]), flags=flags, borderMode=cv2.BORDER_REPLICATE)
-
-
-def _warp_last(last: Estimate | None, place: Place, pixels: ImageArray) -> tuple[ProbMap, ProbMap]:
-    """The *last* alpha, warped to the *pixels* (4h,4w,3) at a *place*, and the confidence (h,w) of the warp."""
-    height, width = pixels.shape[:2]
-    if last is None:
-        return np.zeros((height, width), np.float32), np.zeros((height // CELL, width // CELL), np.float32)
-    flow, confidence = flow_to_last(pixels, _resample(last.pixels, last.place, place, (height, width)))
-    return warp(_resample(last.alpha, last.place, place, (height, width)), flow), confidence
 
 
 def _limit_to_band(alpha: ProbMap, inside: NDArray[np.bool_], reach: float) -> None:

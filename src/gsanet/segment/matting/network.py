@@ -2,7 +2,7 @@
 
 A frame has cells, which are squares of a few pixels. In each cell, alpha is a linear function of color, as in "A
 Closed-Form Solution to Natural Image Matting" (Levin, Lischinski and Weiss, 2008). The network also corrects alpha at
-each of the 16 pixels of a cell. In a clip, it keeps the alpha of the last frame where that still fits.
+each of the 16 pixels of a cell.
 """
 
 import os
@@ -14,9 +14,6 @@ from typing import Any
 import cv2
 import numpy as np
 
-from gsanet.flow.color_wheel import Flow
-from gsanet.flow.dis import DISFlow
-from gsanet.flow.warping import warp
 from gsanet.runtime.onnx.session import new_session
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.types import ImageArray, ProbMap
@@ -28,13 +25,10 @@ CELL = 4
 MULTIPLE = 8
 """The input has a multiple of this many cells in each direction."""
 
-INPUTS, OUTPUTS = ("image", "probability", "last", "confidence"), ("alpha", "slopes")
+INPUTS, OUTPUTS = ("image", "probability"), ("alpha", "slopes")
 """Names in the ONNX file."""
 
 PACKAGED, NONE = "lite", "none"
-
-_HALF_CONFIDENCE = np.float32(12)
-"""Difference of gray values after warping at which the confidence of the flow is 0.5."""
 
 
 def matting_name(free_weights: bool = False) -> str:
@@ -48,31 +42,23 @@ def matting_name(free_weights: bool = False) -> str:
     return name
 
 
-def estimate(
-    image: ImageArray, probability: ProbMap, last: ProbMap, confidence: ProbMap, free_weights: bool = False
-) -> tuple[ProbMap, ProbMap]:
+def estimate(image: ImageArray, probability: ProbMap, free_weights: bool = False) -> tuple[ProbMap, ProbMap]:
     """Alpha (4h,4w) of an *image* (4h,4w,3), not clipped, and its slope in each color from 0 to 1, (h,w,3).
 
     Args:
         probability: of the object, (4h,4w).
-        last: alpha of the last frame, warped to this one, (4h,4w).
-        confidence: of that warp, (h,w).
     """
+    cells = (len(image) // CELL, image.shape[1] // CELL)
     if (session := open_matting(matting_name(free_weights))) is None:
-        fit = _guided_filter(resize(image, confidence.shape), resize(probability, confidence.shape))
+        fit = _guided_filter(resize(image, cells), resize(probability, cells))
         large = resize(fit, probability.shape)
         return (large[..., :3] * image).sum(2) / 255 + large[..., 3], fit[..., :3]
-    inputs = (image[None], *(values[None, None] for values in (probability, last, confidence)))
-    alpha, slopes = session.run(list(OUTPUTS), dict(zip(INPUTS, inputs, strict=True)))
+    inputs = dict(zip(INPUTS, (image[None], probability[None, None]), strict=True))
+    if len(session.get_inputs()) > len(INPUTS):  # such a file can mix in the alpha of the last frame
+        inputs["last"] = np.zeros_like(probability)[None, None]
+        inputs["confidence"] = np.zeros((1, 1, *cells), np.float32)
+    alpha, slopes = session.run(list(OUTPUTS), inputs)
     return alpha[0, 0], slopes[0]
-
-
-def flow_to_last(image: ImageArray, last: ImageArray) -> tuple[Flow, ProbMap]:
-    """Flow (4h,4w,2) from an *image* (4h,4w,3) to the *last* one, and its confidence in each cell (h,w)."""
-    gray, last_gray = (cv2.cvtColor(rgb, cv2.COLOR_RGB2GRAY) for rgb in (image, last))
-    flow = DISFlow("fast")(image, last)
-    difference = resize(cv2.absdiff(gray, warp(last_gray, flow)), (len(gray) // CELL, gray.shape[1] // CELL))
-    return flow, 1 / (1 + np.square(difference / _HALF_CONFIDENCE, dtype=np.float32))
 
 
 def _guided_filter(cells: ImageArray, probability: ProbMap) -> ProbMap:
