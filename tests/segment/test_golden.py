@@ -1,4 +1,4 @@
-"""Masks of the shipped weights on twelve frames of the sample clip, compared with stored masks.
+"""Masks of the shipped weights on the sample clip, compared with stored masks.
 
 To store new masks, run ``GSANET_GOLDEN=write pytest tests/segment/test_golden.py`` and check them by eye.
 """
@@ -11,7 +11,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from gsanet import Segmenter, open_clip, sample_clip
+from gsanet import Options, Segmenter, open_clip, sample_clip
 from gsanet.video.images.io import read_mask, write_mask, write_rgb
 
 GOLDEN = Path(__file__).parent / "golden"
@@ -20,6 +20,8 @@ FAILURES = Path(__file__).parents[1] / "failures"
 
 FRAMES = range(0, 120, 10)
 MIN_IOU = 0.99
+MIN_INT8_IOU = 0.97
+"""With the second network, whose products in 8 bits differ between processors."""
 
 
 def frames():
@@ -35,10 +37,21 @@ def difference(mask, golden, image):
 
 @pytest.mark.process
 @pytest.mark.parametrize("runtime", ["onnx", pytest.param("torch", marks=pytest.mark.slow)])
-def test_masks_of_the_shipped_weights(runtime):
+def test_masks_of_the_first_network(runtime):
     images = frames()
-    masks = Segmenter.from_pretrained(runtime=runtime, precision="float32").segment(images)
-    files = [GOLDEN / f"{number:05d}.png" for number in FRAMES]
+    masks = Segmenter.from_pretrained(options=Options(), runtime=runtime, precision="float32").segment(images)
+    compare_with_stored([GOLDEN / f"{number:05d}.png" for number in FRAMES], masks, images, runtime)
+
+
+@pytest.mark.process
+def test_consecutive_cutouts_of_the_default_preset(two_networks):
+    results = [*Segmenter.from_pretrained(runtime="onnx").stream(open_clip(sample_clip(), start=2, end=2.35))]
+    files = [GOLDEN / f"balanced-{result.name}.png" for result in results]
+    masks = [result.cutout[..., 3] > 127 for result in results]
+    compare_with_stored(files, masks, [result.image for result in results], "onnx", MIN_INT8_IOU)
+
+
+def compare_with_stored(files, masks, images, runtime, minimum=MIN_IOU):
     if os.environ.get("GSANET_GOLDEN") == "write":
         GOLDEN.mkdir(exist_ok=True)
         for file, mask in zip(files, masks, strict=True):
@@ -48,8 +61,8 @@ def test_masks_of_the_shipped_weights(runtime):
         golden = read_mask(file)
         union = (mask | golden).sum()
         iou = float((mask & golden).sum() / union) if union else 1.0
-        if iou < MIN_IOU:
+        if iou < minimum:
             failed[file.stem] = round(iou, 4)
             FAILURES.mkdir(exist_ok=True)
             write_rgb(FAILURES / f"{runtime}-{file.name}", difference(mask, golden, image))
-    assert not failed, f"IoU below {MIN_IOU}: {failed}; look in {FAILURES}"
+    assert not failed, f"IoU below {minimum}: {failed}; look in {FAILURES}"

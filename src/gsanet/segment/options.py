@@ -113,8 +113,7 @@ class Options:
     fovea: Literal["off", "instead", "beside"] = "instead"
     """Has no effect: the second network sees small objects at a higher resolution."""
     keyframes: bool = True
-    """Skip the networks for frames whose masks follow from those around them: up to three times as fast where little
-    happens.
+    """Run the large networks on key frames only, and a small one on the others: up to three times as fast.
 
     With ``online``, this needs the second network (:mod:`gsanet.segment.engine.loop`)."""
     keyframe_interval: Annotated[int, Field(ge=2, le=32)] = 4
@@ -122,10 +121,10 @@ class Options:
 
     The frames between are finished after the next key frame."""
     keyframe_overlap: Annotated[float, Field(ge=0, le=1)] = 0.85
-    """Minimum overlap of the masks that follow from the key frames before and after. Less is faster.
+    """How certain a mask between key frames must be. Otherwise the second network checks it. Less is faster.
 
-    It is their intersection over union. With ``online``, it is the part of the object in which the flow from the last
-    mask is reliable. With 1 the second network runs on nearly every frame."""
+    With 1 it runs on every frame. For models that warp their masks, this is the minimum intersection over union of
+    those of both key frames; with ``online``, the part of the object in which the flow is reliable."""
     smooth: bool = True
     """Average each mask with those of neighboring frames, along the motion: steadier with --refine none.
 
@@ -302,7 +301,7 @@ class Options:
 
     @property
     def sparse(self) -> bool:
-        """Whether the networks may skip frames whose masks are warped from key frames."""
+        """Whether the large networks run on key frames only."""
         return self.keyframes and (self.refine is not None or not self.online)
 
     @property

@@ -74,8 +74,8 @@ PROCESSORS = 4
 """CPU cores per worker. Decoding, flow and preparation use one thread for a seventh of the time of a frame, so one
 process keeps about seven cores busy. Four leave room for the start and end of clips."""
 
-MEMORY = 1 << 30
-"""Bytes of memory per worker, with a margin."""
+MEMORY = 3 << 29
+"""Bytes of memory per worker: the peak for a cut-out of 1080p (docs/performance.md), with a margin."""
 
 
 def default_worker_count(clips: int, arguments: Mapping[str, Any]) -> int:

@@ -76,6 +76,20 @@ def test_number_of_frames_in_memory(batch):
     assert clip.max_alive <= 6 * batch + 10 + 3 * segmenter.options.keyframe_interval
 
 
+@pytest.mark.process
+def test_a_quiet_clip_holds_one_interval_with_the_default_preset(two_networks):
+    class Quiet(Counting):
+        def frames_at(self, indices):
+            for frame in super().frames_at(indices):
+                frame.image[:] = 100 + 4 * (frame.index % 2)  # no duplicates
+                yield frame
+
+    clip = Quiet(140)
+    assert sum(1 for _ in Segmenter(EmptyRuntime()).stream(clip)) == 140
+    # The longest interval has 32 frames. The queues before it hold 20.
+    assert clip.max_alive <= 32 + 20
+
+
 @pytest.mark.slow  # quicker: test_number_of_frames_in_memory
 @pytest.mark.process
 def test_peak_memory_is_flat():

@@ -20,6 +20,7 @@ from gsanet.segment.networks.mask_network import (
     SecondNetwork,
     box_around,
 )
+from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.utils.masks import iou_at_least, object_mask, overlapping_components, wide_parts
 from gsanet.utils.timing import timed
 from gsanet.utils.types import ImageArray, Maps, ProbMap
@@ -34,6 +35,10 @@ class Follower(Protocol):
 
     objects: slice = slice(None)
     """The maps without that of the distractors."""
+    propagation: PropagationNetwork | None = None
+    """Segments every frame. Without it, the maps of key frames are warped."""
+    input_side: int = INPUT_SIDE
+    """Of the second network's input (:meth:`SecondNetwork.encode`)."""
 
     def start_shot(self) -> None:
         """Forgets all frames that were not given."""
@@ -73,11 +78,10 @@ class ObjectFollower(Follower):
         given: frames with masks of the same objects. Without them, there is one object: the subjects of the shot.
             If they have distractors, these are the last of the K maps. They are followed only inside the crop around
             the objects. There, they keep the objects from taking their pixels.
-        input_side: of the network's input (:meth:`SecondNetwork.encode`).
     """
 
     def __init__(self, network: SecondNetwork, given: Iterable[KnownFrame] = (), input_side: int = INPUT_SIDE) -> None:
-        self._network, self._input_side = network, input_side
+        self._network, self.propagation, self.input_side = network, network.propagation, input_side
         self._given: defaultdict[int, list[Any]] = defaultdict(list)
         """Memory for each object, and for the distractors."""
         for image, maps, distractors in given:
@@ -108,7 +112,7 @@ class ObjectFollower(Follower):
         for later in reversed(frame.previews[: SETTINGS.previews]):
             if later.found is not None and object_mask(later.found).any():
                 shown = less_certain(later.found) if self._memory[0] else later.found
-                self._segment_keyframe(later, shown[None], certain=later.found[None])
+                later.probability = self._segment_keyframe(later, shown[None], certain=later.found[None])[0]
                 self._last_maps = ()
         if not (self._memory[0] or object_mask(found).any()):
             frame.predicted_iou = 1.0
@@ -186,7 +190,7 @@ class ObjectFollower(Follower):
         is_search = any(lost[self.objects])
         for margin in (MARGIN, WIDE_MARGIN) if self._last_maps else (WIDE_MARGIN,):
             box = FULL_FRAME if is_search else on_grid(box_around(known, (), frame_size, margin))
-            crop = self._network.encode(frame.image, box, self._input_side, None if is_search else certain)
+            crop = self._network.encode(frame.image, box, self.input_side, None if is_search else certain)
             in_crop = []
             for number, (probability, is_lost) in enumerate(zip(expected, lost, strict=True)):
                 others = [own for index, own in self._memory[number].items() if index != frame.info.index]

@@ -9,6 +9,7 @@ from contextlib import ExitStack, closing, nullcontext, suppress
 from functools import cached_property
 from typing import TypeAlias
 
+from gsanet.flow.dis import DIS_METHODS
 from gsanet.runtime.interface import Runtime
 from gsanet.segment.engine.cleaning import remove_specks
 from gsanet.segment.engine.follower import Follower, ObjectFollower
@@ -46,7 +47,7 @@ LinkedResult: TypeAlias = tuple[FrameResult, FlowLink | None]
 """A result and the link to the result before it. The link is None at the start of a shot, after a flash, and for a
 duplicate of the frame before."""
 
-_READ_AHEAD = 16
+_READ_AHEAD = 8
 """Frames that pass the first network while the second one runs, or while a finished interval is written."""
 
 CLOSE_TIMEOUT = 1.0
@@ -95,6 +96,8 @@ class Pipeline:
         """Size of the second network's input (:meth:`SecondNetwork.encode`)."""
         self._skips = bool(self._refiner) and options.sparse and not options.online
         """Whether quiet scenes get fewer key frames."""
+        self._warps = getattr(self._refiner, "propagation", None) is None
+        """Whether maps are warped between key frames. This needs exact flow in all frames, and in both directions."""
         is_large = pixels > LARGE and not clip.live
         self._reread_images = is_large and (images or options.choice is not None)
         """Whether results get their images from a second decoder."""
@@ -115,7 +118,7 @@ class Pipeline:
 
     def run(self) -> Generator[LinkedResult, None, None]:
         """Yields the results in frame order. Closing this generator stops all threads and closes the clip."""
-        linker = FlowLinker(lookahead=not self.options.online)
+        linker = FlowLinker(lookahead=self._warps and not self.options.online)
         states = self._find(self.clip, linker, self._image_side, skips=self._skips)
         if self._threads and self._refiner and not self.clip.live:
             states = prefetch(states, queue_size(self.clip.height * self.clip.width, _READ_AHEAD))
@@ -127,11 +130,8 @@ class Pipeline:
             yield from self._results(frames, linker)
 
     def find(self, frames: Iterable[Frame]) -> Generator[FrameState, None, None]:
-        """What the first network finds in the key frames of consecutive *frames*.
-
-        Frames have images, and forward flow in their links.
-        """
-        return self._find(frames, FlowLinker(lookahead=True), image_side=None)
+        """What the first network finds in the key frames of consecutive *frames*. Frames have images."""
+        return self._find(frames, FlowLinker(lookahead=self._warps), image_side=None)
 
     def _find(
         self, frames: Iterable[Frame], linker: FlowLinker, image_side: int | None, skips: bool = False
@@ -145,7 +145,7 @@ class Pipeline:
                 linker,
                 image_side=image_side,
                 brighten=bool(self._refiner),
-                lazy=skips and self.options.flow == "dis-sharp",
+                lazy=not self._warps and self.options.flow in DIS_METHODS,
             )
             if self._threads:
                 states = prefetch(states, self._queue_size, CLOSE_TIMEOUT if self.clip.live else None)

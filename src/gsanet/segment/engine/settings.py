@@ -19,6 +19,10 @@ class EngineSettings:
     """A key frame is skipped if the flow fails on less than this share of what ``keyframe_overlap`` allows."""
     longest_skip: int = 4
     """Intervals from one key frame to the next in a quiet scene."""
+    propagation_scale: float = 0.6
+    """Side of the propagation network's input, relative to that of the second network."""
+    max_doubt: float = 0.32
+    """The second network corrects a frame whose doubt exceeds this share of what ``keyframe_overlap`` allows."""
     sure: float = 1.0
     """Minimum mean logit of a subject. Below it, the first network decides alone."""
     same_object: float = 0.3

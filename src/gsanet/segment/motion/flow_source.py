@@ -78,9 +78,6 @@ class ComputedFlow:
 
 _LINK_FLOW = ComputedFlow({"": DISFlow("link")}, 0, causal=False)
 
-_SLOW = 0.3
-"""Mean motion in pixels of the flow below which :data:`_LINK_FLOW` is as good. It takes a third of the time."""
-
 
 class ZeroFlow:
     """Zero flow, for ``--flow none``."""
@@ -179,23 +176,29 @@ def compute_flow(
         only: indices of the frames to yield. The others only serve as neighbors.
         image_side: as for :meth:`FrameInfo.of`.
         brighten: whether to brighten dark frames.
-        lazy: in slow motion, compute the flow of the *views* only when it is used, and coarser flow for the links.
+        lazy: compute the flow of the *views* only when it is used, and coarser flow for the links.
     """
-    sizes, link = [view.size for view in views], None
+    sizes = [view.size for view in views]
     for frame in with_neighbors(frames, source.lookahead, source.size, sizes, image_side):
         if only is not None and not any(info.index in only for info in (frame.info, *frame.duplicates)):
             continue
         with timed("flow"):
             if brighten:
                 frame = brighten_neighbors(frame)
-            if lazy and link is not None and np.abs(link.backward_flow).mean() < _SLOW:
+            if lazy:
                 flows: Mapping[FlowKey, Flow] = _LazyFlows(source, frame)
-                link = None if linker is None else linker(frame, _LINK_FLOW(frame, FlowKey("forward")))
+                link = None if linker is None else linker(frame, *_coarse_flow(frame, source.lookahead))
             else:
                 flows = {key: source(frame, key) for key in dict.fromkeys(view.flow_key for view in views)}
                 link = None if linker is None else linker(frame, *available_flow(frame, flows, source))
         inputs = FrameInputs(frame.images, flows, source.in_pixels)
         yield FrameState(frame.info, inputs, link, frame.duplicates)
+
+
+def _coarse_flow(frame: FrameNeighbors, lookahead: bool) -> tuple[Flow | None, Flow | None]:
+    """Like :func:`available_flow`, in a fraction of the time. It is exact enough to find cuts and to link objects."""
+    key = FlowKey("forward" if lookahead else "backward", _LINK_FLOW.first_method)
+    return available_flow(frame, {key: _LINK_FLOW(frame, key)}, _LINK_FLOW)
 
 
 class _LazyFlows(dict[FlowKey, Flow]):

@@ -69,7 +69,7 @@ class FrameState:
     duplicates: tuple[FrameInfo, ...] = ()
     """Following frames with the same image. They get the same result."""
     is_keyframe: bool = True
-    """The object is segmented anew in this frame, and not warped from the frames around it."""
+    """The large networks run on this frame."""
     shows_motion: bool = True
     """False for the first frame of a shot, online. Its object is a guess, and is not remembered."""
     references: References = ()
@@ -82,7 +82,7 @@ class FrameState:
     probability: ProbMap | None = None
     """The final map."""
     predicted_iou: float | None = None
-    """By the second network. A warped map has that of a segmented frame near it."""
+    """By the second network. A frame that it has skipped has that of a key frame."""
     slots: dict[str, ProbMap] = field(default_factory=dict)
     """Slot maps by name, if they were requested."""
     render_flow: Callable[[], ImageArray] | None = None

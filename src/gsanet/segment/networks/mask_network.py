@@ -21,6 +21,7 @@ from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.crops import crop_around, crop_input_size, object_box, paste_crop
 from gsanet.segment.networks.merged_patches import MergedPatches, merge_patches, single_patches
 from gsanet.segment.networks.things import Thing, find_things
+from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.utils.masks import object_mask
 from gsanet.utils.processes import thread_count
 from gsanet.utils.timing import timed
@@ -147,6 +148,11 @@ class SecondNetwork(Protocol):
     device: str
     """Such as ``cpu`` or ``cuda``."""
 
+    @property
+    def propagation(self) -> PropagationNetwork | None:
+        """The small network that segments every frame, if this one has it."""
+        return None
+
     def encode(
         self, image: ImageArray, box: CropBox, side: int = INPUT_SIDE, expected: Maps | None = None
     ) -> EncodedCrop:
@@ -214,7 +220,8 @@ class MaskNetwork(SecondNetwork):
         session: of ONNX Runtime.
         encoder: session of the encoder.
         can_merge: whether patches can share a token. In files of earlier releases, they cannot.
-        file: of the *session*. Files beside it may have weights for clicks and for things, which run on the CPU.
+        file: of the *session*. Files beside it may have weights for clicks, things and propagation. They run on the
+            CPU.
     """
 
     def __init__(self, session: Any, encoder: Any, *, can_merge: bool = True, file: Path | None = None) -> None:
@@ -228,6 +235,11 @@ class MaskNetwork(SecondNetwork):
     @cached_property
     def _things_session(self) -> Any:
         return self._open_part("things")
+
+    @cached_property
+    def propagation(self) -> PropagationNetwork | None:
+        file = self._file and part_file(self._file, "propagation")
+        return PropagationNetwork(file) if file and file.is_file() else None
 
     def _open_part(self, part: Literal["clicks", "things"]) -> Any:
         file = self._file and part_file(self._file, part)

@@ -1,0 +1,103 @@
+"""The bundled propagation network in the engine's loop. Key frames have given masks."""
+
+import shutil
+
+import cv2
+import numpy as np
+import pytest
+
+from gsanet import Options, open_clip
+from gsanet.evaluation import region_similarity
+from gsanet.segment.engine.follower import Follower
+from gsanet.segment.engine.loop import follow
+from gsanet.segment.motion.planning import plan_frames
+from gsanet.segment.networks.load import load_mask_network
+from gsanet.segment.prompts.follow import link_frames
+from gsanet.weights.packaged import find_refiner
+
+pytestmark = pytest.mark.process
+
+HEIGHT, WIDTH, FRAMES = 144, 256, 9
+
+
+def texture(seed, color):
+    noise = np.random.default_rng(seed).normal(0, 18, (HEIGHT // 6, WIDTH // 6, 1))
+    return cv2.resize((color + noise).clip(0, 255).astype(np.uint8), (WIDTH, HEIGHT))
+
+
+def waving():
+    """Frames, masks (T,2,H,W) of a figure and a ball, and the places of a hand. It is down in both key frames."""
+    frames, masks, hands = [], np.zeros((FRAMES, 2, HEIGHT, WIDTH), np.uint8), []
+    for index, (figure, ball) in enumerate(masks):
+        angle = 0.9 - 1.7 * np.sin(np.pi * index / 8)
+        hand = (round(95 + 55 * np.cos(angle)), round(60 + 55 * np.sin(angle)))
+        cv2.ellipse(figure, (75 + index, 80), (26, 50), 0, 0, 360, 1, -1)
+        cv2.line(figure, (95, 60), hand, 1, 11)
+        cv2.circle(ball, (210, 40 + 6 * index), 22, 1, -1)
+        image = np.where(figure[..., None], np.roll(texture(1, (200, 130, 100)), index, 1), texture(0, (90, 130, 90)))
+        frames.append(np.where(ball[..., None], np.roll(texture(2, (60, 70, 190)), 6 * index, 0), image))
+        hands.append(hand[::-1])
+    return np.stack(frames), masks, hands
+
+
+class Oracle(Follower):
+    """Knows the *masks* (T,K,H,W)."""
+
+    def __init__(self, masks):
+        self.masks, self.asked, self.propagation = masks, [], load_mask_network(device="cpu").propagation
+
+    def step(self, frame, last):
+        self.asked.append(frame.info.index)
+        return self.masks[frame.info.index].astype(np.float32)
+
+    segment_between = step
+
+
+def segment(frames, oracle, online=False, overlap=0):
+    options = Options(keyframe_interval=8, keyframe_overlap=overlap, online=online)
+    states = plan_frames(link_frames(open_clip(frames), options), 8, online=online)
+    return np.stack([maps > 0.5 for _, maps in follow(states, oracle, options)])
+
+
+@pytest.mark.parametrize(("online", "keyframes"), [(False, [0, 8]), (True, [0, 1, 8])])
+def test_a_waving_hand_stays_and_leaves_no_trail(online, keyframes):
+    frames, truth, hands = waving()
+    masks = segment(frames, oracle := Oracle(truth[:, :1]), online)[:, 0]
+    assert oracle.asked == keyframes
+    assert all(mask[hand] for mask, hand in zip(masks, hands, strict=True))
+    assert not any(mask[hands[0]] for mask in masks[1:-1])
+    assert min(map(region_similarity, masks, truth[:, 0] > 0)) > 0.93
+
+
+def test_each_object_keeps_its_own_map():
+    frames, truth, _ = waving()
+    masks = segment(frames, Oracle(truth))
+    assert min(map(region_similarity, np.concatenate(masks), np.concatenate(truth) > 0)) > 0.9
+
+
+@pytest.mark.parametrize("objects", [[], [1], [0, 1]], ids=["hidden", "replaced", "joined"])
+def test_the_key_frame_says_what_the_subject_is(objects):
+    frames, truth, _ = waving()
+    subjects = truth[:, :1].copy()
+    subjects[-1] = truth[-1, objects].any(0)
+    assert region_similarity(segment(frames, Oracle(subjects))[-1, 0], subjects[-1, 0] > 0) > 0.9
+
+
+def test_with_full_overlap_the_second_network_sees_every_frame():
+    frames, truth, _ = waving()
+    segment(frames, oracle := Oracle(truth[:, :1]), overlap=1)
+    assert sorted(oracle.asked) == [*range(FRAMES)]
+
+
+@pytest.mark.parametrize("size", [(2, 2), (3, 200), (140, 5)])
+@pytest.mark.parametrize("value", [0, 1])
+def test_frames_of_any_size_that_are_empty_or_full(size, value):
+    frames = np.stack([texture(0, (100 + 5 * index,) * 3)[: size[0], : size[1]] for index in range(3)])
+    masks = np.full((3, 1, *size), value)
+    np.testing.assert_array_equal(segment(frames, Oracle(masks)), masks)
+
+
+def test_a_second_network_of_a_user_does_not_open_the_bundled_one(tmp_path):
+    """Its weights may be for commercial use."""
+    shutil.copy(find_refiner("lite"), tmp_path / "own.onnx")
+    assert load_mask_network(str(tmp_path / "own.onnx"), "cpu").propagation is None
