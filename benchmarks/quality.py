@@ -5,14 +5,16 @@
 The sets are in `../shared`, or in the folder GSANET_SHARED:
 
 - subjects, moving, everyday: J of the labelled frames. A clip is right if no such frame has a J below 90.
+- between: the same for frames between the key frames of `subjects`, if label_between.py has labelled them.
+- every_frame: clips with true alpha in all frames. The score is the share of the cut-outs without a visible fault.
 - scenes: rendered clips with a second object (objects.py). In `entering`, there is no prompt, and both objects count.
   In the others, the pasted object is followed from its true first mask. J is of all frames together.
 - rooms: rendered clips in which a person enters late, returns, rests or passes by (rooms.py). J as for scenes.
 - dissolves: J after one video has dissolved into another one.
 - davis: J&F of 15 videos of DAVIS train.
 
-The last four use networks that have not seen these videos. The outputs of all networks stay in `runs/quality`, so a
-second run computes only what has changed.
+The last four use networks that have not seen these videos. The outputs of the large networks stay in `runs/quality`,
+so a second run computes only what has changed.
 """
 
 from __future__ import annotations
@@ -51,8 +53,9 @@ from gsanet.weights.packaged import find_weights
 HERE = Path(__file__).parent
 SHARED = Path(os.environ.get("GSANET_SHARED", HERE.parents[1] / "shared"))
 STORED = HERE / "quality.json"
+BETWEEN = HERE.parent / "runs" / "between"
 
-HELD_OUT_NETWORKS = str(HERE / "lite-fold1.safetensors"), str(HERE / "lite-fold1.refiner.onnx")
+HELD_OUT_MODEL = str(HERE / "lite-fold1.safetensors")
 IN_SCENES = ["car-turn", "elephant", "hike", "lucia", "mallard-water", "motorbike", "rhino", "stroller", "swing"]
 HELD_OUT = sorted(
     [*IN_SCENES, "bmx-bumps", "breakdance-flare", "dog-agility", "horsejump-low", "scooter-gray", "train"]
@@ -62,6 +65,8 @@ SCENES, CLIPS_PER_SCENE = ("touching", "front", "behind", "leaving", "entering")
 DISSOLVED = ("hike", "car-turn", "train", "scooter-gray", "rhino")
 
 RIGHT, BAD = 90, 80
+FAULT_DISTANCE, FAULT_AREA = 4, 40
+"""A frame has a fault if more wrong pixels than this area lie at this distance from the true outline, or further."""
 IGNORED = 128
 """Value of pixels in a label that do not count."""
 
@@ -90,9 +95,9 @@ Clips = Iterator[tuple[str, Callable[[Segmenter], Score]]]
 """The name of each clip, and a function that scores it."""
 
 
-def labelled_clips(folder: str) -> Clips:
+def labelled_clips(folder: str, other_labels: Path | None = None) -> Clips:
     """Clips with labels for some frames."""
-    for labels in sorted((SHARED / folder / "labels").iterdir()):
+    for labels in sorted((other_labels or SHARED / folder / "labels").glob("*")):
         yield labels.name, partial(score_labelled, SHARED / folder / "clips" / f"{labels.name}.mp4", labels)
 
 
@@ -107,6 +112,37 @@ def score_labelled(clip: Path, labels: Path, segmenter: Segmenter) -> Score:
                 scores.append(frame_j(result, mask & (label != IGNORED), label == 255, "labelled clips"))
             if not files:
                 break
+    return Score(float(np.mean(scores)), min(scores))
+
+
+class AlphaErrors(NamedTuple):
+    """Of one frame."""
+
+    is_keyframe: bool
+    has_fault: bool
+    mad: float
+    """Mean absolute error, times 1000."""
+
+
+ALPHA_ERRORS: list[AlphaErrors] = []
+
+
+def alpha_clips() -> Clips:
+    """Clips with true alpha in every frame."""
+    for file in sorted((SHARED / "every_frame/alpha").glob("*.npz")):
+        yield file.stem, partial(score_alpha, SHARED / "every_frame/clips" / f"{file.stem}.mp4", file)
+
+
+def score_alpha(clip: Path, alphas: Path, segmenter: Segmenter) -> Score:
+    """Share of the frames without a fault, such as a lost hand. Their errors are recorded in :data:`ALPHA_ERRORS`."""
+    scores = []
+    for result, truth in zip(segmenter.stream(clip), np.load(alphas)["alpha"] / 255, strict=True):
+        errors = np.abs(result.matte / 65535 - truth)
+        sides = (cv2.distanceTransform(side.view(np.uint8), cv2.DIST_L2, 3) for side in (truth > 0.5, truth <= 0.5))
+        has_fault = np.count_nonzero(errors[sum(sides) >= FAULT_DISTANCE] > 0.5) > FAULT_AREA
+        is_keyframe = result.index % segmenter.options.keyframe_interval == 0
+        ALPHA_ERRORS.append(AlphaErrors(is_keyframe, has_fault, 1000 * errors.mean()))
+        scores.append(0 if has_fault else 100)
     return Score(float(np.mean(scores)), min(scores))
 
 
@@ -179,6 +215,8 @@ def rendered_clips(score: Callable[[str, int, Segmenter], Score], scenes: Iterab
 
 SETS: dict[str, Callable[[], Clips]] = {
     "subjects": partial(labelled_clips, "subjects"),
+    "between": partial(labelled_clips, "subjects", BETWEEN),
+    "every_frame": alpha_clips,
     "moving": partial(labelled_clips, "subjects/moving"),
     "everyday": partial(labelled_clips, "everyday"),
     "scenes": partial(rendered_clips, score_scene, SCENES),
@@ -200,6 +238,8 @@ class CachedSession(onnxruntime.InferenceSession):
 
     def run(self, names: list[str] | None, inputs: dict[str, Any]) -> Any:
         """As that of ONNX Runtime."""
+        if inputs.keys() & {"image", "planes"}:  # networks that run on every frame would fill the disk
+            return super().run(names, inputs)
         key = self._hash.copy()
         key.update(repr([names, *(value.shape for value in inputs.values())]).encode())
         for value in inputs.values():
@@ -228,6 +268,14 @@ def print_unsure(group: str, js: np.ndarray, predicted: np.ndarray) -> None:
         print(f"Predicted IoU below {threshold:.2f} in {group}: {bad} frames with a J below {BAD}, and {good} others")
 
 
+def print_alpha_errors() -> None:
+    """Prints the errors of regular key frames and of the others apart."""
+    for name, kinds in (("all frames", {True, False}), ("key frames", {True}), ("other frames", {False})):
+        if frames := [frame for frame in ALPHA_ERRORS if frame.is_keyframe in kinds]:
+            _, faults, mad = np.mean(frames, axis=0)
+            print(f"every_frame, {name}: {100 * faults:.0f} % with a fault, MAD {mad:.2f}")
+
+
 def main() -> None:
     """Prints a row for each clip and for each set."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -249,10 +297,10 @@ def main() -> None:
     onnxruntime.InferenceSession = CachedSession
     print("| set | clip | score | lowest | difference |\n|---|---|---|---|---|")
     for name in arguments.sets.split(","):
-        model, refine = HELD_OUT_NETWORKS if name in ("scenes", "rooms", "dissolves", "davis") else ("lite", "lite")
+        model = HELD_OUT_MODEL if name in ("scenes", "rooms", "dissolves", "davis") else "lite"
         with find_weights(model) as weights:
             CachedSession.folder = arguments.cache / hashlib.sha1(weights.read_bytes()).hexdigest()
-        segmenter = Segmenter.from_pretrained(model, quality=arguments.quality, runtime="onnx", refine=refine)
+        segmenter = Segmenter.from_pretrained(model, quality=arguments.quality, runtime="onnx", refine="lite")
         before, scores = stored.get(name, {}), {}
         for clip, score in SETS[name]():
             if not arguments.clips or clip in arguments.clips.split(","):
@@ -264,6 +312,7 @@ def main() -> None:
         if arguments.store:
             stored[name] = before | {clip: [round(value, 2) for value in score] for clip, score in scores.items()}
             arguments.stored.write_text(json.dumps(stored).replace("], ", "],\n  ").replace("}, ", "},\n ") + "\n")
+    print_alpha_errors()
     for group, frames in PREDICTED.items():
         print_unsure(group, *np.transpose(frames))
 
