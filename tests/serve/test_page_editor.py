@@ -183,3 +183,15 @@ def test_the_page_works_with_the_limits_of_safari(page):
     assert np.array_equal(canvas_image(page), loose) and not np.array_equal(loose, expected)
     static = Path(gsanet.__file__).parent / "serve" / "static"
     assert not [file for file in static.glob("*.*") if b"light-dark(" in file.read_bytes()]
+
+
+def test_a_mask_of_revision_9f2fe005_keeps_its_opacity_in_alpha(page, tmp_path):
+    Image.new("RGBA", (3, 2), (200, 1, 0, 128)).save(tmp_path / "mask.png")
+    open_sample(page)
+    read = """async bytes => {
+        const mask = await (await import('/static/preview.js')).decodeMask(new Blob([new Uint8Array(bytes)]));
+        const context = new OffscreenCanvas(1, 1).getContext('2d');
+        context.drawImage(mask, 0, 0);
+        return ['matte' in mask, context.getImageData(0, 0, 1, 1).data[3]];
+    }"""
+    assert page.evaluate(read, [*(tmp_path / "mask.png").read_bytes()]) == [False, 128]
