@@ -6,6 +6,8 @@ The labels of the set `subjects` all lie on key frames. SAM 2.1 follows the firs
 next interval, so these frames are model-labelled. Look at the overlays, and delete the folders of wrong labels.
 """
 
+import argparse
+
 import cv2
 import numpy as np
 from quality import BETWEEN, IGNORED, SHARED
@@ -21,6 +23,7 @@ SAM_SIDE = 768
 
 def main() -> None:
     """Writes a label and an overlay for each clip that lacks them."""
+    argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter).parse_args()
     network = load_mask_network("sam2", side=SAM_SIDE)
     for folder in sorted((SHARED / "subjects/labels").iterdir()):
         if (BETWEEN / folder.name / "overlay.jpg").is_file():

@@ -27,7 +27,7 @@ if not camera.isOpened():
     parser.error(f"cannot open {source}")
 fps = max(camera.get(cv2.CAP_PROP_FPS), 0) or 30  # an unknown rate is 0, or -1 in OpenCV 5
 with ExitStack() as stack:
-    live = stack.enter_context(gsanet.Segmenter.from_pretrained(quality="fast").live(fps=fps, wait=False))
+    live = stack.enter_context(gsanet.Segmenter.from_pretrained(quality="fast").live(fps=fps))
     virtual = None
     if color is not None:
         import pyvirtualcam

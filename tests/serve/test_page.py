@@ -19,6 +19,7 @@ pytestmark = pytest.mark.process
 
 
 def test_from_a_dropped_clip_to_a_download(page, clip):
+    page.select_option("#quality", "balanced")  # fast takes the noise around the square for the object
     drop(page, clip)
     wait_until(page, DONE)
     assert page.input_value("#scrubber") is not None and page.get_attribute("#scrubber", "max") == "2"

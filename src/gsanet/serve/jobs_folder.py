@@ -15,9 +15,7 @@ from gsanet.serve.limits import Limits
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import TempFolder, try_lock, write_text
 
-_USER = os.getuid() if hasattr(os, "getuid") else 0  # on Windows, each user has a temporary folder
-
-_PREFIX = f"gsanet-jobs-{_USER}-"
+_PREFIX = "gsanet-jobs-"
 
 _LOCK, _KEEP = "lock", "keep"
 """Files in a folder: the lock of its server, and the minutes for which that server keeps jobs."""
@@ -38,10 +36,10 @@ def jobs_folder(port: int, keep: float) -> Iterator[Path]:
     """
     with ExitStack() as stack:
         try:
-            root = Path(tempfile.gettempdir(), f"{_PREFIX}{port}")
+            root = Path(tempfile.gettempdir(), f"{_PREFIX}{_user_id()}-{port}")
             root = root if port else stack.enter_context(closing(TempFolder("serve"))).path
             root.mkdir(mode=0o700, exist_ok=True)
-            if root.lstat().st_uid != _USER or not _wait_for_lock(stack.enter_context((root / _LOCK).open("ab"))):
+            if root.lstat().st_uid != _user_id() or not _wait_for_lock(stack.enter_context((root / _LOCK).open("ab"))):
                 raise OSError(0, f"{root} belongs to another user or server")
         except OSError as error:
             raise GsanetError(
@@ -58,9 +56,9 @@ def remove_expired_jobs(own: Path, keep: float) -> None:
         keep: minutes of this server. Folders of earlier releases lack their own value. They get this one, or the
             default if that is longer.
     """
-    for root in own.parent.glob(f"{_PREFIX}*"):
+    for root in own.parent.glob(f"{_PREFIX}{_user_id()}-*"):
         with suppress(OSError):
-            if root == own or root.is_symlink() or root.lstat().st_uid != _USER:
+            if root == own or root.is_symlink() or root.lstat().st_uid != _user_id():
                 continue
             with (root / _LOCK).open("r+b") as lock:
                 if try_lock(lock):
@@ -72,6 +70,10 @@ def describe_files(root: Path, keep: float) -> str:
     if not root.name.startswith(_PREFIX) or not any(root.glob(f"*/{STATE}")):
         return "stopped; no uploads or results are kept"
     return f"stopped; uploads and results are in {root}. Any later server deletes those older than {keep:g} minutes"
+
+
+def _user_id() -> int:
+    return os.getuid() if hasattr(os, "getuid") else 0  # on Windows, each user has a temporary folder
 
 
 def _wait_for_lock(file: BinaryIO) -> bool:

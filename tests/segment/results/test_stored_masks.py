@@ -34,6 +34,7 @@ def test_outputs_are_added_from_corrected_masks(segmenter, short_clip, tmp_path,
     summary = json.loads((folder / "summary.json").read_text())
     assert summary["saved"] == ["coco", "composite", "cutout", "frames", "masks", "matte", "yolo"]
     assert summary.pop("matting") == "lite"
+    assert summary.pop("edits") == {}
     assert {**summary, "saved": 0} == {**before, "saved": 0, "background": "blur", "background_hash": ""}
     assert np.array_equal(np.asarray(Image.open(folder / "masks" / "00003.png")) > 0, corrected)
     assert [path.name for path in tmp_path.iterdir()] == ["tiny"]

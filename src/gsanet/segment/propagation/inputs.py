@@ -10,7 +10,7 @@ from gsanet.flow.color_wheel import Flow
 from gsanet.flow.dis import DISFlow
 from gsanet.flow.warping import warp
 from gsanet.segment.propagation.background import CameraTracker, MaskedImage
-from gsanet.segment.propagation.memory import Memory, centroid, color_odds
+from gsanet.segment.propagation.memory import KeyframeMemory, centroid, color_odds
 from gsanet.utils.types import ImageArray, Maps, Place
 
 CHANNELS = 15
@@ -45,7 +45,7 @@ class Context:
         memories: of an earlier key frame, and of this one.
     """
 
-    def __init__(self, keyframe: MaskedImage, plate: MaskedImage, memories: Sequence[Memory]) -> None:
+    def __init__(self, keyframe: MaskedImage, plate: MaskedImage, memories: Sequence[KeyframeMemory]) -> None:
         self.keyframe, self.memories = keyframe, memories
         self._camera = CameraTracker(keyframe)
         height, width = keyframe.probability.shape

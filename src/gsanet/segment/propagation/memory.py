@@ -24,7 +24,7 @@ _FAR = 100
 """Position of cells that stand in for a side that the frame does not show. Nothing matches them."""
 
 
-class Memory(NamedTuple):
+class KeyframeMemory(NamedTuple):
     """The first axis of each field has the object and the background."""
 
     features: Maps
@@ -35,7 +35,7 @@ class Memory(NamedTuple):
     """Pixels of each color, (2,16,16,16)."""
 
 
-def remember(frame: MaskedImage, place: Place, features: Sequence[Maps]) -> Memory:
+def remember(frame: MaskedImage, place: Place, features: Sequence[Maps]) -> KeyframeMemory:
     """Memory of a *place* in a frame, which has these *features* (C,h,w) at several strides."""
     image, probability = frame.image[place], frame.probability[place]
     size = (image.shape[0] // STRIDE, image.shape[1] // STRIDE)
@@ -48,7 +48,7 @@ def remember(frame: MaskedImage, place: Place, features: Sequence[Maps]) -> Memo
     positions = (pixels - centroid(frame.probability)) / frame.probability.shape[::-1]
     positions[[not side.any() for side in sides]] = _FAR
     masks = (probability > 0.7, probability < 0.3)
-    return Memory(
+    return KeyframeMemory(
         np.concatenate([level[rows, columns] for level in levels], -1),
         positions.astype(np.float32),
         np.stack([cv2.calcHist([image], [0, 1, 2], mask.view(np.uint8), _BINS, _RANGES) for mask in masks]),
@@ -69,7 +69,7 @@ def centroid(probability: ProbMap) -> NDArray[np.float64]:
     return np.array([moments["m10"], moments["m01"]]) / moments["m00"]
 
 
-def color_odds(image: ImageArray, memories: Sequence[Memory]) -> ImageArray:
+def color_odds(image: ImageArray, memories: Sequence[KeyframeMemory]) -> ImageArray:
     """Log odds that the color of each pixel (h,w,3) is the object's. 128 is even, (h,w)."""
     on_object, beside = np.sum([memory.histograms for memory in memories], 0) + 2
     table = (128 + 20 * np.log(on_object / beside)).clip(0, 255).astype(np.uint8)

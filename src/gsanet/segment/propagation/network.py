@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 from gsanet.runtime.onnx.metadata import part_file
 from gsanet.runtime.onnx.session import new_session
 from gsanet.segment.propagation.inputs import Inputs
-from gsanet.segment.propagation.memory import Memory
+from gsanet.segment.propagation.memory import KeyframeMemory
 from gsanet.utils.processes import thread_count
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 
@@ -40,7 +40,9 @@ class PropagationNetwork:
         self.encode = Encoder(file)
         self._session = _open_session(file)
 
-    def logits(self, inputs: Inputs, last: ProbMap, features: Sequence[Maps], memories: Sequence[Memory]) -> ProbMap:
+    def logits(
+        self, inputs: Inputs, last: ProbMap, features: Sequence[Maps], memories: Sequence[KeyframeMemory]
+    ) -> ProbMap:
         """Logits (h,w) of the object's alpha.
 
         Args:

@@ -8,7 +8,7 @@ import numpy as np
 from gsanet.flow.warping import warp
 from gsanet.segment.propagation.background import MaskedImage, update_plate
 from gsanet.segment.propagation.inputs import Context
-from gsanet.segment.propagation.memory import Memory, remember
+from gsanet.segment.propagation.memory import KeyframeMemory, remember
 from gsanet.segment.propagation.network import MULTIPLE, PropagationNetwork
 from gsanet.utils.masks import bounding_box, object_mask
 from gsanet.utils.timing import timed
@@ -44,7 +44,7 @@ class Propagator:
         self._network, self._side = network, side
         self._scale = math.inf
         self._last = self._plate = first
-        self._memory: Memory | None = None
+        self._memory: KeyframeMemory | None = None
 
     @timed("propagate")
     def set_keyframe(self, keyframe: MaskedImage) -> None:
@@ -110,7 +110,7 @@ class Propagator:
         rows, columns = (slice(own.start - own.start % MULTIPLE, own.stop + -own.stop % MULTIPLE) for own in box)
         return rows, columns
 
-    def _remember(self, frame: MaskedImage) -> Memory:
+    def _remember(self, frame: MaskedImage) -> KeyframeMemory:
         place = self._place(frame.probability) or self._place(self._last.probability) or np.s_[0:32, 0:32]
         return remember(frame, place, self._network.encode(frame.image[place]))
 
