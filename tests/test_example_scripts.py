@@ -10,6 +10,7 @@ import zipfile
 from pathlib import Path
 from types import SimpleNamespace
 
+import cv2
 import numpy as np
 import pytest
 import yaml
@@ -98,13 +99,14 @@ def test_virtual_camera(run, tiny_clip, tiny_model, monkeypatch):
     monkeypatch.setattr(gsanet.Segmenter, "from_pretrained", lambda quality: segmenter)
     assert run("camera.py", tiny_clip, "--virtual", "10,20,200") == "virtual camera: virtual\n"
     assert sent.pop() == "closed" and len(sent) == 12
+    video = cv2.VideoCapture(str(tiny_clip))  # as in the example: OpenCV rounds colors differently
     with segmenter.live(fps=12) as live:
-        for image, frame in zip(sent, gsanet.open_clip(tiny_clip), strict=True):
-            result = live.step(frame.image)
+        for image in sent:
+            result = live.step(video.read()[1][..., ::-1])
             assert image.dtype == np.uint8 and image.shape == (64, 96, 3)
             assert (image[result.matte == 0] == (10, 20, 200)).all()
             opaque = result.matte == 65535
-            assert np.abs(image[opaque].astype(int) - frame.image[opaque]).mean() < 5
+            assert np.abs(image[opaque].astype(int) - result.image[opaque]).mean() < 5
 
 
 @pytest.mark.slow

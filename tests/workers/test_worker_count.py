@@ -15,7 +15,7 @@ from gsanet.workers.batch import default_worker_count
 
 @pytest.mark.parametrize(
     ("processors", "gigabytes", "clips", "jobs"),
-    [(2, 64, 100, 1), (7, 64, 100, 1), (8, 64, 100, 2), (64, 256, 100, 16), (64, 256, 3, 3), (64, 5, 100, 5)],
+    [(2, 64, 100, 1), (7, 64, 100, 1), (8, 64, 100, 2), (64, 256, 100, 16), (64, 256, 3, 3), (64, 5, 100, 3)],
 )
 def test_default_number_of_workers(monkeypatch, processors, gigabytes, clips, jobs):
     monkeypatch.setattr(batch, "cpu_count", lambda: processors)
