@@ -1,4 +1,4 @@
-"""Segments every frame with the propagation network, key frames included."""
+"""Segments every frame with the propagation network, key frames included (docs/engine.md)."""
 
 from collections.abc import Iterator, Sequence
 
