@@ -1,6 +1,6 @@
 """J after clicks that show an object or correct a mask.
 
-    python -m training.label_segments DATA/DUTS_val -o runs/segments --count 160
+    python -m bundled_weights.label_segments DATA/DUTS_val -o runs/segments --count 160
     python benchmarks/clicks.py DATA/DUTS_val --segments runs/segments [--odd]
 
 The even images decided how clicks are used, the odd ones did not. Each click is in the middle of the largest error.

@@ -16,6 +16,7 @@ from pathlib import Path
 import numpy as np
 from numpy.typing import NDArray
 
+from bundled_weights.matting.rendered_edges import enlarge_object, write_clip
 from gsanet import Segmenter
 from gsanet.data.layout import image_pairs
 from gsanet.evaluation import region_similarity
@@ -23,7 +24,6 @@ from gsanet.segment import FrameResult
 from gsanet.utils.masks import distance_to
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import read_rgb
-from training.matting.rendered_edges import enlarge_object, write_clip
 
 BAND = 12
 """Half the width of the band, in pixels."""

@@ -195,7 +195,7 @@ def matting():
     image, probability = scene[None, :128, :128, 4:7].copy(), scene[None, None, :128, :128, 7] / np.float32(255)
     image[0, scene[:128, :128, 3] > 0] = scene[0, 0, :3]
     inputs = image, probability
-    return vars(import_module("training.matting.train")), scene, inputs
+    return vars(import_module("bundled_weights.matting.train")), scene, inputs
 
 
 def test_train_matting(matting, tmp_path):
@@ -210,7 +210,7 @@ def test_train_matting(matting, tmp_path):
 
 
 def test_the_true_motion_of_a_pair_aligns_its_alpha(matting):
-    rng, samples = np.random.default_rng(0), import_module("training.matting.samples")
+    rng, samples = np.random.default_rng(0), import_module("bundled_weights.matting.samples")
     pairs = [samples.draw_pair(rng, [matting[1]]) for _ in range(10)]
     assert any(pair.motion.any() for pair in pairs)
     for pair in pairs:

@@ -5,7 +5,7 @@ import copy
 import torch
 from torch import nn
 
-from training.muon import Muon
+from bundled_weights.muon import Muon
 
 
 def train(model, optimizer, steps):

@@ -5,13 +5,13 @@ import pytest
 import torch
 from safetensors.torch import load_file
 
+from bundled_weights.propagation.network import Matcher, PropagationUNet
+from bundled_weights.propagation.train import RECIPE, train
 from gsanet.segment.propagation.background import MaskedImage
 from gsanet.segment.propagation.inputs import Context
 from gsanet.segment.propagation.memory import remember
 from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.training.config import load_config
-from training.propagation.network import Matcher, PropagationUNet
-from training.propagation.train import RECIPE, train
 
 
 @pytest.mark.process

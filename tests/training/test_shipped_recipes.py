@@ -10,6 +10,13 @@ import pytest
 import torch
 from safetensors.torch import load_file
 
+from bundled_weights import second_network
+from bundled_weights.matting import scenes
+from bundled_weights.matting import train as matting
+from bundled_weights.things import labels, views
+from bundled_weights.things.network import FEATURES, ThingsHead
+from bundled_weights.things.train import RECIPE as HEAD_RECIPE
+from bundled_weights.things.train import train_head
 from gsanet.data.layout import image_pairs
 from gsanet.runtime.onnx.session import new_session
 from gsanet.segment.matting.network import open_matting
@@ -18,13 +25,6 @@ from gsanet.training.pretrain import pretrain
 from gsanet.training.train_stage import train
 from gsanet.video.images.io import read_mask, write_ids
 from gsanet.weights.packaged import find_refiner
-from training import second_network
-from training.matting import scenes
-from training.matting import train as matting
-from training.things import labels, views
-from training.things.network import FEATURES, ThingsHead
-from training.things.train import RECIPE as HEAD_RECIPE
-from training.things.train import train_head
 
 pytestmark = pytest.mark.process
 

@@ -20,7 +20,7 @@ from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.resize import limit_size, resize
 
 WEIGHTS = np.array([4.44, -0.63, 0.35, 0.01, -0.1, -4.43, 5.94, -1.65, 1.23, -4.33])
-"""Logistic regression on :func:`subject_features`. ``python -m training.things.choice`` fits it."""
+"""Logistic regression on :func:`subject_features`. ``python -m bundled_weights.things.choice`` fits it."""
 
 
 def subject_features(things: Sequence[Thing], found: ProbMap, image: ImageArray) -> NDArray[np.float64]:

@@ -1,6 +1,6 @@
 """The head of the second network that sees whole things: people, animals and other objects.
 
-Each patch proposes the mask of the thing that it lies on. ``training/things`` trains it.
+Each patch proposes the mask of the thing that it lies on. ``bundled_weights/things`` trains it.
 """
 
 from collections.abc import Iterable

@@ -1,0 +1,94 @@
+"""The loss of the network for edges."""
+
+from typing import NamedTuple
+
+import torch
+import torch.nn.functional as F
+from torch import Tensor, nn
+
+from bundled_weights.matting.samples import CROP
+from gsanet.utils.config import config_dataclass
+
+SQUARE = 8
+"""Side of the squares in which the amount of detail is compared, in pixels."""
+
+
+@config_dataclass
+class LossWeights:
+    """Weights of the terms, relative to the error of alpha."""
+
+    grains: float
+    """Of errors that differ between neighboring pixels."""
+    detail: float
+    """Of the error in the amount of detail. Without it, hairs melt together."""
+    flicker: float
+    """Of errors that differ between the two frames."""
+
+
+class Batch(NamedTuple):
+    """The fields of N samples (:class:`bundled_weights.matting.samples.Pair`)."""
+
+    images: Tensor
+    probabilities: Tensor
+    alphas: Tensor
+    weights: Tensor
+    motion: Tensor
+
+
+def predict(network: nn.Module, batch: Batch) -> Tensor:
+    """Alpha of both frames, (N,2,H,W), which is not clipped. The network sees each frame alone."""
+    alpha, _ = network(batch.images.flatten(0, 1), batch.probabilities.flatten(0, 1)[:, None])
+    return alpha.reshape(batch.alphas.shape)
+
+
+def loss_of(network: nn.Module, batch: Batch, weights: LossWeights) -> tuple[Tensor, dict[str, Tensor]]:
+    """The loss, and two means near the outline: the error of alpha, and its change between the frames."""
+    unclipped = predict(network, batch)
+    alpha = unclipped.clamp(0, 1)
+    difference = alpha - batch.alphas
+    overshoot = (unclipped - alpha).abs().clamp(max=1)  # clipped values have no gradient of their own
+    flicker = _flicker(difference, batch)
+    total = (
+        ((difference.abs() + 0.05 * overshoot) * batch.weights).sum()
+        + weights.grains * _grains(difference, batch)
+        + weights.detail * _detail_error(alpha, batch)
+        + weights.flicker * 2 * flicker.sum()
+    )
+    near = batch.weights > 1
+    means = {"error": _mean(difference.abs(), near), "flicker": _mean(flicker, near[:, 1:])}
+    return total / near.sum().clamp(min=1), means
+
+
+def _grains(difference: Tensor, batch: Batch) -> Tensor:
+    """Sum of the changes of the error (N,2,H,W) from pixel to pixel."""
+    down = difference.diff(dim=2).abs() * batch.weights[:, :, 1:]
+    across = difference.diff(dim=3).abs() * batch.weights[:, :, :, 1:]
+    return down.sum() + across.sum()
+
+
+def _detail_error(alpha: Tensor, batch: Batch) -> Tensor:
+    """Sum of the errors in the amount of detail in each square of *alpha* (N,2,H,W)."""
+
+    def detail(values: Tensor) -> Tensor:
+        return torch.stack([F.avg_pool2d(values.diff(dim=axis).abs(), SQUARE, ceil_mode=True) for axis in (2, 3)])
+
+    lowest_weights = -F.max_pool2d(-batch.weights, SQUARE)
+    return SQUARE**2 * ((detail(alpha) - detail(batch.alphas)).abs() * lowest_weights).sum()
+
+
+def _flicker(difference: Tensor, batch: Batch) -> Tensor:
+    """Weighted change (N,1,H,W) of the error (N,2,H,W) along the true motion."""
+    flow = batch.motion[:, None, None]
+    change = (difference[:, 1:] - _warp(difference[:, :1], flow)).abs()
+    in_both = _warp(torch.ones_like(change), flow, "zeros")
+    return change * batch.weights[:, 1:] * in_both
+
+
+def _mean(values: Tensor, where: Tensor) -> Tensor:
+    return (values.detach() * where).sum() / where.sum().clamp(min=1)
+
+
+def _warp(values: Tensor, flow: Tensor, padding: str = "border") -> Tensor:
+    """Warps *values* (N,1,H,W) along a *flow* (N,H,W,2) in pixels."""
+    pixels = torch.stack(torch.meshgrid(torch.arange(CROP), torch.arange(CROP), indexing="xy"), -1)
+    return F.grid_sample(values, (pixels + flow) * (2 / (CROP - 1)) - 1, padding_mode=padding, align_corners=True)

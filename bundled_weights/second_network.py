@@ -1,0 +1,153 @@
+"""Trains the second network from DINOv2 alone: its head for whole things, its decoder and its weights for clicks.
+
+    python -m bundled_weights.second_network DATA -o runs/second
+
+DATA holds DUTS_train, DUTS_val, DAVIS_train and COCO_small. The folder ``weights`` of the run then has the files for
+``src/gsanet/weights``. A second call continues the first one. No stage sees the videos that ``make quality`` scores.
+"""
+
+import argparse
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import torch
+from timm.layers import set_fused_attn
+
+from bundled_weights.label_segments import write_segments
+from bundled_weights.muon import Muon
+from bundled_weights.things.features import VALIDATION, write_views
+from bundled_weights.things.images import LabelledImage, read_coco, read_labelled
+from bundled_weights.things.label import write_labels
+from bundled_weights.things.labels import HELD_OUT, Labels, images_to_label
+from bundled_weights.things.scenes import write_scenes
+from bundled_weights.things.train import RECIPE as HEAD_RECIPE
+from bundled_weights.things.train import export as export_head
+from bundled_weights.things.train import train_head
+from gsanet.model.mask_refiner import MaskRefiner
+from gsanet.runtime.allocator import keep_freed_memory
+from gsanet.runtime.onnx.export_refiner import export_refiner
+from gsanet.runtime.onnx.metadata import part_file
+from gsanet.runtime.precision import choose_precision
+from gsanet.training.config import TrainingConfig, load_config
+from gsanet.training.loop import run_stage
+from gsanet.training.refine_stage import RefineStage, train_refiner
+
+DECODER_RECIPE = Path(__file__).with_name("decoder.toml")
+
+IMAGE_MODEL = Path(__file__).parents[1] / "benchmarks" / "lite-stage1.safetensors"
+"""A weak first network. The decoder learns to correct its masks."""
+
+IMAGES = 3200
+"""Labelled images of DUTS."""
+
+CLICK_IMAGES = 2104
+"""Images of DUTS whose parts and surfaces are labelled, for clicks."""
+
+CHUNK = 32
+"""Images that are pasted into each other."""
+
+STAGES = ("label", "features", "head", "scenes", "decoder", "clicks")
+
+
+class DecoderStage(RefineStage):
+    """Stage 3 with Muon, with which new layers need fewer steps."""
+
+    optimizer = Muon
+
+
+@dataclass(frozen=True)
+class Run:
+    """A run in the folder *out*, with a method for each of :data:`STAGES`. *scale* multiplies images and steps."""
+
+    data: Path
+    out: Path
+    scale: float = 1
+    changes: Sequence[str] = ()
+    """``key=value`` for all recipes. The head has the table ``train``; decoder and clicks have ``refine``."""
+
+    def label(self) -> None:
+        """Labels the things in DUTS and DAVIS."""
+        write_labels(images_to_label(self.data, self._scaled(IMAGES)), self.out / "labels")
+
+    def features(self) -> None:
+        """Encodes the views on which the head trains."""
+        folder, coco = self.out / "features", [*read_coco(self.data / "COCO_small", validation=False)]
+        write_views(folder / VALIDATION, 0, read_coco(self.data / "COCO_small", validation=True))
+        for first in range(0, self._scaled(len(coco)), CHUNK):
+            write_views(folder / f"coco-{first:05d}.pt", first, coco[first : first + CHUNK])
+        for first, images in self._labelled_chunks():
+            write_views(folder / f"labelled-{first:05d}.pt", first, images)
+
+    def head(self) -> None:
+        """Trains and exports the head for whole things."""
+        recipe = load_config(HEAD_RECIPE, self.changes)
+        recipe = replace(recipe, train=replace(recipe.train, steps=self._scaled(recipe.train.steps)))
+        head = train_head(recipe, self.out / "features", self.out / "head")
+        export_head(head, part_file(self._refiner, "things"))
+
+    def scenes(self) -> None:
+        """Writes the data folder of the decoder."""
+        for first, images in self._labelled_chunks():
+            write_scenes(self.out / "data" / "DUTS_train", first, [*images])
+        for name in ("DUTS_val", "DAVIS_train"):
+            if not (self.out / "data" / name).exists():
+                (self.out / "data" / name).symlink_to((self.data / name).resolve())
+
+    def decoder(self) -> None:
+        """Trains and exports the decoder."""
+        recipe = self._recipe(DECODER_RECIPE, self.out / "data")
+        run_stage(partial(DecoderStage, IMAGE_MODEL), MaskRefiner, recipe, self.out / "decoder")
+        export_refiner(self.out / "decoder" / "last.safetensors", self._refiner)
+
+    def clicks(self) -> None:
+        """Fine-tunes the decoder on clicks and boxes, also on things that are not prominent."""
+        segments, count = (self.out / "segments").resolve(), self._scaled(CLICK_IMAGES)
+        write_segments(self.data / "DUTS_train", segments, count)
+        recipe = self._recipe("lite-refiner", self.data, segments=str(segments), images=count, only_clicks=True)
+        train_refiner(recipe, self.out / "clicks", image_model=IMAGE_MODEL, pretrained=self._refiner)
+        export_refiner(self.out / "clicks" / "last.safetensors", part_file(self._refiner, "clicks"))
+
+    def _recipe(self, name: str | Path, data: Path, **changes: Any) -> TrainingConfig:
+        """A recipe without the held-out videos. *changes* are those of its table ``refine``."""
+        recipe = load_config(name, self.changes, {"data": str(data)})
+        steps = self._scaled(recipe.refine.steps)
+        return replace(recipe, refine=replace(recipe.refine, steps=steps, held_out=HELD_OUT, **changes))
+
+    @property
+    def _refiner(self) -> Path:
+        return self.out / "weights" / "lite.refiner.onnx"
+
+    def _scaled(self, count: int) -> int:
+        return max(1, round(self.scale * count))
+
+    def _labelled_chunks(self) -> Iterator[tuple[int, Iterator[LabelledImage]]]:
+        """The number of the first image of each chunk, and its images."""
+        images, labels = images_to_label(self.data, self._scaled(IMAGES)), self.out / "labels"
+        for first in range(0, len(images), CHUNK):
+            chunk = images[first : first + CHUNK]
+            yield first, (read_labelled(files, Labels.load(labels / f"{files.rgb.stem}.npz")) for files in chunk)
+
+
+def main() -> None:
+    """Runs the stages in order."""
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("data", type=Path)
+    parser.add_argument("-o", "--out", type=Path, required=True)
+    parser.add_argument("--only", nargs="+", choices=STAGES, default=STAGES, help="stages, to run others beside them")
+    parser.add_argument("--scale", type=float, default=1, help="share of the images and steps, for a trial")
+    parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE", help="change a key of the recipes")
+    arguments = parser.parse_args()
+    keep_freed_memory()
+    set_fused_attn(choose_precision("auto", torch.device("cpu")) == "float32")  # its gradient is slow in bfloat16
+    run = Run(arguments.data, arguments.out, arguments.scale, arguments.set)
+    for name in arguments.only:
+        stage = getattr(run, name)
+        print(f"{name}: {stage.__doc__}", flush=True)
+        stage()
+
+
+if __name__ == "__main__":
+    main()

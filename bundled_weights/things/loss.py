@@ -1,0 +1,86 @@
+"""The loss of the head for whole things."""
+
+from typing import NamedTuple
+
+import torch
+import torch.nn.functional as F
+from torch import Tensor
+
+from bundled_weights.things.network import FEATURES, Patches, ThingsHead, coordinates
+from gsanet.runtime.precision import choose_precision
+from gsanet.segment.networks.things import Kind
+
+SEEDS = 20
+"""Patches of each view that propose a thing."""
+
+BACKGROUND_SEEDS = 0.12
+"""Share of the seeds that lie on no thing. They learn a score of 0."""
+
+NOISE = 0.3
+"""Standard deviation of the noise in the features, which have 1. The same views come again in each epoch."""
+
+
+class Batch(NamedTuple):
+    """B views of the same size, padded to K things. The last thing is always empty: it stands for the background."""
+
+    features: Tensor
+    """(B,h,w,2C)"""
+    masks: Tensor
+    """(B,K,2h,2w), from 0 to 1."""
+    valid: Tensor
+    """Share of each cell that is labelled, (B,1,2h,2w)."""
+    kinds: Tensor
+    """(B,K)"""
+    prominent: Tensor
+    """(B,K): 1, 0, or NaN if it is unknown."""
+
+
+def loss_of(head: ThingsHead, batch: Batch) -> Tensor:
+    """The loss of a batch."""
+    features, masks, valid, kinds, prominent = batch
+    noise = NOISE * (torch.randn(len(features), 1, 1, FEATURES) + torch.randn(features.shape[1:])) / 2**0.5
+    with torch.autocast("cpu", enabled=choose_precision("auto", features.device) == "bfloat16"):
+        patches = Patches(*(tensor.float() for tensor in head.embed(features + noise)))
+    background = (1 - masks.sum(1, keepdim=True)).clip(0)
+    by_kind = torch.einsum("bkc,bkhw->bchw", F.one_hot(kinds, len(Kind)).float(), masks)
+    loss = (F.cross_entropy(patches.kinds, torch.cat([by_kind, background], 1), reduction="none") * valid[:, 0]).mean()
+
+    areas = masks.sum((2, 3)) + 1e-6
+    centers = torch.einsum("bkhw,chw->bkc", masks, coordinates(*masks.shape[2:])[0]) / areas[..., None]
+    errors = (patches.centers[:, None] - centers[..., None, None]).abs().sum(2)
+    loss += 2 * (errors * masks).sum() / masks.sum().clip(1)
+
+    owners, seeds = draw_seeds(masks, background * valid, kinds)
+    proposals = head.propose(patches, seeds)
+    rows, on_thing = torch.arange(len(features))[:, None], (owners < masks.shape[1] - 1).float()
+    truth = masks[rows, owners]
+    for logits in (proposals.first_masks, proposals.masks):
+        entropy = (F.binary_cross_entropy_with_logits(logits, truth, reduction="none") * valid).mean((2, 3))
+        probability = logits.sigmoid() * valid
+        dice = 1 - (2 * (probability * truth).sum((2, 3)) + 1) / ((probability**2 + truth**2).sum((2, 3)) + 1)
+        loss += _mean(3 * entropy + dice, on_thing)
+    # A seed beside a thing may propose it well, so the score is the IoU with any thing.
+    found, true = ((proposals.masks > 0) * valid).flatten(2), (masks > 0.5).flatten(2).float()
+    shared = found @ true.transpose(1, 2)
+    iou = (shared / (found.sum(2)[:, :, None] + true.sum(2)[:, None] - shared).clip(1)).amax(2)
+    loss += F.binary_cross_entropy_with_logits(proposals.scores, iou)
+    loss += 0.5 * _mean(
+        F.cross_entropy(proposals.kinds.transpose(1, 2), kinds[rows, owners], reduction="none"), on_thing
+    )
+    target = prominent[rows, owners]
+    entropy = F.binary_cross_entropy_with_logits(proposals.prominence, target.nan_to_num(), reduction="none")
+    return loss + 0.5 * _mean(entropy, target.isfinite().float())
+
+
+def draw_seeds(masks: Tensor, background: Tensor, kinds: Tensor) -> tuple[Tensor, Tensor]:
+    """Numbers (B,S) of things, and of a patch on each. Large things, people and animals get more seeds."""
+    shares = F.avg_pool2d(torch.cat([masks[:, :-1], background], 1), 2).flatten(2)
+    weights = shares.sum(2).sqrt() * torch.where(kinds == Kind.OTHER, 0.5, 1)
+    weights[:, -1] = BACKGROUND_SEEDS * weights[:, :-1].sum(1) + 1e-6
+    owners = torch.multinomial(weights, SEEDS, replacement=True)
+    inside = shares[torch.arange(len(masks))[:, None], owners] ** 4 + 1e-12
+    return owners, torch.multinomial(inside.flatten(0, 1), 1).view_as(owners)
+
+
+def _mean(values: Tensor, weights: Tensor) -> Tensor:
+    return (values * weights).sum() / weights.sum().clip(1)
