@@ -24,7 +24,7 @@ from __future__ import annotations
 
 import argparse
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from fractions import Fraction
 from pathlib import Path
 from typing import NamedTuple
@@ -244,6 +244,17 @@ def render_clip(
     return frames, truths
 
 
+def render_scene(
+    scene: str, rng: np.random.Generator, videos: Sequence[ObjectSequence]
+) -> tuple[list[ImageArray], list[Labels]]:
+    """Renders one of :data:`SCENES` or :data:`WALKERS` with random *videos*."""
+    count = WALKERS[scene] if scene in WALKERS else len(SCENES[scene])
+    base, *others = (videos[index] for index in rng.choice(len(videos), 1 + count, replace=False))
+    if scene in WALKERS:
+        return render_walk(scene, base.images[0], others, rng)
+    return render_clip(scene, base, others, rng)
+
+
 def masks_with_gaps(truths: list[Labels], rng: np.random.Generator) -> list[NDArray[np.bool_]]:
     """Merges the objects of each frame into one mask. Now and then an object is missing, for one to four frames."""
     masks = [truth > 0 for truth in truths]
@@ -294,20 +305,14 @@ def main() -> None:
     parser.add_argument("--only", default=",".join([*SCENES, *WALKERS]), help="scenes, separated by commas")
     arguments = parser.parse_args()
     options = Options()
-    usable = [video for video in sequences(arguments.data, need_gt=True, check_sizes=False) if is_usable(video)]
+    usable = [load_sequence(video) for video in sequences(arguments.data, need_gt=True, check_sizes=False) if is_usable(video)]
     print("| scene | correct ID, % | ID switches | IDs | with gaps: correct ID, % | ID switches | IDs |")
     print("|---" * 7 + "|")
     for scene in arguments.only.split(","):
         scores = []
         for number in range(arguments.clips):
             rng = np.random.default_rng(crc32(f"{scene} {number}".encode()))
-            count = WALKERS[scene] if scene in WALKERS else len(SCENES[scene])
-            indices = rng.choice(len(usable), 1 + count, replace=False)
-            base, *others = (load_sequence(usable[index]) for index in indices)
-            if scene in WALKERS:
-                frames, truths = render_walk(scene, base.images[0], others, rng)
-            else:
-                frames, truths = render_clip(scene, base, others, rng)
+            frames, truths = render_scene(scene, rng, usable)
             clip = open_clip(np.stack(frames), fps=Fraction(FPS))
             # The network does not run, so its input can be small.
             view = InputView((32, 32), FlowKey("forward", options.methods[0]), False)

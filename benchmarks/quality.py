@@ -6,14 +6,16 @@ The sets are in `../shared`, or in the folder GSANET_SHARED:
 
 - subjects, moving, everyday: J of the labelled frames. A clip is right if no such frame has a J below 90.
 - between: the same for frames between the key frames of `subjects`, if label_between.py has labelled them.
+- held: J with the things that subjects hold and wear, in clips from COCO (belongings.py) and in those of `subjects`.
 - every_frame: clips with true alpha in all frames. The score is the share of the cut-outs without a visible fault.
 - scenes: rendered clips with a second object (objects.py). In `entering`, there is no prompt, and both objects count.
   In the others, the pasted object is followed from its true first mask. J is of all frames together.
+- ids: all scenes of objects.py, with `--object all`. The score is the share of the found pixels with the correct ID.
 - rooms: rendered clips in which a person enters late, returns, rests or passes by (rooms.py). J as for scenes.
 - dissolves: J after one video has dissolved into another one.
 - davis: J&F of 15 videos of DAVIS train.
 
-The last four use networks that have not seen these videos. The outputs of the large networks stay in `runs/quality`,
+The last five use networks that have not seen these videos. The outputs of the large networks stay in `runs/quality`,
 so a second run computes only what has changed.
 """
 
@@ -36,6 +38,8 @@ from zlib import crc32
 import cv2
 import numpy as np
 import onnxruntime
+import objects
+from belongings import Faults, Label, find_faults, find_owners, render_owner
 from objects import ObjectSequence, load_sequence, render_clip
 from rooms import FPS, ROOMS, render_room, room_files
 
@@ -101,17 +105,61 @@ def labelled_clips(folder: str, other_labels: Path | None = None) -> Clips:
         yield labels.name, partial(score_labelled, SHARED / folder / "clips" / f"{labels.name}.mp4", labels)
 
 
-def score_labelled(clip: Path, labels: Path, segmenter: Segmenter) -> Score:
-    """J of the frames that have a file in the folder *labels*."""
-    files, scores = {int(file.stem): file for file in labels.glob("*.png")}, []
+def labelled_frames(clip: Path, labels: Path, segmenter: Segmenter) -> Iterator[tuple[FrameResult, np.ndarray, np.ndarray]]:
+    """Result, mask and label of the frames that have a file in the folder *labels*."""
+    files = {int(file.stem): file for file in labels.glob("*.png")}
     with closing(segmenter.stream(clip)) as results:
         for result in results:
             if file := files.pop(result.index, None):
                 label = cv2.imread(str(file), cv2.IMREAD_GRAYSCALE)
                 mask = cv2.resize(result.mask.view(np.uint8), label.shape[::-1], interpolation=cv2.INTER_NEAREST) > 0
-                scores.append(frame_j(result, mask & (label != IGNORED), label == 255, "labelled clips"))
+                yield result, mask, label
             if not files:
                 break
+
+
+def score_labelled(clip: Path, labels: Path, segmenter: Segmenter) -> Score:
+    """J of the labelled frames."""
+    scores = [
+        frame_j(result, mask & (label != IGNORED), label == 255, "labelled clips")
+        for result, mask, label in labelled_frames(clip, labels, segmenter)
+    ]
+    return Score(float(np.mean(scores)), min(scores))
+
+
+FAULTS: list[np.ndarray] = []
+"""The mean :class:`Faults` of each clip with held things."""
+
+
+def held_clips() -> Clips:
+    """Clips whose subjects hold, wear or ride something."""
+    for number, (file, label) in enumerate(find_owners(SHARED / "data/COCO_small")):
+        yield f"coco-{file.stem.lstrip('0')}", partial(score_owner, file, label, number % 2 == 0)
+    for labels in sorted((SHARED / "subjects/labels").glob("*")):
+        if any(IGNORED in cv2.imread(str(file), cv2.IMREAD_GRAYSCALE) for file in labels.glob("*.png")):
+            yield labels.name, partial(score_ignored, labels)
+
+
+def score_owner(file: Path, label: Label, sways: bool, segmenter: Segmenter) -> Score:
+    """J of a person of COCO with the things."""
+    frames, labels = zip(*render_owner(file, label, sways=sways), strict=True)
+    results = zip(segmenter.stream([*frames]), labels, strict=True)
+    return score_held((result, result.mask, own) for result, own in results)
+
+
+def score_ignored(labels: Path, segmenter: Segmenter) -> Score:
+    """J of a clip of `subjects` with the pixels that its labels ignore, if these touch the subject."""
+    frames = labelled_frames(SHARED / "subjects/clips" / f"{labels.name}.mp4", labels, segmenter)
+    return score_held((result, mask, Label.of(own == 255, own == IGNORED, own == IGNORED)) for result, mask, own in frames)
+
+
+def score_held(frames: Iterable[tuple[FrameResult, np.ndarray, Label]]) -> Score:
+    """J of bodies with their things. Their faults are recorded in :data:`FAULTS`."""
+    scores, faults = [], []
+    for result, mask, label in frames:
+        scores.append(frame_j(result, mask & ~label.ignored, label.body | label.things, "held"))
+        faults.append(find_faults(mask, label))
+    FAULTS.append(np.nanmean(faults, axis=0))
     return Score(float(np.mean(scores)), min(scores))
 
 
@@ -183,6 +231,14 @@ def score_scene(scene: str, number: int, segmenter: Segmenter) -> Score:
     return score_together(masks, truth)
 
 
+def score_ids(scene: str, segmenter: Segmenter) -> Score:
+    """Share of the objects' pixels in the masks that have the correct ID."""
+    frames, truths = objects.render_scene(scene, np.random.default_rng(crc32(scene.encode())), scene_objects())
+    results = segmenter.stream(open_clip(frames, fps=objects.FPS), object="all")
+    correct, _, _ = objects.score(truths, [result.ids for result in results])
+    return Score(100 * correct, 100 * correct)
+
+
 def score_room(scene: str, number: int, segmenter: Segmenter) -> Score:
     """J of a rendered clip in a room."""
     people = [scene_objects()[IN_SCENES.index(name)] for name in ("hike", "lucia")][:: (-1) ** number]
@@ -216,10 +272,12 @@ def rendered_clips(score: Callable[[str, int, Segmenter], Score], scenes: Iterab
 SETS: dict[str, Callable[[], Clips]] = {
     "subjects": partial(labelled_clips, "subjects"),
     "between": partial(labelled_clips, "subjects", BETWEEN),
+    "held": held_clips,
     "every_frame": alpha_clips,
     "moving": partial(labelled_clips, "subjects/moving"),
     "everyday": partial(labelled_clips, "everyday"),
     "scenes": partial(rendered_clips, score_scene, SCENES),
+    "ids": lambda: ((scene, partial(score_ids, scene)) for scene in (*objects.SCENES, *objects.WALKERS)),
     "rooms": partial(rendered_clips, score_room, ROOMS),
     "dissolves": lambda: (("-".join(pair), partial(score_dissolve, *pair)) for pair in pairwise(DISSOLVED)),
     "davis": lambda: ((name, partial(score_video, name)) for name in HELD_OUT),
@@ -297,7 +355,7 @@ def main() -> None:
     onnxruntime.InferenceSession = CachedSession
     print("| set | clip | score | lowest | difference |\n|---|---|---|---|---|")
     for name in arguments.sets.split(","):
-        model = HELD_OUT_MODEL if name in ("scenes", "rooms", "dissolves", "davis") else "lite"
+        model = HELD_OUT_MODEL if name in ("scenes", "ids", "rooms", "dissolves", "davis") else "lite"
         with find_weights(model) as weights:
             CachedSession.folder = arguments.cache / hashlib.sha1(weights.read_bytes()).hexdigest()
         segmenter = Segmenter.from_pretrained(model, quality=arguments.quality, runtime="onnx", refine="lite")
@@ -313,6 +371,9 @@ def main() -> None:
             stored[name] = before | {clip: [round(value, 2) for value in score] for clip, score in scores.items()}
             arguments.stored.write_text(json.dumps(stored).replace("], ", "],\n  ").replace("}, ", "},\n ") + "\n")
     print_alpha_errors()
+    if FAULTS:
+        kept, holes, pieces = Faults(*np.nanmean(FAULTS, axis=0))
+        print(f"held: {kept:.1%} of the things are kept, {holes:.1%} of the frames have holes, {pieces:.1%} loose pieces")
     for group, frames in PREDICTED.items():
         print_unsure(group, *np.transpose(frames))
 

@@ -1,38 +1,43 @@
-"""Trains the second network from DINOv2 alone: its head for whole things, its decoder and its weights for clicks.
+"""Trains the second network: its head for whole things, its decoder and its weights for clicks.
 
     python -m bundled_weights.second_network DATA -o runs/second
 
 DATA holds DUTS_train, DUTS_val, DAVIS_train and COCO_small. The folder ``weights`` of the run then has the files for
 ``src/gsanet/weights``. A second call continues the first one. No stage sees the videos that ``make quality`` scores.
+Training starts from DINOv2 alone, or from the files of an earlier run (``--pretrained``).
 """
 
 import argparse
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from functools import partial
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 import torch
+from numpy.typing import NDArray
 from timm.layers import set_fused_attn
 
 from bundled_weights.label_segments import write_segments
 from bundled_weights.muon import Muon
 from bundled_weights.things.features import VALIDATION, write_views
-from bundled_weights.things.images import LabelledImage, read_coco, read_labelled
+from bundled_weights.things.images import LabelledImage, read_coco, read_labelled, read_prominent
 from bundled_weights.things.label import write_labels
 from bundled_weights.things.labels import HELD_OUT, Labels, images_to_label
 from bundled_weights.things.scenes import write_scenes
 from bundled_weights.things.train import RECIPE as HEAD_RECIPE
 from bundled_weights.things.train import export as export_head
 from bundled_weights.things.train import train_head
-from gsanet.model.mask_refiner import MaskRefiner
+from gsanet.data.layout import image_pairs
+from gsanet.data.refiner_dataset import RefinerDataset
 from gsanet.runtime.allocator import keep_freed_memory
 from gsanet.runtime.onnx.export_refiner import export_refiner
 from gsanet.runtime.onnx.metadata import part_file
 from gsanet.runtime.precision import choose_precision
+from gsanet.segment.networks.load import load_mask_network
+from gsanet.segment.networks.mask_network import MaskNetwork
+from gsanet.segment.networks.merged_patches import single_patches
 from gsanet.training.config import TrainingConfig, load_config
-from gsanet.training.loop import run_stage
 from gsanet.training.refine_stage import RefineStage, train_refiner
 
 DECODER_RECIPE = Path(__file__).with_name("decoder.toml")
@@ -42,6 +47,9 @@ IMAGE_MODEL = Path(__file__).parents[1] / "benchmarks" / "lite-stage1.safetensor
 
 IMAGES = 3200
 """Labelled images of DUTS."""
+
+PHOTOGRAPHS = 1300
+"""Random images of DUTS that the decoder sees without labels. Most show animals and vehicles."""
 
 CLICK_IMAGES = 2104
 """Images of DUTS whose parts and surfaces are labelled, for clicks."""
@@ -53,9 +61,21 @@ STAGES = ("label", "features", "head", "scenes", "decoder", "clicks")
 
 
 class DecoderStage(RefineStage):
-    """Stage 3 with Muon, with which new layers need fewer steps."""
+    """Stage 3 with Muon, with which new layers need fewer steps. Clicks are rare: they have their own weights."""
 
     optimizer = Muon
+
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
+        self.dataset = RefinerDataset(self.views, clicked=(0.1, 0.02))
+
+    def _encode(self, images: NDArray[np.uint8]) -> tuple[NDArray[np.uint8], NDArray[np.float16]]:
+        """Uses the bundled encoder in 8 bits, as clips do. It is faster than that of PyTorch."""
+        masks = self._predict_masks(torch.from_numpy(images).permute(0, 3, 1, 2))
+        network = load_mask_network(device="cpu")
+        assert isinstance(network, MaskNetwork)
+        features = np.stack([network.features(image, single_patches(image.shape[:2])) for image in images])
+        return masks[:, 0].numpy(), features.reshape(len(images), -1, features.shape[-1]).astype(np.float16)
 
 
 @dataclass(frozen=True)
@@ -67,10 +87,13 @@ class Run:
     scale: float = 1
     changes: Sequence[str] = ()
     """``key=value`` for all recipes. The head has the table ``train``; decoder and clicks have ``refine``."""
+    pretrained: Path | None = None
+    """An exported decoder, with its head beside it."""
+    images: int = IMAGES
 
     def label(self) -> None:
         """Labels the things in DUTS and DAVIS."""
-        write_labels(images_to_label(self.data, self._scaled(IMAGES)), self.out / "labels")
+        write_labels(images_to_label(self.data, self._scaled(self.images)), self.out / "labels")
 
     def features(self) -> None:
         """Encodes the views on which the head trains."""
@@ -85,13 +108,19 @@ class Run:
         """Trains and exports the head for whole things."""
         recipe = load_config(HEAD_RECIPE, self.changes)
         recipe = replace(recipe, train=replace(recipe.train, steps=self._scaled(recipe.train.steps)))
-        head = train_head(recipe, self.out / "features", self.out / "head")
+        pretrained = self.pretrained and part_file(self.pretrained, "things")
+        head = train_head(recipe, self.out / "features", self.out / "head", pretrained)
         export_head(head, part_file(self._refiner, "things"))
 
     def scenes(self) -> None:
         """Writes the data folder of the decoder."""
         for first, images in self._labelled_chunks():
             write_scenes(self.out / "data" / "DUTS_train", first, [*images])
+        pairs = image_pairs(self.data / "DUTS_train", check_sizes=False)
+        chosen = np.random.default_rng(1).permutation(len(pairs))[: self._scaled(PHOTOGRAPHS)]
+        for first in range(0, len(chosen), CHUNK):
+            photographs = [read_prominent(pairs[number]) for number in chosen[first : first + CHUNK]]
+            write_scenes(self.out / "data" / "DUTS_train", 2 * len(pairs) + first, photographs)
         for name in ("DUTS_val", "DAVIS_train"):
             if not (self.out / "data" / name).exists():
                 (self.out / "data" / name).symlink_to((self.data / name).resolve())
@@ -99,7 +128,9 @@ class Run:
     def decoder(self) -> None:
         """Trains and exports the decoder."""
         recipe = self._recipe(DECODER_RECIPE, self.out / "data")
-        run_stage(partial(DecoderStage, IMAGE_MODEL), MaskRefiner, recipe, self.out / "decoder")
+        train_refiner(
+            recipe, self.out / "decoder", image_model=IMAGE_MODEL, pretrained=self.pretrained, stage=DecoderStage
+        )
         export_refiner(self.out / "decoder" / "last.safetensors", self._refiner)
 
     def clicks(self) -> None:
@@ -125,7 +156,7 @@ class Run:
 
     def _labelled_chunks(self) -> Iterator[tuple[int, Iterator[LabelledImage]]]:
         """The number of the first image of each chunk, and its images."""
-        images, labels = images_to_label(self.data, self._scaled(IMAGES)), self.out / "labels"
+        images, labels = images_to_label(self.data, self._scaled(self.images)), self.out / "labels"
         for first in range(0, len(images), CHUNK):
             chunk = images[first : first + CHUNK]
             yield first, (read_labelled(files, Labels.load(labels / f"{files.rgb.stem}.npz")) for files in chunk)
@@ -139,10 +170,12 @@ def main() -> None:
     parser.add_argument("--only", nargs="+", choices=STAGES, default=STAGES, help="stages, to run others beside them")
     parser.add_argument("--scale", type=float, default=1, help="share of the images and steps, for a trial")
     parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE", help="change a key of the recipes")
+    parser.add_argument("--pretrained", type=Path, metavar="FILE", help="lite.refiner.onnx of an earlier run")
+    parser.add_argument("--images", type=int, default=IMAGES, help="images of DUTS to label")
     arguments = parser.parse_args()
     keep_freed_memory()
     set_fused_attn(choose_precision("auto", torch.device("cpu")) == "float32")  # its gradient is slow in bfloat16
-    run = Run(arguments.data, arguments.out, arguments.scale, arguments.set)
+    run = Run(arguments.data, arguments.out, arguments.scale, arguments.set, arguments.pretrained, arguments.images)
     for name in arguments.only:
         stage = getattr(run, name)
         print(f"{name}: {stage.__doc__}", flush=True)

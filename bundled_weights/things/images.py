@@ -10,6 +10,7 @@ from pycocotools.coco import COCO
 
 from bundled_weights.things.labels import UNLABELLED, Labels
 from gsanet.data.layout import FrameFiles
+from gsanet.data.mask_rules import read_mask_annotation
 from gsanet.segment.networks.things import SURROUNDINGS, Kind, kind_of
 from gsanet.segment.result import nearest_label
 from gsanet.utils.masks import large_components
@@ -53,6 +54,13 @@ def read_labelled(files: FrameFiles, labels: Labels) -> LabelledImage:
     things = _with_drawn_outline([*things, *(Instance(mask, Kind.OTHER, 1) for mask in parts)], labels.prominent)
     ignored = labels.ids == UNLABELLED
     return LabelledImage(read_rgb(files.rgb), with_held_things(things), ignored)
+
+
+def read_prominent(files: FrameFiles) -> LabelledImage:
+    """An image without labels. The mask of its data set is its only thing."""
+    assert files.gt is not None
+    mask = read_mask_annotation(files.gt)
+    return LabelledImage(read_rgb(files.rgb), [Instance(mask, Kind.OTHER, 1)], np.zeros_like(mask))
 
 
 def _is_in(mask: Mask, labels: Labels) -> bool:

@@ -11,13 +11,13 @@ import numpy as np
 from numpy.random import Generator
 
 from bundled_weights.things.images import LabelledImage
-from bundled_weights.things.views import close_up, composite, degrade, far_away, large_things, product
+from bundled_weights.things.views import close_up, composite, far_away, large_things, product
 from gsanet.segment.networks.things import Kind
 from gsanet.video.images.io import write_ids, write_mask
 
 SIZES = ((280, 400), (320, 320), (252, 420))
 
-CLOSE_UPS, GROUPS = 0.35, 0.4
+CLOSE_UPS, GROUPS = 0.7, 0.5
 """Shares of the photographs of people that give such a scene, too."""
 
 PRODUCTS, FAR_AWAY = 0.12, 0.12
@@ -36,7 +36,7 @@ def draw_scenes(rng: Generator, image: LabelledImage, others: Sequence[LabelledI
             scenes.append(composite(rng, image, others, size))
     elif subjects and rng.random() < PRODUCTS:
         scenes.append(product(rng, image, subjects[0], others, size))
-    yield from (scene._replace(rgb=degrade(rng, scene.rgb)) for scene in scenes)
+    yield from scenes
 
 
 def write_scenes(folder: Path, seed: int, images: Sequence[LabelledImage]) -> None:

@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+import onnx
 import torch
 
 from bundled_weights.stage import earlier_weights
@@ -31,10 +32,24 @@ def export(head: ThingsHead, file: Path) -> None:
         temporary.write_bytes(program.model_proto.SerializeToString())
 
 
-def train_head(recipe: TrainingConfig, features: Path, out: Path) -> ThingsHead:
-    """Trains on a folder of *features*, in the folder *out*."""
+def load_exported(head: ThingsHead, file: Path) -> None:
+    """Loads the weights in a *file* of :func:`export`."""
+    graph = onnx.load(file).graph
+    arrays = {tensor.name: onnx.numpy_helper.to_array(tensor) for tensor in graph.initializer}
+    # The exporter has transposed and renamed the matrices. The bias that follows each product has kept its name.
+    matrices = {node.output[0]: node.input[1] for node in graph.node if node.op_type == "MatMul"}
+    for product, bias in (node.input for node in graph.node if node.op_type == "Add"):
+        if product in matrices and bias.endswith(".bias"):
+            arrays[bias.removesuffix("bias") + "weight"] = arrays[matrices[product]].T
+    head.load_state_dict({name: torch.tensor(arrays[name]) for name in head.state_dict()})
+
+
+def train_head(recipe: TrainingConfig, features: Path, out: Path, pretrained: Path | None = None) -> ThingsHead:
+    """Trains on a folder of *features*, in the folder *out*. It may start from an exported head."""
     torch.manual_seed(recipe.seed)
     head = ThingsHead()
+    if pretrained:
+        load_exported(head, pretrained)
     if weights := earlier_weights(out.with_suffix(".pt"), "head"):
         head.load_state_dict(weights)
     ThingsStage(recipe, features).fit(head, out)

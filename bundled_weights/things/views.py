@@ -1,12 +1,17 @@
 """Views of a labelled image as videos show them: wide shots, close-ups, groups, crowds and reflections."""
 
 from collections.abc import Callable, Iterator, Sequence
+from string import ascii_lowercase
 
 import cv2
 import numpy as np
 from numpy.random import Generator
 
 from bundled_weights.things.images import Instance, LabelledImage
+from gsanet.data.augment import Augmentation, color_jitter
+from gsanet.data.props import add_belonging
+from gsanet.data.shadows import add_reflection
+from gsanet.data.synthetic import Scene, blend
 from gsanet.segment.networks.things import Kind
 from gsanet.utils.masks import distance_to
 from gsanet.utils.types import ImageArray
@@ -22,6 +27,8 @@ BODY_PARTS = ((-0.1, 0.4), (-0.15, 0.6), (-0.05, 0.75), (0.2, 0.65), (0.3, 0.7),
 SCREENS = ((0, 190, 60), (20, 240, 20), (0, 70, 190), (245, 245, 245), (200, 200, 200), (15, 15, 15))
 """Colors of plain backgrounds."""
 
+COLORS = Augmentation(jitter=0.2, grey=0.1, blur=0.25)
+
 Size = tuple[int, int]
 
 
@@ -34,13 +41,17 @@ def draw_views(rng: Generator, image: LabelledImage, others: Sequence[LabelledIm
         makers += [lambda size: close_up(rng, image, subject, size), lambda size: composite(rng, image, others, size)]
         if subject.kind == Kind.PERSON:
             makers += makers[1:]
+            if rng.random() < 0.3:
+                makers[-1] = lambda size: screen_recording(rng, close_up(rng, image, subject, size), size)
         else:
             del makers[rng.integers(1, 3)]
     elif (large := large_things(image)) and rng.random() < 0.2:
         makers.append(lambda size: product(rng, image, large[0], others, size))
     for make in makers:
         view = make([*SIZES][rng.choice(len(SIZES), p=[*SIZES.values()])])
-        yield view._replace(rgb=degrade(rng, view.rgb))
+        if view.things and rng.random() < 0.3:
+            view = with_prop(rng, view, others)
+        yield view._replace(rgb=color_jitter(rng, view.rgb, COLORS))
 
 
 def wide_shot(rng: Generator, image: LabelledImage, size: Size) -> LabelledImage:
@@ -82,12 +93,12 @@ def composite(rng: Generator, image: LabelledImage, others: Sequence[LabelledIma
     subject = max((thing for thing in image.things if thing.kind != Kind.OTHER), key=lambda thing: thing.mask.sum())
     near = close_up(rng, image._replace(things=[subject]), subject, size)
     if near.things and rng.random() < 0.35:
-        view, tall = _cover(view, near.rgb, near.things[0].mask, near.things[0]._replace(prominent=1)), size[0]
+        view = _cover(view, near.rgb, near.things[0].mask, near.things[0]._replace(prominent=1))
     else:
         view = paste(rng, view, image, subject, tall, prominent=1, reflect=rng.random() < 0.4)
     held = [pair for pair in donors if pair[1].kind == Kind.OTHER]
     if held and subject.kind == Kind.PERSON and view.things and rng.random() < 0.6:
-        view = hold(rng, view, *held[rng.integers(len(held))], tall * rng.uniform(0.12, 0.4))
+        view = hold(rng, view, *held[rng.integers(len(held))])
     return view
 
 
@@ -107,7 +118,7 @@ def product(
     body = thing.mask & (distance_to(depth > radius) < radius * rng.uniform(0.8, 1.4))
     body[: int(np.quantile(np.nonzero(thing.mask)[0], rng.uniform(0, 0.3)))] = False
     texture = resize(others[int(rng.integers(len(others)))].rgb, (body.shape[0], body.shape[1]))
-    printed = image._replace(rgb=_blend(image.rgb, texture, body * rng.uniform(0.7, 1)))
+    printed = image._replace(rgb=blend(image.rgb, texture, body * np.float32(rng.uniform(0.7, 1))))
     return paste(rng, screen(rng, size), printed, thing, size[0] * rng.uniform(0.5, 0.85), prominent=1)
 
 
@@ -132,25 +143,42 @@ def paste(
     if not moved.things:
         return view
     mask = moved.things[0].mask
-    if reflect and not is_cut:
-        matrix = np.array([[1, 0, 0], [0, -1, 2 * bottom]])
-        rgb, alpha = (cv2.warpAffine(array, matrix, size[::-1]) for array in (moved.rgb, mask.astype(np.float32)))
-        view = view._replace(rgb=_blend(view.rgb, cv2.blur(rgb, (3, 3)), rng.uniform(0.25, 0.6) * alpha))
-    return _cover(view, moved.rgb, mask, Instance(mask, thing.kind, prominent))
+    view = _cover(view, moved.rgb, mask, Instance(mask, thing.kind, prominent))
+    return view._replace(rgb=add_reflection(rng, view.rgb, mask)[0]) if reflect and not is_cut else view
 
 
-def hold(rng: Generator, view: LabelledImage, source: LabelledImage, thing: Instance, side: float) -> LabelledImage:
+def hold(rng: Generator, view: LabelledImage, source: LabelledImage, thing: Instance) -> LabelledImage:
     """Pastes a *thing* in front of the last one of the view, to which it then belongs."""
     holder = view.things[-1]
-    pixels = np.argwhere(holder.mask)
-    left, top, width, height = cv2.boundingRect(thing.mask.view(np.uint8))
-    scale = side / max(width, height)
-    shift = pixels[rng.integers(len(pixels) // 3, len(pixels))] - scale * np.array([top + height / 2, left + width / 2])
-    moved = transform(source._replace(things=[thing]), scale, shift, (view.rgb.shape[0], view.rgb.shape[1]))
-    if not moved.things:
-        return view
-    mask = moved.things[0].mask
-    return _cover(view._replace(things=view.things[:-1]), moved.rgb, mask, holder._replace(mask=holder.mask | mask))
+    scene = Scene(view.rgb, holder.mask).paste(rng, source.rgb, thing.mask, front=True, held=True)
+    return _give(view, holder, scene.image, scene.distractors[-1].mask)
+
+
+def with_prop(rng: Generator, view: LabelledImage, others: Sequence[LabelledImage]) -> LabelledImage:
+    """Gives the largest thing of the view a rendered prop."""
+    owner = max(view.things, key=lambda thing: thing.mask.sum())
+    return _give(view, owner, *add_belonging(rng, view.rgb, owner.mask, others[int(rng.integers(len(others)))].rgb))
+
+
+def screen_recording(rng: Generator, camera: LabelledImage, size: Size) -> LabelledImage:
+    """Windows with text, and the small picture of a *camera* in a corner."""
+    rgb, (height, width) = screen(rng, size).rgb, size
+    for _ in range(rng.integers(1, 4)):
+        top, left = (rng.uniform(0, 0.4, 2) * size).astype(int)
+        window = rgb[top : top + int(rng.uniform(0.5, 1) * height), left : left + int(rng.uniform(0.4, 1) * width)]
+        paper, spacing = int(rng.choice([30, 235, 255])), int(rng.integers(7, 20))
+        window[:] = paper
+        for row in range(spacing, len(window), spacing):
+            text = "".join(rng.choice([*ascii_lowercase, *"     "], rng.integers(5, 50)))
+            cv2.putText(
+                window, text, (4, row), cv2.FONT_HERSHEY_SIMPLEX, spacing / 36, [255 - paper] * 3, 1, cv2.LINE_AA
+            )
+    scale = rng.uniform(0.22, 0.45)
+    corner = np.abs(rng.integers(2, size=2) - rng.uniform(0, 0.08, 2)) * (1 - scale) * np.array(size)
+    inset = transform(camera, scale, corner, size)
+    (top, left), (bottom, right) = corner.astype(int), (corner + scale * np.array(size)).astype(int)
+    rgb[top:bottom, left:right] = inset.rgb[top:bottom, left:right]
+    return inset._replace(rgb=rgb)
 
 
 def transform(
@@ -170,19 +198,6 @@ def transform(
     return LabelledImage(rgb, [thing for thing in things if thing.mask.any()], warp(image.ignored))
 
 
-def degrade(rng: Generator, rgb: ImageArray) -> ImageArray:
-    """The image (h,w,3) as a worse camera would record it: gray, dark, coarse or blurred by motion."""
-    height, width = rgb.shape[:2]
-    if rng.random() < 0.1:
-        rgb = np.repeat(cv2.cvtColor(rgb, cv2.COLOR_RGB2GRAY)[..., None], 3, axis=2)
-    if rng.random() < 0.15:
-        scale = rng.uniform(0.35, 0.7)
-        rgb = resize(resize(rgb, (round(scale * height), round(scale * width))), (height, width))
-    if rng.random() < 0.1:
-        rgb = cv2.blur(rgb, (int(rng.integers(3, 8)), 1))
-    return (255 * (rgb / 255) ** np.exp(rng.normal(0, 0.2))).astype(np.uint8)
-
-
 def far_away(rng: Generator, rgb: ImageArray) -> ImageArray:
     """The image (h,w,3) as an enlarged crop of a wide shot: few pixels, haze, noise and compression."""
     height, width = rgb.shape[:2]
@@ -200,12 +215,14 @@ def large_things(image: LabelledImage) -> list[Instance]:
     return [thing for thing in image.things if thing.mask.mean() > 0.03]
 
 
+def _give(view: LabelledImage, owner: Instance, rgb: ImageArray, mask: Mask) -> LabelledImage:
+    """The view with the image *rgb*, in which the *mask* is a new part of the *owner*."""
+    others = view._replace(rgb=rgb, things=[thing for thing in view.things if thing is not owner])
+    return _cover(others, rgb, mask, owner._replace(mask=owner.mask | mask))
+
+
 def _cover(view: LabelledImage, rgb: ImageArray, mask: Mask, thing: Instance) -> LabelledImage:
     """The view with *rgb* in the *mask*, and with one more thing."""
     visible = [other._replace(mask=other.mask & ~mask) for other in view.things if (other.mask & ~mask).any()]
     alpha = cv2.GaussianBlur(mask.astype(np.float32), (0, 0), 0.7)
-    return LabelledImage(_blend(view.rgb, rgb, alpha), [*visible, thing], view.ignored & ~mask)
-
-
-def _blend(below: ImageArray, above: ImageArray, alpha: np.ndarray) -> ImageArray:
-    return (below + alpha[..., None] * (above.astype(np.float32) - below)).astype(np.uint8)
+    return LabelledImage(blend(view.rgb, rgb, alpha), [*visible, thing], view.ignored & ~mask)

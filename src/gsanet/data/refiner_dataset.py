@@ -56,10 +56,10 @@ MOSTLY_LOST = 0.25
 BYSTANDER = 0.3
 """Share of the masks that include another object, or lack a segment of their own."""
 
-WITH_HELD = 0.7
+WITH_HELD = 0.85
 """Probability that :attr:`~gsanet.data.refiner_views.View.held` is a part of the prominent object."""
 
-CHANGED = (0.6, 0.2)
+CHANGED = (0.6, 0.12)
 """Probability that a distractor or a segment is added to the prominent object or removed from it, if clicks correct
 the mask and if earlier frames show it."""
 
@@ -110,10 +110,11 @@ class RefinerDataset(Dataset[RefinerSample]):
 
     Args:
         only_clicks: all samples have clicks or a box.
+        clicked: replaces :data:`CLICKED`.
     """
 
-    def __init__(self, views: ViewStore, *, only_clicks: bool = False) -> None:
-        self.views, self._only_clicks = views, only_clicks
+    def __init__(self, views: ViewStore, *, only_clicks: bool = False, clicked: tuple[float, float] = CLICKED) -> None:
+        self.views, self._only_clicks, self._clicked = views, only_clicks, clicked
 
     def __getitem__(self, spec: SampleSpec) -> RefinerSample:
         rng = np.random.default_rng(spec.seed)
@@ -124,7 +125,7 @@ class RefinerDataset(Dataset[RefinerSample]):
         if hidden:  # these frames are of another video
             others = self.views[spec.items[1]]
         earlier = [others[i % len(others)] for i in range(count)]
-        clicked = self._only_clicks or (not hidden and rng.random() < CLICKED[bool(count)])
+        clicked = self._only_clicks or (not hidden and rng.random() < self._clicked[bool(count)])
         is_new = clicked and not count and rng.random() < NEW_OBJECT
         chosen = _Object(0, True) if hidden else _choose_object(rng, [target, *earlier], clicked=clicked, is_new=is_new)
         truth = chosen.mask(target) & (not hidden)

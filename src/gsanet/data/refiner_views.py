@@ -19,6 +19,7 @@ from gsanet.data.datasets import DistractorSet
 from gsanet.data.layout import Video
 from gsanet.data.mask_file import read_raw
 from gsanet.data.mask_rules import to_object_ids
+from gsanet.data.props import add_belonging, add_furniture
 from gsanet.data.sample import decode_frame
 from gsanet.data.shadows import add_reflection, add_shadow, match_colors
 from gsanet.data.synthetic import Distractor, Scene
@@ -35,7 +36,7 @@ IMAGE_VIEWS = 2
 VIDEO_VIEWS = 12
 """Random frames of each video."""
 
-_VERSION = "views 9"
+_VERSION = "views 10"
 
 SHADOWS, REFLECTIONS = 0.25, 0.2
 """Shares of the groups with a dark place beside the object, and with its reflection below it."""
@@ -52,8 +53,14 @@ HOLDING = 0.35
 HELD_VISIBLE = 0.7
 """Share of the views of such a group that show the small object."""
 
-BARS = 0.15
+BELONGINGS, FURNITURE = 0.45, 0.25
+"""Shares of the groups with a prop that is a part of the prominent object, and with one behind it."""
+
+BARS = 0.12
 """Share of the groups with poles or a fence in front of the object."""
+
+_BELONGING_VISIBLE = 0.85
+"""Share of the views of a group that show its belonging. A person may pick it up during a clip."""
 
 _MIN_AREA = 0.007
 """Smallest distractor or segment that counts as an object of its own, as a fraction of the view."""
@@ -75,7 +82,7 @@ class View(NamedTuple):
     held: NDArray[np.uint8]
     """Small object in front of the prominent one, (h,w), 0 and 255. It is none of the *masks*."""
     confusable: NDArray[np.uint8]
-    """Pixels that a video model often takes for the prominent object: its shadow or reflection, and bars, (h,w)."""
+    """Pixels that a video model often takes for the prominent object: shadow, reflection, furniture, bars, (h,w)."""
     copy: NDArray[np.uint8]
     """(1,): number of the mask of a copy of the prominent object; 0 without one."""
     features: NDArray[np.float16]
@@ -151,7 +158,7 @@ def _store(
     # All views have the same objects, also where a distractor is hidden.
     large = np.max([[mask.mean() / 255 for mask in masks[1:-2]] for _, masks in rendered], axis=0) >= _MIN_AREA
     kept = [0, *(1 + np.flatnonzero(large))]
-    pasted = 1 + len(segments)  # the copy is the first distractor
+    pasted = 2 + len(segments)  # the copy follows the belonging
     copy = np.array([kept.index(pasted) if has_copy and pasted in kept else 0], np.uint8)
     predicted, features = encode(np.stack([image for image, _ in rendered]))
     stored: list[NDArray[np.uint8]] = []
@@ -191,8 +198,8 @@ def _scenes(
 ) -> list[tuple[Scene, Mask]]:
     """Scenes with the same objects, one for each image and mask in *arrays*.
 
-    Their distractors are the *segments*, pasted objects, and :attr:`View.held`. Each scene comes with
-    :attr:`View.confusable`. These two are often empty.
+    Their distractors are the *segments*, a belonging, pasted objects, and :attr:`View.held`. Each scene comes with
+    :attr:`View.confusable`. Many of these masks are empty.
 
     Args:
         copy_colors: changes the colors of a copy of the object, which is pasted first. None: there is no copy.
@@ -201,10 +208,19 @@ def _scenes(
     has_shadow, has_reflection, is_holding, has_bars = rng.random(4) < (SHADOWS, REFLECTIONS, HOLDING, BARS)
     other_image, other_mask = distractors.images.arrays(int(rng.integers(len(distractors.images))))
     seed = int(rng.integers(2**32))
+    has_belonging, has_furniture = rng.random(2) < (BELONGINGS, FURNITURE)
     visible = [(image, mask) for image, mask in arrays if mask.any()]
     scenes = []
     for image, mask in arrays:
-        scene = Scene(image, mask > 0, tuple(Distractor(segment, False) for segment in segments))
+        furniture = belonging = np.zeros(mask.shape, bool)
+        if has_furniture:
+            image, furniture = add_furniture(np.random.default_rng(seed + 1), image, mask > 0)
+        if has_belonging and rng.random() < _BELONGING_VISIBLE:
+            image, belonging = add_belonging(
+                np.random.default_rng(seed), image, mask > 0, other_image, rng.normal(0, 0.4)
+            )
+        parts = [*(segment & ~furniture & ~belonging for segment in segments), belonging]
+        scene = Scene(image, (mask > 0) | belonging, tuple(Distractor(part, False) for part in parts))
         if copy_colors is not None and visible:
             copy, copy_mask = visible[int(rng.integers(len(visible)))]
             recolored = color_jitter(np.random.default_rng(seed), copy, copy_colors)
@@ -224,6 +240,7 @@ def _scenes(
         if has_bars:
             whole, scene = scene.mask, scene.behind_bars(rng, other_image)
             confusable |= whole & ~scene.mask
+        confusable |= furniture & ~scene.mask
         scenes.append((scene, confusable & ~scene.distractors[-1].mask))
     return scenes
 

@@ -85,7 +85,7 @@ class SyntheticMotion:
             moved = cv2.warpAffine(scene.image, matrix[:2], (w, h), borderMode=cv2.BORDER_REFLECT_101)
             # A soft edge, as a lens gives. A hard edge would be a cue that real frames do not have.
             share = cv2.warpAffine(mask.astype(np.float32), matrix[:2], (w, h))
-            frame = _over(frame, moved, cv2.GaussianBlur(share, (0, 0), 0.7))
+            frame = blend(frame, moved, cv2.GaussianBlur(share, (0, 0), 0.7))
         return frame
 
 
@@ -145,7 +145,7 @@ class Scene:
             visible, soft_alpha = visible & ~self.mask, np.where(self.mask, np.float32(0), soft_alpha)
         # Remove the hidden pixels from the masks of the other distractors.
         others = tuple(Distractor(t.mask & ~visible, t.front) for t in self.distractors)
-        return Scene(_over(self.image, pasted, soft_alpha), self.mask & ~visible, (*others, Distractor(visible, front)))
+        return Scene(blend(self.image, pasted, soft_alpha), self.mask & ~visible, (*others, Distractor(visible, front)))
 
     def behind_bars(self, rng: np.random.Generator, texture: ImageArray) -> Scene:
         """Draw up to three parallel bars across the scene, like poles or a fence, with the colors of *texture*."""
@@ -164,7 +164,7 @@ class Scene:
         colors = line[(along + rng.integers(len(line))).astype(int) % len(line)]
         visible = ~object_mask(share)
         distractors = tuple(Distractor(t.mask & visible, t.front) for t in self.distractors)
-        return Scene(_over(self.image, colors, share), self.mask & visible, distractors)
+        return Scene(blend(self.image, colors, share), self.mask & visible, distractors)
 
     def cropped(self, window: tuple[slice, slice]) -> Scene:
         distractors = tuple(Distractor(np.ascontiguousarray(t.mask[window]), t.front) for t in self.distractors)
@@ -186,7 +186,7 @@ def add_still_object(rng: np.random.Generator, flow: Flow, scene: Scene, near: f
     return blend_motion(flow, shift.astype(np.float32), distractor)
 
 
-def _over(below: ImageArray, above: ImageArray, share: NDArray[np.float32]) -> ImageArray:
+def blend(below: ImageArray, above: ImageArray, share: NDArray[np.float32]) -> ImageArray:
     """Alpha blending of *above* over *below*, (h,w,3) each, with opacity *share* (h,w)."""
     alpha = share[..., None]
     return (alpha * above + (1 - alpha) * below + 0.5).astype(np.uint8)

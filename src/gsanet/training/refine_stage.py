@@ -174,12 +174,14 @@ def train_refiner(
     pretrained: Path | None = None,
     quiet: bool = False,
     progress: Progress | None = None,
+    stage: type[RefineStage] = RefineStage,
 ) -> Path:
     """Run stage 3 (:func:`gsanet.training.loop.run_stage`). Its best weights are for ``gsanet export``.
 
     Args:
         image_model: weights of stage 1.
         pretrained: weights of another stage 3, an exported network, or ``lite``. None starts from those of DINOv2.
+        stage: a subclass with other samples or another optimizer.
     """
     load: Callable[[Path], AnyModel] = load_any
     if pretrained is not None and (pretrained.suffix == ".onnx" or str(pretrained) == REFINER):
@@ -188,5 +190,5 @@ def train_refiner(
         # A run keeps its own heads: the packaged network of another release may have had others.
         start = load_config(out / RECIPE).model if (out / RECIPE).is_file() else read_refiner(pretrained)[0]
         recipe = replace(recipe, model=replace(recipe.model, heads=start.heads))
-    stage = partial(RefineStage, image_model)
-    return run_stage(stage, MaskRefiner, recipe, out, pretrained, quiet=quiet, progress=progress, load=load)
+    open_stage = partial(stage, image_model)
+    return run_stage(open_stage, MaskRefiner, recipe, out, pretrained, quiet=quiet, progress=progress, load=load)

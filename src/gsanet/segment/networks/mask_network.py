@@ -254,9 +254,10 @@ class MaskNetwork(SecondNetwork):
         rgb = brighten_shadows(resize(image[rows, columns], size), limit_size(image, side))
         crop = EncodedCrop(box, frame_size, rgb, None)
         merged = single_patches(size) if expected is None else merge_patches(np.stack([*map(crop.take, expected)]))
-        return crop._replace(features=self._features(rgb, merged))
+        return crop._replace(features=self.features(rgb, merged))
 
-    def _features(self, rgb: ImageArray, merged: MergedPatches) -> Features:
+    def features(self, rgb: ImageArray, merged: MergedPatches) -> Features:
+        """Runs the encoder: (h,w,3) -> (h/14,w/14,2C)."""
         inputs = dict(zip(ENCODER_INPUTS, (rgb[None], merged) if self._can_merge else (rgb[None],), strict=False))
         return self._encoder.run(None, inputs)[0][0]
 
