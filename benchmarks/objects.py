@@ -8,7 +8,7 @@ masks. They stay beside the sequence's own object, pass in front of it or behind
 `twins`, objects walk through a still image: behind a wide post, past each other, and past their own mirror image. Only
 sequences whose object is a single connected component inside the frame are used.
 
-The masks of all objects of a frame are merged into one, like the mask of the network. The tracker then assigns IDs as
+The masks of all objects of a frame are merged into one, like the mask of the network. The engine then assigns IDs as
 in `gsanet segment --object all`, with the same optical flow. Each clip is tracked twice: with complete masks, and with
 gaps, where one object at a time is missing for one to four frames.
 
@@ -36,11 +36,12 @@ from numpy.typing import NDArray
 
 from gsanet.data.layout import Video, sequences
 from gsanet.data.mask_rules import read_mask_annotation
+from gsanet.segment.engine.ids import IdPainter
+from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
 from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.networks.load import load_mask_network
 from gsanet.segment.options import FlowKey, InputView, Options
-from gsanet.segment.tracking.tracker import Tracker
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import read_rgb
 from gsanet.video.open_clip import open_clip
@@ -305,7 +306,9 @@ def main() -> None:
     parser.add_argument("--only", default=",".join([*SCENES, *WALKERS]), help="scenes, separated by commas")
     arguments = parser.parse_args()
     options = Options()
-    usable = [load_sequence(video) for video in sequences(arguments.data, need_gt=True, check_sizes=False) if is_usable(video)]
+    usable = [
+        load_sequence(video) for video in sequences(arguments.data, need_gt=True, check_sizes=False) if is_usable(video)
+    ]
     print("| scene | correct ID, % | ID switches | IDs | with gaps: correct ID, % | ID switches | IDs |")
     print("|---" * 7 + "|")
     for scene in arguments.only.split(","):
@@ -317,18 +320,11 @@ def main() -> None:
             # The network does not run, so its input can be small.
             view = InputView((32, 32), FlowKey("forward", options.methods[0]), False)
             flow_source = open_flow_source(options, clip)
-            states = compute_flow(clip, [view], flow_source, linker=FlowLinker(lookahead=False))
-            links, shots, shot = [], [], 0
-            for state in states:
-                shot += state.link is None
-                links += [state.link, *(None for _ in state.duplicates)]
-                shots += [shot] * (1 + len(state.duplicates))
+            states = [*compute_flow(clip, [view], flow_source, FlowLinker(lookahead=False), image_side=None)]
             for masks in ([truth > 0 for truth in truths], masks_with_gaps(truths, rng)):
-                tracker = Tracker(flow_source.size, load_mask_network())
-                tracked = [
-                    tracker(mask, frame, t / FPS, link, shot)
-                    for t, (mask, frame, link, shot) in enumerate(zip(masks, frames, links, shots, strict=True))
-                ]
+                paint, tracked = IdPainter(ObjectManager(), load_mask_network(), flow_source.size), []
+                for state in states:
+                    tracked += [paint(state, masks[state.info.index])] * (1 + len(state.duplicates))
                 scores.append(score(truths, tracked))
         means = np.array(scores).reshape(arguments.clips, 2, 3).mean(0)
         cells = [f"{100 * correct:.1f} | {switches:.1f} | {ids:.1f}" for correct, switches, ids in means]

@@ -37,8 +37,8 @@ from zlib import crc32
 
 import cv2
 import numpy as np
-import onnxruntime
 import objects
+import onnxruntime
 from belongings import Faults, Label, find_faults, find_owners, render_owner
 from objects import ObjectSequence, load_sequence, render_clip
 from rooms import FPS, ROOMS, render_room, room_files
@@ -48,8 +48,8 @@ from gsanet.data.layout import Video, sequences
 from gsanet.data.mask_rules import read_mask_annotation
 from gsanet.evaluation import boundary_accuracy, region_similarity
 from gsanet.evaluation.compare import bootstrap
-from gsanet.segment.engine.settings import SETTINGS
 from gsanet.segment.result import UNSURE
+from gsanet.segment.settings import SETTINGS
 from gsanet.utils.files import atomic_write
 from gsanet.video.images.io import read_rgb
 from gsanet.weights.packaged import find_weights
@@ -105,7 +105,9 @@ def labelled_clips(folder: str, other_labels: Path | None = None) -> Clips:
         yield labels.name, partial(score_labelled, SHARED / folder / "clips" / f"{labels.name}.mp4", labels)
 
 
-def labelled_frames(clip: Path, labels: Path, segmenter: Segmenter) -> Iterator[tuple[FrameResult, np.ndarray, np.ndarray]]:
+def labelled_frames(
+    clip: Path, labels: Path, segmenter: Segmenter
+) -> Iterator[tuple[FrameResult, np.ndarray, np.ndarray]]:
     """Result, mask and label of the frames that have a file in the folder *labels*."""
     files = {int(file.stem): file for file in labels.glob("*.png")}
     with closing(segmenter.stream(clip)) as results:
@@ -150,7 +152,9 @@ def score_owner(file: Path, label: Label, sways: bool, segmenter: Segmenter) -> 
 def score_ignored(labels: Path, segmenter: Segmenter) -> Score:
     """J of a clip of `subjects` with the pixels that its labels ignore, if these touch the subject."""
     frames = labelled_frames(SHARED / "subjects/clips" / f"{labels.name}.mp4", labels, segmenter)
-    return score_held((result, mask, Label.of(own == 255, own == IGNORED, own == IGNORED)) for result, mask, own in frames)
+    return score_held(
+        (result, mask, Label.of(own == 255, own == IGNORED, own == IGNORED)) for result, mask, own in frames
+    )
 
 
 def score_held(frames: Iterable[tuple[FrameResult, np.ndarray, Label]]) -> Score:
@@ -373,7 +377,9 @@ def main() -> None:
     print_alpha_errors()
     if FAULTS:
         kept, holes, pieces = Faults(*np.nanmean(FAULTS, axis=0))
-        print(f"held: {kept:.1%} of the things are kept, {holes:.1%} of the frames have holes, {pieces:.1%} loose pieces")
+        print(
+            f"held: {kept:.1%} of the things are kept, {holes:.1%} of the frames have holes, {pieces:.1%} loose pieces"
+        )
     for group, frames in PREDICTED.items():
         print_unsure(group, *np.transpose(frames))
 

@@ -1,4 +1,4 @@
-"""How often the tracker recognizes an object in another view, and how often it takes a stranger for it.
+"""How often the engine recognizes an object in another view, and how often it takes a stranger for it.
 
     python benchmarks/recognition.py ../shared/subjects
 
@@ -14,7 +14,9 @@ from pathlib import Path
 import numpy as np
 
 from gsanet import open_clip
-from gsanet.segment.networks.recognition import SAME, Appearance
+from gsanet.segment.networks.load import load_mask_network
+from gsanet.segment.networks.recognition import Appearance
+from gsanet.segment.settings import SETTINGS
 from gsanet.video.images.io import read_rgb
 
 
@@ -27,7 +29,7 @@ def views(folder: Path) -> Iterator[tuple[Path, Appearance]]:
             mask = read_rgb(file)[..., 0] == 255
             top, *_, bottom = np.flatnonzero(mask.any(1))
             for end in (len(mask), int(top + 0.6 * (bottom - top))):
-                yield file, Appearance.of(frame.image[:end], mask[:end])
+                yield file, Appearance.of(frame.image[:end], mask[:end], load_mask_network())
 
 
 def main() -> None:
@@ -38,7 +40,7 @@ def main() -> None:
     for (file, view), (other_file, other) in combinations(views(parser.parse_args().folder), 2):
         if file != other_file:
             pair = "the same subject" if file.parent == other_file.parent else "strangers"
-            matches[pair].append(view.similarity(other) >= SAME)
+            matches[pair].append(view.similarity(other) >= SETTINGS.same_appearance)
     print("| pairs of | count | taken for the same |\n|---|---|---|")
     for name, values in matches.items():
         print(f"| {name} | {len(values)} | {sum(values)} |")

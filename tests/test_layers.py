@@ -26,11 +26,11 @@ SAME_LAYER = {("training", "evaluation")}
 INSIDE = {
     "segment.prompts": {
         *("segment.tracking", "segment.engine", "segment.networks", "segment.motion"),
-        *("segment.object_choice", "segment.options", "segment.result"),
+        *("segment.object_choice", "segment.options", "segment.result", "segment.settings"),
     },
     "segment.tracking": {
         *("segment.engine", "segment.networks", "segment.motion"),
-        *("segment.object_choice", "segment.options", "segment.result"),
+        *("segment.object_choice", "segment.options", "segment.result", "segment.settings"),
     },
     "segment.engine": {
         "segment.propagation",
@@ -38,8 +38,9 @@ INSIDE = {
         "segment.motion",
         "segment.options",
         "segment.result",
+        "segment.settings",
     },
-    "segment.networks": {"segment.propagation", "segment.motion", "segment.options"},
+    "segment.networks": {"segment.propagation", "segment.motion", "segment.options", "segment.settings"},
     "segment.propagation": set(),
     "segment.motion": {"segment.options"},
     "segment.matting": set(),

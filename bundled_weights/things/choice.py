@@ -2,7 +2,7 @@
 
     python -m bundled_weights.things.choice DATA
 
-It prints ``WEIGHTS`` for ``gsanet.segment.engine.evidence``. A thing is a subject if most of it is in the mask of the
+It prints ``SUBJECT_WEIGHTS`` for ``gsanet.segment.settings``. A thing is a subject if most of it is in the mask of the
 data set. The examples are frames of DAVIS train, and images of DUTS_val that move, partly rest or stand still.
 """
 
@@ -78,13 +78,14 @@ def main() -> None:
         ]
         found = [first([one], [])[0].probability for one in inputs]
         for probability in found + [only_a_part(rng, one) for one in found[:1]]:
-            evidence += [*subject_features(things, probability, image)[living]]
+            features = subject_features(things, probability, image)
+            evidence += [*np.column_stack([*features.values()])[living]]
             for own in (things[number].probability for number in living):
                 is_subject.append(weighted_mean(resize(truth.astype(np.float32), (len(own), own.shape[1])), own) > 0.5)
                 areas.append(own.mean())
     weights = np.sqrt(areas) / np.sqrt(areas).mean()  # a wrong choice of a large thing costs more
     model = LogisticRegression(fit_intercept=False, max_iter=1000).fit(evidence, is_subject, weights)
-    print(f"WEIGHTS = np.array({model.coef_[0].round(2).tolist()})")
+    print(f"SUBJECT_WEIGHTS = {dict(zip(features, model.coef_[0].round(2).tolist(), strict=True))}")
     print(f"{100 * model.score(evidence, is_subject, weights):.1f} % of {len(areas)} choices are right")
 
 

@@ -1,4 +1,4 @@
-"""Synthetic clips of moving discs, and results with links for the tracker."""
+"""Synthetic clips of moving discs, and results with links and IDs."""
 
 from __future__ import annotations
 
@@ -6,10 +6,13 @@ import cv2
 import numpy as np
 
 from gsanet import open_clip, sample_clip
-from gsanet.segment.motion.frames import FrameInfo
+from gsanet.segment.engine.ids import IdPainter
+from gsanet.segment.engine.objects import ObjectManager
+from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.motion.neighbors import FrameNeighbors
-from gsanet.segment.result import FrameResult
+from gsanet.segment.networks.load import load_mask_network
+from gsanet.segment.result import FrameResult, list_objects
 from gsanet.video.resize import limit_size
 
 SIZE = (108, 192)
@@ -69,3 +72,13 @@ def linked(frames, masks):
         probability = mask.astype(np.float32)
         results.append((FrameResult(t, t / FPS, f"{t:05d}", frame, probability, frame, {}, SIZE, shot=shot), link))
     return results
+
+
+def with_ids(links):
+    """The results of `linked`, with the IDs of their objects."""
+    paint, shot = IdPainter(ObjectManager(), load_mask_network(), 448), -1
+    for result, link in links:
+        info = FrameInfo(result.index, result.time, result.name, SIZE, result.image)
+        ids = paint(FrameState(info, None, link if result.shot == shot else None), result.mask)
+        shot = result.shot
+        yield result.copy_with(ids=ids, objects=list_objects(ids))

@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 from gsanet.segment import Options, Segmenter, segment_to_folder
-from gsanet.segment.engine.follower import ObjectFollower
+from gsanet.segment.engine.subject_follower import SubjectFollower
 from gsanet.segment.networks.finder import FramePredictor
 from gsanet.segment.prompts.follow import refiner_device
 
@@ -47,8 +47,8 @@ def test_on_a_gpu_both_networks_run_at_the_same_time(two_networks, tiny_runtime,
         monkeypatch.setattr(owner, name, recorded)
 
     record(FramePredictor, "_predict_full_frames")
-    record(ObjectFollower, "step")
+    record(SubjectFollower, "step")
     monkeypatch.setattr(tiny_runtime, "device", "directml")
     monkeypatch.setattr(type(tiny_runtime), "workers", 1)
     np.testing.assert_array_equal(Segmenter(tiny_runtime).segment(tiny_frames), expected)
-    assert threads[FramePredictor].isdisjoint(threads[ObjectFollower])
+    assert threads[FramePredictor].isdisjoint(threads[SubjectFollower])

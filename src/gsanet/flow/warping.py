@@ -67,6 +67,13 @@ class AccumulatedFlow(NamedTuple):
         size = (probability.shape[0], probability.shape[1])
         return warp(probability, resize_flow(self.flow, size)), resize(self.confidence + np.float32(_MIN_WEIGHT), size)
 
+    def then(self, further: "AccumulatedFlow | None") -> "AccumulatedFlow":
+        """This flow, continued by that from the other frame to a *further* one."""
+        if further is None:
+            return self
+        flow, confidence = warp(further.flow, self.flow), warp(further.confidence, self.flow)
+        return AccumulatedFlow(self.flow + flow, self.confidence * confidence)
+
 
 def accumulate_flow(steps: Iterable[tuple[Flow | None, ProbMap | None]]) -> Iterator[AccumulatedFlow]:
     """Flow from each frame to a common start frame.
@@ -79,9 +86,7 @@ def accumulate_flow(steps: Iterable[tuple[Flow | None, ProbMap | None]]) -> Iter
     total: AccumulatedFlow | None = None
     for flow, confidence in steps:
         assert flow is not None and confidence is not None
-        if total is not None:
-            flow, confidence = flow + warp(total.flow, flow), confidence * warp(total.confidence, flow)
-        total = AccumulatedFlow(flow, confidence)
+        total = AccumulatedFlow(flow, confidence).then(total)
         yield total
 
 

@@ -7,24 +7,13 @@ import cv2
 import numpy as np
 
 from gsanet.segment.networks.mask_network import FULL_FRAME, SecondNetwork
-from gsanet.segment.networks.things import RELIABLE, Kind
+from gsanet.segment.networks.things import Kind
 from gsanet.segment.result import Ids
+from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import distance_to, large_components, object_mask, overlapping_components
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize_mask
-
-_RELIABLE_OTHER = 0.5
-"""Minimum score of a thing that is neither a person nor an animal. Similar things share a proposal, which lowers it."""
-
-_MIN_AREA, _SAME_OBJECT = 0.003, 0.8
-"""A listed thing has at least this share of the frame, and at most this share of an object."""
-
-_MIN_PART = 0.15
-"""Smallest part of a proposal that is a thing of its own, relative to its largest part."""
-
-_NEAR = 0.01
-"""Distance by which a closer view may extend a thing, relative to the long side."""
 
 
 def list_things(network: SecondNetwork, image: ImageArray, ids: Ids) -> list[dict[str, Any]]:
@@ -33,7 +22,7 @@ def list_things(network: SecondNetwork, image: ImageArray, ids: Ids) -> list[dic
     for kind, mask in _find_things(network, image):
         small_ids = cv2.resize(ids, mask.shape[::-1], interpolation=cv2.INTER_NEAREST_EXACT).astype(np.uint16)
         id = int(np.bincount(small_ids[mask]).argmax())
-        if not (id and mask[small_ids == id].mean() > _SAME_OBJECT):
+        if not (id and mask[small_ids == id].mean() > SETTINGS.whole_object):
             scale = np.divide(ids.shape, mask.shape)[::-1]
             point = cv2.minMaxLoc(distance_to(~mask))[3]
             lines = cv2.findContours(mask.view(np.uint8), cv2.RETR_LIST, cv2.CHAIN_APPROX_TC89_L1)[0]
@@ -47,7 +36,9 @@ def thing_at(network: SecondNetwork, image: ImageArray, pixel: tuple[int, int]) 
     for kind, small in _find_things(network, image, clear=False):
         if (mask := resize_mask(small, image.shape[:2]))[pixel]:
             closer = overlapping_components(object_mask(network(image, mask.astype(np.float32))), mask)
-            return closer & (distance_to(mask) <= _NEAR * max(mask.shape)) if kind == Kind.OTHER else closer
+            return (
+                closer & (distance_to(mask) <= SETTINGS.thing_reach * max(mask.shape)) if kind == Kind.OTHER else closer
+            )
     return None
 
 
@@ -61,9 +52,9 @@ def _find_things(network: SecondNetwork, image: ImageArray, *, clear: bool = Tru
     taken = np.zeros(crop.rgb.shape[:2], bool)
     for thing in network.find_things(image):
         coarse, is_other = crop.take(thing.probability), thing.kind == Kind.OTHER
-        is_reliable = thing.score >= (_RELIABLE_OTHER if is_other else RELIABLE)
+        is_reliable = thing.score >= (SETTINGS.reliable_other if is_other else SETTINGS.reliable)
         whole = overlapping_components(object_mask(network.segment(crop, coarse)) & ~taken, object_mask(coarse))
-        for mask in large_components(whole, _MIN_PART) if is_other else [whole]:
-            if not clear or (is_reliable and mask.mean() >= _MIN_AREA):
+        for mask in large_components(whole, SETTINGS.own_thing) if is_other else [whole]:
+            if not clear or (is_reliable and mask.mean() >= SETTINGS.listed_area):
                 yield thing.kind, mask
         taken |= whole

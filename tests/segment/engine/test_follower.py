@@ -5,7 +5,9 @@ import pytest
 from follow_network import SIZE, Network, overlap
 from states import moving
 
-from gsanet.segment.engine.follower import KnownFrame, ObjectFollower, _most_crowded
+from gsanet.segment.engine.objects import Memory, ObjectManager, State
+from gsanet.segment.engine.prompt_follower import KnownFrame, PromptFollower
+from gsanet.segment.engine.subject_follower import SubjectFollower
 from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.networks.mask_network import FULL_FRAME, ScoredMap
 
@@ -37,9 +39,15 @@ class Stubborn(Network):
         return crop.take(memory[0]) if memory else super().segment(crop, mask)
 
 
+def with_prompt(network, known):
+    objects = ObjectManager()
+    objects.add(State.GIVEN, id=1)
+    return PromptFollower(objects, network, [known])
+
+
 def shown(*frames):
     """For each frame, whether its mask shows the two squares."""
-    follower, last, seen = ObjectFollower(Stubborn()), np.zeros_like(HERE), []
+    follower, last, seen = SubjectFollower(ObjectManager(), Stubborn()), np.zeros_like(HERE), []
     for state in frames:
         last = follower.step(state, last)
         seen.append(tuple(bool(last[own > 0].mean() > 0.5) for own in (HERE, THERE)))
@@ -70,7 +78,7 @@ def test_a_frame_without_motion_is_not_remembered():
 
 
 def test_a_frame_between_key_frames_is_not_remembered():
-    follower = ObjectFollower(Stubborn())
+    follower = SubjectFollower(ObjectManager(), Stubborn())
     follower.segment_between(frame(1), HERE)
     assert overlap(follower.step(frame(2, THERE), HERE) > 0.5, THERE > 0) > 0.9
 
@@ -82,7 +90,7 @@ def test_frames_of_a_shot_without_an_object_stay_empty():
         def segment(self, crop, mask, clicks=(), memory=()):
             return (mask > 0.4).astype(np.float32)
 
-    follower, nothing = ObjectFollower(Finding()), np.zeros_like(HERE)
+    follower, nothing = SubjectFollower(ObjectManager(), Finding()), np.zeros_like(HERE)
     last = follower.step(frame(0, nothing), nothing)
     assert not last.any() and not follower.segment_between(frame(1), last).any()
 
@@ -94,7 +102,7 @@ def test_distractors_do_not_widen_the_crop():
             return super().segment(crop, mask)
 
     network = Recording()
-    follower = ObjectFollower(network, [KnownFrame(IMAGE, HERE, THERE[0])])
+    follower = with_prompt(network, KnownFrame(IMAGE, HERE, THERE[0]))
     maps = follower.step(frame(1), np.concatenate([HERE, THERE]))
     maps = follower.step(frame(2), maps)  # the distractor is lost now
     assert network.box.right < 0.5 and overlap(maps[0] > 0.5, HERE[0] > 0) > 0.9
@@ -108,7 +116,7 @@ def test_a_given_object_must_be_more_certain_to_come_back_than_to_stay(certainty
         def segment(self, crop, mask, clicks=(), memory=()):
             return crop.take(HERE[0]) * np.float32(certainty)
 
-    follower = ObjectFollower(Finding(), [KnownFrame(IMAGE, HERE)])
+    follower = with_prompt(Finding(), KnownFrame(IMAGE, HERE))
     assert follower.step(frame(1), HERE).any() == stays
     assert follower.step(frame(2), np.zeros_like(HERE)).any() == is_back
 
@@ -128,14 +136,14 @@ class Scoring(Network):
 @pytest.mark.parametrize(("iou", "remembered"), [(0.9, 1), (0.4, 0)])
 def test_the_predicted_iou_decides_whether_a_frame_is_remembered(iou, remembered):
     network, first = Scoring(iou, 1), frame(0, HERE)
-    follower = ObjectFollower(network)
+    follower = SubjectFollower(ObjectManager(), network)
     follower.step(frame(1, HERE), follower.step(first, np.zeros_like(HERE)))
     assert network.remembered == remembered and first.predicted_iou == pytest.approx(iou)
 
 
 def test_a_hidden_object_has_an_empty_mask_that_is_sure():
     state = frame(1)
-    assert not ObjectFollower(Scoring(0.9, 0.05), [KnownFrame(IMAGE, HERE)]).step(state, HERE).any()
+    assert not with_prompt(Scoring(0.9, 0.05), KnownFrame(IMAGE, HERE)).step(state, HERE).any()
     assert state.predicted_iou == pytest.approx(0.95)
 
 
@@ -145,15 +153,15 @@ def test_an_unsure_object_is_searched_in_the_full_frame():
             is_search = crop.box == FULL_FRAME
             return ScoredMap(crop.take((THERE if is_search else HERE)[0]), 0.9 if is_search else 0.3, 1)
 
-    maps = ObjectFollower(Moved(), [KnownFrame(IMAGE, HERE)]).step(frame(1), HERE)
+    maps = with_prompt(Moved(), KnownFrame(IMAGE, HERE)).step(frame(1), HERE)
     assert overlap(maps > 0.5, THERE > 0) > 0.9
 
 
 def test_the_memory_is_spread_over_the_shot():
-    times = []
+    memory = Memory()
     for time in range(40):
-        times.append(time)
-        if len(times) > 5:
-            times.remove(_most_crowded(times))
+        memory.add(time, time)
+    times = memory.read(40)
+    assert len(times) == 5
     assert times[0] == 0 and times[-1] == 39
     assert max(np.diff(times)) <= 20

@@ -7,6 +7,7 @@ import pytest
 from movers import texture
 from states import SHAPE, moving, square
 
+from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.engine.subjects import choose_subjects
 from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.networks.recognition import Appearance
@@ -20,7 +21,7 @@ ROOM = texture(0, SHAPE, 60, 120)
 
 @pytest.fixture(autouse=True)
 def _recognition_by_color(monkeypatch):
-    monkeypatch.setattr(Appearance, "of", lambda image, mask: Appearance(*[image[mask].mean(0)] * 2))
+    monkeypatch.setattr(Appearance, "of", lambda image, mask, _: Appearance(*[image[mask].mean(0)] * 2))
 
 
 def draw(things):
@@ -44,7 +45,7 @@ def choose(things, found, lookahead=1.0, kind=None, cuts=(0,), samples=True, ima
     def sample(after, seconds):
         return [frames[t] for time in seconds if (t := after.index + round(4 * time)) < len(frames) * samples]
 
-    return [frame.found for frame in choose_subjects(frames, network, lookahead, kind, sample)]
+    return [frame.found for frame in choose_subjects(frames, ObjectManager(), network, lookahead, kind, sample)]
 
 
 def shows(found, probability):
@@ -109,7 +110,7 @@ def test_background_beside_a_subject_is_left_out_if_it_is_found_only_once():
 def test_few_frames_wait_in_slow_motion():
     read = []
     frames = (FrameState(FrameInfo(t, t / 240, "", SHAPE), None, moving(0) if t else None) for t in range(240))
-    next(choose_subjects((read.append(frame) or frame for frame in frames), None, 1.0))
+    next(choose_subjects((read.append(frame) or frame for frame in frames), ObjectManager(), None, 1.0))
     assert len(read) < 50
 
 

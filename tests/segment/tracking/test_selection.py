@@ -8,9 +8,8 @@ from functools import cache
 
 import numpy as np
 import pytest
-from movers import FPS, SIZE, draw, linked
+from movers import FPS, SIZE, draw, linked, with_ids
 
-from gsanet.segment.networks.load import load_mask_network
 from gsanet.segment.object_choice import PointOrBox, parse_object_choice
 from gsanet.segment.options import Options
 from gsanet.segment.tracking.selection import objects_at, select_objects
@@ -54,7 +53,7 @@ def choose(links, online=False, **options):
     object_choice = parse_object_choice(options.get("object"), options.get("hint"))
     assert object_choice is not None
     clip = open_clip(np.stack([item.image for item, _ in links]), fps=Fraction(FPS))
-    return list(select_objects(iter(links), object_choice, clip, load_mask_network(), size=448, online=online))
+    return list(select_objects(with_ids(links), object_choice, clip, online=online))
 
 
 def test_all_objects_cover_the_whole_mask():

@@ -3,16 +3,10 @@
 import cv2
 import numpy as np
 
+from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import bounding_box, object_mask
 from gsanet.utils.timing import timed
 from gsanet.utils.types import ProbMap
-
-MAX_SPECK = 0.005
-"""Maximum area of a speck, relative to the largest component of the mask. Larger parts are often real, such as an ear
-behind a hand."""
-
-MAX_HOLE = 0.002
-"""Maximum area of a hole that is filled, likewise."""
 
 
 @timed("smooth")
@@ -32,13 +26,13 @@ def _clean(probability: ProbMap, threshold: float) -> ProbMap:
     _, labels, stats, _ = cv2.connectedComponentsWithStats(mask.view(np.uint8), connectivity=8)
     areas = stats[:, cv2.CC_STAT_AREA]
     largest = areas[1:].max(initial=0)  # label 0 is the background
-    specks = (areas < MAX_SPECK * largest).take(labels) & mask
+    specks = (areas < SETTINGS.max_speck * largest).take(labels) & mask
 
     background = ~mask | specks  # a hole may have specks in it
     _, labels, stats, _ = cv2.connectedComponentsWithStats(background.view(np.uint8), connectivity=4)
     left, top, width, height, areas = stats.T
     is_inside = (left > 0) & (top > 0) & (left + width < mask.shape[1]) & (top + height < mask.shape[0])
-    holes = (is_inside & (areas < MAX_HOLE * largest)).take(labels) & background
+    holes = (is_inside & (areas < SETTINGS.max_hole * largest)).take(labels) & background
 
     changed = (specks & ~holes) | (holes & ~mask)
     if not changed.any():

@@ -5,11 +5,11 @@ from collections.abc import Iterator, Sequence
 import numpy as np
 
 from gsanet.segment.engine.follower import Follower, separate_objects
-from gsanet.segment.engine.settings import SETTINGS
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.options import Options
 from gsanet.segment.propagation.background import MaskedImage
 from gsanet.segment.propagation.propagator import Propagator
+from gsanet.segment.settings import SETTINGS
 from gsanet.utils.timing import timed
 from gsanet.utils.types import Maps, ProbMap
 from gsanet.video.resize import resize

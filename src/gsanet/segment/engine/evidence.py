@@ -6,25 +6,27 @@ from functools import cached_property, reduce
 
 import cv2
 import numpy as np
-from numpy.typing import NDArray
+from numpy.typing import ArrayLike
 
 from gsanet.flow.dis import DISFlow
 from gsanet.flow.warping import photometric_similarity
-from gsanet.segment.engine.settings import SETTINGS
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.networks.mask_network import SecondNetwork
 from gsanet.segment.networks.recognition import Appearance
 from gsanet.segment.networks.things import Kind, Thing
-from gsanet.utils.masks import object_mask, weighted_mean
+from gsanet.segment.propagation.background import CameraTracker, MaskedImage
+from gsanet.segment.settings import SETTINGS, SUBJECT_WEIGHTS
+from gsanet.utils.masks import distance_to, large_components, object_mask, weighted_mean
 from gsanet.utils.types import ImageArray, ProbMap
+from gsanet.video.images.io import Mask
 from gsanet.video.resize import limit_size, resize
 
-WEIGHTS = np.array([4.44, -0.63, 0.35, 0.01, -0.1, -4.43, 5.94, -1.65, 1.23, -4.33])
-"""Logistic regression on :func:`subject_features`. ``python -m bundled_weights.things.choice`` fits it."""
 
+def subject_features(things: Sequence[Thing], found: ProbMap, image: ImageArray) -> dict[str, ArrayLike]:
+    """Evidence that each of K *things* in an *image* is a subject, (K,) by name.
 
-def subject_features(things: Sequence[Thing], found: ProbMap, image: ImageArray) -> NDArray[np.float64]:
-    """Evidence that each of K *things* in an *image* is a subject, (K,10). The first network has *found* (h,w)."""
+    The first network has *found* (h,w). The thing with most of it is the main one.
+    """
     maps = np.stack([thing.probability for thing in things])
     found = resize(found, (maps.shape[1], maps.shape[2]))
     areas, found_on = maps.sum((1, 2)), (maps * found).sum((1, 2))
@@ -32,20 +34,19 @@ def subject_features(things: Sequence[Thing], found: ProbMap, image: ImageArray)
     share, mean = found_on / (found.sum() + 1), found_on / areas
     edges = np.abs(cv2.Laplacian(cv2.cvtColor(limit_size(image, 384), cv2.COLOR_RGB2GRAY), cv2.CV_32F))
     sharpness = np.log1p((maps * resize(edges, found.shape)).sum((1, 2)) / areas)
-    return np.column_stack(
-        [
-            mean,
-            share,
-            [thing.prominence for thing in things],
-            np.log(areas / areas[found_on.argmax()]).clip(max=0),  # size beside the main thing
-            [np.hypot(weighted_mean(rows, own), weighted_mean(columns, own)) for own in maps],  # from the middle
-            np.concatenate([maps[:, 0], maps[:, -1], maps[:, :, 0], maps[:, :, -1]], 1).mean(1),  # cut by the frame
-            [thing.score for thing in things],
-            mean[found_on.argmax()] * (1 - share),  # how clearly something else is found
-            (sharpness - sharpness[found_on.argmax()]).clip(max=0),
-            np.ones(len(things)),
-        ]
-    )
+    main = found_on.argmax()
+    return {
+        "found": mean,
+        "share_of_found": share,
+        "prominence": [thing.prominence for thing in things],
+        "size_beside_main": np.log(areas / areas[main]).clip(max=0),
+        "off_center": [np.hypot(weighted_mean(rows, own), weighted_mean(columns, own)) for own in maps],
+        "cut_by_frame": np.concatenate([maps[:, 0], maps[:, -1], maps[:, :, 0], maps[:, :, -1]], 1).mean(1),
+        "predicted_iou": [thing.score for thing in things],
+        "other_found": mean[main] * (1 - share),
+        "sharpness_beside_main": (sharpness - sharpness[main]).clip(max=0),
+        "bias": np.ones(len(things)),
+    }
 
 
 class Evidence:
@@ -56,7 +57,10 @@ class Evidence:
         self.info, self.time = replace(frame.info, image=None), frame.info.time
         self.found, things = frame.found, network.find_things(frame.image)
         self.image = resize(frame.image, self.found.shape[:2])
-        logits = subject_features(things, self.found, self.image) @ WEIGHTS if things else np.zeros(0)
+        self._network, logits = network, np.zeros(len(things))
+        if things:
+            for name, values in subject_features(things, self.found, self.image).items():
+                logits += np.multiply(SUBJECT_WEIGHTS[name], values)
         living = [number for number, thing in enumerate(things) if thing.kind != Kind.OTHER]
         self.things, self.votes = [things[number] for number in living], logits[living] - SETTINGS.sure
         self.strength = float(self.votes.clip(0).sum())
@@ -64,7 +68,7 @@ class Evidence:
     @cached_property
     def appearances(self) -> list[Appearance]:
         """Of each thing."""
-        return [Appearance.of(self.image, object_mask(thing.probability)) for thing in self.things]
+        return [Appearance.of(self.image, object_mask(thing.probability), self._network) for thing in self.things]
 
     def votes_for(self, other: "Evidence", number: int, minimum: float) -> list[float]:
         """Votes of the things that resemble thing *number* of an *other* frame most, with this *minimum* similarity."""
@@ -77,9 +81,25 @@ class Evidence:
 
     def unchanged(self, other: "Evidence") -> ProbMap:
         """How much each pixel (h,w) equals that of an *other* frame, from 0 to 1."""
-        return photometric_similarity(self.image, other.image, np.zeros((*self.found.shape, 2), np.float32))
+        return self._similarity(other.image)
 
     def background(self, others: Sequence["Evidence"]) -> ProbMap:
         """The pixels (h,w) that look the same in another frame, in which a subject is found and they are not."""
         maps = (self.unchanged(other) * (1 - other.found) for other in others if other.strength and other is not self)
         return reduce(np.maximum, maps, np.zeros_like(self.found))
+
+    def belongings(self, subjects: ProbMap, other: "Evidence") -> Mask:
+        """The surroundings (h,w) of all found pieces that touch the *subjects* (h,w), or that move.
+
+        The other pieces rest with the room: the motion of the camera to an *other* frame explains them.
+        """
+        seen, (height, width) = MaskedImage(other.image, other.found), self.found.shape
+        aligned = seen.align(CameraTracker(seen).homography(self.image), np.s_[0:height, 0:width])
+        rests, kept = self._similarity(aligned.image), object_mask(subjects)
+        for piece in large_components(object_mask(self.found) | kept, 0):
+            if kept[piece].any() or rests[piece].mean() < SETTINGS.still:
+                kept |= piece
+        return distance_to(kept) < SETTINGS.part_width * width
+
+    def _similarity(self, image: ImageArray) -> ProbMap:
+        return photometric_similarity(self.image, image, np.zeros((*self.found.shape, 2), np.float32))

@@ -13,7 +13,7 @@ import numpy as np
 from gsanet.segment.engine.every_frame import NetworkInterpolator
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.warping import FlowInterpolator
-from gsanet.segment.motion.frames import FlowLink, FrameState
+from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.motion.keyframes import split_at_keyframes, total_backward_flow
 from gsanet.segment.options import Options
 from gsanet.utils.types import Maps
@@ -55,7 +55,8 @@ def follow(
             maps = iter([last])
         else:
             segment = follower.step if frame.is_keyframe else follower.segment_between
-            last = segment(frame, _warp(last, links))
+            flow = frame.to_keyframe or total_backward_flow(links)
+            last = segment(frame, np.stack([flow.warp(probability)[0] for probability in last]))
             maps = interpolator.interpolate(interval, last)
         iou = frame.predicted_iou
         yield from zip(interval, maps, strict=True)
@@ -70,8 +71,3 @@ def _start_shot(follower: Follower, frame: FrameState, last: Maps, given: Mappin
         return given[frame.info.index]
     size = last.shape[1:] if frame.found is None else frame.found.shape
     return follower.step(frame, np.zeros((len(last), *size), np.float32))
-
-
-def _warp(maps: Maps, links: Sequence[FlowLink]) -> Maps:
-    flow = total_backward_flow(links)
-    return np.stack([flow.warp(probability)[0] for probability in maps])

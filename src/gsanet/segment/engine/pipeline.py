@@ -7,19 +7,20 @@ it and fills in its own fields.
 from collections.abc import Generator, Iterable, Iterator, Sequence
 from contextlib import ExitStack, closing, nullcontext, suppress
 from functools import cached_property
-from typing import TypeAlias
 
 from gsanet.flow.dis import DIS_METHODS
 from gsanet.runtime.interface import Runtime
 from gsanet.segment.engine.cleaning import remove_specks
-from gsanet.segment.engine.follower import Follower, ObjectFollower
+from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.frame_by_frame import FrameByFrame
+from gsanet.segment.engine.ids import IdPainter
 from gsanet.segment.engine.loop import follow
-from gsanet.segment.engine.settings import SETTINGS
+from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.engine.smoothing import LOOKAHEAD, smooth_over_time
+from gsanet.segment.engine.subject_follower import SubjectFollower
 from gsanet.segment.engine.subjects import choose_subjects, with_mask_of
 from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
-from gsanet.segment.motion.frames import FlowLink, FrameInfo, FrameState
+from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.motion.large_frames import NETWORK_SIDE, queue_size, reread_images
 from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.motion.planning import plan_frames, skip_quiet_keyframes
@@ -35,17 +36,14 @@ from gsanet.segment.networks.references import (
     sample_frames,
 )
 from gsanet.segment.options import Options
-from gsanet.segment.result import FrameResult, no_image
+from gsanet.segment.result import FrameResult, Ids, list_objects, no_image
+from gsanet.segment.settings import SETTINGS
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.limits import MAX_REFINE_SIDE
 from gsanet.utils.threads import prefetch
 from gsanet.video.clip import Clip, Frame
 from gsanet.video.resize import limited_size
 from gsanet.video.writers.formats import LARGE
-
-LinkedResult: TypeAlias = tuple[FrameResult, FlowLink | None]
-"""A result and the link to the result before it. The link is None at the start of a shot, after a flash, and for a
-duplicate of the frame before."""
 
 _READ_AHEAD = 8
 """Frames that pass the first network while the second one runs, or while a finished interval is written."""
@@ -89,6 +87,7 @@ class Pipeline:
         exact = runtime.precision == "float32"
         self.flow_source = open_flow_source(options, clip, runtime.device, "float32" if exact else "auto")
         self._runtime, self._threads = runtime, threads
+        self._objects = ObjectManager()
         pixels = clip.height * clip.width
         self.device = runtime.device
         self._refiner = options.refine and load_refinement_network(options.refine, self.device, options.refine_size)
@@ -99,11 +98,11 @@ class Pipeline:
         self._warps = getattr(self._refiner, "propagation", None) is None
         """Whether maps are warped between key frames. This needs exact flow in all frames, and in both directions."""
         is_large = pixels > LARGE and not clip.live
-        self._reread_images = is_large and (images or options.choice is not None)
+        self._reread_images = is_large and images
         """Whether results get their images from a second decoder."""
         self._image_side: int | None = None
         if is_large or not (images or options.choice or self._refiner):
-            self._image_side = NETWORK_SIDE if self._refiner else 0
+            self._image_side = NETWORK_SIDE if self._refiner or options.choice else 0
         self._queue_size = max(1, queue_size(pixels, 2 * batch))
         self._predictor = FramePredictor(
             runtime,
@@ -116,7 +115,7 @@ class Pipeline:
             instead=load_free_network(self.device, options.refine_size) if options.free_weights else None,
         )
 
-    def run(self) -> Generator[LinkedResult, None, None]:
+    def run(self) -> Generator[FrameResult, None, None]:
         """Yields the results in frame order. Closing this generator stops all threads and closes the clip."""
         linker = FlowLinker(lookahead=self._warps and not self.options.online)
         states = self._find(self.clip, linker, self._image_side, skips=self._skips)
@@ -178,9 +177,9 @@ class Pipeline:
                 frame.found = self._predictor.find(frame)
                 yield frame
 
-    def _results(self, frames: Iterable[FrameState], linker: FlowLinker) -> Iterator[LinkedResult]:
+    def _results(self, frames: Iterable[FrameState], linker: FlowLinker) -> Iterator[FrameResult]:
         """One result for each frame and for each of its duplicates."""
-        shot = -1
+        shot, paint_ids = -1, self._id_painter()
         with reread_images(self.clip) if self._reread_images else nullcontext() as reread:
             for frame in frames:
                 if frame.link is None:
@@ -189,6 +188,8 @@ class Pipeline:
                 probability = frame.get_probability()
                 if self.options.clean:
                     probability = remove_specks(probability, self.options.threshold)
+                sightings = self._objects.pop_sightings(frame.info.index)
+                ids: Ids | None = None
                 for info in (frame.info, *frame.duplicates):
                     kept = info.image if self._image_side is None else None
                     image = reread(info) if reread else kept
@@ -205,7 +206,17 @@ class Pipeline:
                         threshold=self.options.threshold,
                         predicted_iou=frame.predicted_iou,
                     )
-                    yield result, frame.link if info is frame.info else None
+                    if paint_ids:
+                        ids = paint_ids(frame, result.mask, sightings) if ids is None else ids
+                        result.ids, result.objects = ids.copy(), list_objects(ids)
+                    yield result
+
+    def _id_painter(self) -> IdPainter | None:
+        """None unless the options choose objects."""
+        if self.options.choice is None:
+            return None
+        network = load_mask_network(self.options.refine, self.device, self.options.refine_size)
+        return IdPainter(self._objects, network, self.flow_source.size)
 
     def _follow(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
         """Sets the final map of each frame."""
@@ -218,7 +229,7 @@ class Pipeline:
             follower = FrameByFrame(self._predictor.find, refiner)
         else:
             network = load_mask_network(device=self.device) if isinstance(refiner, ImageNetwork) else refiner
-            follower = ObjectFollower(network, input_side=self.refiner_side)
+            follower = SubjectFollower(self._objects, network, self.refiner_side)
             if isinstance(refiner, ImageNetwork):
                 frames = (with_mask_of(frame, refiner) for frame in frames)
             elif options.free_weights and kind is None:
@@ -227,7 +238,7 @@ class Pipeline:
                 frames = (with_mask_of(frame, network.find_prominent) for frame in frames)
             else:
                 lookahead = 0 if options.online else SETTINGS.lookahead
-                frames = choose_subjects(frames, network, lookahead, kind, self._sample)
+                frames = choose_subjects(frames, self._objects, network, lookahead, kind, self._sample)
         for frame, maps in follow(frames, follower, options):
             frame.finish(maps[0])
             yield frame

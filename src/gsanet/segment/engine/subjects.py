@@ -7,20 +7,20 @@ first second leaves a doubt, samples from the rest of the shot vote, too.
 
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
-from itertools import takewhile
+from dataclasses import replace
+from itertools import islice, takewhile
 from typing import NamedTuple, TypeAlias
 
 import numpy as np
 
 from gsanet.segment.engine.evidence import Evidence
-from gsanet.segment.engine.settings import SETTINGS
+from gsanet.segment.engine.objects import ClipObject, ObjectManager, State, Votes
 from gsanet.segment.motion.frames import FlowLink, FrameInfo, FrameState
 from gsanet.segment.motion.keyframes import total_backward_flow
 from gsanet.segment.motion.links import CUT
 from gsanet.segment.networks.mask_network import SecondNetwork
-from gsanet.segment.networks.recognition import SAME
-from gsanet.segment.networks.things import RELIABLE, Thing
+from gsanet.segment.networks.things import Thing
+from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import CERTAIN, iou_at_least, object_mask
 from gsanet.utils.threads import DeferredErrors
 from gsanet.utils.types import ImageArray, ProbMap
@@ -34,39 +34,18 @@ Sampler: TypeAlias = Callable[[FrameInfo, Sequence[float]], Iterable[FrameState]
 """Returns the frames that are these seconds after a frame, with what the first network finds in them."""
 
 
-@dataclass(eq=False)
-class _Track:
-    """One person or animal in several key frames."""
-
-    first_seen: float
-    is_newcomer: bool
-    """It appeared beside a subject."""
-    votes: float = 0
-    count: int = 0
-    is_reviewed: bool = False
-    later_votes: float = 0
-    """Sum of its votes in samples."""
-    passes_until: float = -np.inf
-    """Time at which it has left, if it is a passer-by."""
-
-    @property
-    def score(self) -> float:
-        """Positive for a subject."""
-        return self.votes / self.count + self.later_votes
-
-
 class _KeyFrame(NamedTuple):
-    """A key frame, and the track of each of its things."""
+    """A key frame, and the object of each of its things."""
 
     evidence: Evidence
-    tracks: list[_Track]
+    objects: list[ClipObject]
 
 
 class _Shot:
     """Links the people and animals of a shot from key frame to key frame. Arguments: see :func:`choose_subjects`."""
 
-    def __init__(self, network: SecondNetwork, kind: int | None, sample: Sampler) -> None:
-        self._network, self._kind, self._sample = network, kind, sample
+    def __init__(self, objects: ObjectManager, network: SecondNetwork, kind: int | None, sample: Sampler) -> None:
+        self._objects, self._network, self._kind, self._sample = objects, network, kind, sample
         self._recent: deque[_KeyFrame] = deque(maxlen=2)
         self._links: list[FlowLink] = []
         """Of the frames since the last key frame."""
@@ -81,28 +60,36 @@ class _Shot:
         if not frame.is_keyframe or frame.found is None:
             return None
         evidence = Evidence(frame, self._network)
-        known = self._continued_tracks(evidence.things)
-        has_subject = any(track and track.score > 0 for track in known)
-        tracks = [track or _Track(evidence.time, has_subject) for track in known]
-        for track, thing, vote in zip(tracks, evidence.things, evidence.votes, strict=True):
-            track.votes += vote if self._kind is None else (thing.kind == self._kind) - 0.5
-            track.count += 1
+        objects = self._link_things(frame, evidence.things)
+        for item, thing, vote in zip(objects, evidence.things, evidence.votes, strict=True):
+            item.votes.total += vote if self._kind is None else (thing.kind == self._kind) - 0.5
+            item.votes.count += 1
+        self._objects.add_sightings(frame.info.index, [*zip(objects, evidence.things, strict=True)])
         self._clearest = [max([*self._clearest, evidence], key=lambda own: own.strength)]
-        self._recent.append(_KeyFrame(evidence, tracks))
+        self._recent.append(_KeyFrame(evidence, objects))
         self._links = []
         return self._recent[-1]
 
-    def _continued_tracks(self, things: Sequence[Thing]) -> list[_Track | None]:
-        """For each of the *things* in the next key frame, the track that the flow leads to it."""
+    def _link_things(self, frame: FrameState, things: Sequence[Thing]) -> list[ClipObject]:
+        """For each of the *things* in the next key frame, the object that the flow leads to it, or a new candidate."""
         before = []
-        if self._recent and (last := self._recent[-1]).tracks:
-            flow = total_backward_flow(self._links)
+        if self._recent and (last := self._recent[-1]).objects:
+            flow = frame.to_keyframe or total_backward_flow(self._links)
             masks = (object_mask(flow.warp(thing.probability)[0]) for thing in last.evidence.things)
-            before = [*zip(last.tracks, masks, strict=True)]
-        return [
-            next((track for track, other in before if iou_at_least(mask, other, SETTINGS.same_object)), None)
+            before = [*zip(last.objects, masks, strict=True)]
+        known = [
+            next((item for item, other in before if iou_at_least(mask, other, SETTINGS.same_object)), None)
             for mask in (object_mask(thing.probability) for thing in things)
         ]
+        has_subject = any(item and item.votes.score > 0 for item in known)
+        objects: list[ClipObject] = []
+        for item, thing in zip(known, things, strict=True):
+            if item is None or item in objects:  # two things that come from one keep its votes
+                votes = item.votes if item else Votes(frame.info.time, has_subject)
+                item = self._objects.add(State.CANDIDATE, thing.kind)
+                item.votes = votes
+            objects.append(item)
+        return objects
 
     def with_subjects(self, frame: FrameState, key: _KeyFrame | None) -> FrameState:
         """The frame with its subjects, and without what other frames show to be a passer-by or background."""
@@ -110,44 +97,52 @@ class _Shot:
             return frame
         evidence, is_reliable = key.evidence, False
         found, subjects = evidence.found, np.zeros_like(evidence.found)
-        for thing, track in zip(evidence.things, key.tracks, strict=True):
-            if self._kind is None and not track.is_reviewed:
-                self._review(track)
+        for thing, item in zip(evidence.things, key.objects, strict=True):
+            if self._kind is None and not item.votes.is_reviewed:
+                self._review(item)
             probability = resize(thing.probability, found.shape[:2])
-            if evidence.time < track.passes_until:
+            if evidence.time < item.votes.passes_until:
                 found = found * (probability < CERTAIN)
-            elif track.score > 0:
+            elif item.votes.score > 0:
                 subjects = np.minimum(subjects + probability, 1)
-                is_reliable |= thing.score >= RELIABLE
+                is_reliable |= thing.score >= SETTINGS.reliable
         if self._kind is not None:
             found = subjects
         elif not is_reliable and self._is_furniture(evidence, object_mask(subjects if subjects.any() else found)):
             found = subjects = np.zeros_like(found)  # an empty room
         elif subjects.any():
             found = found * (1 - evidence.background([*self._clearest, *self._samples]))
+            if is_reliable and (neighbor := self._neighbor(evidence)):
+                found = found * evidence.belongings(subjects, neighbor)
         return replace(frame, found=np.maximum(subjects, found), subjects=subjects)
 
-    def _review(self, track: _Track) -> None:
+    def _review(self, item: ClipObject) -> None:
         """Lets later frames vote: a newcomer may only pass by, and somebody who rests may act later."""
-        now, tracks = self._recent[-1]
-        if track.is_newcomer and track.score > 0:
-            track.is_reviewed = True
-            if track not in tracks:
-                track.passes_until = now.time
+        now, visible = self._recent[-1]
+        if item.votes.is_newcomer and item.votes.score > 0:
+            item.votes.is_reviewed = True
+            if item not in visible:
+                item.votes.passes_until = now.time
                 return
             for later in self._sample_shot(SETTINGS.samples[:1]):
-                if later.strength and not later.votes_for(now, tracks.index(track), 0):
-                    track.passes_until = later.time
-        elif -SETTINGS.doubt < track.score <= 0 and track in tracks:
-            number = tracks.index(track)
-            if now.things[number].score >= RELIABLE:
-                votes = sum(vote for later in self._later() for vote in later.votes_for(now, number, SAME))
-                track.is_reviewed, track.later_votes = True, max(0, votes)
+                if later.strength and not later.votes_for(now, visible.index(item), 0):
+                    item.votes.passes_until = later.time
+        elif -SETTINGS.doubt < item.votes.score <= 0 and item in visible:
+            number = visible.index(item)
+            if now.things[number].score >= SETTINGS.reliable:
+                votes = sum(
+                    vote for later in self._later() for vote in later.votes_for(now, number, SETTINGS.same_appearance)
+                )
+                item.votes.is_reviewed, item.votes.later = True, max(0, votes)
+
+    def _neighbor(self, evidence: Evidence) -> Evidence | None:
+        """The newest key frame beside this one."""
+        return next((key.evidence for key in reversed(self._recent) if key.evidence is not evidence), None)
 
     def _is_furniture(self, evidence: Evidence, mask: Mask) -> bool:
         """Whether what a *mask* (h,w) shows stands still, and is background in frames that have a subject."""
-        near = [key.evidence for key in self._recent if key.evidence is not evidence][-1:]
-        if not mask.any() or any(evidence.unchanged(other)[mask].mean() < SETTINGS.still for other in near):
+        neighbor = self._neighbor(evidence)
+        if not mask.any() or (neighbor and evidence.unchanged(neighbor)[mask].mean() < SETTINGS.still):
             return False
         return bool(evidence.background([*self._clearest, *self._later()])[mask].mean() >= SETTINGS.still)
 
@@ -167,6 +162,7 @@ class _Shot:
 
 def choose_subjects(
     frames: Iterable[FrameState],
+    objects: ObjectManager,
     network: SecondNetwork,
     lookahead: float,
     kind: int | None = None,
@@ -175,6 +171,7 @@ def choose_subjects(
     """Adds the whole subjects to what the first network has found in each key frame.
 
     Args:
+        objects: each person and animal joins them.
         lookahead: seconds for which a new thing is watched, while its frames wait. Online, it is 0.
         kind: all things of this :class:`Kind` are the subjects, and nothing else is.
         sample: reads later frames of the clip. Without it, the frames that wait decide alone.
@@ -192,9 +189,9 @@ def choose_subjects(
         if frame.link is None:
             while waiting:
                 yield pop()
-            shot = _Shot(network, kind, sample)
+            shot = _Shot(objects, network, kind, sample)
         waiting.append((frame, shot.add(frame)))
-        while waiting and (frame.info.time - _newest_arrival(*waiting[0]) >= lookahead or len(waiting) > _MAX_WAITING):
+        while waiting and _has_waited(waiting, lookahead):
             yield pop()
     while waiting:
         yield pop()
@@ -209,7 +206,12 @@ def with_mask_of(frame: FrameState, find: Callable[[ImageArray], ProbMap]) -> Fr
     return frame
 
 
-def _newest_arrival(frame: FrameState, key: _KeyFrame | None) -> float:
-    """Time at which the newest thing in a frame appeared. At the start of a shot, all is new."""
-    tracks = key.tracks if key else ()
-    return max((track.first_seen for track in tracks), default=-np.inf) if frame.link else frame.info.time
+def _has_waited(waiting: Sequence[tuple[FrameState, _KeyFrame | None]], lookahead: float) -> bool:
+    """Whether the frames after the oldest *waiting* one say enough about it."""
+    (oldest, key), (newest, _) = waiting[0], waiting[-1]
+    if not lookahead or len(waiting) > _MAX_WAITING:
+        return True
+    if oldest.link is None:  # at the start of a shot, all is new, and the memory needs a later key frame
+        has_preview = any(later for _, later in islice(waiting, 1, None))
+        return has_preview and newest.info.time - oldest.info.time >= lookahead
+    return key is None or all(newest.info.time - item.votes.since >= lookahead for item in key.objects)

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple, TypeAlias
 
 from gsanet.flow.color_wheel import Flow
+from gsanet.flow.warping import AccumulatedFlow
 from gsanet.runtime.interface import Reference
 from gsanet.segment.motion.inputs import FrameInputs
 from gsanet.utils.masks import object_mask
@@ -70,6 +71,8 @@ class FrameState:
     """Following frames with the same image. They get the same result."""
     is_keyframe: bool = True
     """The large networks run on this frame."""
+    to_keyframe: AccumulatedFlow | None = None
+    """Of a key frame: the flow to the one before it, if a stage has composed it."""
     shows_motion: bool = True
     """False for the first frame of a shot, online. Its object is a guess, and is not remembered."""
     references: References = ()
@@ -112,5 +115,5 @@ class FrameState:
     def finish(self, probability: ProbMap) -> None:
         """Stores the map and frees what only further predictions would need."""
         self.probability = probability
-        self.inputs = self.found = self.subjects = None
+        self.inputs = self.found = self.subjects = self.to_keyframe = None
         self.references = self.previews = ()

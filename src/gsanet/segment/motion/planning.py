@@ -5,8 +5,8 @@ from itertools import chain, pairwise
 
 import numpy as np
 
-from gsanet.segment.motion.frames import FlowLink, FrameState
-from gsanet.segment.motion.keyframes import total_backward_flow
+from gsanet.flow.warping import AccumulatedFlow
+from gsanet.segment.motion.frames import FrameState
 from gsanet.utils.masks import object_mask
 from gsanet.utils.threads import DeferredErrors
 from gsanet.utils.types import ProbMap
@@ -36,27 +36,32 @@ def skip_quiet_keyframes(
 ) -> Iterator[FrameState]:
     """Runs the first network on key frames. One to which the flow leads from the last is no key frame any more.
 
-    The last frame of a shot becomes a key frame unless the flow leads to it, too.
+    The last frame of a shot becomes a key frame unless the flow leads to it, too. Each shot has at least two key
+    frames, so that the second one can correct the first.
 
     Args:
         find: runs the first network.
         change: area that the flow may fail to explain, relative to what the network found.
         longest: frames from one key frame to the next. At the start of a shot, it is half as many.
     """
-    links: list[FlowLink] = []
     source = DeferredErrors(frames)
-    area = age = 0.0
+    flow: AccumulatedFlow | None = None  # to the last key frame
+    distance = age = 0  # frames since that one, and from the start of the shot to it
+    area = 0.0
     for frame, following in pairwise(chain(source, [None])):
         assert frame is not None
         if frame.link is None:
-            links, age = [], 0
+            flow, distance, age = None, 0, 0
         else:
-            links.append(frame.link)
-            if frame.is_keyframe or following is None or following.link is None:
-                is_due = len(links) >= (longest if age >= longest else longest // 2)
-                frame.is_keyframe = is_due or bool(np.mean(total_backward_flow(links).confidence < 0.5) > change * area)
+            flow = AccumulatedFlow(frame.link.backward_flow, frame.link.backward_confidence).then(flow)
+            distance += 1
+            is_last = following is None or following.link is None
+            if frame.is_keyframe or is_last:
+                is_due = distance >= (longest if age >= longest else longest // 2) or (is_last and not age)
+                frame.is_keyframe = is_due or bool(np.mean(flow.confidence < 0.5) > change * area)
         if frame.is_keyframe:
-            frame.found = find(frame)
-            links, age, area = [], age + len(links), float(object_mask(frame.found).mean())
+            frame.found, frame.to_keyframe = find(frame), flow
+            area = float(object_mask(frame.found).mean())
+            flow, distance, age = None, 0, age + distance
         yield frame
     source.raise_deferred()

@@ -18,6 +18,7 @@ from gsanet.segment.networks.prominence import choose_prominent, prominence
 from gsanet.segment.networks.sam2 import Sam2Follower
 from gsanet.segment.networks.sam2_prompts import PromptedImage, to_maps
 from gsanet.segment.networks.things import MAX_THINGS, Kind, Thing
+from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import object_mask
 from gsanet.utils.timing import timed
 from gsanet.utils.types import ImageArray, Maps, ProbMap
@@ -29,8 +30,6 @@ _CPU_SIDE = 512
 _MAP_SIDE = 640
 """Long side of the maps of things."""
 
-_MIN_SCORE = 0.1
-"""Of the best detection in an image without a sure one. Things of unknown classes have low scores."""
 
 _CACHED = 6
 """Frames whose features are kept. The search for things runs some key frames ahead of following."""
@@ -83,7 +82,7 @@ class FreeNetwork(Sam2Follower):
             return frame.things
 
     def _outline_things(self, image: ImageArray, prompted: PromptedImage) -> list[Thing]:
-        detections = self._detector(image, _MIN_SCORE)
+        detections = self._detector(image, SETTINGS.min_detection)
         detections = [found for found in detections if found.score >= SURE] or detections[:1]
         detections.sort(key=lambda found: found.kind == Kind.OTHER)  # people keep the pixels of their bags
         things: list[Thing] = []
@@ -126,9 +125,8 @@ class FreeNetwork(Sam2Follower):
         with self._lock:
             return super().remember(crop, mask)
 
-    def describe(self, image: ImageArray, side: int) -> Features:
-        """See :class:`gsanet.segment.networks.recognition.Describer`."""
-        return self._detector.features(image, side)
+    def describe(self, image: ImageArray, box: CropBox, side: int) -> Features:
+        return self._detector.features(image[box.pixels(image.shape[:2])], side)
 
     @cached_property
     def seconds_per_keyframe(self) -> float:

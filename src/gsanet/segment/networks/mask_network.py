@@ -187,6 +187,10 @@ class SecondNetwork(Protocol):
         """The whole things in an *image* (H,W,3). A network without this ability finds none."""
         return []
 
+    def describe(self, image: ImageArray, box: CropBox, side: int) -> Features:
+        """Features (h,w,C) of a crop, by which an object is recognized. Arguments as for :meth:`encode`."""
+        return self.encode(image, box, side).patch_features
+
     def find_prominent(self, image: ImageArray) -> ProbMap:
         """Map (h,w) of what stands out in an *image* (H,W,3). It needs no motion, but may take a whole group."""
         crop = self.encode(image, FULL_FRAME, _PROMINENT_SIDE)

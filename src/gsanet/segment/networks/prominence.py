@@ -8,22 +8,17 @@ import numpy as np
 
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.networks.mask_network import SecondNetwork
-from gsanet.segment.networks.things import RELIABLE, Kind, Thing
+from gsanet.segment.networks.things import Kind, Thing
+from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ProbMap
-
-_OTHER_WEIGHT = 0.1
-"""Weight of a thing's pixels, relative to those of a person or an animal."""
-
-_SIMILAR = 0.25
-"""Minimum weighted area of a subject, relative to the largest one. It is that of somebody twice as far away."""
 
 
 def prominence(probability: ProbMap, kind: Kind) -> float:
     """Logarithm of the area of a thing (h,w). A pixel counts less the nearer it is to the left or right border."""
     weights = 1 - np.abs(np.linspace(-1, 1, probability.shape[1]))
     area = float(object_mask(probability).mean(0) @ weights) / len(weights)
-    return math.log(area * (_OTHER_WEIGHT if kind == Kind.OTHER else 1) + 1e-9)
+    return math.log(area * (SETTINGS.other_weight if kind == Kind.OTHER else 1) + 1e-9)
 
 
 def choose_prominent(things: Sequence[Thing]) -> list[Thing]:
@@ -32,7 +27,7 @@ def choose_prominent(things: Sequence[Thing]) -> list[Thing]:
         return []
     main = max(things, key=lambda thing: thing.prominence)
     alike = [thing for thing in things if (thing.kind == Kind.OTHER) == (main.kind == Kind.OTHER)]
-    return [thing for thing in alike if thing.prominence >= main.prominence + math.log(_SIMILAR)]
+    return [thing for thing in alike if thing.prominence >= main.prominence + math.log(SETTINGS.similar_area)]
 
 
 def with_prominent_subjects(frames: Iterable[FrameState], network: SecondNetwork) -> Iterator[FrameState]:
@@ -40,5 +35,5 @@ def with_prominent_subjects(frames: Iterable[FrameState], network: SecondNetwork
     for frame in frames:
         is_searched = frame.is_keyframe and frame.found is not None
         things = choose_prominent(network.find_things(frame.image)) if is_searched else []
-        is_living = any(thing.kind != Kind.OTHER and thing.score >= RELIABLE for thing in things)
+        is_living = any(thing.kind != Kind.OTHER and thing.score >= SETTINGS.reliable for thing in things)
         yield replace(frame, subjects=frame.found) if is_living else frame

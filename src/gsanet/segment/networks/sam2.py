@@ -13,7 +13,7 @@ from transformers import AutoConfig, Sam2VideoConfig, Sam2VideoInferenceSession,
 
 from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.image_network import normalized_input
-from gsanet.segment.networks.mask_network import FULL_FRAME, INPUT_SIDE, Click, EncodedCrop, SecondNetwork
+from gsanet.segment.networks.mask_network import FULL_FRAME, INPUT_SIDE, Click, EncodedCrop, Features, SecondNetwork
 from gsanet.segment.networks.quiet_loading import quiet_loading
 from gsanet.segment.networks.things import Thing
 from gsanet.utils.errors import GsanetError, error_reason
@@ -118,6 +118,9 @@ class Sam2Network(Sam2Follower):
             log.warning("SAM 2 is slow on a CPU: --refine-size 512 makes it ten times as fast")
         super().__init__(name, device, side)
         self._first = first
+
+    def describe(self, image: ImageArray, box: CropBox, side: int) -> Features:
+        return self._first.describe(image, box, side)
 
     def find_things(self, image: ImageArray) -> list[Thing]:
         return self._first.find_things(image)

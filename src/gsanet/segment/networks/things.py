@@ -10,16 +10,13 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import THRESHOLD, object_mask
 from gsanet.utils.types import Maps, ProbMap
 from gsanet.video.resize import resize
 
 MAX_THINGS = 12
 
-_MIN_SCORE = 0.3
-
-RELIABLE = 0.7
-"""Minimum score of a thing that a user can choose."""
 
 ANIMALS = {"bird", "cat", "dog", "horse", "sheep", "cow", "elephant", "bear", "zebra", "giraffe"}
 """Classes of COCO."""
@@ -68,7 +65,7 @@ def suppress_overlaps(
     while len(things) < MAX_THINGS:  # non-maximum suppression
         is_free = inside @ object_mask(taken).ravel().astype(np.float32) < THRESHOLD * inside.sum(1)
         best = int((scores * is_free).argmax())
-        if not is_free[best] or scores[best] < _MIN_SCORE:
+        if not is_free[best] or scores[best] < SETTINGS.min_score:
             break
         probability = np.minimum(masks[best], 1 - taken)
         things.append(Thing(probability, Kind(kinds[best].argmax()), float(scores[best]), float(prominence[best])))
@@ -78,4 +75,6 @@ def suppress_overlaps(
 
 def find_living(things: Iterable[Thing], size: tuple[int, int]) -> list[ProbMap]:
     """Maps of the reliable people and animals among *things*, with *size* (h,w)."""
-    return [resize(own.probability, size) for own in things if own.kind != Kind.OTHER and own.score >= RELIABLE]
+    return [
+        resize(own.probability, size) for own in things if own.kind != Kind.OTHER and own.score >= SETTINGS.reliable
+    ]

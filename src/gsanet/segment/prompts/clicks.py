@@ -10,15 +10,10 @@ from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.mask_network import FULL_FRAME, Click, SecondNetwork, box_around
 from gsanet.segment.networks.things import find_living
 from gsanet.segment.result import Ids, nearest_label
+from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import THRESHOLD, iou_at_least, object_mask, overlapping_components
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import Mask
-
-_MAX_REMOVED = 0.7
-"""A connected component with a larger part of the mask is the object itself. A click removes only a part of it."""
-
-_LEFTOVER = 0.3
-"""Maximum area of a piece that a removed part cuts off and takes with it, relative to this part."""
 
 
 def apply_clicks(
@@ -98,12 +93,12 @@ def _removed_part(network: SecondNetwork, image: ImageArray, mask: Mask, clicks:
     """What the last of the *clicks* removes from the *mask* (H,W): a separate object, or a part of the object."""
     click, kept = clicks[-1], [other for other in clicks if other.on_object and mask[other.pixel(mask.shape)]]
     component = _components_at(mask, [click])
-    if not iou_at_least(component, mask, _MAX_REMOVED) and not _components_at(component, kept).any():
+    if not iou_at_least(component, mask, SETTINGS.max_removed) and not _components_at(component, kept).any():
         return component
     part = _changed_region(network, image, mask, clicks)
     _, pieces = cv2.connectedComponents((component & ~part).view(np.uint8))
     areas = np.bincount(pieces[pieces > 0], minlength=1)
-    is_leftover = areas < min(_LEFTOVER * np.count_nonzero(part), areas.max())
+    is_leftover = areas < min(SETTINGS.leftover * np.count_nonzero(part), areas.max())
     is_leftover[[0, *(pieces[other.pixel(mask.shape)] for other in kept)]] = False
     return part | is_leftover[pieces]
 

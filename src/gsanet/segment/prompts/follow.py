@@ -12,8 +12,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.segment.engine.cleaning import remove_specks
-from gsanet.segment.engine.follower import KnownFrame, ObjectFollower
 from gsanet.segment.engine.loop import follow
+from gsanet.segment.engine.objects import ObjectManager, State
+from gsanet.segment.engine.prompt_follower import KnownFrame, PromptFollower
 from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.motion.neighbors import with_neighbors
@@ -23,6 +24,7 @@ from gsanet.segment.options import Options
 from gsanet.segment.prompts.clicks import apply_clicks
 from gsanet.segment.prompts.other_objects import find_distractors
 from gsanet.segment.result import FrameResult, result_from_masks
+from gsanet.segment.settings import SETTINGS
 from gsanet.segment.tracking.result_buffer import ResultBuffer
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import object_mask, wide_parts
@@ -39,16 +41,12 @@ OTHER = 65535
 
 Without another ID beside it, it is an object like all others: the white of a 16-bit mask."""
 
-_WIDE = 0.02
-"""Minimum width of a removed part that is followed, relative to the frame. Others only correct the outline."""
 
 Clicks = Mapping[int, Sequence[Click]]
 """Clicks by index of the frame. The corrected objects are followed from there on."""
 
 LinkFrames = Callable[[Iterable[Frame]], Iterator[FrameState]]
 
-_REMEMBERED = 4
-"""Most masks in the memory at once. A clip may have hundreds."""
 
 _CHUNK = 32
 """Frames that are decoded at once to follow an object backwards."""
@@ -91,7 +89,7 @@ def follow_objects(
 
     def other_memory_frames(begin: int, end: int) -> list[_MaskedFrame]:
         """The masks in the memory beside that of frame *begin*. Earlier ones would undo its changes."""
-        nearest = sorted(masks, key=lambda index: min(abs(index - begin), abs(index - end)))[:_REMEMBERED]
+        nearest = sorted(masks, key=lambda index: min(abs(index - begin), abs(index - end)))[: SETTINGS.given_masks]
         is_enough = _has_all_ids(masks[begin], _kept_ids(ids) if begin == first else ids)
         others = masks.keys() & {end} if is_enough else {*nearest}
         return [_MaskedFrame(frame, masks[frame.index]) for frame in clip.frames_at(others - {begin})]
@@ -182,7 +180,7 @@ class _MaskPropagator:
                 mask, replaces = masks[stop], _has_all_ids(masks[stop], ids)
             else:
                 mask, replaces = self._apply_clicks(frame, maps, ids, clicks[stop])
-            known = [_MaskedFrame(frame, mask), *([] if replaces else known)][:_REMEMBERED]
+            known = [_MaskedFrame(frame, mask), *([] if replaces else known)][: SETTINGS.given_masks]
 
     def _apply_clicks(
         self, frame: Frame, maps: Maps, ids: list[int], clicks: Sequence[Click]
@@ -207,7 +205,10 @@ class _MaskPropagator:
         if any(frame.distractors is not None for frame in given):
             distractors = given[0].distractors
             first = np.stack([*first, np.zeros_like(first[0]) if distractors is None else distractors])
-        follower = ObjectFollower(self.network, given, self.options.refine_size or INPUT_SIDE)
+        objects = ObjectManager()
+        for id in _kept_ids(ids):
+            objects.add(State.GIVEN, id=id)
+        follower = PromptFollower(objects, self.network, given, self.options.refine_size or INPUT_SIDE)
         offline = self.options.change({"online": False})
         for state, maps in follow(chain([start], states), follower, offline, {start.info.index: first}):
             for info in (state.info, *state.duplicates):
@@ -233,7 +234,7 @@ def with_removed(ids: NDArray[np.uint16], before: NDArray[np.bool_]) -> NDArray[
     """The object IDs (H,W) with :data:`OTHER` for parts of the mask *before* a correction that are gone."""
     if not ids[ids != OTHER].any():
         return ids
-    return np.where(wide_parts(before & (ids == 0), _WIDE), np.uint16(OTHER), ids)
+    return np.where(wide_parts(before & (ids == 0), SETTINGS.removed_width), np.uint16(OTHER), ids)
 
 
 def _has_all_ids(mask: NDArray[np.integer], ids: Sequence[int]) -> bool:

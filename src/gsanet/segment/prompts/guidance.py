@@ -35,11 +35,9 @@ def run_pipeline(pipeline: Pipeline) -> Results:
     options = pipeline.options
     with closing(pipeline.run()) as results:
         if options.choice is None:
-            yield from (result for result, _ in results)
+            yield from results
         else:
-            network = load_mask_network(options.refine, pipeline.device, options.refine_size)
-            clip, size = pipeline.clip, pipeline.flow_source.size
-            yield from select_objects(results, options.choice, clip, network, size=size, online=options.online)
+            yield from select_objects(results, options.choice, pipeline.clip, online=options.online)
 
 
 def follow_prompts(clip: Clip, options: Options, open_pipeline: Callable[[Clip, Options], Pipeline]) -> Results:

@@ -6,22 +6,13 @@ from itertools import pairwise
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.segment.engine.settings import SETTINGS
 from gsanet.segment.networks.mask_network import FULL_FRAME, SecondNetwork
+from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import iou_at_least, object_mask, overlapping_components
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.clip import Clip
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize
-
-_MIN_AREA = 0.2
-"""Of a distractor, relative to the objects."""
-
-_FOUND = 0.7
-"""Minimum probability of a distractor's pixels, by the first network."""
-
-_APART = 0.1
-"""Two masks with a smaller intersection over union show different objects."""
 
 
 def find_distractors(network: SecondNetwork, image: ImageArray, found: ProbMap, objects: Mask) -> Mask:
@@ -29,9 +20,9 @@ def find_distractors(network: SecondNetwork, image: ImageArray, found: ProbMap, 
 
     What touches them may be a part that a roughly painted mask lacks.
     """
-    mask = resize(found, (objects.shape[0], objects.shape[1])) > _FOUND
+    mask = resize(found, (objects.shape[0], objects.shape[1])) > SETTINGS.distractor_found
     beside = mask & ~overlapping_components(mask, objects)
-    if np.count_nonzero(beside) <= _MIN_AREA * np.count_nonzero(objects):
+    if np.count_nonzero(beside) <= SETTINGS.distractor_area * np.count_nonzero(objects):
         return np.zeros_like(objects)
     return object_mask(network(image, beside.astype(np.float32))) & ~objects
 
@@ -43,7 +34,7 @@ def with_earlier_objects(
     completed = dict(masks)
     for before, index in pairwise(sorted(masks)):
         earlier, mask = completed[before], masks[index]
-        if not (earlier.any() and mask.any()) or iou_at_least(earlier > 0, mask > 0, _APART):
+        if not (earlier.any() and mask.any()) or iou_at_least(earlier > 0, mask > 0, SETTINGS.apart):
             continue
         ids = np.unique(earlier[earlier > 0])
         # In a crop around the earlier object, the memory would lack the new one, which is background there.
@@ -54,7 +45,7 @@ def with_earlier_objects(
             in_crop = network.predict(crop, np.full(crop.rgb.shape[:2], 0.5, np.float32), memory=[memory])
             if in_crop.visibility >= SETTINGS.returned:
                 found[object_mask(crop.paste(in_crop.probability, crop.frame_size))] = id
-        if found.any() and not iou_at_least(found > 0, mask > 0, _APART):
+        if found.any() and not iou_at_least(found > 0, mask > 0, SETTINGS.apart):
             unused = np.setdiff1d(np.arange(1, 2**16), np.union1d(ids, mask))
             for id, new_id in zip(np.intersect1d(ids, mask), unused, strict=False):
                 found[mask == id] = new_id

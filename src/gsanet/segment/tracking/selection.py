@@ -1,6 +1,6 @@
 """Keeps the objects that the user chose (``--object``, ``--hint``).
 
-:mod:`gsanet.segment.tracking.tracker` gives each object an ID. A choice only removes objects: it never adds a pixel to
+:mod:`gsanet.segment.engine.ids` gives each object an ID. A choice only removes objects: it never adds a pixel to
 the mask.
 
 Some choices depend on later frames of the shot: ``largest``, and a hint at a later time. The results of the shot then
@@ -17,25 +17,14 @@ from math import ceil
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.segment.engine.pipeline import LinkedResult
-from gsanet.segment.networks.mask_network import SecondNetwork
 from gsanet.segment.object_choice import ALL, LARGEST, ObjectChoice, PointOrBox
-from gsanet.segment.result import FrameResult, list_objects, nearest_label
+from gsanet.segment.result import FrameResult, nearest_label
+from gsanet.segment.settings import SETTINGS
 from gsanet.segment.tracking.result_buffer import ResultBuffer
-from gsanet.segment.tracking.tracker import Tracker
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.threads import DeferredErrors
 from gsanet.video.clip import Clip
 from gsanet.video.inputs.image_sequence import shorten_list
-
-HINT_SECONDS = 1.0
-"""Time after a hint within which an object must appear there."""
-
-_POINT_RADIUS = 0.05
-"""Maximum distance between a point and its object, as a fraction of the long side."""
-
-_MIN_IN_BOX = 0.25
-"""Minimum part of an object in a box that means it. With less, the box shows a thing in front of it."""
 
 _TIME_TOLERANCE = 0.0005
 """Seconds. Players show rounded times."""
@@ -46,35 +35,26 @@ class NothingAtHintError(GsanetError):
 
 
 def select_objects(
-    results: Iterable[LinkedResult],
-    choice: ObjectChoice,
-    clip: Clip,
-    network: SecondNetwork,
-    *,
-    size: int,
-    online: bool,
+    results: Iterable[FrameResult], choice: ObjectChoice, clip: Clip, *, online: bool
 ) -> Generator[FrameResult, None, None]:
-    """Sets :attr:`FrameResult.ids` and :attr:`FrameResult.objects`, and removes other objects from the masks.
+    """Removes the objects that were not chosen from the masks.
 
     Args:
-        results: in frame order.
-        size: long side of the flow in the links, at most.
+        results: in frame order, with IDs.
         online: no result waits for later frames.
 
     Raises:
         GsanetError: there is no object at a hint, or none with a requested ID. For a live clip this is a note.
     """
-    tracker, selector = Tracker(size, network), _ObjectSelector(choice, clip, online)
+    selector = _ObjectSelector(choice, clip, online)
     source = DeferredErrors(results)
     shot = -1
     with closing(ResultBuffer(clip)) as buffer:
-        for result, link in source:
+        for result in source:
             if result.shot != shot:
                 selector.end_shot()
                 yield from map(selector.select, buffer.pop_all())
                 selector.begin_shot(shot := result.shot)
-            ids = tracker(result.mask, result.image, result.time, link, shot)
-            result = result.copy_with(ids=ids, objects=list_objects(ids))
             selector.update(result)
             if not selector.is_final:
                 buffer.put(result)
@@ -143,8 +123,8 @@ class _ObjectSelector:
             hint_time = start_time if hint.time is None else hint.time
             if result.time < hint_time - _TIME_TOLERANCE:
                 continue
-            # The first frame after the hint always counts, even if it is more than HINT_SECONDS later.
-            expired = result.time > hint_time + HINT_SECONDS and (is_start or hint in self._misses)
+            # The first frame after the hint always counts, even if it is much later.
+            expired = result.time > hint_time + SETTINGS.hint_time and (is_start or hint in self._misses)
             ids = set() if expired else objects_at(hint, result, near=hint not in self._misses)
             self._selected_ids |= ids
             self._hinted_ids |= ids
@@ -218,15 +198,15 @@ def objects_at(hint: PointOrBox, result: FrameResult, *, near: bool = True) -> s
     """The objects at a hint: the nearest one to a point, or those of which a box holds a large part.
 
     Args:
-        near: a point may lie beside its object, up to :data:`_POINT_RADIUS`.
+        near: a point may lie beside its object, up to ``SETTINGS.hint_radius``.
     """
     assert result.ids is not None
     if not hint.width:
-        return _object_near(hint, result.ids, _POINT_RADIUS if near else 0)
+        return _object_near(hint, result.ids, SETTINGS.hint_radius if near else 0)
     box = result.ids[int(hint.y) : ceil(hint.y + hint.height), int(hint.x) : ceil(hint.x + hint.width)]
     shares = {tracked.id: np.count_nonzero(box == tracked.id) / tracked.area for tracked in result.objects}
     largest = max(shares.values(), default=0)
-    return {id for id, share in shares.items() if share > 0.5 or share == largest > _MIN_IN_BOX}
+    return {id for id, share in shares.items() if share > 0.5 or share == largest > SETTINGS.min_in_box}
 
 
 def _object_near(point: PointOrBox, ids: NDArray[np.uint16], radius: float) -> set[int]:

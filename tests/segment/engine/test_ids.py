@@ -4,12 +4,10 @@ from __future__ import annotations
 
 import numpy as np
 import pytest
-from movers import SIZE, draw, linked
+from movers import SIZE, draw, linked, with_ids
 
-from gsanet.segment.networks.load import load_mask_network
 from gsanet.segment.networks.mask_network import MaskNetwork
 from gsanet.segment.networks.things import Kind, Thing
-from gsanet.segment.tracking.tracker import Tracker
 
 RIGHT = lambda t: (30 + 3.5 * t, 40)  # noqa: E731
 LEFT = lambda t: (165 - 3.5 * t, 70)  # noqa: E731
@@ -18,10 +16,9 @@ LEFT = lambda t: (165 - 3.5 * t, 70)  # noqa: E731
 def track_discs(count, centers, post=None):
     """For each frame and disc: ID -> number of its pixels with this ID."""
     frames, label_maps = draw(count, centers, post)
-    tracker = Tracker(448, load_mask_network())
     tracked = []
-    for (result, link), labels in zip(linked(frames, [labels > 0 for labels in label_maps]), label_maps, strict=True):
-        ids = tracker(result.mask, result.image, result.time, link, result.shot)
+    for result, labels in zip(with_ids(linked(frames, [labels > 0 for labels in label_maps])), label_maps, strict=True):
+        ids = result.ids
         assert ((ids > 0) == result.mask).all()  # the objects cover exactly the mask
         objects = []
         for disc in range(len(centers)):
@@ -33,8 +30,7 @@ def track_discs(count, centers, post=None):
 
 def last_ids(frames, masks):
     """ID of each pixel of the last frame."""
-    tracker = Tracker(448, load_mask_network())
-    return [tracker(item.mask, item.image, item.time, link, item.shot) for item, link in linked(frames, masks)][-1]
+    return [item.ids for item in with_ids(linked(frames, masks))][-1]
 
 
 def main_id(pixels):
@@ -150,8 +146,7 @@ def test_new_shot_has_new_ids():
         frames + [255 - frame for frame in second_frames], [labels > 0 for labels in label_maps + second_labels]
     )
     assert [first.shot for first, _ in links] == [0] * 4 + [1] * 4
-    tracker = Tracker(448, load_mask_network())
-    ids = [tracker(first.mask, first.image, first.time, link, first.shot) for first, link in links]
+    ids = [item.ids for item in with_ids(links)]
     assert set(np.unique(ids[3]).tolist()) == {0, 1, 2} and set(np.unique(ids[4]).tolist()) == {0, 3}
 
 
@@ -159,8 +154,7 @@ def test_specks_belong_to_the_nearest_object():
     frames, label_maps = draw(3, [RIGHT, LEFT])
     masks = [labels > 0 for labels in label_maps]
     masks[1][5:7, 5:7] = True
-    tracker = Tracker(448, load_mask_network())
-    ids = [tracker(item.mask, item.image, 0.0, link, item.shot) for item, link in linked(frames, masks)]
+    ids = [item.ids for item in with_ids(linked(frames, masks))]
     assert set(np.unique(ids[1][5:7, 5:7]).tolist()) == {1}
     assert ids[2].max() == 2
 

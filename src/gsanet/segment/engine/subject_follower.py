@@ -1,0 +1,88 @@
+"""Follows the subjects of a clip without prompts."""
+
+from collections.abc import Sequence
+from typing import Any
+
+import numpy as np
+
+from gsanet.data.prompts import less_certain
+from gsanet.segment.engine.follower import ObjectFollower
+from gsanet.segment.engine.objects import ClipObject, ObjectManager, State
+from gsanet.segment.motion.frames import FrameState
+from gsanet.segment.networks.mask_network import INPUT_SIDE, SecondNetwork
+from gsanet.segment.settings import SETTINGS
+from gsanet.utils.masks import iou_at_least, object_mask, wide_parts
+from gsanet.utils.timing import timed
+from gsanet.utils.types import Maps, ProbMap
+from gsanet.video.resize import resize
+
+
+class SubjectFollower(ObjectFollower):
+    """Adds the foreground to the *objects*, and follows it. When the subjects change, its memory starts anew."""
+
+    def __init__(self, objects: ObjectManager, network: SecondNetwork, input_side: int = INPUT_SIDE) -> None:
+        self._foreground = objects.add(State.FOREGROUND)
+        super().__init__(objects, network, input_side)
+
+    def start_shot(self) -> None:
+        super().start_shot()
+        self._erased: Sequence[Any] = ()
+        """The memory that the last key frame has erased. The frames before this one still show its object."""
+        self._missed_since: float | None = None
+        """Time of the first of the key frames in a row whose mask shows something else than what was found."""
+
+    @timed("refine")
+    def step(self, frame: FrameState, last: Maps) -> Maps:
+        if frame.found is None:
+            return self._segment_keyframe(frame, last)
+        self._erased = ()
+        found = resize(frame.found, (last.shape[1], last.shape[2]))
+        self._remember_previews(frame)
+        if self._foreground.memory:
+            maps = self._continue(frame, last, found)
+            return self._restart(frame, found) if self._has_missed(frame, maps[0]) else maps
+        if object_mask(found).any():
+            return self._restart(frame, found)
+        frame.predicted_iou = 1.0  # the shot has no object yet
+        return np.zeros_like(last)
+
+    def _remember_previews(self, frame: FrameState) -> None:
+        """Segments the next key frames of a shot's first frame, so that this one has a memory, too."""
+        for later in reversed(frame.previews[: SETTINGS.previews]):
+            if later.found is not None and object_mask(later.found).any():
+                shown = less_certain(later.found) if self._foreground.memory else later.found
+                later.probability = self._segment_keyframe(later, shown[None], certain=later.found[None])[0]
+                self._last_maps = ()
+
+    def _continue(self, frame: FrameState, last: Maps, found: ProbMap) -> Maps:
+        """Segments a key frame with the memory. After the subject has left, only the memory can bring it back."""
+        has_left = frame.link is not None and not object_mask(last).any() and not frame.has_subjects
+        is_same = iou_at_least(object_mask(last[0]), object_mask(found), SETTINGS.same_object)
+        certain = np.float32(0.5) * (last + found) if is_same else None
+        return self._segment_keyframe(frame, last if has_left else less_certain(found)[None], certain)
+
+    def _restart(self, frame: FrameState, found: ProbMap) -> Maps:
+        """Erases the memory, and segments what was *found* (h,w)."""
+        erased = self._foreground.memory.before(frame.info.index)
+        self.start_shot()
+        maps = self._segment_keyframe(frame, found[None])
+        self._erased = erased
+        return maps
+
+    def _has_missed(self, frame: FrameState, probability: ProbMap) -> bool:
+        """Whether the memory leads away from the subjects: it shows something else, or lacks a part of them."""
+        assert frame.found is not None
+        mask = object_mask(resize(probability, (frame.found.shape[0], frame.found.shape[1])))
+        if frame.subjects is not None:
+            subjects = object_mask(frame.subjects)
+            if wide_parts(subjects & ~mask, SETTINGS.part_width).sum() > SETTINGS.missing * subjects.sum():
+                return True
+        found = object_mask(frame.found)
+        if (mask & found).sum() >= SETTINGS.covered * found.sum():
+            self._missed_since = None
+        elif self._missed_since is None:
+            self._missed_since = frame.info.time
+        return self._missed_since is not None and frame.info.time - self._missed_since >= SETTINGS.patience
+
+    def _read_memory(self, item: ClipObject, index: int) -> list[Any]:
+        return [*self._erased, *item.memory.read(index)]

@@ -1,0 +1,145 @@
+"""The tuned constants of the engine. ``make quality`` judges a change of one; docs/results.md has what they gain."""
+
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True)
+class EngineSettings:
+    """Times are in seconds."""
+
+    # Subjects and key frames
+    lookahead: float = 1.0
+    """Time for which a frame with a new thing waits, so that later frames help to choose its subjects."""
+    samples: tuple[float, ...] = (2, 4, 8, 16, 32)
+    """Times after it at which single frames are sampled, if the choice is in doubt."""
+    doubt: float = 4.0
+    """A thing whose mean logit is less than this below :attr:`sure` is in doubt."""
+    still: float = 0.7
+    """Minimum share of a found piece that other frames show unchanged, for a part of the room."""
+    quiet: float = 0.8
+    """A key frame is skipped if the flow fails on less than this share of what ``keyframe_overlap`` allows."""
+    longest_skip: int = 4
+    """Intervals from one key frame to the next in a quiet scene."""
+    propagation_scale: float = 0.6
+    """Side of the propagation network's input, relative to that of the second network."""
+    max_doubt: float = 0.32
+    """The second network corrects a frame whose doubt exceeds this share of what ``keyframe_overlap`` allows."""
+    sure: float = 1.0
+    """Minimum mean logit of a subject. Below it, the first network decides alone."""
+    same_object: float = 0.3
+    """Minimum intersection over union of two masks of the same object."""
+
+    # Following
+    previews: int = 2
+    """Later key frames that fill the memory before the first frame of a shot."""
+    remembered: int = 5
+    """Frames in the memory of an object, beside the given ones. They are evenly spread over the shot."""
+    certain: float = 0.6
+    """Minimum predicted IoU of a frame in the memory."""
+    visible: float = 0.7
+    """Minimum predicted visibility of a remembered object. Below it, the object is hidden."""
+    returned: float = 0.8
+    """The same of a lost object."""
+    lost: float = 2e-4
+    """An object with a smaller part of the frame is lost. The network then searches the full frame."""
+    part_width: float = 0.03
+    """Minimum width of a part of an object, relative to the frame. Narrower differences are of the outline."""
+    missing: float = 0.1
+    """If a mask lacks larger parts of the subjects, the memory is erased."""
+    covered: float = 0.2
+    """A mask with less of what the first network finds shows something else."""
+    patience: float = 0.5
+    """Time for which it may do so. Then the memory is erased."""
+
+    # IDs
+    searched: float = 1.5
+    """Time for which the network searches for a missing object beside others. Then it is away."""
+    same_appearance: float = 0.7
+    """Minimum similarity of two views of one object. ``benchmarks/recognition.py`` counts the errors."""
+    recognized: int = 50
+    """Objects that are away, at most. With more, a stranger would too often resemble one of them."""
+    min_component: float = 0.05
+    """Minimum area of an object, relative to the largest component. Smaller ones belong to the nearest object."""
+    min_overlap: float = 0.2
+    """Of an object and a component, relative to the smaller one. The flow misplaces fewer pixels."""
+    max_gap: float = 1.5
+    """Maximum width of something that divides an object, in sides of a square with its area."""
+    max_part: float = 0.2
+    """Maximum area of a part, relative to its object. The network cannot recognize so little of it."""
+    warped_id: float = 0.75
+    """Probability that the flow has brought the right ID to a pixel."""
+    id_interval: int = 4
+    """Frames between two passes of the network while objects touch or are missing."""
+    view_interval: float = 0.5
+    """Minimum time between two frames in the memory of an object with an ID."""
+    measured_views: int = 3
+    """The last views of an object tell its area."""
+
+    # Things
+    min_score: float = 0.3
+    """Minimum predicted IoU of a thing."""
+    reliable: float = 0.7
+    """Minimum score of a thing that a user can choose."""
+    reliable_other: float = 0.5
+    """Minimum score of a thing that is neither a person nor an animal. Similar ones lower each other's."""
+    listed_area: float = 0.003
+    """Minimum share of the frame of a thing that the page lists."""
+    whole_object: float = 0.8
+    """A thing with a larger share of an object is this object."""
+    own_thing: float = 0.15
+    """Smallest part of a proposal that is a thing of its own, relative to its largest part."""
+    thing_reach: float = 0.01
+    """Distance by which a closer view may extend a thing, relative to the long side."""
+
+    # Subjects of the model "free"
+    other_weight: float = 0.1
+    """Weight of a thing's pixels, relative to those of a person or an animal."""
+    similar_area: float = 0.25
+    """Minimum weighted area of a subject, relative to the largest one. Somebody twice as far away has it."""
+    min_detection: float = 0.1
+    """Of the best detection in an image without a sure one. Things of unknown classes have low scores."""
+
+    # Hints, clicks and masks of users
+    hint_time: float = 1.0
+    """Time after a hint within which an object must appear there."""
+    hint_radius: float = 0.05
+    """Maximum distance between a point and its object, as a fraction of the long side."""
+    min_in_box: float = 0.25
+    """Minimum part of an object in a box that means it. With less, the box shows a thing in front of it."""
+    max_removed: float = 0.7
+    """A component with a larger part of the mask is the object itself. A click removes only a part of it."""
+    leftover: float = 0.3
+    """Maximum area of a piece that a removed part cuts off and takes with it, relative to this part."""
+    removed_width: float = 0.02
+    """Minimum width of a removed part that is followed, relative to the frame. Others only correct the outline."""
+    given_masks: int = 4
+    """Most masks in the memory at once. A clip may have hundreds."""
+    distractor_area: float = 0.2
+    """Of a distractor, relative to the objects."""
+    distractor_found: float = 0.7
+    """Minimum probability of a distractor's pixels, by the first network."""
+    apart: float = 0.1
+    """Two masks with a smaller intersection over union show different objects."""
+
+    # Cleaning
+    max_speck: float = 0.005
+    """Maximum area of a speck, relative to the largest component of the mask. An ear behind a hand is larger."""
+    max_hole: float = 0.002
+    """Maximum area of a hole that is filled, likewise."""
+
+
+SETTINGS = EngineSettings()
+
+SUBJECT_WEIGHTS = {
+    "found": 4.44,
+    "share_of_found": -0.63,
+    "prominence": 0.35,
+    "size_beside_main": 0.01,
+    "off_center": -0.1,
+    "cut_by_frame": -4.43,
+    "predicted_iou": 5.94,
+    "other_found": -1.65,
+    "sharpness_beside_main": 1.23,
+    "bias": -4.33,
+}
+"""Of the logistic regression that chooses subjects. ``python -m bundled_weights.things.choice`` fits them."""
