@@ -38,6 +38,23 @@ while (frame := video.read()[1]) is not None:
 """
 
 
+CODECS = """
+import sys, av
+from pathlib import Path
+from gsanet.video.writers.output_file import CLIP_FORMATS
+format = CLIP_FORMATS[Path(sys.argv[2]).suffix]
+with av.open(sys.argv[1]) as source, av.open(sys.argv[2], "w") as target:
+    video = source.streams.video[0]
+    options = format.options_for(video.width * video.height)
+    stream = target.add_stream(format.encoders[0], video.average_rate, options)
+    stream.width, stream.height, stream.pix_fmt = video.width, video.height, format.pixels
+    for frame in source.decode(video):
+        target.mux(stream.encode(frame))
+    target.mux(stream.encode(None))
+"""
+"""Decodes a clip, and encodes it with the settings of gsanet."""
+
+
 class Cost(NamedTuple):
     """Of one process."""
 
@@ -113,6 +130,8 @@ def main() -> None:
                 runs: dict[str, list[Cost]] = {program: [] for program in sources}
                 for _, (program, path) in product(range(arguments.repeat), sources.items()):
                     runs[program].append(measure([*gsanet, "segment", clip, *options], path))
+                transcode = [sys.executable, "-c", CODECS, clip, folder / f"plain.{suffix}"]
+                runs["codecs alone"] = [measure(transcode, sources["gsanet"])]
                 print_rows(f"{clip.stem}, {quality}, {suffix}", frames, runs)
             if arguments.mediapipe:
                 print_rows(clip.stem, frames, {"MediaPipe": [measure([arguments.mediapipe, "-c", MEDIAPIPE, clip])]})

@@ -5,6 +5,7 @@ import re
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from fractions import Fraction
+from functools import cache, partial
 from pathlib import Path
 
 import cv2
@@ -15,6 +16,7 @@ from gsanet.segment.result import FrameResult
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip, Frame
+from gsanet.video.color.yuv import resized_rgb
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.inputs.fingerprint import source_fingerprint
 from gsanet.video.open_clip import open_clip
@@ -56,7 +58,7 @@ class _RepeatedClip:
             self._current, self._next = self._next, next(self._frames)
             self._image = None
         if self._image is None:
-            self._image = _fill_frame(self._current[1].image, result.image.shape[:2], self._relative_aspect)
+            self._image = _fill_frame(self._current[1].image, alpha.shape[:2], self._relative_aspect)
         return self._image
 
     def _loop_frames(self) -> Iterator[tuple[float, Frame]]:
@@ -72,9 +74,9 @@ class _RepeatedClip:
 
 
 def _blurred(result: FrameResult, alpha: ImageArray) -> ImageArray:
-    height, width = result.image.shape[:2]
+    height, width = alpha.shape
     size = (-(-height // _BLUR_DOWNSCALE), -(-width // _BLUR_DOWNSCALE))
-    image = resize(result.image, size).astype(np.float32)
+    image = resized_rgb(result.pixels, size).astype(np.float32)
     # Pixels of the object have no weight. Otherwise its colors would glow around its edges.
     small_alpha: ImageArray = cv2.dilate(resize(alpha, size), np.ones((3, 3), np.uint8))
     weight = 1 - small_alpha.astype(np.float32) / 255
@@ -122,8 +124,8 @@ def open_background(text: str, pixel_aspect: Fraction = Fraction(1)) -> Backgrou
         return lambda result, alpha: cv2.cvtColor(cv2.cvtColor(result.image, cv2.COLOR_RGB2GRAY), cv2.COLOR_GRAY2RGB)
     if not Path(text).exists():
         with suppress(ValueError):  # not a color, perhaps a URL
-            rgb = parse_color(text)
-            return lambda result, alpha: np.full(result.image.shape, rgb, np.uint8)
+            filled = cache(partial(np.full, fill_value=parse_color(text), dtype=np.uint8))
+            return lambda result, alpha: filled((*alpha.shape, 3))
     try:
         clip = open_clip(text)
     except GsanetError as error:
@@ -153,7 +155,7 @@ def background_hash(text: str) -> dict[str, str]:
 def composite(cutout: ImageArray, background_image: ImageArray) -> ImageArray:
     """Blends the object (RGBA, colors not multiplied by alpha) over an RGB image of the same size."""
     alpha = cutout[..., 3].astype(np.float32) / 255
-    foreground = np.ascontiguousarray(cutout[..., :3])
+    foreground = cv2.cvtColor(cutout, cv2.COLOR_RGBA2RGB)
     return np.asarray(cv2.blendLinear(foreground, background_image, alpha, 1 - alpha))
 
 

@@ -16,7 +16,7 @@ from gsanet.results.clip_folder import write_results
 from gsanet.results.edits import NO_EDITS, Box, Edits, steady_box
 from gsanet.results.file_names import FileName
 from gsanet.results.jobs import input_files
-from gsanet.results.queues import queue_depth
+from gsanet.results.planes import PlanesRenderer
 from gsanet.results.render import FrameRenderer
 from gsanet.results.two_passes import Progress, Results, TwoPasses
 from gsanet.results.writer import CUTOUTS, VIDEOS
@@ -36,6 +36,7 @@ from gsanet.video.images.io import SUFFIXES, encode_image, open_bytes
 from gsanet.video.inputs.clip_spec import ClipSpec
 from gsanet.video.inputs.file_kinds import VIDEOS as VIDEO_SUFFIXES
 from gsanet.video.open_clip import open_clip
+from gsanet.video.queues import queue_depth
 from gsanet.video.readers.source_colors import SourceColors
 from gsanet.video.writers.formats import H264
 from gsanet.video.writers.output_file import CLIP_FORMATS, IMAGE_FORMATS, OutputFile, is_transparent
@@ -154,14 +155,16 @@ def _write_targets(
     """Renders the results in one thread, and encodes them in another one."""
     takes_more_bits = targets[0].output.path.suffix.lower() == ".mov" and content in ("cutout", "composite")
     source = SourceColors.of(clip) if takes_more_bits else None
-    depth = queue_depth(clip, bytes_per_pixel=8 if source else 4)
+    renderers = [PlanesRenderer(content, target.output) for target in targets]
+    depth = queue_depth("rendered", clip, bytes_per_pixel=8 if source else 4)
     with BackgroundWriter[Callable[[], None]](lambda encode: encode(), depth) as encoder:
 
         def write(result: FrameResult) -> None:
             remainder = source.remainder(result.name, result.image) if source else None
-            for output, id, box, background in targets:
+            for (output, id, box, background), render in zip(targets, renderers, strict=True):
                 frame = FrameRenderer(result if id is None else result.only(id), background, edits=edits, box=box)
-                encoder.put(partial(output.write, frame.render(content, remainder), result.time))
+                image = render(frame) if remainder is None else frame.render(content, remainder)
+                encoder.put(partial(output.write, image, result.time))
 
         write_results(results, clip, write, progress)
 

@@ -20,7 +20,6 @@ from gsanet.results.background import DEFAULT_BACKGROUND, check_background
 from gsanet.results.edits import Edits
 from gsanet.results.folders import atomic_folder, copy_tree, lock_folders
 from gsanet.results.jobs import ClipJob, Existing, input_files, plan_clips, result_settings, skip_finished
-from gsanet.results.queues import RESULT_BYTES, queue_depth
 from gsanet.results.stored_masks import read_results
 from gsanet.results.summary import ClipSummary, UnsureTimes
 from gsanet.results.two_passes import find_crop
@@ -43,6 +42,7 @@ from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.inputs.file_kinds import SUMMARY
 from gsanet.video.inputs.fingerprint import source_fingerprint
 from gsanet.video.open_clip import open_clip
+from gsanet.video.queues import queue_depth
 from gsanet.video.trim import TimeRange, parse_time
 
 NOTHING_FOUND = (
@@ -146,7 +146,7 @@ def write_results(
         if progress is not None:
             progress(result.index + 1, total)
 
-    depth = queue_depth(clip, RESULT_BYTES)
+    depth = queue_depth("results", clip)
     with closing(results), BackgroundWriter(write_next, depth) as queue:
         for result in results:
             queue.put(result)

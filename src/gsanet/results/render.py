@@ -10,6 +10,8 @@ from numpy.typing import NDArray
 from gsanet.results.background import Background, composite
 from gsanet.results.edits import NO_EDITS, Box, Edits, edit_matte, masked_image, with_alpha
 from gsanet.results.ground_truth import Truth
+from gsanet.segment.matting.alpha import Region, matte
+from gsanet.segment.matting.colors import cutout
 from gsanet.segment.matting.overlay import TINT
 from gsanet.segment.result import FrameResult
 from gsanet.utils.types import ImageArray
@@ -107,9 +109,13 @@ class FrameRenderer:
         box: Box | None = None,
     ) -> None:
         self.result = result
-        self._background, self._truth = background, truth
-        self._edits = edits
+        self.background, self._truth = background, truth
+        self._edits, self.is_edited = edits, edits.changes_alpha or box is not None
         self._crop = np.s_[:, :] if box is None else np.s_[box[1] : box[1] + box[3], box[0] : box[0] + box[2]]
+
+    @cached_property
+    def _region(self) -> Region | None:
+        return self.result.estimate_alpha()
 
     @property
     def masks(self) -> ImageArray:
@@ -130,16 +136,16 @@ class FrameRenderer:
     def cutout(self) -> ImageArray:
         """:attr:`gsanet.segment.result.FrameResult.cutout` after the edits."""
         if not self._edits.changes_alpha:
-            return np.ascontiguousarray(self.result.cutout[self._crop])
+            return np.ascontiguousarray(cutout(self.result.image, self._region)[self._crop])
         image, alpha = self.result.image[self._crop], cv2.convertScaleAbs(self.alpha, alpha=1 / 257)
         if self._edits.invert:
             return masked_image(image, alpha)
-        return with_alpha(self.result.cutout[self._crop], image, alpha)
+        return with_alpha(cutout(self.result.image, self._region)[self._crop], image, alpha)
 
     @cached_property
     def alpha(self) -> NDArray[np.uint16]:
         """:attr:`gsanet.segment.result.FrameResult.matte` after the edits."""
-        return np.ascontiguousarray(edit_matte(self.result.matte, self._edits)[self._crop])
+        return np.ascontiguousarray(edit_matte(matte(self.result.image, self._region), self._edits)[self._crop])
 
     @property
     def matte(self) -> ImageArray:
@@ -149,10 +155,10 @@ class FrameRenderer:
     @cached_property
     def composite(self) -> ImageArray:
         """The object on the background, RGB. Without a background it is the cut-out, RGBA."""
-        if self._background is None:
+        if self.background is None:
             return self.cutout
         cropped = self.result.copy_with(image=self.result.image[self._crop])
-        return composite(self.cutout, self._background(cropped, self.cutout[..., 3]))
+        return composite(self.cutout, self.background(cropped, self.cutout[..., 3]))
 
     def render(self, content: str, remainder: NDArray[np.int16] | None = None) -> NDArray[Any]:
         """The attribute *content*. With the *remainder* of a source (:class:`SourceColors`), it has 16 bits."""

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable
 from copy import copy
 from dataclasses import dataclass
 from importlib import import_module
 from pathlib import Path
-from typing import Any, Generic, Literal, NamedTuple, TypeVar, cast
+from typing import Any, Literal, NamedTuple, cast
 
 import cv2
 import numpy as np
@@ -21,12 +20,12 @@ from gsanet.segment.matting.colors import cutout
 from gsanet.utils.deprecation import renamed_arguments, renamed_attributes
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import atomic_write
+from gsanet.utils.lazy import Lazy
 from gsanet.utils.masks import THRESHOLD, object_mask
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.clip import Frame
+from gsanet.video.color.yuv import Pixels, Planes
 from gsanet.video.resize import resize
-
-Value = TypeVar("Value")
 
 Ids = NDArray[np.uint16]
 """Label image: the ID of the object at each pixel, 0 for none."""
@@ -78,28 +77,10 @@ def nearest_label(labels: NDArray[np.uint16]) -> NDArray[np.uint16]:
     return table[regions]
 
 
-class Lazy(Generic[Value]):
-    """Dataclass field that also accepts a function, which computes the value when it is first read."""
-
-    def __set_name__(self, owner: type[object], name: str) -> None:
-        self._key = f"_{name}"
-
-    def __get__(self, result: FrameResult | None, owner: type[object]) -> Value:
-        if result is None:
-            raise AttributeError("this field has no default value")
-        value = vars(result)[self._key]
-        if callable(value):
-            value = vars(result)[self._key] = value()
-        return cast(Value, value)
-
-    def __set__(self, result: FrameResult, value: Value | Callable[[], Value]) -> None:
-        vars(result)[self._key] = value
-
-
 class _ResizedProbability(Lazy[ProbMap]):
     """The probability map. It is resized to the frame when it is first read."""
 
-    def __get__(self, result: FrameResult | None, owner: type[object]) -> ProbMap:
+    def __get__(self, result: Any, owner: type[object]) -> ProbMap:
         if result is not None:
             result.probability = result.resize_probability()
         return super().__get__(result, owner)
@@ -149,6 +130,12 @@ class FrameResult:
     """Whether the cut-out avoids the packaged network for edges, which is for non-commercial use."""
 
     @property
+    def pixels(self) -> Pixels:
+        """As :attr:`gsanet.video.clip.Frame.pixels`."""
+        stored = vars(self)["_image"]
+        return stored if isinstance(stored, Planes) else self.image
+
+    @property
     def mask(self) -> NDArray[np.bool_]:
         """The object, (H,W)."""
         stored = self.low_res_probability
@@ -183,14 +170,15 @@ class FrameResult:
     @property
     def cutout(self) -> ImageArray:
         """The object on transparency, RGBA (H,W,4). Colors are not multiplied by alpha."""
-        return cutout(self.image, self._estimate_alpha())
+        return cutout(self.image, self.estimate_alpha())
 
     @property
     def matte(self) -> NDArray[np.uint16]:
         """Alpha of the cut-out, from 0 to 65535, (H,W)."""
-        return matte(self.image, self._estimate_alpha())
+        return matte(self.image, self.estimate_alpha())
 
-    def _estimate_alpha(self) -> Region | None:
+    def estimate_alpha(self) -> Region | None:
+        """The common part of :attr:`cutout` and :attr:`matte`."""
         return estimate_alpha(self.image, self.low_res_probability, self.threshold, free_weights=self.free_weights)
 
     def plot(self) -> ImageArray:
@@ -297,9 +285,9 @@ def result_from_masks(
         probability: (h,w).
         nearest_ids: ID of the nearest object, (h,w); None without tracking.
     """
-    size = (frame.image.shape[0], frame.image.shape[1])
+    size = frame.size
     result = FrameResult(
-        frame.index, frame.time, frame.name, frame.image, probability, _no_flow, {}, size, threshold=threshold
+        frame.index, frame.time, frame.name, frame.pixels, probability, _no_flow, {}, size, threshold=threshold
     )
     if nearest_ids is not None:
         ids = cv2.resize(nearest_ids, size[::-1], interpolation=cv2.INTER_NEAREST_EXACT)

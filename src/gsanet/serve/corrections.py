@@ -100,7 +100,7 @@ class Corrector:
                 masks[indices.index(index)] = with_removed(_only_kept(self._masks[index], step), self._masks[index] > 0)
         may_stop = changes and not changes.has_whole_objects and step.objects is None
         last_change, part = 0, FrameRange(self._clip, indices)
-        link = partial(link_frames, options=self._options, known=stored_map)
+        link = partial(link_frames, options=self._options, known=stored_map, forward=self._network.propagation is None)
         for result in follow_objects(part, masks, self._network, self._options, link=link):
             stored = self._drafts.mask(indices[result.index])
             new = _merged(result, stored, changes, step) if changes and stored else result

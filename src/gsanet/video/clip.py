@@ -12,11 +12,12 @@ from pathlib import Path
 
 from gsanet.utils.deprecation import renamed_attributes
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.lazy import Lazy
 from gsanet.utils.limits import MAX_IMAGE_PIXELS
 from gsanet.utils.types import ImageArray
 from gsanet.video.color.bit_depth import Levels
+from gsanet.video.color.yuv import Pixels, resized_rgb
 from gsanet.video.inputs.frame_names import plain_name
-from gsanet.video.resize import resize
 
 DEFAULT_FPS = Fraction(24)
 """Frame rate of image folders and arrays, which have none of their own."""
@@ -52,8 +53,22 @@ class Frame:
     """Seconds since the first frame."""
     name: str
     """``00042``, or the file name without its extension if each frame is a file."""
-    image: ImageArray
+    image: Lazy[ImageArray] = Lazy()
     """RGB, (H,W,3)."""
+
+    @property
+    def pixels(self) -> Pixels:
+        """The planes of the decoder, if the frame has them and nobody has asked for its image. Otherwise the image."""
+        return vars(self)["_image"]
+
+    @property
+    def size(self) -> tuple[int, int]:
+        """(H,W)"""
+        return self.pixels.shape[0], self.pixels.shape[1]
+
+    def with_index(self, index: int) -> Frame:
+        """The same frame in a part of its clip."""
+        return Frame(index, self.time, self.name, self.pixels)
 
 
 @renamed_attributes(problems="warnings", facts="notes", note="add_warning", remark="add_note", fit="resize_to_first")
@@ -166,7 +181,7 @@ class Clip(ABC):
                 f"{self.width}x{self.height}; split the clip there or scale all frames to one size"
             )
 
-    def resize_to_first(self, image: ImageArray, index: int) -> ImageArray:
+    def resize_to_first(self, image: Pixels, index: int) -> Pixels:
         """Scales a frame to the size of the first frame. Adds one warning for each different size."""
         height, width = image.shape[:2]
         if (width, height) == (self.width, self.height):
@@ -177,7 +192,7 @@ class Clip(ABC):
                 f"frame {index} is {width}x{height}, but the first is {self.width}x{self.height}: frames of other "
                 "sizes are scaled to the first"
             )
-        return resize(image, (self.height, self.width))
+        return resized_rgb(image, (self.height, self.width))
 
     def add_note(self, fact: str) -> None:
         """Stores and logs a note on a conversion of all frames, once."""

@@ -1,7 +1,6 @@
 """Consecutive frames of a clip as a clip of their own, forwards or backwards."""
 
 from collections.abc import Iterable, Iterator
-from dataclasses import replace
 
 from gsanet.video.clip import Clip, Frame
 
@@ -23,7 +22,7 @@ class FrameRange(Clip):
     def frames_at(self, indices: Iterable[int]) -> Iterator[Frame]:
         wanted = [self._indices[index] for index in sorted({*indices}) if 0 <= index < self.length]
         for frame in self._clip.frames_at(wanted) if self._indices.step > 0 else self._backwards(wanted):
-            yield replace(frame, index=self._indices.index(frame.index))
+            yield frame.with_index(self._indices.index(frame.index))
 
     def _backwards(self, indices: list[int]) -> Iterator[Frame]:
         count = max(8, _CHUNK_BYTES // (3 * self.width * self.height))

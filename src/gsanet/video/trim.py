@@ -166,7 +166,7 @@ class TrimmedClip(Clip):
     def _renumbered(frames: Iterable[Frame], indices: range) -> Iterator[Frame]:
         for frame in frames:
             if frame.index in indices:
-                yield Frame(indices.index(frame.index), frame.time, frame.name, frame.image)
+                yield frame.with_index(indices.index(frame.index))
             if frame.index >= indices[-1]:
                 return
 
@@ -178,7 +178,7 @@ class TrimmedClip(Clip):
             if frame.time < self._time_range.start - _TOLERANCE:
                 continue
             if count % self._time_range.every == 0:
-                yield Frame(count // self._time_range.every, frame.time, frame.name, frame.image)
+                yield frame.with_index(count // self._time_range.every)
             count += 1
         if not count:
             raise self._empty()

@@ -3,33 +3,35 @@
 from __future__ import annotations
 
 import gc
+from types import SimpleNamespace
+from typing import get_args
 
 import numpy as np
 import pytest
 from test_memory import Counting, EmptyRuntime
 
 from gsanet.segment import Segmenter
-from gsanet.segment.motion import large_frames
 from gsanet.segment.motion.frames import FrameInfo
-from gsanet.segment.motion.large_frames import queue_size, reread_images
+from gsanet.segment.motion.large_frames import reread_images
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.threads import BackgroundWriter
 from gsanet.video import ArrayClip
 from gsanet.video.open_clip import open_clip
+from gsanet.video.queues import BUDGET, Queue, queue_depth
 
 
 @pytest.fixture
 def large(monkeypatch):
     """Treats all frames as large."""
     monkeypatch.setattr("gsanet.segment.engine.pipeline.LARGE", 0)
-    monkeypatch.setattr(large_frames, "LARGE", 0)
+    monkeypatch.setattr("gsanet.video.queues.BUDGET", 0)
 
 
 def test_results_equal_those_of_small_frames(tiny_runtime, tiny_clip, monkeypatch):
     segmenter = Segmenter(tiny_runtime)
     small = list(segmenter.stream(tiny_clip))
     monkeypatch.setattr("gsanet.segment.engine.pipeline.LARGE", 0)
-    monkeypatch.setattr(large_frames, "LARGE", 0)
+    monkeypatch.setattr("gsanet.video.queues.BUDGET", 0)
     for first, second in zip(small, segmenter.stream(tiny_clip), strict=True):
         assert (first.index, first.time, first.name) == (second.index, second.time, second.name)
         np.testing.assert_array_equal(first.image, second.image)
@@ -103,9 +105,11 @@ def test_closed_stream_closes_the_second_reader(tiny_runtime, tiny_clip, large):
     assert not open_readers
 
 
-def test_queue_is_shorter_for_large_frames():
-    sizes = [(854, 480), (2560, 1440), (3840, 2160), (7680, 4320)]
-    assert [queue_size(width * height, 4) for width, height in sizes] == [4, 4, 1, 0]
+@pytest.mark.parametrize(("height", "expected"), [(720, [11, 8, 4, 4]), (2160, [1, 2, 1, 1]), (4320, [0, 0, 0, 0])])
+def test_all_queues_fit_into_one_budget(height, expected):
+    clip = SimpleNamespace(width=height * 16 // 9, height=height)
+    depths = [queue_depth(queue, clip) for queue in get_args(Queue)]
+    assert depths == expected and sum(depths) * 3 * clip.width * height <= BUDGET
 
 
 def test_background_writer_without_a_queue():

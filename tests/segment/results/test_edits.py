@@ -3,7 +3,6 @@
 import json
 from fractions import Fraction
 from pathlib import Path
-from types import SimpleNamespace
 
 import av
 import numpy as np
@@ -14,7 +13,6 @@ from gsanet import GsanetError, Segmenter, open_clip, remove, segment_to_file, s
 from gsanet.results.correct import correct_results
 from gsanet.results.edits import Edits, edit_matte, steady_box, with_alpha
 from gsanet.results.file_names import FileName
-from gsanet.results.queues import RESULT_BYTES, queue_depth
 from gsanet.segment.result import result_from_masks
 from gsanet.video import VideoWriter
 from gsanet.video.readers.memory import to_frames
@@ -174,8 +172,3 @@ def test_prores_keeps_ten_bits(segmenter, tmp_path):
             for frame, level in zip(video.decode(video=0), levels[1:], strict=True):
                 values = [np.frombuffer(plane, "<u2").reshape(64, -1)[28, 28] / 4 for plane in frame.planes]
                 assert values == pytest.approx([level, 490, 541, 1023.75], abs=0.5)  # decoded with 12 bits
-
-
-def test_queues_of_writers_hold_fewer_large_frames():
-    clips = [SimpleNamespace(width=height * 16 // 9, height=height) for height in (720, 1440, 2160, 4320)]
-    assert [queue_depth(clip, RESULT_BYTES) for clip in clips] == [4, 2, 1, 0]

@@ -1,5 +1,6 @@
 """Segments every frame with the propagation network, key frames included (docs/engine.md)."""
 
+from collections import deque
 from collections.abc import Iterator, Sequence
 
 import numpy as np
@@ -40,15 +41,16 @@ class NetworkInterpolator:
         """Segments the *frames* in order."""
         keyframe, self._key_maps = frames[-1], maps
         for propagator, probability in zip(self._propagators, maps[self._follower.objects], strict=True):
-            propagator.set_keyframe(MaskedImage(keyframe.image, probability))
-        for frame in frames[:-1]:
+            propagator.set_keyframe(MaskedImage(keyframe.image, probability), keyframe.pixels)
+        frames = deque(frames)  # a finished frame is released
+        while (frame := frames.popleft()) is not keyframe:
             frame.predicted_iou = keyframe.predicted_iou
             yield self.extrapolate(frame)
         yield self._join([propagator.finish_keyframe() for propagator in self._propagators])
 
     def extrapolate(self, frame: FrameState) -> Maps:
         """Segments one frame. If the network is in doubt, the second network corrects it."""
-        maps = self._join([propagator.step(frame.image) for propagator in self._propagators])
+        maps = self._join([propagator.step(frame.pixels) for propagator in self._propagators])
         if all(propagator.doubt < self._max_doubt for propagator in self._propagators):
             return maps
         corrected = self._follower.segment_between(frame, maps)[self._follower.objects]

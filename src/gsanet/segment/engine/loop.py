@@ -57,10 +57,11 @@ def follow(
             segment = follower.step if frame.is_keyframe else follower.segment_between
             flow = frame.to_keyframe or total_backward_flow(links)
             last = segment(frame, np.stack([flow.warp(probability)[0] for probability in last]))
-            maps = interpolator.interpolate(interval, last)
+            maps = interpolator.interpolate([*interval], last)
         iou = frame.predicted_iou
-        yield from zip(interval, maps, strict=True)
-        interval.clear()  # frees its images before the next interval is read
+        links.clear()
+        for own in maps:
+            yield interval.pop(0), own  # releases the frame
 
 
 def _start_shot(follower: Follower, frame: FrameState, last: Maps, given: Mapping[int, Maps]) -> Maps:

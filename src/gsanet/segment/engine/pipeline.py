@@ -21,7 +21,7 @@ from gsanet.segment.engine.subject_follower import SubjectFollower
 from gsanet.segment.engine.subjects import choose_subjects, with_mask_of
 from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
 from gsanet.segment.motion.frames import FrameInfo, FrameState
-from gsanet.segment.motion.large_frames import NETWORK_SIDE, queue_size, reread_images
+from gsanet.segment.motion.large_frames import NETWORK_SIDE, reread_images
 from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.motion.planning import plan_frames, skip_quiet_keyframes
 from gsanet.segment.networks.finder import FramePredictor
@@ -42,11 +42,9 @@ from gsanet.utils.errors import GsanetError
 from gsanet.utils.limits import MAX_REFINE_SIDE
 from gsanet.utils.threads import prefetch
 from gsanet.video.clip import Clip, Frame
+from gsanet.video.queues import queue_depth
 from gsanet.video.resize import limited_size
 from gsanet.video.writers.formats import LARGE
-
-_READ_AHEAD = 8
-"""Frames that pass the first network while the second one runs, or while a finished interval is written."""
 
 CLOSE_TIMEOUT = 1.0
 """Seconds that closing a live clip waits for its next frame."""
@@ -103,7 +101,7 @@ class Pipeline:
         self._image_side: int | None = None
         if is_large or not (images or options.choice or self._refiner):
             self._image_side = NETWORK_SIDE if self._refiner or options.choice else 0
-        self._queue_size = max(1, queue_size(pixels, 2 * batch))
+        self._queue_size = max(1, min(2 * batch, queue_depth("decoded", clip)))
         self._predictor = FramePredictor(
             runtime,
             self.views,
@@ -120,7 +118,7 @@ class Pipeline:
         linker = FlowLinker(lookahead=self._warps and not self.options.online)
         states = self._find(self.clip, linker, self._image_side, skips=self._skips)
         if self._threads and self._refiner and not self.clip.live:
-            states = prefetch(states, queue_size(self.clip.height * self.clip.width, _READ_AHEAD))
+            states = prefetch(states, queue_depth("found", self.clip))
         with closing(states) as found:
             frames = self._follow(found)
             if self.options.smooth and not self._refiner:

@@ -7,6 +7,7 @@ or 1.
 
 import math
 from collections.abc import Iterable
+from functools import partial
 from typing import Any, NamedTuple
 
 import cv2
@@ -14,8 +15,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.segment.matting.network import CELL, MULTIPLE, estimate
+from gsanet.segment.matting.tiles import TileCache
 from gsanet.utils.masks import bounding_box, distance_to, object_mask
 from gsanet.utils.types import ImageArray, Place, ProbMap
+from gsanet.video.color.yuv import Pixels, Planes, colors_at, padded_crop, reduce_quickly, resized_rgb
 from gsanet.video.resize import Array, limit_size, resize
 
 LONG_SIDE = 1280
@@ -48,12 +51,13 @@ class Region(NamedTuple):
     """Part of a frame around the object, in its own pixels."""
 
     small: Estimate
-    image: ImageArray
-    """(H,W,3)"""
+    image: Pixels
     alpha: ProbMap
     """(H,W)"""
     soft: NDArray[np.intp]
     """Flat indices of the pixels that may be partly transparent."""
+    soft_colors: ProbMap
+    """Their RGB, (n,3)."""
 
     def copy_to(self, frame: NDArray[Any], values: NDArray[Any]) -> None:
         """Copies *values* of the region into a frame."""
@@ -70,12 +74,13 @@ def matte(image: ImageArray, region: Region | None) -> NDArray[np.uint16]:
 
 
 def estimate_alpha(
-    image: ImageArray, probability: ProbMap, threshold: float, *, free_weights: bool = False
+    image: Pixels, probability: ProbMap, threshold: float, *, free_weights: bool = False, tiles: TileCache | None = None
 ) -> Region | None:
     """Alpha of the object in a frame (H,W,3), whose map (h,w) may have any size. None without an object.
 
     Args:
         free_weights: whether the guided filter replaces the packaged network.
+        tiles: of the earlier frames of a video. Without them, alpha depends only on this frame.
     """
     if (box := bounding_box(object_mask(probability, threshold))) is None:
         return None
@@ -87,21 +92,20 @@ def estimate_alpha(
         scale = max(scale, math.ceil(math.sqrt((bottom - top) * (right - left) / _MOST_CELLS)) / CELL)
     (rows, rows_in), (columns, columns_in) = _tiles(top, bottom, height, scale), _tiles(left, right, width, scale)
     place, size = (rows, columns), (rows_in, columns_in)
-    beyond = (max(0, rows.stop - height), max(0, columns.stop - width))
-    image = cv2.copyMakeBorder(image[place], 0, beyond[0], 0, beyond[1], cv2.BORDER_REPLICATE)
-    half = resize(image, (len(image) // 2, image.shape[1] // 2)) if scale > 2 else image
-    pixels = cv2.resize(half, size[::-1])  # bilinear is faster than area averaging, and as good down to half the size
+    image = padded_crop(image, place)
+    pixels = resized_rgb(image, size) if isinstance(image, Planes) else reduce_quickly(image, size)
     probability = _resample(limit_size(probability, round(long_side / scale)), np.s_[0:height, 0:width], place, size)
     if threshold != 0.5:  # the border is at 0.5 for every threshold
         probability = np.interp(probability, (0, threshold, 1), (0, 0.5, 1)).astype(np.float32)
     inside = resize(probability, (size[0] // CELL, size[1] // CELL)) > 0.5
     if inside.any():
-        alpha, slopes = estimate(pixels, probability, free_weights)
+        run = partial(tiles.estimate, place) if tiles else estimate
+        alpha, slopes = run(pixels, probability, free_weights)
         _limit_to_band(alpha, inside, max(2.0, BAND * long_side / (CELL * scale) - 1))
     else:  # the object is smaller than a cell
         alpha = (probability >= min(0.5, probability.max())).astype(np.float32)
         slopes = np.zeros((*inside.shape, 3), np.float32)
-    if len(image) < len(pixels):  # reducing alpha may split off specks, so it comes first
+    if image.shape[0] < len(pixels):  # reducing alpha may split off specks, so it comes first
         alpha, probability = (resize(values, image.shape[:2]) for values in (alpha, probability))
     _remove_specks(alpha, probability > 0.5)
     return _enlarge(Estimate(place, pixels, alpha), slopes, image)
@@ -110,12 +114,13 @@ def estimate_alpha(
 def _tiles(start: float, end: float, side: int, scale: float) -> tuple[slice, int]:
     """Pixels of the tiles from *start* to *end* and around them, and their number in the network's input.
 
-    Tiles are fixed, so the cells of an object that moves a little stay the same.
+    Tiles are fixed, so the cells of an object that moves a little stay the same. Their limits are even, as those of
+    chroma planes are.
     """
     tile = MULTIPLE * CELL * scale
     first = int(max(0, start - _MARGIN * scale) / tile)
     last = max(first + 2, math.ceil(min(side, end + _MARGIN * scale) / tile))  # the network needs two
-    return slice(round(first * tile), round(last * tile)), (last - first) * MULTIPLE * CELL
+    return slice(2 * round(first * tile / 2), 2 * round(last * tile / 2)), (last - first) * MULTIPLE * CELL
 
 
 def _resample(values: Array, source: Place, target: Place, size: tuple[int, ...]) -> Array:
@@ -146,25 +151,25 @@ def _remove_specks(alpha: ProbMap, mask: NDArray[np.bool_]) -> None:
     pixels[soft[np.bincount(parts, solid)[parts] == 0]] = 0
 
 
-def _enlarge(small: Estimate, slopes: ProbMap, image: ImageArray) -> Region:
+def _enlarge(small: Estimate, slopes: ProbMap, image: Pixels) -> Region:
     """Resizes alpha to the *image* (H,W,3). Where it is soft, the *slopes* (h,w,3) add the detail of a larger image."""
     alpha = resize(small.alpha, image.shape[:2])
     soft = np.flatnonzero((alpha > 0) & (alpha < 1))  # faster than a mask as the index
-    if len(soft) and len(image) > len(small.pixels):
+    colors = colors_at(image, soft).astype(np.float32)
+    if len(soft) and image.shape[0] > len(small.pixels):
         slopes, coarse = sample([slopes, small.pixels], soft, alpha.shape)
-        detail = np.einsum("nc,nc->n", slopes, image.reshape(-1, 3).take(soft, 0) - coarse.astype(np.float32)) / 255
+        detail = np.einsum("nc,nc->n", slopes, colors - coarse) / 255
         before = alpha.take(soft)
         limit = 4 * np.minimum(before, 1 - before)  # noise does not show in opaque and clear places
         alpha.reshape(-1)[soft] = (before + detail.clip(-limit, limit)).clip(0, 1)
-    return Region(small, image, alpha, soft)
+    return Region(small, image, alpha, soft, colors)
 
 
 def sample(images: Iterable[NDArray[Any]], indices: NDArray[np.intp], size: tuple[int, ...]) -> list[NDArray[Any]]:
     """Values (n,3) that each of the *images* (h,w,3) would have at flat *indices*, if it were resized to *size*."""
     square = np.resize(indices, (math.isqrt(len(indices)) + 1,) * 2)  # OpenCV limits the sides
-    y, x = (
-        (values.astype(np.float32) + 0.5) / side for values, side in zip(divmod(square, size[1]), size, strict=True)
-    )
+    rows = square // size[1]
+    y, x = (rows.astype(np.float32) + 0.5) / size[0], ((square - rows * size[1]).astype(np.float32) + 0.5) / size[1]
     maps = ((image, x * image.shape[1] - 0.5, y * image.shape[0] - 0.5) for image in images)
     sampled = (cv2.remap(*own, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE) for own in maps)
     return [values.reshape(-1, 3)[: len(indices)] for values in sampled]

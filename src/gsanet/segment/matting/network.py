@@ -16,6 +16,7 @@ import numpy as np
 
 from gsanet.runtime.onnx.session import new_session
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.processes import thread_count
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.resize import resize
 
@@ -76,7 +77,8 @@ def open_matting(name: str) -> Any:
     if name == NONE:
         return None
     file = resources.files("gsanet") / "weights" / "matting.onnx" if name == PACKAGED else Path(name)
-    session = new_session(file.read_bytes(), name) if file.is_file() else None
+    threads = max(1, thread_count() // 2)  # the other networks run beside it
+    session = new_session(file.read_bytes(), name, threads) if file.is_file() else None
     if session is None or tuple(value.name for value in session.get_outputs()) != OUTPUTS:
         raise GsanetError(f"matting takes {PACKAGED}, {NONE} or the ONNX file of a matting network, not {name}")
     return session

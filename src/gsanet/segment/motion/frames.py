@@ -13,7 +13,8 @@ from gsanet.segment.motion.inputs import FrameInputs
 from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.clip import Frame
-from gsanet.video.resize import limit_size
+from gsanet.video.color.yuv import Pixels, Planes, as_rgb
+from gsanet.video.resize import limited_size, resize
 
 References: TypeAlias = Sequence[Sequence[Reference]]
 """The encoded reference frames, for each view."""
@@ -29,14 +30,16 @@ class FrameInfo:
     name: str
     size: tuple[int, int]
     """(H,W)"""
-    image: ImageArray | None = None
-    """RGB (H,W,3). That of a large frame may be reduced."""
+    image: Pixels | None = None
+    """That of a large frame may be reduced."""
 
     @classmethod
     def of(cls, frame: Frame, image_side: int | None = None) -> FrameInfo:
         """Metadata of a decoded frame. Its image is reduced to the long side *image_side*; 0 keeps no image."""
-        image = frame.image if image_side is None else limit_size(frame.image, image_side) if image_side else None
-        return cls(frame.index, frame.time, frame.name, (frame.image.shape[0], frame.image.shape[1]), image)
+        image = frame.pixels
+        if image_side and (size := limited_size(frame.size, image_side)) != frame.size:
+            image = image.resized(size) if isinstance(image, Planes) else resize(image, size)
+        return cls(frame.index, frame.time, frame.name, frame.size, None if image_side == 0 else image)
 
 
 class FlowLink(NamedTuple):
@@ -90,10 +93,18 @@ class FrameState:
     """Slot maps by name, if they were requested."""
     render_flow: Callable[[], ImageArray] | None = None
     """Draws the flow image."""
+    _rgb: ImageArray | None = None
 
     @property
     def image(self) -> ImageArray:
-        """The image (H,W,3). Only valid if the second network runs."""
+        """RGB (H,W,3) of :attr:`pixels`. Only the large networks need it."""
+        if self._rgb is None:
+            self._rgb = as_rgb(self.pixels)
+        return self._rgb
+
+    @property
+    def pixels(self) -> Pixels:
+        """The image. Only valid if the second network runs."""
         assert self.info.image is not None, "the pipeline keeps no images"
         return self.info.image
 

@@ -1,4 +1,4 @@
-"""Memory limits for large frames: shorter queues, and images that are decoded a second time.
+"""Memory limits for large frames: their images are decoded a second time.
 
 A result follows many frames after its image was decoded. Above 2560x1440 the waiting images would take most of the
 memory. A second decoder reads them again instead, and the second network gets reduced images.
@@ -9,34 +9,26 @@ from contextlib import contextmanager
 
 from gsanet.segment.motion.frames import FrameInfo
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip
-from gsanet.video.writers.formats import HUGE, LARGE
+from gsanet.video.color.yuv import Pixels
 
 NETWORK_SIDE = 1920
 """Long side of the reduced images that wait for the second network."""
 
 
-def queue_size(pixels: int, count: int) -> int:
-    """Number of frames that may wait between two stages: *count*, one of large frames, none of huge ones."""
-    if pixels > HUGE:
-        return 0
-    return 1 if pixels > LARGE else count
-
-
 @contextmanager
-def reread_images(clip: Clip) -> Iterator[Callable[[FrameInfo], ImageArray]]:
+def reread_images(clip: Clip) -> Iterator[Callable[[FrameInfo], Pixels]]:
     """Decodes the clip again. Yields a function that returns the image of a frame; call it in frame order.
 
     That function raises a GsanetError if the clip has changed in the meantime.
     """
     frames = iter(clip)
 
-    def image_of(info: FrameInfo) -> ImageArray:
+    def image_of(info: FrameInfo) -> Pixels:
         frame = next((own for own in frames if own.index == info.index), None)
-        if frame is None or frame.image.shape[:2] != info.size:
+        if frame is None or frame.size != info.size:
             raise clip_changed_error(clip, info.index)
-        return frame.image
+        return frame.pixels
 
     try:
         yield image_of

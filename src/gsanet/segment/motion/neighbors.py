@@ -10,7 +10,8 @@ from gsanet.segment.motion.frames import FrameInfo
 from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Frame
 from gsanet.video.color.brightness import brightness_table
-from gsanet.video.resize import limit_size, resize
+from gsanet.video.color.yuv import resized_rgb
+from gsanet.video.resize import limited_size
 
 MAX_DUPLICATES = 5
 """Duplicates of one frame. They wait in memory, and an image that is shown for longer does stand still."""
@@ -62,8 +63,8 @@ def with_neighbors(
     duplicates = 0
     image_sizes = tuple(dict.fromkeys(sizes))
     for frame in frames:
-        small = limit_size(frame.image, size)
-        if small is frame.image:
+        small = resized_rgb(frame.pixels, limited_size(frame.size, size))
+        if small is frame.pixels:
             small = small.copy()  # the user may draw on the image before the next frame is compared with it
         previous, is_duplicate = None, False
         if pending is not None:
@@ -82,8 +83,10 @@ def with_neighbors(
                 previous = pending.previous
             elif follows:
                 previous = pending.current
-        is_large = len(frame.image) > 2 * len(small)  # then it takes long to resize
-        resized = {own: resize(small if is_large and own[0] <= len(small) else frame.image, own) for own in image_sizes}
+        is_large = frame.size[0] > 2 * len(small)  # then it takes long to resize
+        resized = {
+            own: resized_rgb(small if is_large and own[0] <= len(small) else frame.pixels, own) for own in image_sizes
+        }
         info = FrameInfo.of(frame, image_side)
         pending = FrameNeighbors(info, small, previous, None, images=resized, is_duplicate=is_duplicate)
         del frame  # frees its image before the next one is decoded

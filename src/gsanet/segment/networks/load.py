@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from gsanet.compat.segment_refiner import CorrectionNetwork
+from gsanet.runtime.allocator import give_back_freed_memory
 from gsanet.runtime.load import has_torch, resolve_device
 from gsanet.runtime.onnx.int8_encoder import multiply_in_int8
 from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS
@@ -96,6 +97,8 @@ def _open_network(name_or_file: str, device: str) -> MaskNetwork | ImageRefiner:
         if session.get_providers() == [CPU] and encoder == find_encoder(find_refiner(REFINER)):
             content = multiply_in_int8(encoder.read_bytes())
         opened = open_session(encoder, content)
+        del content
+        give_back_freed_memory()  # opening has left several copies of the weights
         can_merge = len(opened.get_inputs()) == len(ENCODER_INPUTS)
         return MaskNetwork(session, opened, can_merge=can_merge, file=file)
     if inputs == REFINER_INPUTS[:2]:

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import partial
 from itertools import chain, islice, pairwise
 from types import MappingProxyType
@@ -84,7 +84,9 @@ def follow_objects(
     indices = {*masks, *clicks}
     if missing := indices - {frame.index for frame in clip.frames_at(indices)}:
         raise GsanetError(f"{clip.path or clip.name} has no frame {min(missing)} to follow an object from")
-    propagate = _MaskPropagator(network, options, link or partial(link_frames, options=options))
+    propagate = _MaskPropagator(
+        network, options, link or partial(link_frames, forward=network.propagation is None, options=options)
+    )
     ids, first = object_ids(masks.values()), min(masks)
 
     def other_memory_frames(begin: int, end: int) -> list[_MaskedFrame]:
@@ -120,10 +122,10 @@ def follow_live(
 
     Frames before the first one with a mask or a click have empty masks. A result waits for one frame at most.
     """
-    link = partial(link_frames, options=options.change({"keyframe_interval": 2}))
+    link = partial(link_frames, forward=network.propagation is None, options=options.change({"keyframe_interval": 2}))
     propagate, first, frames = _MaskPropagator(network, options, link), min(masks or clicks), iter(clip)
     for frame in frames:
-        nothing = np.zeros(frame.image.shape[:2], np.uint16)
+        nothing = np.zeros(frame.size, np.uint16)
         if frame.index < first:
             yield result_from_masks(frame, nothing.astype(np.float32), nothing, options.threshold)
         else:
@@ -132,15 +134,20 @@ def follow_live(
 
 
 def link_frames(
-    frames: Iterable[Frame], options: Options, known: Callable[[FrameInfo], ProbMap | None] | None = None
+    frames: Iterable[Frame],
+    options: Options,
+    known: Callable[[FrameInfo], ProbMap | None] | None = None,
+    *,
+    forward: bool = True,
 ) -> Iterator[FrameState]:
     """Frames with their flow, without the first network.
 
     Args:
         known: returns the map of a key frame in earlier results, if it has one. It takes the place of what the first
             network finds.
+        forward: whether links have forward flow. Only a model without a propagation network needs it.
     """
-    linker = FlowLinker(lookahead=True)
+    linker = FlowLinker(lookahead=forward)
     for frame in with_neighbors(frames, lookahead=True, size=options.flow_size):
         is_keyframe = not (options.keyframes and frame.info.index % options.keyframe_interval)
         state = FrameState(frame.info, None, linker(frame), frame.duplicates, is_keyframe=is_keyframe)
@@ -192,7 +199,7 @@ class _MaskPropagator:
         if not before.any():  # the clicks show where the first object is
             after = after * np.uint16(ids[0])
         replaces = after.any() and (after != before).any() and _has_all_ids(before, _kept_ids(ids))
-        return with_removed(after, object_mask(resize(maps.sum(0), frame.image.shape[:2]))), bool(replaces)
+        return with_removed(after, object_mask(resize(maps.sum(0), frame.size))), bool(replaces)
 
     def _propagate(
         self, known: list[_MaskedFrame], ids: list[int], frames: Iterator[Frame]
@@ -263,12 +270,12 @@ def _backwards(clip: Clip, start: int, last: int) -> Generator[Frame, None, None
     """Frames from number *last* down to *start*. Their indices are negative, and thus ascend."""
     for end in range(last + 1, start, -_CHUNK):
         for frame in reversed([*clip.frames_at(range(max(start, end - _CHUNK), end))]):
-            yield replace(frame, index=-frame.index)
+            yield frame.with_index(-frame.index)
 
 
 def _result(frame: Frame, maps: Maps, ids: Sequence[int], threshold: float, *, clean: bool = False) -> FrameResult:
     own = _kept_ids(ids)
     maps = np.stack([remove_specks(own_map, threshold) if clean else own_map for own_map in maps[: len(own)]])
-    large = (resize(probability, frame.image.shape[:2]) for probability in maps)
+    large = (resize(probability, frame.size) for probability in maps)
     nearest = np.stack([*large]).argmax(0) if len(own) > 1 else np.zeros((1, 1), int)
     return result_from_masks(frame, maps.sum(0).clip(0, 1), np.array(own, np.uint16)[nearest], threshold)

@@ -12,7 +12,8 @@ from gsanet.segment.propagation.memory import KeyframeMemory, remember
 from gsanet.segment.propagation.network import MULTIPLE, PropagationNetwork
 from gsanet.utils.masks import bounding_box, object_mask
 from gsanet.utils.timing import timed
-from gsanet.utils.types import ImageArray, Place, ProbMap
+from gsanet.utils.types import Place, ProbMap
+from gsanet.video.color.yuv import Pixels, resized_rgb
 from gsanet.video.resize import resize
 
 MAX_SIDE = 960
@@ -47,18 +48,23 @@ class Propagator:
         self._memory: KeyframeMemory | None = None
 
     @timed("propagate")
-    def set_keyframe(self, keyframe: MaskedImage) -> None:
-        """Sets the key frame of the next frames. Offline, it is the last of them."""
+    def set_keyframe(self, keyframe: MaskedImage, pixels: Pixels | None = None) -> None:
+        """Sets the key frame of the next frames. Offline, it is the last of them.
+
+        Args:
+            pixels: its image in the form that :meth:`step` gets, so that all frames are reduced alike.
+        """
         size = self._choose_size(keyframe)
-        keyframe, self._last = keyframe.resized(size), self._last.resized(size)
+        image = resized_rgb(keyframe.image if pixels is None else pixels, size)
+        keyframe, self._last = MaskedImage(image, resize(keyframe.probability, size)), self._last.resized(size)
         earlier, self._memory = self._memory or self._remember(self._last), self._remember(keyframe)
         self._context = Context(keyframe, self._plate.resized(size), (earlier, self._memory))
 
     @timed("propagate")
-    def step(self, image: ImageArray) -> ProbMap:
+    def step(self, image: Pixels) -> ProbMap:
         """Map (h,w) of the next frame (H,W,3)."""
         context, last = self._context, self._last
-        image = resize(image, (last.image.shape[0], last.image.shape[1]))
+        image = resized_rgb(image, (last.image.shape[0], last.image.shape[1]))
         probability = np.zeros_like(last.probability)
         if place := self._place(np.maximum(last.probability, context.keyframe.probability)):
             inputs = context.inputs(image, last, place)

@@ -69,7 +69,7 @@ class ResultBuffer:
             # Safe to unpickle: this process wrote it, and no other one can open the file.
             stripped, planes = pickle.loads(zlib.decompress(self._file.read(length)))
             probability = planes.transpose(1, 2, 0).copy().view(np.float32)[..., 0]
-            yield stripped.copy_with(image=frame.image, probability=probability)
+            yield stripped.copy_with(image=frame.pixels, probability=probability)
         if self._entries:
             raise clip_changed_error(self._clip, min(self._entries))
         self._file.seek(0)

@@ -21,10 +21,13 @@ from gsanet.video.color.container_crop import Crop
 from gsanet.video.color.hdr import HLG, LINEAR, PQ, tone_map
 from gsanet.video.color.orientation import UPRIGHT, Orientation, of_angle, of_matrix
 from gsanet.video.color.tags import SWSCALE_MATRICES, default_matrix
-from gsanet.video.color.yuv import is_plain_yuv, yuv_to_rgb
+from gsanet.video.color.yuv import Pixels, Planes, is_plain_yuv
 
 _KINDS = {LINEAR: "linear light", PQ: "high dynamic range (PQ)", HLG: "high dynamic range (HLG)"}
 """Display names of transfer functions."""
+
+_MIN_PLANES = 1280 * 720
+"""Pixels of a frame that stays in its planes. The networks need smaller frames at nearly their full size."""
 
 _ORDER = "be" if sys.byteorder == "big" else "le"
 
@@ -103,6 +106,13 @@ class RgbConverter:
         """Returns the displayed frame (H,W,3), cropped and rotated. Non-square pixels are not resampled."""
         return self._info.orientation.apply(composite_on_white(self._info.crop.apply(self.to_rgb(frame))))
 
+    def to_pixels(self, frame: VideoFrame) -> Pixels:
+        """The displayed frame. It stays in its planes if it is large and needs nothing but a color matrix."""
+        is_as_stored = self._tone is None and self._info.orientation == UPRIGHT and self._info.crop == Crop()
+        if is_as_stored and is_plain_yuv(frame) and frame.width * frame.height >= _MIN_PLANES:
+            return Planes.of(frame, self._color_space(frame))
+        return self(frame)
+
     def to_rgb(self, frame: VideoFrame) -> NDArray[np.uint8]:
         """Returns RGB (H,W,3) or RGBA (H,W,4) with straight alpha, before cropping and rotation."""
         if self._tone is not None:
@@ -145,14 +155,17 @@ class RgbConverter:
             notes.append(ON_WHITE)
         return notes
 
+    def _color_space(self, frame: VideoFrame) -> int:
+        codes = (frame.colorspace, self._info.matrix, default_matrix(frame.width, frame.height))
+        return next(SWSCALE_MATRICES[code] for code in codes if code in SWSCALE_MATRICES)
+
     def _converted(self, frame: VideoFrame, pixels: str) -> NDArray[np.generic]:
         is_rgb = frame.format.is_rgb or frame.format.has_palette
         # Gray always has full range. With another range, PyAV before 17 turns 16-bit gray black.
         is_gray = len(frame.format.components) < 3
-        codes = (frame.colorspace, self._info.matrix, default_matrix(frame.width, frame.height))
-        matrix = next(SWSCALE_MATRICES[code] for code in codes if code in SWSCALE_MATRICES)
+        matrix = self._color_space(frame)
         if pixels == "rgb24" and is_plain_yuv(frame):
-            return yuv_to_rgb(frame, matrix)
+            return Planes.of(frame, matrix)()
         return self._converter.reformat(
             frame,
             format=pixels,

@@ -56,6 +56,11 @@ def rgb_to_yuv(converter: VideoReformatter, image: ImageArray, pixels: str, matr
         src_color_range=ColorRange.JPEG,
         dst_color_range=ColorRange.MPEG,
     )
+    return tag_frame(frame, matrix)
+
+
+def tag_frame(frame: VideoFrame, matrix: int) -> VideoFrame:
+    """Gives a frame the tags of :func:`tag_stream`."""
     frame.colorspace, frame.color_range = matrix, ColorRange.MPEG
     # ProRes takes these tags from the frame. Older PyAV cannot set them, and the file then says "unknown", as most do.
     with suppress(AttributeError):

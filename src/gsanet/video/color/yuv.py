@@ -1,10 +1,12 @@
-"""Converts planar 8-bit YUV to RGB with correct rounding.
+"""Frames in planar 8-bit YUV, as decoders give and encoders take them. Only what is needed becomes RGB.
 
 The fast code of swscale rounds down, which makes frames one to two levels darker. Its accurate code is slower than
 OpenCV.
 """
 
+from dataclasses import dataclass, replace
 from functools import cache
+from typing import Any, TypeAlias
 
 import cv2
 import numpy as np
@@ -12,7 +14,8 @@ from av.video.frame import VideoFrame
 from av.video.reformatter import ColorRange
 from numpy.typing import NDArray
 
-from gsanet.utils.types import ImageArray
+from gsanet.utils.types import ImageArray, Place
+from gsanet.video.resize import resize
 
 _FORMATS = ("yuv420p", "yuvj420p")
 
@@ -24,22 +27,135 @@ _LUMA = {1: (0.2126, 0.0722), 4: (0.30, 0.11), 5: (0.299, 0.114), 7: (0.212, 0.0
 
 
 def is_plain_yuv(frame: VideoFrame) -> bool:
-    """Whether :func:`yuv_to_rgb` takes this frame: 8-bit 4:2:0 with even sides, stored from top to bottom."""
+    """Whether :meth:`Planes.of` takes this frame: 8-bit 4:2:0 with even sides, stored from top to bottom."""
     return frame.format.name in _FORMATS and frame.width % 2 == frame.height % 2 == 0 and frame.planes[0].line_size > 0
 
 
-def yuv_to_rgb(frame: VideoFrame, color_space: int) -> ImageArray:
-    """RGB (H,W,3) of a frame in a *color_space* of swscale."""
-    y, u, v = (
+@dataclass(frozen=True, eq=False)
+class Planes:
+    """An image in 4:2:0. It takes half the memory of RGB. A call returns RGB (H,W,3)."""
+
+    y: ImageArray
+    """(H,W), with even sides."""
+    u: ImageArray
+    """(H/2,W/2)"""
+    v: ImageArray
+    color_space: int
+    """Of swscale."""
+    full_range: bool = False
+    alpha: ImageArray | None = None
+    """(H,W)"""
+
+    @classmethod
+    def of(cls, frame: VideoFrame, color_space: int) -> "Planes":
+        """The planes of a frame, without a copy. The decoder may still need them, so they must not be changed."""
+        y, u, v = _arrays(frame)
+        return cls(y, u, v, color_space, frame.color_range == ColorRange.JPEG or frame.format.name.startswith("yuvj"))
+
+    @property
+    def shape(self) -> tuple[int, int, int]:
+        """That of its RGB image."""
+        return self.y.shape[0], self.y.shape[1], 3
+
+    @property
+    def yuv(self) -> tuple[ImageArray, ImageArray, ImageArray]:
+        """The three planes of its colors."""
+        return self.y, self.u, self.v
+
+    def __call__(self) -> ImageArray:
+        rgb = np.empty(self.shape, np.uint8)
+        for top in range(0, len(rgb), _STRIP):
+            rows, chroma_rows = slice(top, top + _STRIP), slice(top // 2, (top + _STRIP) // 2)
+            strip = cv2.merge([self.y[rows], _doubled(self.u[chroma_rows]), _doubled(self.v[chroma_rows])])
+            cv2.transform(strip, _matrix(self.color_space, self.full_range), rgb[rows])
+        return rgb
+
+    def colors_to_rgb(self, yuv: ImageArray) -> ImageArray:
+        """Converts colors (h,w,3) from the color space of this image."""
+        return cv2.transform(yuv, _matrix(self.color_space, self.full_range))
+
+    def colors_to_yuv(self, rgb: NDArray[Any]) -> ImageArray:
+        """Converts colors (h,w,3) from 0 to 255 to the color space of this image."""
+        inverse = np.linalg.inv(np.vstack([_matrix(self.color_space, self.full_range), (0, 0, 0, 1)]))
+        return cv2.convertScaleAbs(cv2.transform(rgb, inverse[:3]))
+
+    def resized(self, size: tuple[int, int]) -> "Planes":
+        """This image with *size* (h,w), rounded up to even sides."""
+        rows, columns = ((side + 1) // 2 for side in size)
+        u, v = (resize(plane, (rows, columns)) for plane in (self.u, self.v))
+        return replace(self, y=resize(self.y, (2 * rows, 2 * columns)), u=u, v=v)
+
+    def to_frame(self, pixels: str) -> VideoFrame:
+        """A copy in the pixel format ``yuv420p`` or ``yuva420p``."""
+        frame = VideoFrame(self.shape[1], self.shape[0], pixels)
+        for target, plane in zip(_arrays(frame), (*self.yuv, 255 if self.alpha is None else self.alpha), strict=False):
+            target[:] = plane
+        return frame
+
+
+Pixels: TypeAlias = ImageArray | Planes
+"""An image: RGB (H,W,3), or planes."""
+
+
+def as_rgb(image: Pixels) -> ImageArray:
+    """RGB (H,W,3) of an image."""
+    return image() if isinstance(image, Planes) else image
+
+
+def resized_rgb(image: Pixels, size: tuple[int, int]) -> ImageArray:
+    """RGB of an image with *size* (h,w). Planes are reduced before they are converted."""
+    if not isinstance(image, Planes) or size[0] >= image.shape[0]:
+        return resize(as_rgb(image), size)
+    return image.colors_to_rgb(cv2.merge([reduce_quickly(plane, size) for plane in image.yuv]))
+
+
+def reduce_quickly(image: ImageArray, size: tuple[int, int]) -> ImageArray:
+    """Resizes to *size* (h,w). Bilinear interpolation is faster than area averaging, and as good down to half."""
+    while len(image) > 2 * size[0] and image.shape[1] > 2 * size[1]:
+        image = resize(image, (len(image) // 2, image.shape[1] // 2))
+    return cv2.resize(image, size[::-1])
+
+
+def padded_crop(image: Pixels, place: Place) -> Pixels:
+    """A *place* of an image, with even limits for planes. Below and right of the image, its border is repeated."""
+    if not isinstance(image, Planes):
+        return _padded_crop(image, place)
+    u, v = (_padded_crop(plane, chroma_place(place)) for plane in (image.u, image.v))
+    return replace(image, y=_padded_crop(image.y, place), u=u, v=v)
+
+
+def chroma_place(place: Place) -> Place:
+    """The place in the planes U and V for one in the plane Y."""
+    rows, columns = place
+    return np.s_[rows.start // 2 : rows.stop // 2, columns.start // 2 : columns.stop // 2]
+
+
+def colors_at(image: Pixels, indices: NDArray[np.intp]) -> ImageArray:
+    """RGB (n,3) of the pixels with these flat *indices*."""
+    if not isinstance(image, Planes):
+        return image.reshape(-1, 3).take(indices, 0)
+    if not len(indices):
+        return np.zeros((0, 3), np.uint8)
+    chroma = chroma_indices(indices, image.shape[1])
+    return image.colors_to_rgb(np.dstack([image.y.take(indices), image.u.take(chroma), image.v.take(chroma)]))[0]
+
+
+def chroma_indices(indices: NDArray[np.intp], width: int) -> NDArray[np.intp]:
+    """Flat indices in the planes U and V for those in a plane Y of this *width*."""
+    rows = indices // width
+    return rows // 2 * (width // 2) + (indices - rows * width) // 2
+
+
+def _padded_crop(array: ImageArray, place: Place) -> ImageArray:
+    below, right = (max(0, own.stop - side) for own, side in zip(place, array.shape, strict=False))
+    return cv2.copyMakeBorder(array[place], 0, below, 0, right, cv2.BORDER_REPLICATE)
+
+
+def _arrays(frame: VideoFrame) -> list[ImageArray]:
+    return [
         np.ndarray((plane.height, plane.width), np.uint8, memoryview(plane), strides=(plane.line_size, 1))
         for plane in frame.planes
-    )
-    full_range = frame.color_range == ColorRange.JPEG or frame.format.name.startswith("yuvj")
-    matrix, rgb = _matrix(color_space, full_range), np.empty((*y.shape, 3), np.uint8)
-    for top in range(0, len(y), _STRIP):
-        rows, chroma_rows = slice(top, top + _STRIP), slice(top // 2, (top + _STRIP) // 2)
-        cv2.transform(cv2.merge([y[rows], _doubled(u[chroma_rows]), _doubled(v[chroma_rows])]), matrix, rgb[rows])
-    return rgb
+    ]
 
 
 @cache

@@ -3,6 +3,9 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 
+from gsanet.video.color.tags import SWSCALE_MATRICES, default_matrix
+from gsanet.video.color.yuv import Planes
+
 LARGE = 4_000_000
 """Pixels of a frame: more than 2560x1440."""
 
@@ -60,6 +63,13 @@ class VideoFormat:
     def encoded_size(self, width: int, height: int) -> tuple[int, int]:
         """Width and height of frames of this size after padding."""
         return max(self.smallest, width + self.even * width % 2), max(self.smallest, height + self.even * height % 2)
+
+    def takes(self, planes: Planes) -> bool:
+        """Whether the encoder takes these planes as they are."""
+        height, width, _ = planes.shape
+        same_colors = planes.color_space == SWSCALE_MATRICES[default_matrix(width, height)] and not planes.full_range
+        fits = self.smallest <= min(width, height) and max(width, height) <= self.largest
+        return self.pixels in ("yuv420p", "yuva420p") and same_colors and fits
 
     def options_for(self, pixels: int) -> dict[str, str]:
         """Options of the first encoder for frames with this number of pixels."""

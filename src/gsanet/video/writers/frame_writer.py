@@ -11,8 +11,8 @@ import av
 from gsanet.utils.errors import RetryableError
 from gsanet.utils.files import atomic_write
 from gsanet.utils.types import ImageArray
+from gsanet.video.color.yuv import Pixels, Planes, resized_rgb
 from gsanet.video.readers.decoder import error_text
-from gsanet.video.resize import resize
 
 
 class FrameWriter(AbstractContextManager["FrameWriter"]):
@@ -33,7 +33,7 @@ class FrameWriter(AbstractContextManager["FrameWriter"]):
         self._count = 0
         self._time = 0.0
 
-    def write(self, image: ImageArray, time: float | None = None) -> None:
+    def write(self, image: Pixels, time: float | None = None) -> None:
         """Appends a frame.
 
         Args:
@@ -44,10 +44,13 @@ class FrameWriter(AbstractContextManager["FrameWriter"]):
             GsanetError: the file cannot be written, or the frame has another size than the first.
         """
         if self._stretch != 1:
-            image = resize(image, (image.shape[0], max(1, round(image.shape[1] * self._stretch))))
+            image = resized_rgb(image, (image.shape[0], max(1, round(image.shape[1] * self._stretch))))
         self._time = float(self._count / self.fps) if time is None else time
         with self._delete_on_error():
-            self._write(image, self._time)
+            if isinstance(image, Planes):
+                self._write_planes(image, self._time)
+            else:
+                self._write(image, self._time)
         self._count += 1
 
     def close(self, last_duration: float | None = None) -> None:
@@ -70,6 +73,10 @@ class FrameWriter(AbstractContextManager["FrameWriter"]):
     @abstractmethod
     def _write(self, image: ImageArray, time: float) -> None:
         """Encodes a frame."""
+
+    def _write_planes(self, planes: Planes, time: float) -> None:
+        """Encodes a frame in YUV."""
+        self._write(planes(), time)
 
     def _finish(self, end: float) -> None:
         """Writes the rest of the file. The last frame is shown until the time *end*. An image is complete already."""

@@ -10,6 +10,7 @@ from PIL import Image
 
 from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip
+from gsanet.video.color.yuv import Pixels, Planes
 from gsanet.video.images.io import write_image
 from gsanet.video.writers.animation import AnimationWriter, GifWriter, WebpWriter
 from gsanet.video.writers.audio import AudioSource
@@ -83,10 +84,15 @@ class OutputFile(AbstractContextManager["OutputFile"]):
         self._pixel_aspect = clip.pixel_aspect if keep_aspect else Fraction(1)
         self._writer: FrameWriter | None = None
         self._start = self._time = 0.0
-        self._image: ImageArray | None = None
+        self._image: Pixels | None = None
         self._repeated = 0
 
-    def write(self, image: ImageArray, time: float) -> None:
+    def takes(self, planes: Planes) -> bool:
+        """Whether the file is a video that stores these planes as they are."""
+        format = self._format or CLIP_FORMATS.get(self.path.suffix.lower())
+        return isinstance(format, VideoFormat) and format.takes(planes) and self._pixel_aspect == 1
+
+    def write(self, image: Pixels, time: float) -> None:
         """Appends the image of a frame with this time in the clip.
 
         Raises:

@@ -9,12 +9,14 @@ from pathlib import Path
 import av
 import cv2
 from av.packet import Packet
+from av.video.frame import VideoFrame
 from av.video.reformatter import VideoReformatter
 from av.video.stream import VideoStream
 
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.types import ImageArray
-from gsanet.video.color.tags import default_matrix, rgb_to_yuv, tag_stream
+from gsanet.video.color.tags import default_matrix, rgb_to_yuv, tag_frame, tag_stream
+from gsanet.video.color.yuv import Planes
 from gsanet.video.readers.decoder import error_text
 from gsanet.video.resize import limit_size
 from gsanet.video.writers.audio import WRONG_SOUND, AudioSource, AudioTrack, attach_sound
@@ -81,15 +83,29 @@ class VideoWriter(FrameWriter):
     def _write(self, image: ImageArray, time: float) -> None:
         image = limit_size(image, self._format.largest)
         height, width = image.shape[:2]
-        if self._size is None:
-            self._begin(width, height)
-        elif (width, height) != self._size:
-            raise GsanetError(f"{self.path}: cannot write a frame of {width}x{height} after {self._size}")
+        self._require_size(width, height)
         assert self._container is not None and self._stream is not None
         pad_bottom, pad_right = self._stream.codec_context.height - height, self._stream.codec_context.width - width
         if pad_bottom or pad_right:
             image = cv2.copyMakeBorder(image, 0, pad_bottom, 0, pad_right, cv2.BORDER_REPLICATE)
-        frame = rgb_to_yuv(self._converter, image, self._format.pixels, default_matrix(width, height))
+        self._encode(rgb_to_yuv(self._converter, image, self._format.pixels, default_matrix(width, height)), time)
+
+    def _write_planes(self, planes: Planes, time: float) -> None:
+        if not self._format.takes(planes):
+            return super()._write_planes(planes, time)
+        height, width, _ = planes.shape
+        self._require_size(width, height)
+        return self._encode(tag_frame(planes.to_frame(self._format.pixels), default_matrix(width, height)), time)
+
+    def _require_size(self, width: int, height: int) -> None:
+        """Opens the file at its first frame."""
+        if self._size is None:
+            self._begin(width, height)
+        elif (width, height) != self._size:
+            raise GsanetError(f"{self.path}: cannot write a frame of {width}x{height} after {self._size}")
+
+    def _encode(self, frame: VideoFrame, time: float) -> None:
+        assert self._container is not None and self._stream is not None
         # Players reject two frames with the same timestamp.
         self._last = max(self._timestamp(time), self._last + 1)
         frame.pts, frame.time_base = self._last, Fraction(1, self._ticks)

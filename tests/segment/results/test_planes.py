@@ -1,0 +1,103 @@
+"""Large frames reach the encoder in the planes of the decoder."""
+
+from fractions import Fraction
+
+import av
+import cv2
+import numpy as np
+import pytest
+
+from gsanet import open_clip, sample_clip, segment_to_file
+from gsanet.results.background import open_background
+from gsanet.results.edits import Edits
+from gsanet.results.planes import PlanesRenderer
+from gsanet.results.render import FrameRenderer
+from gsanet.segment.matting import tiles
+from gsanet.segment.result import result_from_masks
+from gsanet.video import VideoWriter
+from gsanet.video.color.yuv import Planes, resized_rgb
+from gsanet.video.resize import resize
+from gsanet.video.writers.output_file import OutputFile
+
+SIZE = (726, 1302)  # no multiple of a tile
+
+
+@pytest.fixture(scope="module")
+def clip(tmp_path_factory):
+    path = tmp_path_factory.mktemp("planes") / "large.mp4"
+    with VideoWriter(path, Fraction(24)) as writer:
+        for frame in open_clip(sample_clip()).frames_at(range(50, 54)):
+            writer.write(resize(frame.image, SIZE))
+    return open_clip(path)
+
+
+def disc(x=300, y=160):
+    return cv2.blur(cv2.circle(np.zeros((180, 320), np.float32), (x, y), 50, 1, -1), (3, 3))
+
+
+def render(clip, name, content, probability, background=None, **fields):
+    """What the file gets, and the same through RGB."""
+    first, second = (
+        FrameRenderer(result_from_masks(next(iter(clip)), probability), background, **fields) for _ in "12"
+    )
+    return PlanesRenderer(content, OutputFile(clip.path.with_name(name), clip))(first), second.render(content)
+
+
+def test_a_frame_keeps_its_planes_until_its_image_is_read(clip):
+    frame = next(iter(open_clip(clip.path, start=0.05)))
+    assert isinstance(frame.pixels, Planes) and frame.size == SIZE
+    small = resized_rgb(frame.pixels, (250, 448))
+    assert cv2.absdiff(small, resize(frame.image, (250, 448))).mean() < 1.5
+    assert frame.pixels is frame.image
+
+
+@pytest.mark.parametrize("center", [(300, 160), (100, 80)])
+def test_the_inside_of_a_cutout_has_the_values_of_the_source(clip, center):
+    planes, rgba = render(clip, "a.webm", "cutout", disc(*center))
+    inside = cv2.erode(planes.alpha, np.ones((9, 9), np.uint8)) == 255
+    assert inside.mean() > 0.03
+    np.testing.assert_array_equal(planes()[inside], next(iter(clip)).image[inside])
+    soft = (rgba[..., 3] > 50) & (rgba[..., 3] < 200)
+    assert cv2.absdiff(np.dstack([planes(), planes.alpha]), rgba)[soft].mean() < 6
+
+
+@pytest.mark.parametrize("background", ["red", "blur"])
+@pytest.mark.parametrize("visible", [1, 0])
+def test_a_composite_equals_that_in_rgb(clip, background, visible):
+    planes, rgb = render(clip, "a.mp4", "composite", disc() * visible, open_background(background))
+    assert cv2.absdiff(planes(), rgb).mean() < 1.5
+
+
+@pytest.mark.parametrize(("name", "edits"), [("a.mov", Edits()), ("a.gif", Edits()), ("a.webm", Edits(grow=3))])
+def test_other_formats_and_edits_take_rgb(clip, name, edits):
+    np.testing.assert_array_equal(*render(clip, name, "cutout", disc(), edits=edits))
+
+
+def test_only_changed_tiles_get_new_alpha(monkeypatch):
+    sizes = []
+
+    def estimate(image, probability, free_weights):
+        sizes.append(probability.shape)
+        return probability.copy(), np.zeros((len(image) // 4, image.shape[1] // 4, 3), np.float32)
+
+    monkeypatch.setattr(tiles, "estimate", estimate)
+    cache, image, place = tiles.TileCache(), np.zeros((160, 320, 3), np.uint8), np.s_[0:160, 0:320]
+    still, with_hand = disc(200, 80)[:160], disc(200, 80)[:160]
+    with_hand[70:80, 70:80] = 1
+    for level, probability in ((0, still), (1, still), (2, with_hand)):
+        np.testing.assert_array_equal(cache.estimate(place, image + level, probability, False)[0], probability)
+    assert sizes == [(160, 320), (96, 96)]
+    cache.estimate(place, image + 4, with_hand, False)  # small changes of the light have added up
+    assert len(sizes) == 3
+
+
+@pytest.mark.process
+def test_only_key_frames_become_rgb(clip, tmp_path, monkeypatch):
+    converted, convert = set(), Planes.__call__
+    monkeypatch.setattr(Planes, "__call__", lambda self: converted.add(self.y.tobytes()) or convert(self))
+    monkeypatch.setattr("gsanet.segment.engine.pipeline.Pipeline._sample", lambda *_: ())
+    with av.open(segment_to_file(clip.path, tmp_path / "out.webm")) as file:
+        decoder = av.CodecContext.create("libvpx-vp9", "r")
+        frames = [frame.to_ndarray(format="rgba") for packet in file.demux() for frame in decoder.decode(packet)]
+    assert len(converted) == 2 and len(frames) == 4
+    assert all(0.05 < frame[..., 3].mean() / 255 < 0.25 for frame in frames)
