@@ -116,16 +116,12 @@ class FrameNetwork(SecondNetwork):
             for other in self._crops
             if other.top <= box.top and other.bottom >= box.bottom
             if other.left <= box.left and other.right >= box.right
-            if _area(box) >= _MIN_SHARE * _area(other)
+            if box.area >= _MIN_SHARE * other.area
         ]
-        box = min(around, key=_area, default=box)
+        box = min(around, key=lambda other: other.area, default=box)
         if box not in self._crops:
             self._crops[box] = self._network.encode(image, box, side)
         return self._crops[box]
-
-
-def _area(box: CropBox) -> float:
-    return (box.bottom - box.top) * (box.right - box.left)
 
 
 def corrected_ids(

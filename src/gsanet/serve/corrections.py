@@ -12,6 +12,7 @@ import numpy as np
 
 from gsanet.segment import FrameResult, Segmenter
 from gsanet.segment.motion.frames import FrameInfo
+from gsanet.segment.networks.feature_store import FeatureStore
 from gsanet.segment.networks.load import load_mask_network
 from gsanet.segment.prompts.follow import OTHER, follow_objects, link_frames, with_removed
 from gsanet.segment.result import Ids, nearest_label, result_from_masks, visible_ids
@@ -36,11 +37,15 @@ class Corrector:
     """Applies the new corrections of a *job* to its *drafts*, one after the other.
 
     The stored masks take the place of the first network. Frames without a change keep their images and mattes.
+    The *store* has the features of earlier jobs.
     """
 
-    def __init__(self, segmenter: Segmenter, clip: Clip, job: ServedJob, drafts: Drafts) -> None:
+    def __init__(
+        self, segmenter: Segmenter, clip: Clip, job: ServedJob, drafts: Drafts, store: FeatureStore | None = None
+    ) -> None:
         self._clip, self._job, self._drafts, self._options = clip, job, drafts, segmenter.options
         self._network = load_mask_network(self._options.refine, segmenter.runtime.device, self._options.refine_size)
+        self._follower = store if store and store.network is self._network else self._network
         self._size, self._length = (clip.height, clip.width), clip.length or 0
         indices, *stored = np.load(EARLIER_MASKS).values() if job.applied else [[]]
         self._masks: dict[int, Ids] = dict(zip(map(int, indices), stored, strict=True))
@@ -100,8 +105,14 @@ class Corrector:
                 masks[indices.index(index)] = with_removed(_only_kept(self._masks[index], step), self._masks[index] > 0)
         may_stop = changes and not changes.has_whole_objects and step.objects is None
         last_change, part = 0, FrameRange(self._clip, indices)
-        link = partial(link_frames, options=self._options, known=stored_map, forward=self._network.propagation is None)
-        for result in follow_objects(part, masks, self._network, self._options, link=link):
+        link = partial(
+            link_frames,
+            options=self._options,
+            known=stored_map,
+            offset=indices.start * indices.step,
+            forward=self._network.propagation is None,
+        )
+        for result in follow_objects(part, masks, self._follower, self._options, link=link):
             stored = self._drafts.mask(indices[result.index])
             new = _merged(result, stored, changes, step) if changes and stored else result
             if new is not None and (result.index or indices.step > 0):

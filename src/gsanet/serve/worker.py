@@ -16,7 +16,9 @@ from gsanet.results.annotations import CocoWriter, CvatWriter
 from gsanet.results.clip_folder import segment_to_folder
 from gsanet.results.two_passes import Progress
 from gsanet.segment import Segmenter
+from gsanet.segment.networks.feature_store import FeatureStore
 from gsanet.segment.networks.load import load_mask_network
+from gsanet.segment.networks.mask_network import MaskNetwork
 from gsanet.serve.corrections import Corrector
 from gsanet.serve.drafts import Drafts
 from gsanet.serve.job import RESULTS, ServedJob
@@ -43,8 +45,9 @@ def run_worker(pipe: Connection, arguments: Mapping[str, Any], max_frames: int) 
     if segmenter.options.free_weights:
         load_network()  # a failed download stops the server at its start
     pipe.send("ready")
-    load_network()  # before the first job needs it
-    run_jobs(pipe, partial(_segment, pipe, segmenter, max_frames))
+    network = load_network()  # before the first job needs it
+    store = FeatureStore(network) if isinstance(network, MaskNetwork) else None
+    run_jobs(pipe, partial(_segment, pipe, segmenter, max_frames, store=store))
 
 
 def run_jobs(pipe: Connection, run: Callable[[ServedJob], list[str]]) -> None:
@@ -78,7 +81,9 @@ def run_jobs(pipe: Connection, run: Callable[[ServedJob], list[str]]) -> None:
             os.chdir("/")
 
 
-def _segment(pipe: Connection, segmenter: Segmenter, max_frames: int, job: ServedJob) -> list[str]:
+def _segment(
+    pipe: Connection, segmenter: Segmenter, max_frames: int, job: ServedJob, store: FeatureStore | None = None
+) -> list[str]:
     def progress(done: int, total: int | None) -> None:
         if done > max_frames:
             raise GsanetError(
@@ -90,7 +95,7 @@ def _segment(pipe: Connection, segmenter: Segmenter, max_frames: int, job: Serve
     request = job.request
     segmenter = Segmenter(segmenter.runtime, request.options, batch=segmenter.batch, name=segmenter.name)
     if job.watch:
-        return _write_preview(pipe, segmenter, job, progress)
+        return _write_preview(pipe, segmenter, job, progress, store)
     folder = segment_to_folder(
         job.clip,
         RESULTS,
@@ -110,13 +115,15 @@ def _segment(pipe: Connection, segmenter: Segmenter, max_frames: int, job: Serve
     return warnings
 
 
-def _write_preview(pipe: Connection, segmenter: Segmenter, job: ServedJob, progress: Progress) -> list[str]:
+def _write_preview(
+    pipe: Connection, segmenter: Segmenter, job: ServedJob, progress: Progress, store: FeatureStore | None
+) -> list[str]:
     """Segment the clip, or follow its corrected objects, and write its preview; no result files."""
     clip, times = open_clip(job.clip, **job.request.span.to_dict()), []
     pipe.send(("clip", {"fps": float(clip.fps), "pixel_aspect": float(clip.pixel_aspect)}))
     progress(0, clip.length)
     if job.corrections:
-        views = _corrected_frames(pipe, segmenter, clip, job, progress)
+        views = _corrected_frames(pipe, segmenter, clip, job, progress, store)
     else:
         views = _segmented_frames(pipe, segmenter, clip, progress)
     for view in views:
@@ -128,11 +135,11 @@ def _write_preview(pipe: Connection, segmenter: Segmenter, job: ServedJob, progr
 
 
 def _corrected_frames(
-    pipe: Connection, segmenter: Segmenter, clip: Clip, job: ServedJob, progress: Progress
+    pipe: Connection, segmenter: Segmenter, clip: Clip, job: ServedJob, progress: Progress, store: FeatureStore | None
 ) -> Iterator[PreviewFrame]:
     drafts = Drafts(job, lambda index, view: pipe.send(("draft", index, view)))
     segmenter = segmenter.with_options(object=None, hint=None, exclude=None)
-    masks = Corrector(segmenter, clip, job, drafts).run(progress)
+    masks = Corrector(segmenter, clip, job, drafts, store).run(progress)
     if job.runs_again or not job.drafts:
         return _segmented_frames(pipe, segmenter.with_options(masks=masks), clip, progress)
     progress(len(drafts.views), clip.length)

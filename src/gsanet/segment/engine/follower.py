@@ -137,7 +137,7 @@ class ObjectFollower(Follower):
                 # A lost object may be anywhere, but hardly in the place of another one.
                 mask = crop.take(np.minimum(0.5, 1 - other_maps(expected, number)) if is_lost else probability)
                 in_crop.append(self._network.predict(crop, mask, memory=memory))
-            if not any(touches_crop_edge(own.probability, box) for own in in_crop[self.objects]):
+            if not any(touches_crop_edge(own.probability, crop.box) for own in in_crop[self.objects]):
                 break
         probabilities, ious, visibilities = (np.array(values, np.float32) for values in zip(*in_crop, strict=True))
         maps = separate_objects(probabilities)

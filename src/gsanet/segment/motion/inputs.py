@@ -25,6 +25,11 @@ class CropBox(NamedTuple):
     left: float
     right: float
 
+    @property
+    def area(self) -> float:
+        """As a fraction of the frame."""
+        return (self.bottom - self.top) * (self.right - self.left)
+
     def pixels(self, size: tuple[int, int]) -> tuple[slice, slice]:
         """Rows and columns in an image of *size* (H,W); at least one of each."""
         height, width = size

@@ -3,7 +3,7 @@
 ``gsanet refiner`` trains it, and ``gsanet export`` writes its files.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from functools import cached_property
 from pathlib import Path
 from typing import Any, Literal, NamedTuple, Protocol
@@ -231,6 +231,8 @@ class MaskNetwork(SecondNetwork):
     def __init__(self, session: Any, encoder: Any, *, can_merge: bool = True, file: Path | None = None) -> None:
         self._session, self._encoder, self._can_merge, self._file = session, encoder, can_merge, file
         self.device = device_of(session)
+        self.on_encoded: Callable[[ImageArray, EncodedCrop], None] = lambda image, crop: None
+        """Gets each new crop with its frame."""
 
     @cached_property
     def _click_session(self) -> Any:
@@ -258,7 +260,9 @@ class MaskNetwork(SecondNetwork):
         rgb = brighten_shadows(resize(image[rows, columns], size), limit_size(image, side))
         crop = EncodedCrop(box, frame_size, rgb, None)
         merged = single_patches(size) if expected is None else merge_patches(np.stack([*map(crop.take, expected)]))
-        return crop._replace(features=self.features(rgb, merged))
+        crop = crop._replace(features=self.features(rgb, merged))
+        self.on_encoded(image, crop)
+        return crop
 
     def features(self, rgb: ImageArray, merged: MergedPatches) -> Features:
         """Runs the encoder: (h,w,3) -> (h/14,w/14,2C)."""

@@ -139,6 +139,7 @@ def link_frames(
     known: Callable[[FrameInfo], ProbMap | None] | None = None,
     *,
     forward: bool = True,
+    offset: int = 0,
 ) -> Iterator[FrameState]:
     """Frames with their flow, without the first network.
 
@@ -146,10 +147,12 @@ def link_frames(
         known: returns the map of a key frame in earlier results, if it has one. It takes the place of what the first
             network finds.
         forward: whether links have forward flow. Only a model without a propagation network needs it.
+        offset: added to the index of each frame, so that a part of a clip has the key frames of the whole.
     """
     linker = FlowLinker(lookahead=forward)
     for frame in with_neighbors(frames, lookahead=True, size=options.flow_size):
-        is_keyframe = not (options.keyframes and frame.info.index % options.keyframe_interval)
+        is_due = (frame.info.index + offset) % options.keyframe_interval == 0
+        is_keyframe = is_due or frame.info.index == 0 or not options.keyframes
         state = FrameState(frame.info, None, linker(frame), frame.duplicates, is_keyframe=is_keyframe)
         if is_keyframe and known is not None:
             state.found = known(frame.info)
