@@ -18,22 +18,20 @@ register()  # also for a test that runs alone
 
 
 _PRESETS = dict(QUALITY)
-# The second network is slow, and would correct the masks of test networks.
-QUALITY["fast"] = {name: value for name, value in QUALITY["fast"].items() if name != "refine"}
-QUALITY["balanced"] = {}
+_ONE_NETWORK = {"fast": {**QUALITY["fast"], "refine": None}, "balanced": {}}
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item):
+    """Tests run the presets of users, unless they have the mark `one_network`. It holds for their fixtures, too."""
+    mark = item.get_closest_marker("one_network")
+    QUALITY.update(_ONE_NETWORK if mark and mark.args != (False,) else _PRESETS)
 
 
 @pytest.fixture(autouse=True)
 def _packaged_matting():
     """A command line that is only parsed sets this variable, and never resets it."""
     os.environ["GSANET_MATTING"] = ""
-
-
-@pytest.fixture
-def two_networks(monkeypatch):
-    """Gives all presets their second network back."""
-    for name, options in _PRESETS.items():
-        monkeypatch.setitem(QUALITY, name, options)
 
 
 @pytest.fixture(scope="session")

@@ -72,7 +72,8 @@ def test_shards_share_the_clips(gsanet, clips, tmp_path):
 
 
 @pytest.mark.process
-def test_several_processes_write_the_same_masks(two_networks, gsanet, clips, tmp_path):
+@pytest.mark.one_network(False)
+def test_several_processes_write_the_same_masks(gsanet, clips, tmp_path):
     report = tmp_path / "batch.json"
     base = ("segment", clips / "*", *SMALL)
     code, out, err = gsanet(*base, "-o", tmp_path / "two", "--jobs", 2, "--report", report)

@@ -44,7 +44,8 @@ def test_masks_of_the_first_network(runtime):
 
 
 @pytest.mark.process
-def test_consecutive_cutouts_of_the_default_preset(two_networks):
+@pytest.mark.one_network(False)
+def test_consecutive_cutouts_of_the_default_preset():
     results = [*Segmenter.from_pretrained(runtime="onnx").stream(open_clip(sample_clip(), start=2, end=2.35))]
     files = [GOLDEN / f"balanced-{result.name}.png" for result in results]
     masks = [result.cutout[..., 3] > 127 for result in results]

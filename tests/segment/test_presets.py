@@ -19,7 +19,7 @@ ASSETS = Path(gsanet.__file__).parent / "assets"
 
 
 @pytest.fixture
-def segmenter(two_networks):
+def segmenter():
     return Segmenter.from_pretrained(runtime="onnx", device="cpu")
 
 
@@ -38,7 +38,7 @@ def pasted_rabbit():
     ("quality", "online", "minimum"),
     [("fast", False, 0.9), ("balanced", False, 0.93), ("best", False, 0.93), ("balanced", True, 0.9)],
 )
-def test_each_preset_finds_the_rabbit(two_networks, pasted_rabbit, quality, online, minimum):
+def test_each_preset_finds_the_rabbit(pasted_rabbit, quality, online, minimum):
     frames, truth = pasted_rabbit
     masks = Segmenter.from_pretrained(quality=quality, runtime="onnx", device="cpu").segment(frames, online=online)
     assert np.mean([*map(region_similarity, masks, truth)]) > minimum
@@ -94,6 +94,6 @@ def test_a_click_on_a_shoe_takes_the_whole_person_and_a_kind_takes_only_its_own(
     assert region_similarity(clicked > 0, people) > 0.8
 
 
-def test_live_frames_between_key_frames_do_not_wait(two_networks, tiny_runtime, tiny_frames):
+def test_live_frames_between_key_frames_do_not_wait(tiny_runtime, tiny_frames):
     with Segmenter(tiny_runtime, quality="fast", refine_size=112).live() as live:
         assert [live.step(image).index for image in tiny_frames[:10]] == [*range(10)]

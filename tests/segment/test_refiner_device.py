@@ -16,7 +16,7 @@ from gsanet.segment.prompts.follow import refiner_device
 
 @pytest.mark.process
 @pytest.mark.parametrize("device", ["cpu", "directml"])
-def test_summary_has_the_device_of_both_networks(two_networks, tiny_runtime, short_clip, tmp_path, monkeypatch, device):
+def test_summary_has_the_device_of_both_networks(tiny_runtime, short_clip, tmp_path, monkeypatch, device):
     monkeypatch.setattr(tiny_runtime, "device", device)
     folder = segment_to_folder(short_clip, tmp_path, segmenter=Segmenter(tiny_runtime), save=["masks"])
     summary = json.loads((folder / "summary.json").read_text())
@@ -27,13 +27,13 @@ def test_summary_has_the_device_of_both_networks(two_networks, tiny_runtime, sho
 
 
 @pytest.mark.process
-def test_a_shown_object_needs_the_second_network(two_networks):
+def test_a_shown_object_needs_the_second_network():
     assert refiner_device(Options(), "cpu") is None
     assert refiner_device(Options(masks={0: np.ones((9, 9), bool)}), "cpu") == "cpu"
 
 
 @pytest.mark.process
-def test_on_a_gpu_both_networks_run_at_the_same_time(two_networks, tiny_runtime, tiny_frames, monkeypatch):
+def test_on_a_gpu_both_networks_run_at_the_same_time(tiny_runtime, tiny_frames, monkeypatch):
     expected = Segmenter(tiny_runtime).segment(tiny_frames)
     threads = {}
 

@@ -206,7 +206,7 @@ def test_quality_plain_gives_the_output_of_the_network(tiny_model, tiny_frames, 
     assert measured_quality(variant("lite")) == "balanced"
 
 
-@pytest.mark.usefixtures("two_networks")
+@pytest.mark.one_network(False)
 def test_quality_presets_and_single_options(tiny_model, tiny_runtime):
     views = {q: Segmenter(tiny_runtime, quality=q).options.views(360, 640, VARIANTS["lite"]) for q in QUALITY}
     assert {q: len(v) for q, v in views.items()} == {"fast": 1, "balanced": 1, "best": 1, "plain": 1}

@@ -78,6 +78,7 @@ def run(world, pretrained):
         patch.setattr(second_network, "write_segments", lambda *_: None)
         patch.setattr(second_network, "IMAGE_MODEL", pretrained)
         patch.setattr(second_network, "CLICK_IMAGES", 2)
+        patch.setattr(second_network, "PHOTOGRAPHS", 1)
         patch.setattr(second_network, "HELD_OUT", ("left",))
         run.features()
         run.scenes()
@@ -155,3 +156,10 @@ def test_edges_read_the_recipe_of_an_earlier_release(tmp_path):
     recipe, weights = matting.load_recipe(file)
     assert (recipe.train.images, recipe.train.steps, recipe.train.batch, recipe.train.lr) == (5, 7, 3, 0.5)
     assert weights.grains == 0.1
+
+
+def test_head_starts_from_the_bundled_file(run, tmp_path):
+    file, features = find_refiner("lite").with_name("lite.refiner.things.onnx"), torch.randn(1, 4, 6, FEATURES)
+    head = train_head(load_config(HEAD_RECIPE, ["train.steps=0"]), run.out / "features", tmp_path / "head", file)
+    masks, *_ = new_session(str(file), "the head").run(None, {"features": features.numpy()})
+    np.testing.assert_allclose(head.eval()(features)[0].detach(), masks, atol=1e-3)

@@ -47,13 +47,13 @@ class _Canvas:
         """Alpha (h,w) of a line through *points*."""
         shape = np.zeros(self.mask.shape, np.uint8)
         cv2.polylines(shape, [_fixed_point(points)], False, 255, max(2, round(width)), cv2.LINE_AA, _SHIFT)
-        return shape / np.float32(255)
+        return shape.astype(np.float32) / np.float32(255)
 
     def polygon(self, points: Points) -> ProbMap:
         """Alpha (h,w) of a filled polygon."""
         shape = np.zeros(self.mask.shape, np.uint8)
         cv2.fillPoly(shape, [_fixed_point(points)], 255, cv2.LINE_AA, _SHIFT)
-        return shape / np.float32(255)
+        return shape.astype(np.float32) / np.float32(255)
 
     def paint(self, shape: ProbMap, patterned: float = 0.1) -> None:
         """Fills a *shape* (h,w) with a shaded color, or, with the probability *patterned*, with a pattern."""
@@ -76,7 +76,7 @@ def _fixed_point(points: Points) -> NDArray[np.int32]:
 
 def _random_color(rng: Generator) -> ImageArray:
     """Black, white, brown or any color."""
-    base = ((25, 25, 28), (225, 225, 220), (160, 115, 60), rng.uniform(0, 255, 3))[min(3, rng.integers(6))]
+    base = ((25, 25, 28), (225, 225, 220), (160, 115, 60), rng.uniform(0, 255, 3))[min(3, int(rng.integers(6)))]
     return (np.array(base) + rng.normal(0, 10, 3)).clip(0, 255).astype(np.uint8)
 
 

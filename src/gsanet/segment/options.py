@@ -337,29 +337,19 @@ class OptionChanges(TypedDict, total=False):
     mask_start: int | None
 
 
+_SUBJECTS: OptionChanges = {"scales": (6 / 7,), "keyframe_interval": 8, "refine": REFINER}
+"""What the choice of subjects depends on. All presets with a second network share it."""
+
 QUALITY: dict[Quality, OptionChanges] = {
-    "fast": {
-        "scales": (5 / 7,),
-        "flow": "dis",
-        "flow_size": 320,
-        "keyframe_interval": 8,
-        "keyframe_overlap": 0.6,
-        "refine": REFINER,
-        "refine_size": 224,
-    },
-    "balanced": {"scales": (6 / 7,), "keyframe_interval": 8, "keyframe_overlap": 0.75, "refine": REFINER},
-    "best": {"keyframe_overlap": 0.9, "refine": REFINER, "refine_size": 532},
+    "fast": {**_SUBJECTS, "keyframe_overlap": 0.6, "refine_size": 224},
+    "balanced": {**_SUBJECTS, "keyframe_overlap": 0.75},
+    "best": {**_SUBJECTS, "keyframe_overlap": 0.87, "refine_size": 476},
     "plain": {"fovea": "off", "keyframes": False, "smooth": False, "clean": False},
 }
 """Options of each preset. The README has the speed and the accuracy of the first three.
 
-``fast``: both networks see smaller frames. With 256 pixels instead of 320, the first one includes a stone in the sample
-clip.
-
-``balanced``: the first network sees smaller frames, and runs on fewer of them. This pays for most of the second one.
-
-``best``: both networks run on more frames if something moves fast, and the second one sees more pixels. Other sizes of
-the first one's input, mirrored frames and flow in both directions take longer still, and gain nothing.
+From ``fast`` to ``best``, the second network and the propagation network see more pixels, and the second one corrects
+more frames. Other sizes of the first one's input, mirrored frames and flow in both directions gain nothing.
 
 ``plain``: the protocol of the paper, with one forward pass per frame at the model's size and no post-processing."""
 

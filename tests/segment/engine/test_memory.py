@@ -77,7 +77,8 @@ def test_number_of_frames_in_memory(batch):
 
 
 @pytest.mark.process
-def test_a_quiet_clip_holds_one_interval_with_the_default_preset(two_networks):
+@pytest.mark.one_network(False)
+def test_a_quiet_clip_holds_one_interval_with_the_default_preset():
     class Quiet(Counting):
         def frames_at(self, indices):
             for frame in super().frames_at(indices):

@@ -124,3 +124,10 @@ def test_proposals_of_the_same_thing_give_one():
     outputs = [array[None] for array in (masks, np.eye(3)[[0, 0, 1, 2]], scores, scores)]
     things = find_things(SimpleNamespace(run=lambda *_: outputs), NOTHING)
     assert [(thing.kind, thing.score) for thing in things] == [(Kind.PERSON, 0.9), (Kind.ANIMAL, 0.7)]
+
+
+@pytest.mark.parametrize("moves", [True, False])
+def test_a_loose_piece_stays_only_if_it_moves(moves):
+    piece, images = WOMAN.probability, [draw([MAN, WOMAN]), draw([MAN] if moves else [MAN, WOMAN])]
+    first, _ = choose([[MAN]] * 2, [MAN.probability + piece] * 2, images=images)
+    assert shows(first, MAN.probability) and shows(first, piece) == moves

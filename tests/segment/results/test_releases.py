@@ -9,8 +9,6 @@ import pytest
 from gsanet.compat.segment_summaries import settings_in_this_release
 from gsanet.segment.options import QUALITY, Options, preset
 
-pytestmark = pytest.mark.usefixtures("two_networks")
-
 
 def options_of(quality=None, **changes):
     return json.loads(json.dumps(preset(quality, changes).to_dict()))

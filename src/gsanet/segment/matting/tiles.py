@@ -1,5 +1,7 @@
 """Keeps the alpha of the tiles that have not changed since an earlier frame of a video."""
 
+from typing import Any
+
 import cv2
 import numpy as np
 from numpy.typing import NDArray
@@ -15,6 +17,8 @@ TILE = CELL * MULTIPLE
 _COLOR_NOISE, _MAP_NOISE = 3, 0.1
 """Mean differences of a cell up to which it has not changed: of its colors from 0 to 255, and of its map."""
 
+_Arrays = tuple[NDArray[Any], ...]
+
 _AROUND = np.ones((5, 5), np.uint8)
 """The cells around the outline whose colors count."""
 
@@ -27,6 +31,7 @@ class TileCache:
 
     def __init__(self) -> None:
         self._place: Place | None = None
+        self._image: ImageArray
 
     def estimate(
         self, place: Place, image: ImageArray, probability: ProbMap, free_weights: bool
@@ -46,8 +51,9 @@ class TileCache:
         pixels, cells = _scaled(tiles, TILE), _scaled(tiles, MULTIPLE)
         image, probability = np.ascontiguousarray(image[pixels]), np.ascontiguousarray(probability[pixels])
         alpha, slopes = estimate(image, probability, free_weights)
-        old = (self._image[pixels], self._probability[pixels], self._alpha[pixels], self._slopes[cells])
-        for kept, new in zip(old, (image, probability, alpha, slopes), strict=True):
+        old: _Arrays = (self._image[pixels], self._probability[pixels], self._alpha[pixels], self._slopes[cells])
+        fresh: _Arrays = (image, probability, alpha, slopes)
+        for kept, new in zip(old, fresh, strict=True):
             kept[:] = cv2.copyTo(new, resize_mask(changed[tiles].astype(np.uint8), new.shape[:2]), kept.copy())
 
     def _changed_tiles(self, image: ImageArray, probability: ProbMap) -> NDArray[np.bool_]:

@@ -10,7 +10,7 @@ from gsanet.segment.propagation.background import MaskedImage, update_plate
 from gsanet.segment.propagation.inputs import Context
 from gsanet.segment.propagation.memory import KeyframeMemory, remember
 from gsanet.segment.propagation.network import MULTIPLE, PropagationNetwork
-from gsanet.utils.masks import bounding_box, object_mask
+from gsanet.utils.masks import bounding_box, object_mask, wide_doubt
 from gsanet.utils.timing import timed
 from gsanet.utils.types import Place, ProbMap
 from gsanet.video.color.yuv import Pixels, resized_rgb
@@ -77,9 +77,7 @@ class Propagator:
     @property
     def doubt(self) -> float:
         """Expected error of the last mask away from its outline, relative to its area."""
-        probability = self._last.probability
-        errors = cv2.morphologyEx(np.minimum(probability, 1 - probability), cv2.MORPH_OPEN, np.ones((3, 3), np.uint8))
-        return float(errors.sum()) / max(1, float(probability.sum()))
+        return wide_doubt(self._last.probability, 3)
 
     def correct(self, probability: ProbMap) -> ProbMap:
         """Mixes the map of another network into the last one, and returns it. Where both are sure, the other wins."""

@@ -1,0 +1,33 @@
+"""Rendered things that an object holds, and those behind it."""
+
+import cv2
+import numpy as np
+import pytest
+
+from gsanet.data.props import add_belonging, add_furniture
+from gsanet.utils.masks import distance_to
+
+MASK = cv2.circle(np.zeros((120, 160), np.uint8), (80, 60), 35, 1, -1) > 0
+IMAGE = np.random.default_rng(0).integers(256, size=(120, 160, 3), dtype=np.uint8)
+
+
+@pytest.mark.parametrize("seed", range(16))
+def test_a_belonging_touches_its_owner_and_changes_only_its_own_pixels(seed):
+    (image, prop), (again, _) = (add_belonging(np.random.default_rng(seed), IMAGE, MASK, IMAGE[::-1]) for _ in "12")
+    changed = (image != IMAGE).any(2)
+    assert distance_to(MASK)[prop].min() < 2
+    assert changed[prop].mean() > 0.9 and distance_to(prop)[changed].max() < 6
+    np.testing.assert_array_equal(image, again)
+
+
+@pytest.mark.parametrize("seed", range(6))
+def test_furniture_stays_behind_the_object(seed):
+    image, prop = add_furniture(np.random.default_rng(seed), IMAGE, MASK)
+    inside = distance_to(~MASK) > 3
+    assert prop.any() and not prop[MASK].any()
+    np.testing.assert_array_equal(image[inside], IMAGE[inside])
+
+
+def test_an_empty_mask_gets_no_prop():
+    rng, empty = np.random.default_rng(0), np.zeros_like(MASK)
+    assert not add_belonging(rng, IMAGE, empty, IMAGE)[1].any() and not add_furniture(rng, IMAGE, empty)[1].any()
