@@ -17,7 +17,7 @@ class Network(MaskNetwork):
     def __init__(self):
         super().__init__(SimpleNamespace(get_providers=lambda: ["cpu"]), None)
 
-    def _features(self, rgb, merged):
+    def features(self, rgb, merged):
         return np.ones((rgb.shape[0] // 14, rgb.shape[1] // 14, 2), np.float32)
 
     def segment(self, crop, mask, clicks=(), memory=()):

@@ -257,7 +257,7 @@ def test_refine_size_is_the_input_of_the_second_network(tiny_runtime, tiny_frame
     class Network(MaskNetwork):
         predict = SecondNetwork.predict
 
-        def _features(self, rgb, merged):
+        def features(self, rgb, merged):
             pixels.append(rgb.shape[0] * rgb.shape[1])
             return np.zeros((rgb.shape[0] // 14, rgb.shape[1] // 14, 2), np.float32)
 

@@ -43,6 +43,8 @@ def waving():
 class Oracle(Follower):
     """Knows the *masks* (T,K,H,W)."""
 
+    propagation = None
+
     def __init__(self, masks):
         self.masks, self.asked, self.propagation = masks, [], load_mask_network(device="cpu").propagation
 

@@ -84,9 +84,11 @@ def follow_objects(
     indices = {*masks, *clicks}
     if missing := indices - {frame.index for frame in clip.frames_at(indices)}:
         raise GsanetError(f"{clip.path or clip.name} has no frame {min(missing)} to follow an object from")
-    propagate = _MaskPropagator(
-        network, options, link or partial(link_frames, forward=network.propagation is None, options=options)
-    )
+
+    def link_by_flow(frames: Iterable[Frame]) -> Iterator[FrameState]:
+        return link_frames(frames, options, forward=network.propagation is None)
+
+    propagate = _MaskPropagator(network, options, link or link_by_flow)
     ids, first = object_ids(masks.values()), min(masks)
 
     def other_memory_frames(begin: int, end: int) -> list[_MaskedFrame]:
