@@ -178,7 +178,8 @@ def test_edges(tmp_path):
 
 
 def test_speed(tiny_clip):
-    (row,) = table(run("speed.py", tiny_clip, "--heights", 96, "--formats", "webm", "--qualities", "plain"))
+    row, codecs = table(run("speed.py", tiny_clip, "--heights", 96, "--formats", "webm", "--qualities", "plain"))
+    assert codecs[1] == "codecs alone"
     assert row[:2] == [f"{tiny_clip.stem}-96, plain, webm", "gsanet"] and row[-2:] == ["1.00", "1.00"]
 
 

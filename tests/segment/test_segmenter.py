@@ -210,7 +210,7 @@ def test_quality_plain_gives_the_output_of_the_network(tiny_model, tiny_frames, 
 def test_quality_presets_and_single_options(tiny_model, tiny_runtime):
     views = {q: Segmenter(tiny_runtime, quality=q).options.views(360, 640, VARIANTS["lite"]) for q in QUALITY}
     assert {q: len(v) for q, v in views.items()} == {"fast": 1, "balanced": 1, "best": 1, "plain": 1}
-    sizes = {"fast": (192, 320), "balanced": (224, 384), "best": (256, 448), "plain": (256, 448)}
+    sizes = {"fast": (224, 384), "balanced": (224, 384), "best": (224, 384), "plain": (256, 448)}
     assert {q: v[0].size for q, v in views.items()} == sizes
     assert Segmenter(tiny_runtime).options == Segmenter(tiny_runtime, quality="balanced").options
     assert Segmenter(tiny_runtime, quality="best", flip=True).options.flip

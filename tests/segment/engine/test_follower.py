@@ -5,7 +5,7 @@ import pytest
 from follow_network import SIZE, Network, overlap
 from states import moving
 
-from gsanet.segment.engine.objects import Memory, ObjectManager, State
+from gsanet.segment.engine.objects import ObjectMemory, ObjectManager, State
 from gsanet.segment.engine.prompt_follower import KnownFrame, PromptFollower
 from gsanet.segment.engine.subject_follower import SubjectFollower
 from gsanet.segment.motion.frames import FrameInfo, FrameState
@@ -158,7 +158,7 @@ def test_an_unsure_object_is_searched_in_the_full_frame():
 
 
 def test_the_memory_is_spread_over_the_shot():
-    memory = Memory()
+    memory = ObjectMemory()
     for time in range(40):
         memory.add(time, time)
     times = memory.read(40)

@@ -34,7 +34,7 @@ class State(Enum):
     """All subjects with their things. One pass of each network segments them together."""
 
 
-class Memory:
+class ObjectMemory:
     """The frames in which the second network has seen an object (:meth:`SecondNetwork.remember`)."""
 
     def __init__(self) -> None:
@@ -103,7 +103,7 @@ class ClipObject:
     kind: Kind = Kind.OTHER
     id: int = 0
     """0 while it has none."""
-    memory: Memory = field(default_factory=Memory)
+    memory: ObjectMemory = field(default_factory=ObjectMemory)
     votes: Votes = field(default_factory=Votes)
     appearance: Appearance | None = None
     """The sum of all its views."""
