@@ -1,14 +1,18 @@
 """Shared fixtures: one tiny model and one tiny clip."""
 
 import os
+import pickle
 from fractions import Fraction
+from functools import lru_cache
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 import torch
 
 from gsanet.cli.commands import register
 from gsanet.model import GSANet
+from gsanet.segment.networks.mask_network import MaskNetwork
 from gsanet.segment.options import QUALITY
 from gsanet.video import VideoWriter
 from gsanet.weights.checkpoint import save_model
@@ -26,6 +30,19 @@ def pytest_runtest_setup(item):
     """Tests run the presets of users, unless they have the mark `one_network`. It holds for their fixtures, too."""
     mark = item.get_closest_marker("one_network")
     QUALITY.update(_ONE_NETWORK if mark and mark.args != (False,) else _PRESETS)
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _encode_each_crop_once():
+    """Many tests show the same tiny frames to the encoder of the second network, which takes most of their time."""
+    encode = MaskNetwork.features
+
+    @lru_cache(128)
+    def cached(network, arrays):
+        return encode(network, *pickle.loads(arrays))
+
+    with patch.object(MaskNetwork, "features", lambda network, *arrays: cached(network, pickle.dumps(arrays)).copy()):
+        yield
 
 
 @pytest.fixture(autouse=True)

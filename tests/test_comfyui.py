@@ -13,6 +13,8 @@ import gsanet
 from gsanet.segment.options import QUALITY
 from gsanet.utils.text_files import parse_toml
 
+pytestmark = pytest.mark.one_network
+
 FOLDER = Path(__file__).parents[1] / "integrations" / "comfyui"
 
 

@@ -19,6 +19,8 @@ from PIL import Image
 import gsanet
 from gsanet.prepare import prepare_dataset
 
+pytestmark = pytest.mark.one_network
+
 EXAMPLES = Path(__file__).parents[1] / "examples"
 
 

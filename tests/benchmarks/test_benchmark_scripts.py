@@ -33,6 +33,8 @@ from gsanet.weights.checkpoint import load_saliency
 from gsanet.weights.transfer import init_from_checkpoint
 from worlds import make_world
 
+pytestmark = pytest.mark.one_network
+
 SCRIPTS = Path(__file__).parents[2] / "benchmarks"
 SAMPLE_CLIP = "gsanet.video.sample_clip.sample_clip"
 

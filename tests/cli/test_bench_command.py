@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from types import SimpleNamespace
 
+import pytest
+
 from gsanet.results import profile
 from gsanet.segment import Segmenter
 from gsanet.utils.errors import GsanetError
@@ -20,6 +22,7 @@ def test_json_file_that_cannot_be_written(gsanet, tmp_path, monkeypatch):
     assert code == 1 and err.startswith("gsanet: cannot write ")
 
 
+@pytest.mark.one_network
 def test_zero_means_the_default_and_an_old_runtime_is_replaced(gsanet, monkeypatch):
     received = {}
 

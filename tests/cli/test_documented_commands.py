@@ -22,7 +22,7 @@ from gsanet.results import profile
 from gsanet.segment import segmenter
 from gsanet.video.images.io import write_mask, write_rgb
 from gsanet.weights.checkpoint import save_model
-from gsanet.weights.packaged import find_weights
+from gsanet.weights.packaged import find_refiner, find_weights
 
 ROOT = Path(__file__).parents[2]
 PAGES = {page.stem: page.read_text() for page in (ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md")))}
@@ -173,6 +173,11 @@ def files(template, short_clip, tiny_weights, tmp_path, monkeypatch):
         shutil.copy(out / "best.safetensors", out / "last.safetensors")
         return out / "best.safetensors"
 
+    def export_refiner(weights, file):  # takes half a minute; test_refine_stage.py runs the real one
+        assert weights.is_file()
+        return shutil.copy(find_refiner("lite"), file)
+
+    monkeypatch.setattr("gsanet.runtime.onnx.export_refiner.export_refiner", export_refiner)
     monkeypatch.setattr("gsanet.training.pretrain.pretrain", train)
     monkeypatch.setattr("gsanet.training.train_stage.train", train)
     monkeypatch.setattr("gsanet.training.refine_stage.train_refiner", train_refiner)
@@ -190,12 +195,14 @@ def run_all(gsanet, lines):
 
 @pytest.mark.process
 @pytest.mark.parametrize("name", [name for name, lines in HELP.items() if lines])
+@pytest.mark.one_network
 def test_examples_of_the_help_run(gsanet, files, name):
     run_all(gsanet, HELP[name])
 
 
 @pytest.mark.process
 @pytest.mark.parametrize("page", [page for page in PAGES if runnable(commands_of_page(page)) or blocks(page, "python")])
+@pytest.mark.one_network
 def test_examples_of_the_manual_run(gsanet, files, page):
     run_all(gsanet, runnable(commands_of_page(page)))
     mask = np.zeros((64, 96), bool)
@@ -223,6 +230,11 @@ def test_recipe_and_options_reach_the_training(gsanet, tmp_path, monkeypatch):
         recipes.append(recipe)
         return out / "best.safetensors"
 
+    def export_refiner(weights, file):  # takes half a minute; test_refine_stage.py runs the real one
+        assert weights.is_file()
+        return shutil.copy(find_refiner("lite"), file)
+
+    monkeypatch.setattr("gsanet.runtime.onnx.export_refiner.export_refiner", export_refiner)
     monkeypatch.setattr("gsanet.training.pretrain.pretrain", train)
     monkeypatch.setattr("gsanet.training.train_stage.train", train)
     weights = f"{tmp_path / 'best.safetensors'}\n"

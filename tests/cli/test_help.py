@@ -203,7 +203,6 @@ def test_choices_equal_those_of_the_library():
         assert sorted(cli_choices) == sorted(library_choices)
 
 
-@pytest.mark.one_network(False)
 def test_defaults_of_the_quality_presets_are_shown():
     from gsanet.segment.options import QUALITY, preset
 

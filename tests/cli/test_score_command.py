@@ -14,6 +14,8 @@ from gsanet.video.images.io import write_mask, write_rgb
 from gsanet.weights.checkpoint import save_model
 from tiny import TINY
 
+pytestmark = pytest.mark.one_network
+
 
 @pytest.fixture(scope="module")
 def data(tiny_frames, tmp_path_factory):

@@ -27,6 +27,7 @@ def clips(tiny_frames, tmp_path):
 
 
 @pytest.mark.process
+@pytest.mark.one_network
 def test_report_and_table_list_failed_clips(gsanet, clips, tmp_path):
     report = tmp_path / "reports" / "batch.json"
     code, out, err = gsanet("segment", clips / "*", "-o", tmp_path / "out", *SMALL, "--report", report)
@@ -47,6 +48,7 @@ def test_report_and_table_list_failed_clips(gsanet, clips, tmp_path):
 
 
 @pytest.mark.process
+@pytest.mark.one_network
 def test_report_lists_missing_clips(gsanet, clips, tmp_path):
     report = tmp_path / "batch.json"
     sources = (clips / "a", clips / "gone.mp4")
@@ -58,6 +60,7 @@ def test_report_lists_missing_clips(gsanet, clips, tmp_path):
 
 
 @pytest.mark.process
+@pytest.mark.one_network
 def test_shards_share_the_clips(gsanet, clips, tmp_path):
     segmented = []
     for i in (1, 2, 3, 4):
@@ -72,7 +75,6 @@ def test_shards_share_the_clips(gsanet, clips, tmp_path):
 
 
 @pytest.mark.process
-@pytest.mark.one_network(False)
 def test_several_processes_write_the_same_masks(gsanet, clips, tmp_path):
     report = tmp_path / "batch.json"
     base = ("segment", clips / "*", *SMALL)

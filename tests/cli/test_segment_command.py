@@ -12,6 +12,8 @@ import pytest
 
 from gsanet.video.images.io import read_mask, write_rgb
 
+pytestmark = pytest.mark.one_network
+
 
 def file_names(folder):
     return sorted(path.name for path in folder.iterdir())
@@ -56,7 +58,20 @@ def test_paths_as_people_type_them(gsanet, short_clip, tiny_weights, tmp_path, m
 
 
 def test_options_reach_the_segmenter(gsanet, short_clip, tiny_weights, tmp_path):
-    command = ("segment", short_clip, "-o", tmp_path, "--model", tiny_weights, "--save", "masks", "--end", 0.5)
+    command = (
+        "segment",
+        short_clip,
+        "-o",
+        tmp_path,
+        "--model",
+        tiny_weights,
+        "--save",
+        "masks",
+        "--end",
+        0.5,
+        "--refine-size",
+        112,
+    )
     options = ("--threshold", 0.6, "--quality", "best", "--scales", "0.75,1", "--size", 128, "--precision", "float32")
     code, _, err = gsanet(*command, *options)
     assert code == 0, err
@@ -75,10 +90,10 @@ def test_options_reach_the_segmenter(gsanet, short_clip, tiny_weights, tmp_path)
         "flow_directions": "forward",
         "fovea": "instead",
         "keyframes": True,
-        "keyframe_interval": 4,
-        "keyframe_overlap": 0.9,
+        "keyframe_interval": 8,
+        "keyframe_overlap": 0.87,
         "refine": "lite",
-        "refine_size": 532,
+        "refine_size": 112,
         "threshold": 0.6,
     }
     options = ("--overwrite", "--online", "--flow", "none", "--fovea", "off", "--keyframes")

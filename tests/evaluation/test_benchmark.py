@@ -19,6 +19,8 @@ from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import read_mask, write_ids, write_mask
 from gsanet.weights.checkpoint import save_model
 
+pytestmark = pytest.mark.one_network
+
 
 @pytest.fixture(scope="module")
 def segmenter(tiny_model: GSANet) -> Segmenter:

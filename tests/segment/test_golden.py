@@ -14,6 +14,8 @@ import pytest
 from gsanet import Options, Segmenter, open_clip, sample_clip
 from gsanet.video.images.io import read_mask, write_mask, write_rgb
 
+pytestmark = pytest.mark.one_network
+
 GOLDEN = Path(__file__).parent / "golden"
 FAILURES = Path(__file__).parents[1] / "failures"
 """Images of the differences: white is in both masks, red only in the stored one, green only in the new one."""

@@ -16,6 +16,8 @@ import gsanet
 from gsanet import GsanetError, Options, Segmenter
 from gsanet.segment.options import OptionChanges
 
+pytestmark = pytest.mark.one_network
+
 
 def test_live_results_equal_online_results(segmenter, tiny_frames, set_torch_threads):
     set_torch_threads(1)  # on some processors the number of threads changes the last bits

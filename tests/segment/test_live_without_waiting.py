@@ -88,6 +88,7 @@ def test_only_frames_that_come_too_fast_wait_for_the_network(monkeypatch, source
         network.released.set()
 
 
+@pytest.mark.one_network
 def test_each_frame_has_its_own_flow(tiny_runtime):
     with Segmenter(tiny_runtime, refine=None).live(wait=False) as live:
         still, right, left = (live.step(moving_square(index)[0]).flow.astype(int) for index in (0, 3, 0))
@@ -109,6 +110,7 @@ def test_an_error_of_the_network_reaches_the_step():
     ("quality", "options", "has_thread"),
     [("fast", {}, True), ("fast", {"wait": True}, False), ("fast", {"slots": True}, False), ("plain", {}, False)],
 )
+@pytest.mark.one_network
 def test_only_fast_does_not_wait_by_default(tiny_runtime, tiny_frames, quality, options, has_thread):
     def is_running():
         return any(thread.name.startswith("gsanet-live") for thread in threading.enumerate())

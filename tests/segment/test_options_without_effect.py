@@ -26,7 +26,6 @@ def _no_earlier_warnings():
         *((quality, {}, None) for quality in ("fast", "balanced", "best", "plain")),
     ],
 )
-@pytest.mark.one_network(False)
 def test_only_given_options_without_effect_are_named(caplog, quality, changes, option):
     preset(quality, changes).warn_without_effect()
     assert [message.partition(" has no effect")[0] for message in caplog.messages] == ([option] if option else [])

@@ -11,6 +11,7 @@ from gsanet import Segmenter, open_clip
 from gsanet.evaluation import region_similarity
 from gsanet.segment.networks.load import load_mask_network
 from gsanet.segment.networks.mask_network import Click
+from gsanet.segment.options import preset
 from gsanet.segment.prompts.clicks import apply_clicks
 
 pytestmark = pytest.mark.process
@@ -97,3 +98,8 @@ def test_a_click_on_a_shoe_takes_the_whole_person_and_a_kind_takes_only_its_own(
 def test_live_frames_between_key_frames_do_not_wait(tiny_runtime, tiny_frames):
     with Segmenter(tiny_runtime, quality="fast", refine_size=112).live() as live:
         assert [live.step(image).index for image in tiny_frames[:10]] == [*range(10)]
+
+
+def test_presets_differ_only_after_the_choice_of_subjects():
+    same = {"refine_size": 224, "keyframe_overlap": 0.5}
+    assert preset("fast", same) == preset("balanced", same) == preset("best", same)

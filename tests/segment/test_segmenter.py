@@ -23,6 +23,8 @@ from gsanet.video.readers.memory import ArrayClip
 from gsanet.video.resize import resize
 from tiny import TINY
 
+pytestmark = pytest.mark.one_network
+
 
 def test_one_result_per_frame(segmenter, short_clip):
     results = list(segmenter.stream(short_clip))

@@ -303,7 +303,6 @@ def test_openapi_description(client, tiny_clip):
 
 
 @pytest.mark.parametrize("kind", ["people", "animals"])
-@pytest.mark.one_network(False)
 def test_object_may_be_a_kind(kind):
     assert validate_request({"object": kind}).options.object == kind
 

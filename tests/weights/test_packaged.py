@@ -10,6 +10,8 @@ from gsanet import Segmenter, open_clip, sample_clip
 from gsanet.utils.errors import GsanetError
 from gsanet.weights import packaged
 
+pytestmark = pytest.mark.one_network
+
 
 def test_weights_from_a_file(tiny_weights, tiny_model, tiny_frames):
     loaded = Segmenter.from_pretrained(tiny_weights, quality="fast", precision="float32", flow="none")

@@ -56,6 +56,7 @@ class CoreMLSession(onnxruntime.InferenceSession):
 
 @pytest.mark.process
 @pytest.mark.filterwarnings("ignore:Specified provider")
+@pytest.mark.one_network
 def test_coreml_gets_no_empty_inputs(accelerated, tiny_frames, monkeypatch):
     expected = Segmenter.from_pretrained("lite", device="cpu", size=96).segment(tiny_frames[:2])
     monkeypatch.setattr(onnxruntime, "InferenceSession", CoreMLSession)

@@ -5,7 +5,7 @@ import pytest
 from follow_network import SIZE, Network, overlap
 from states import moving
 
-from gsanet.segment.engine.objects import ObjectMemory, ObjectManager, State
+from gsanet.segment.engine.objects import ObjectManager, ObjectMemory, State
 from gsanet.segment.engine.prompt_follower import KnownFrame, PromptFollower
 from gsanet.segment.engine.subject_follower import SubjectFollower
 from gsanet.segment.motion.frames import FrameInfo, FrameState

@@ -18,6 +18,8 @@ from gsanet.segment import Segmenter
 from gsanet.video import Clip, Frame
 from tiny import TINY
 
+pytestmark = pytest.mark.one_network
+
 
 class Counting(Clip):
     """A generated clip that counts its frames in memory."""

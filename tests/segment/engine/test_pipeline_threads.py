@@ -13,6 +13,8 @@ from gsanet.segment.segmenter import _close_streams
 from gsanet.utils.errors import GsanetError
 from gsanet.video import ArrayClip
 
+pytestmark = pytest.mark.one_network
+
 
 @pytest.mark.parametrize(
     ("precision", "options"),

@@ -221,6 +221,7 @@ def test_links_lead_to_the_previous_frame(options):
         assert np.median(item.link.forward_flow[before][:, 0]) == pytest.approx(STEP, abs=0.3)
 
 
+@pytest.mark.one_network
 def test_option_smooth(tiny_runtime, tiny_clip):
     segmenter = Segmenter(tiny_runtime)
     smooth, plain = (list(segmenter.stream(tiny_clip, smooth=s)) for s in (True, False))

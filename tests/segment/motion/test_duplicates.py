@@ -11,6 +11,8 @@ from gsanet.segment.motion.neighbors import MAX_DUPLICATES, is_same_image, with_
 from gsanet.video.readers.memory import ArrayClip
 from tiny import moving_square
 
+pytestmark = pytest.mark.one_network
+
 
 def add_codec_noise(frames):
     """The same frames with the noise of a codec."""

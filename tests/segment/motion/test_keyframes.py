@@ -18,6 +18,8 @@ from gsanet.segment.motion.frames import FlowLink
 from gsanet.segment.motion.keyframes import flows_to_keyframes, interpolate_maps, masks_agree, split_at_keyframes
 from gsanet.segment.motion.planning import plan_frames
 
+pytestmark = pytest.mark.one_network
+
 INTERVAL = 4
 
 OVERLAP = 0.85

@@ -19,6 +19,8 @@ from gsanet.video import ArrayClip
 from gsanet.video.open_clip import open_clip
 from gsanet.video.queues import BUDGET, Queue, queue_depth
 
+pytestmark = pytest.mark.one_network
+
 
 @pytest.fixture
 def large(monkeypatch):

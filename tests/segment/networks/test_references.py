@@ -64,6 +64,7 @@ def counted(tiny_model, monkeypatch):
     return calls
 
 
+@pytest.mark.one_network
 def test_references_are_encoded_once_per_video(tiny_model, tiny_frames, counted):
     segmenter = Segmenter(tiny_model, precision="float32", keyframes=False)
     counted.clear()  # from the run that fuses the layers
@@ -122,6 +123,7 @@ def test_reference_has_the_same_inputs_as_its_frame(tiny_runtime, tiny_frames):
             np.testing.assert_array_equal(first.flow, second.flow)
 
 
+@pytest.mark.one_network
 def test_single_image_is_its_own_reference(tiny_runtime, tiny_frames):
     network = tiny_runtime
     inputs = [NetworkInput(frame, 255 - frame) for frame in tiny_frames[:2]]

@@ -14,6 +14,8 @@ from gsanet import GsanetError, open_clip, segment_to_file
 from gsanet.results.clip_file import choose_content, is_output_file
 from gsanet.video.writers.video_writer import VideoWriter
 
+pytestmark = pytest.mark.one_network
+
 
 @pytest.mark.parametrize(
     ("name", "codec", "pixels"),

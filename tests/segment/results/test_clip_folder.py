@@ -28,6 +28,8 @@ from gsanet.video import VideoFile
 from gsanet.video.images.io import read_mask, write_rgb
 from gsanet.video.trim import TimeRange
 
+pytestmark = pytest.mark.one_network
+
 EVERYTHING = KINDS
 
 

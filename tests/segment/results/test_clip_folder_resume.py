@@ -19,6 +19,8 @@ from gsanet.video.images.io import write_rgb
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.inputs.fingerprint import same_source, source_fingerprint
 
+pytestmark = pytest.mark.one_network
+
 
 @pytest.fixture
 def segmenter(tiny_runtime):

@@ -17,6 +17,8 @@ from gsanet.segment.result import result_from_masks
 from gsanet.video import VideoWriter
 from gsanet.video.readers.memory import to_frames
 
+pytestmark = pytest.mark.one_network
+
 RADIUS = np.hypot(*np.mgrid[-80:81, -80:81])
 DISK = np.where(RADIUS <= 40, 65535, 0).astype(np.uint16)
 

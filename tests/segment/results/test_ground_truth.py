@@ -15,6 +15,8 @@ from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import read_rgb, write_mask
 from gsanet.video.inputs.clip_spec import parse_clip
 
+pytestmark = pytest.mark.one_network
+
 
 def mask(column):
     values = np.zeros((64, 96), bool)

@@ -11,6 +11,8 @@ from PIL import Image
 import gsanet
 from gsanet import GsanetError
 
+pytestmark = pytest.mark.one_network
+
 
 def test_result_has_the_type_of_the_source(segmenter, tiny_frames, tmp_path):
     frame = tiny_frames[0]

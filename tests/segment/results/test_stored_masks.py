@@ -12,6 +12,8 @@ from gsanet import GsanetError, Segmenter, segment_to_folder
 from gsanet.results.stored_masks import agree_with_mask
 from gsanet.video.images.io import write_ids, write_mask
 
+pytestmark = pytest.mark.one_network
+
 
 def add(segmenter, clip, out, save):
     return segment_to_folder(clip, out, segmenter=segmenter, save=save, existing="resume")

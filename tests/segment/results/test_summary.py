@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 
 import numpy as np
+import pytest
 from movers import FPS, SIZE, draw
 from PIL import Image
 
@@ -12,6 +13,8 @@ from gsanet.results.summary import ClipSummary
 from gsanet.segment import FrameResult, segment_to_folder
 from gsanet.segment.result import TrackedObject
 from gsanet.video.images.io import PALETTE, write_ids
+
+pytestmark = pytest.mark.one_network
 
 
 def summarize(shots, seen=None):
