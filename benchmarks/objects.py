@@ -36,7 +36,7 @@ from numpy.typing import NDArray
 
 from gsanet.data.layout import Video, sequences
 from gsanet.data.mask_rules import read_mask_annotation
-from gsanet.segment.engine.ids import IdPainter
+from gsanet.segment.engine.ids import IdAssigner
 from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
 from gsanet.segment.motion.links import FlowLinker
@@ -322,9 +322,9 @@ def main() -> None:
             flow_source = open_flow_source(options, clip)
             states = [*compute_flow(clip, [view], flow_source, FlowLinker(lookahead=False), image_side=None)]
             for masks in ([truth > 0 for truth in truths], masks_with_gaps(truths, rng)):
-                paint, tracked = IdPainter(ObjectManager(), load_mask_network(), flow_source.size), []
+                assign_ids, tracked = IdAssigner(ObjectManager(), load_mask_network(), flow_source.size), []
                 for state in states:
-                    tracked += [paint(state, masks[state.info.index])] * (1 + len(state.duplicates))
+                    tracked += [assign_ids(state, masks[state.info.index])] * (1 + len(state.duplicates))
                 scores.append(score(truths, tracked))
         means = np.array(scores).reshape(arguments.clips, 2, 3).mean(0)
         cells = [f"{100 * correct:.1f} | {switches:.1f} | {ids:.1f}" for correct, switches, ids in means]

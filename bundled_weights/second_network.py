@@ -28,7 +28,7 @@ from bundled_weights.things.scenes import write_scenes
 from bundled_weights.things.train import RECIPE as HEAD_RECIPE
 from bundled_weights.things.train import export as export_head
 from bundled_weights.things.train import train_head
-from gsanet.data.layout import image_pairs
+from gsanet.data.layout import image_pairs, sequences
 from gsanet.data.refiner_dataset import RefinerDataset
 from gsanet.runtime.allocator import keep_freed_memory
 from gsanet.runtime.onnx.export_refiner import export_refiner
@@ -121,9 +121,11 @@ class Run:
         for first in range(0, len(chosen), CHUNK):
             photographs = [read_prominent(pairs[number]) for number in chosen[first : first + CHUNK]]
             write_scenes(self.out / "data" / "DUTS_train", 2 * len(pairs) + first, photographs)
-        for name in ("DUTS_val", "DAVIS_train"):
-            if not (self.out / "data" / name).exists():
-                (self.out / "data" / name).symlink_to((self.data / name).resolve())
+        _link(self.data / "DUTS_val", self.out / "data" / "DUTS_val")
+        for video in sequences(self.data / "DAVIS_train", need_gt=True, check_sizes=False):
+            if video.name not in HELD_OUT:
+                for file in filter(None, (file for frame in video.frames for file in (frame.rgb, frame.gt))):
+                    _link(file, self.out / "data" / file.relative_to(self.data))
 
     def decoder(self) -> None:
         """Trains and exports the decoder."""
@@ -160,6 +162,13 @@ class Run:
         for first in range(0, len(images), CHUNK):
             chunk = images[first : first + CHUNK]
             yield first, (read_labelled(files, Labels.load(labels / f"{files.rgb.stem}.npz")) for files in chunk)
+
+
+def _link(target: Path, link: Path) -> None:
+    """Creates a symbolic link, unless it exists."""
+    if not link.exists():
+        link.parent.mkdir(parents=True, exist_ok=True)
+        link.symlink_to(target.resolve())
 
 
 def main() -> None:

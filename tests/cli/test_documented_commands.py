@@ -230,11 +230,6 @@ def test_recipe_and_options_reach_the_training(gsanet, tmp_path, monkeypatch):
         recipes.append(recipe)
         return out / "best.safetensors"
 
-    def export_refiner(weights, file):  # takes half a minute; test_refine_stage.py runs the real one
-        assert weights.is_file()
-        return shutil.copy(find_refiner("lite"), file)
-
-    monkeypatch.setattr("gsanet.runtime.onnx.export_refiner.export_refiner", export_refiner)
     monkeypatch.setattr("gsanet.training.pretrain.pretrain", train)
     monkeypatch.setattr("gsanet.training.train_stage.train", train)
     weights = f"{tmp_path / 'best.safetensors'}\n"

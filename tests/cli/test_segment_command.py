@@ -58,20 +58,7 @@ def test_paths_as_people_type_them(gsanet, short_clip, tiny_weights, tmp_path, m
 
 
 def test_options_reach_the_segmenter(gsanet, short_clip, tiny_weights, tmp_path):
-    command = (
-        "segment",
-        short_clip,
-        "-o",
-        tmp_path,
-        "--model",
-        tiny_weights,
-        "--save",
-        "masks",
-        "--end",
-        0.5,
-        "--refine-size",
-        112,
-    )
+    command = ("segment", short_clip, "-o", tmp_path, "--model", tiny_weights, "--save", "masks", "--end", 0.5)
     options = ("--threshold", 0.6, "--quality", "best", "--scales", "0.75,1", "--size", 128, "--precision", "float32")
     code, _, err = gsanet(*command, *options)
     assert code == 0, err
@@ -93,7 +80,7 @@ def test_options_reach_the_segmenter(gsanet, short_clip, tiny_weights, tmp_path)
         "keyframe_interval": 8,
         "keyframe_overlap": 0.87,
         "refine": "lite",
-        "refine_size": 112,
+        "refine_size": 476,
         "threshold": 0.6,
     }
     options = ("--overwrite", "--online", "--flow", "none", "--fovea", "off", "--keyframes")

@@ -6,7 +6,7 @@ import cv2
 import numpy as np
 
 from gsanet import open_clip, sample_clip
-from gsanet.segment.engine.ids import IdPainter
+from gsanet.segment.engine.ids import IdAssigner
 from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.motion.links import FlowLinker
@@ -76,9 +76,9 @@ def linked(frames, masks):
 
 def with_ids(links):
     """The results of `linked`, with the IDs of their objects."""
-    paint, shot = IdPainter(ObjectManager(), load_mask_network(), 448), -1
+    assign_ids, shot = IdAssigner(ObjectManager(), load_mask_network(), 448), -1
     for result, link in links:
         info = FrameInfo(result.index, result.time, result.name, SIZE, result.image)
-        ids = paint(FrameState(info, None, link if result.shot == shot else None), result.mask)
+        ids = assign_ids(FrameState(info, None, link if result.shot == shot else None), result.mask)
         shot = result.shot
         yield result.copy_with(ids=ids, objects=list_objects(ids))

@@ -16,7 +16,7 @@ from gsanet.results.clip_folder import write_results
 from gsanet.results.edits import NO_EDITS, Box, Edits, steady_box
 from gsanet.results.file_names import FileName
 from gsanet.results.jobs import input_files
-from gsanet.results.planes import PlanesRenderer
+from gsanet.results.planes import YuvRenderer
 from gsanet.results.render import FrameRenderer
 from gsanet.results.two_passes import Progress, Results, TwoPasses
 from gsanet.results.writer import CUTOUTS, VIDEOS
@@ -155,7 +155,7 @@ def _write_targets(
     """Renders the results in one thread, and encodes them in another one."""
     takes_more_bits = targets[0].output.path.suffix.lower() == ".mov" and content in ("cutout", "composite")
     source = SourceColors.of(clip) if takes_more_bits else None
-    renderers = [PlanesRenderer(content, target.output) for target in targets]
+    renderers = [YuvRenderer(content, target.output) for target in targets]
     depth = queue_depth("rendered", clip, bytes_per_pixel=8 if source else 4)
     with BackgroundWriter[Callable[[], None]](lambda encode: encode(), depth) as encoder:
 
@@ -163,8 +163,7 @@ def _write_targets(
             remainder = source.remainder(result.name, result.image) if source else None
             for (output, id, box, background), render in zip(targets, renderers, strict=True):
                 frame = FrameRenderer(result if id is None else result.only(id), background, edits=edits, box=box)
-                image = render(frame) if remainder is None else frame.render(content, remainder)
-                encoder.put(partial(output.write, image, result.time))
+                encoder.put(partial(output.write, render(frame, remainder), result.time))
 
         write_results(results, clip, write, progress)
 

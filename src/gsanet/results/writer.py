@@ -17,7 +17,7 @@ from gsanet.results.background import DEFAULT_BACKGROUND, open_background
 from gsanet.results.edits import NO_EDITS, Box, Edits
 from gsanet.results.folders import link_or_copy
 from gsanet.results.ground_truth import PANELS, open_ground_truth
-from gsanet.results.planes import PlanesRenderer
+from gsanet.results.planes import YuvRenderer
 from gsanet.results.render import FrameRenderer, to_uint8_gray
 from gsanet.results.stored_masks import FROM_OBJECTS
 from gsanet.results.summary import ClipSummary
@@ -160,7 +160,7 @@ class ClipWriter(AbstractContextManager["ClipWriter"]):
         if "masks" in kinds and not FROM_OBJECTS.isdisjoint(kinds):  # corrected masks need the IDs of their objects
             self._images.append(lambda frame: {} if frame.result.ids is None else {"ids": frame.ids})
         self._unfinished = ExitStack()
-        self._videos: list[tuple[str, OutputFile, PlanesRenderer]] = []
+        self._videos: list[tuple[OutputFile, YuvRenderer]] = []
         is_photo = clip.length == 1 and clip.path is not None and clip.path.is_file() and may_be_image(clip.path)
         self._write_image = partial(write_image, exif=photo_metadata(clip) if is_photo else b"")
         self._writers: dict[str, Callable[[Path, Any], None]] = {"masks": write_mask, "ids": write_ids}
@@ -172,7 +172,7 @@ class ClipWriter(AbstractContextManager["ClipWriter"]):
                     suffix = ".webm"
                 path = folder / f"{kind}{'.png' if is_photo else suffix}"
                 file = OutputFile(path, clip, fps=fps, keep_aspect=content != "panel")
-                self._videos.append((content, self._unfinished.enter_context(file), PlanesRenderer(content, file)))
+                self._videos.append((self._unfinished.enter_context(file), YuvRenderer(content, file)))
         self._records = [RECORDS[kind](folder, clip.files) for kind in kinds if kind in RECORDS]
 
     def add(self, result: FrameResult) -> None:
@@ -187,10 +187,10 @@ class ClipWriter(AbstractContextManager["ClipWriter"]):
                 make_folder(self.folder / folder)
                 write = self._writers.get(folder, self._write_image)
                 write(self.folder / folder / f"{result.name}.{'exr' if folder == 'exr' else 'png'}", image)
-        for content, file, render in self._videos:
+        for file, render in self._videos:
             source = self._source if file.path.suffix == ".mov" else None
             remainder = source.remainder(result.name, result.image) if source else None
-            file.write(render(frame) if remainder is None else frame.render(content, remainder), result.time)
+            file.write(render(frame, remainder), result.time)
         for record in self._records:
             record.add(result)
         self.summary.add(result)

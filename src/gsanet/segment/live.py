@@ -10,7 +10,7 @@ from time import monotonic
 import numpy as np
 
 from gsanet.flow.color_wheel import Flow
-from gsanet.flow.warping import AccumulatedFlow, accumulate_flow
+from gsanet.flow.warping import AccumulatedFlow
 from gsanet.segment.motion.frames import FrameInfo
 from gsanet.segment.motion.inputs import flow_input_image
 from gsanet.segment.motion.links import FlowLinker
@@ -87,7 +87,7 @@ def segment_beside(
                 tasks = [_Task(info.time, pool.submit(step, info))]
             else:
                 for task in tasks:
-                    *_, task.flow = accumulate_flow([*filter(None, [task.flow]), link[:2]])
+                    task.flow = AccumulatedFlow(link.backward_flow, link.backward_confidence).then(task.flow)
                 if tasks[-1].result.done() or info.time - tasks[-1].time >= MAX_DELAY:
                     tasks = [tasks[-1], _Task(info.time, pool.submit(step, info))]
             latest, flow = tasks[0].result.result(), tasks[0].flow

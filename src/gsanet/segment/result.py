@@ -24,7 +24,7 @@ from gsanet.utils.lazy import Lazy
 from gsanet.utils.masks import THRESHOLD, object_mask
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.clip import Frame
-from gsanet.video.color.yuv import Pixels, Planes
+from gsanet.video.color.yuv import Pixels, YuvImage
 from gsanet.video.resize import resize
 
 Ids = NDArray[np.uint16]
@@ -133,7 +133,7 @@ class FrameResult:
     def pixels(self) -> Pixels:
         """As :attr:`gsanet.video.clip.Frame.pixels`."""
         stored = vars(self)["_image"]
-        return stored if isinstance(stored, Planes) else self.image
+        return stored if isinstance(stored, YuvImage) else self.image
 
     @property
     def mask(self) -> NDArray[np.bool_]:

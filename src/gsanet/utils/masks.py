@@ -26,13 +26,6 @@ def uncertain_pixels(probability: NDArray[np.float32]) -> NDArray[np.bool_]:
     return (probability > CERTAIN) & (probability < 1 - CERTAIN)
 
 
-def wide_doubt(probability: NDArray[np.float32], width: int) -> float:
-    """Expected error of a map (h,w) in places of at least this *width* in pixels, relative to the object's area."""
-    kernel = np.ones((width, width), np.uint8)
-    errors = cv2.morphologyEx(np.minimum(probability, 1 - probability), cv2.MORPH_OPEN, kernel)
-    return float(errors.sum()) / max(1, float(probability.sum()))
-
-
 def weighted_mean(values: NDArray[np.float32], weights: NDArray[np.float32]) -> float:
     """Mean of a map (h,w) where another one has an object; its plain mean if there is none."""
     return float(np.average(values, weights=weights + 1e-9))

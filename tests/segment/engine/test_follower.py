@@ -5,7 +5,7 @@ import pytest
 from follow_network import SIZE, Network, overlap
 from states import moving
 
-from gsanet.segment.engine.objects import ObjectManager, ObjectMemory, State
+from gsanet.segment.engine.objects import ObjectManager, ObjectMemory, ObjectState
 from gsanet.segment.engine.prompt_follower import KnownFrame, PromptFollower
 from gsanet.segment.engine.subject_follower import SubjectFollower
 from gsanet.segment.motion.frames import FrameInfo, FrameState
@@ -41,7 +41,7 @@ class Stubborn(Network):
 
 def with_prompt(network, known):
     objects = ObjectManager()
-    objects.add(State.GIVEN, id=1)
+    objects.add(ObjectState.GIVEN, id=1)
     return PromptFollower(objects, network, [known])
 
 

@@ -10,12 +10,12 @@ import pytest
 from gsanet import open_clip, sample_clip, segment_to_file
 from gsanet.results.background import open_background
 from gsanet.results.edits import Edits
-from gsanet.results.planes import PlanesRenderer
+from gsanet.results.planes import YuvRenderer
 from gsanet.results.render import FrameRenderer
 from gsanet.segment.matting import tiles
 from gsanet.segment.result import result_from_masks
 from gsanet.video import VideoWriter
-from gsanet.video.color.yuv import Planes, resized_rgb
+from gsanet.video.color.yuv import YuvImage, resized_rgb
 from gsanet.video.resize import resize
 from gsanet.video.writers.output_file import OutputFile
 
@@ -40,12 +40,12 @@ def render(clip, name, content, probability, background=None, **fields):
     first, second = (
         FrameRenderer(result_from_masks(next(iter(clip)), probability), background, **fields) for _ in "12"
     )
-    return PlanesRenderer(content, OutputFile(clip.path.with_name(name), clip))(first), second.render(content)
+    return YuvRenderer(content, OutputFile(clip.path.with_name(name), clip))(first), second.render(content)
 
 
 def test_a_frame_keeps_its_planes_until_its_image_is_read(clip):
     frame = next(iter(open_clip(clip.path, start=0.05)))
-    assert isinstance(frame.pixels, Planes) and frame.size == SIZE
+    assert isinstance(frame.pixels, YuvImage) and frame.size == SIZE
     small = resized_rgb(frame.pixels, (250, 448))
     assert cv2.absdiff(small, resize(frame.image, (250, 448))).mean() < 1.5
     assert frame.pixels is frame.image
@@ -93,8 +93,8 @@ def test_only_changed_tiles_get_new_alpha(monkeypatch):
 
 @pytest.mark.process
 def test_only_key_frames_become_rgb(clip, tmp_path, monkeypatch):
-    converted, convert = set(), Planes.__call__
-    monkeypatch.setattr(Planes, "__call__", lambda self: converted.add(self.y.tobytes()) or convert(self))
+    converted, convert = set(), YuvImage.__call__
+    monkeypatch.setattr(YuvImage, "__call__", lambda self: converted.add(self.y.tobytes()) or convert(self))
     monkeypatch.setattr("gsanet.segment.engine.pipeline.Pipeline._sample", lambda *_: ())
     with av.open(segment_to_file(clip.path, tmp_path / "out.webm")) as file:
         decoder = av.CodecContext.create("libvpx-vp9", "r")

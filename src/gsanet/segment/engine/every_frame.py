@@ -41,7 +41,7 @@ class NetworkInterpolator:
         """Segments the *frames* in order."""
         keyframe, self._key_maps = frames[-1], maps
         for propagator, probability in zip(self._propagators, maps[self._follower.objects], strict=True):
-            propagator.set_keyframe(MaskedImage(keyframe.image, probability), keyframe.pixels)
+            propagator.set_keyframe(keyframe.pixels, probability)
         frames = deque(frames)  # a finished frame is released
         while (frame := frames.popleft()) is not keyframe:
             frame.predicted_iou = keyframe.predicted_iou

@@ -7,7 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.data.prompts import less_certain
-from gsanet.segment.engine.objects import ClipObject, ObjectManager, State
+from gsanet.segment.engine.objects import ClipObject, ObjectManager, ObjectState
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.networks.crops import on_grid, touches_crop_edge
 from gsanet.segment.networks.mask_network import (
@@ -54,7 +54,7 @@ class Follower(Protocol):
         """Maps of another frame, which is not remembered. The *expected* ones follow from the frames around it."""
 
 
-class Segmented(NamedTuple):
+class CropPrediction(NamedTuple):
     """The K objects of a frame, in a crop."""
 
     crop: EncodedCrop
@@ -72,9 +72,9 @@ class ObjectFollower(Follower):
 
     def __init__(self, objects: ObjectManager, network: SecondNetwork, input_side: int = INPUT_SIDE) -> None:
         self._network, self.input_side = network, input_side
-        self._followed = objects.in_state(State.FOREGROUND, State.GIVEN, State.DISTRACTOR)
+        self._followed = objects.in_state(ObjectState.FOREGROUND, ObjectState.GIVEN, ObjectState.DISTRACTOR)
         """The object of each map."""
-        self.objects = slice(len(objects.in_state(State.FOREGROUND, State.GIVEN)))
+        self.objects = slice(len(objects.in_state(ObjectState.FOREGROUND, ObjectState.GIVEN)))
         self.start_shot()
 
     @property
@@ -99,7 +99,7 @@ class ObjectFollower(Follower):
     def _segment_keyframe(self, frame: FrameState, expected: Maps, certain: Maps | None = None) -> Maps:
         return self._finish_keyframe(frame, self._segment(frame, expected, certain))
 
-    def _finish_keyframe(self, frame: FrameState, segmented: Segmented) -> Maps:
+    def _finish_keyframe(self, frame: FrameState, segmented: CropPrediction) -> Maps:
         """Maps (K,h,w) of a frame, which joins the memory of each object that is certain in it."""
         for item, probability, iou in zip(self._followed, segmented.maps, segmented.ious, strict=True):
             if frame.shows_motion and iou >= SETTINGS.certain:
@@ -108,7 +108,7 @@ class ObjectFollower(Follower):
         self._last_maps = tuple(maps)
         return maps
 
-    def _finish(self, frame: FrameState, segmented: Segmented) -> Maps:
+    def _finish(self, frame: FrameState, segmented: CropPrediction) -> Maps:
         """Sets the predicted IoU of a frame, and returns its maps (K,h,w)."""
         crop, maps, ious, visibilities = segmented
         # An empty mask is right if the object is hidden.
@@ -117,7 +117,7 @@ class ObjectFollower(Follower):
         size = limited_size(crop.frame_size, int(np.clip(side, *_MAP_SIDES)))
         return np.stack([crop.paste(probability, size) for probability in maps])
 
-    def _segment(self, frame: FrameState, expected: Maps, certain: Maps | None = None) -> Segmented:
+    def _segment(self, frame: FrameState, expected: Maps, certain: Maps | None = None) -> CropPrediction:
         """Segments a crop around the *expected* maps (K,h,w).
 
         Args:
@@ -144,7 +144,7 @@ class ObjectFollower(Follower):
         for number, is_lost in enumerate(lost):
             if visibilities[number] < _min_visibility(self._followed[number], is_lost):
                 maps[number] = ious[number] = 0
-        return Segmented(crop, maps, ious, visibilities)
+        return CropPrediction(crop, maps, ious, visibilities)
 
 
 def _min_visibility(item: ClipObject, is_lost: bool) -> float:

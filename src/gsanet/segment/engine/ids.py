@@ -14,7 +14,7 @@ import numpy as np
 
 from gsanet.flow.warping import warp_labels
 from gsanet.segment.engine.follower import separate_objects
-from gsanet.segment.engine.objects import ClipObject, ObjectManager, Sightings, State
+from gsanet.segment.engine.objects import ClipObject, Detections, ObjectManager, ObjectState
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.networks.mask_network import MARGIN, EncodedCrop, SecondNetwork, box_around
 from gsanet.segment.networks.recognition import Appearance
@@ -33,8 +33,8 @@ Living: TypeAlias = Mapping[ClipObject, ProbMap]
 """The people and animals of a frame, with their maps (h,w)."""
 
 
-class IdPainter:
-    """Paints the IDs of the *objects* into the masks of consecutive frames. *size* is the long side of the flow."""
+class IdAssigner:
+    """Assigns the IDs of the *objects* to the masks of consecutive frames. *size* is the long side of the flow."""
 
     def __init__(self, objects: ObjectManager, network: SecondNetwork, size: int) -> None:
         self._objects, self._network, self._size = objects, network, size
@@ -46,9 +46,9 @@ class IdPainter:
 
     @property
     def _present(self) -> dict[int, ClipObject]:
-        return {item.id: item for item in self._objects.in_state(State.PRESENT)}
+        return {item.id: item for item in self._objects.in_state(ObjectState.PRESENT)}
 
-    def __call__(self, frame: FrameState, mask: Mask, sightings: Sightings | None = None) -> Ids:
+    def __call__(self, frame: FrameState, mask: Mask, detections: Detections | None = None) -> Ids:
         """The ID at each pixel of the *mask* (H,W) of the next frame, from 1, and 0 elsewhere."""
         size, time = limited_size((mask.shape[0], mask.shape[1]), self._size), frame.info.time
         if frame.link is None:
@@ -67,7 +67,7 @@ class IdPainter:
         for id in visible_ids(ids):
             self._present[id].last_seen = time
         if new or (frame.is_keyframe and time - self._viewed >= SETTINGS.view_interval):
-            self._update_objects(frame, ids, components, new, self._living(frame, sightings, size))
+            self._update_objects(frame, ids, components, new, self._living(frame, detections, size))
         self._objects.retire(before=time - SETTINGS.searched)
         self._last = ids
         nearest = cv2.resize(nearest_label(ids | guessed), mask.shape[::-1], interpolation=cv2.INTER_NEAREST_EXACT)
@@ -134,12 +134,13 @@ class IdPainter:
                 item.memory.add_lazily(frame.info.index, cache(partial(_remember, self._network, crop, mask)))
                 item.areas.append(int(np.count_nonzero(mask)))
 
-    def _living(self, frame: FrameState, things: Sightings | None, size: tuple[int, int]) -> Living:
+    def _living(self, frame: FrameState, things: Detections | None, size: tuple[int, int]) -> Living:
         """The reliable ones. They are searched only if the choice of subjects has not seen this frame."""
         if things is None:
-            things = [(ClipObject(State.CANDIDATE, own.kind), own) for own in self._network.find_things(frame.image)]
-        reliable = ((item, own) for item, own in things if own.kind != Kind.OTHER and own.score >= SETTINGS.reliable)
-        return {item: resize(thing.probability, size) for item, thing in reliable}
+            things = [
+                (ClipObject(ObjectState.CANDIDATE, own.kind), own) for own in self._network.find_things(frame.image)
+            ]
+        return {item: resize(thing.probability, size) for item, thing in things if thing.is_living}
 
     def _split(self, item: ClipObject, ids: Ids, living: Living, image: ImageArray, time: float) -> None:
         """Changes *ids* (h,w), so that no two people or animals share the ID of an object."""

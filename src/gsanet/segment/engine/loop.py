@@ -60,7 +60,7 @@ def follow(
             maps = interpolator.interpolate([*interval], last)
         iou = frame.predicted_iou
         links.clear()
-        for own in maps:
+        for _, own in zip(range(len(interval)), maps, strict=True):
             yield interval.pop(0), own  # releases the frame
 
 

@@ -1,7 +1,7 @@
 """The one list of the objects of a clip, after the ``ObjectManager`` of Cutie (Cheng et al., CVPR 2024).
 
-The choice of subjects, the prompts of a user and the stage that draws IDs add to this list, or choose from it. None of
-them keeps objects, IDs or memories of its own.
+The choice of subjects, the prompts of a user and the stage that assigns IDs add to this list, or choose from it. The
+objects of a user bring the IDs of their masks.
 """
 
 from collections import deque
@@ -17,7 +17,7 @@ from gsanet.segment.networks.things import Kind, Thing
 from gsanet.segment.settings import SETTINGS
 
 
-class State(Enum):
+class ObjectState(Enum):
     """What the engine does with an object."""
 
     CANDIDATE = auto()
@@ -99,7 +99,7 @@ class Votes:
 class ClipObject:
     """One object. Times are in seconds."""
 
-    state: State
+    state: ObjectState
     kind: Kind = Kind.OTHER
     id: int = 0
     """0 while it has none."""
@@ -119,46 +119,46 @@ class ClipObject:
         return max(self.areas, default=0)
 
 
-Sightings: TypeAlias = Sequence[tuple[ClipObject, Thing]]
+Detections: TypeAlias = Sequence[tuple[ClipObject, Thing]]
 """The people and animals in one frame."""
 
 
 class ObjectManager:
-    """Owns the objects of a clip. Only this class gives IDs and changes states."""
+    """Owns the objects of a clip. It numbers the found ones, and changes their states."""
 
     def __init__(self) -> None:
         self._objects: list[ClipObject] = []
         self._last_id = 0
-        self._sightings: dict[int, Sightings] = {}
+        self._detections: dict[int, Detections] = {}
 
-    def add(self, state: State, kind: Kind = Kind.OTHER, id: int = 0) -> ClipObject:
+    def add(self, state: ObjectState, kind: Kind = Kind.OTHER, id: int = 0) -> ClipObject:
         """Adds an object. Only a user's object comes with an *id*."""
         self._objects.append(ClipObject(state, kind, id))
         self._last_id = max(self._last_id, id)
         return self._objects[-1]
 
-    def in_state(self, *states: State) -> list[ClipObject]:
+    def in_state(self, *states: ObjectState) -> list[ClipObject]:
         """The objects in these states, in the order of the states."""
         return [item for state in states for item in self._objects if item.state is state]
 
-    def add_sightings(self, index: int, sightings: Sightings) -> None:
+    def add_detections(self, index: int, detections: Detections) -> None:
         """Stores what the newest key frame shows, and drops all other candidates."""
-        self._sightings[index] = sightings
-        seen = [item for item, _ in sightings]
-        self._objects = [item for item in self._objects if item.state is not State.CANDIDATE or item in seen]
+        self._detections[index] = detections
+        seen = [item for item, _ in detections]
+        self._objects = [item for item in self._objects if item.state is not ObjectState.CANDIDATE or item in seen]
 
-    def pop_sightings(self, index: int) -> Sightings | None:
+    def pop_detections(self, index: int) -> Detections | None:
         """Those of a finished frame. None if it was not searched."""
-        return self._sightings.pop(index, None)
+        return self._detections.pop(index, None)
 
     def admit(self, time: float, candidate: ClipObject | None = None) -> ClipObject:
         """Gives the next ID to a *candidate*, or to a new object."""
-        if candidate is None or candidate.state is not State.CANDIDATE:
-            candidate = ClipObject(State.CANDIDATE)
+        if candidate is None or candidate.state is not ObjectState.CANDIDATE:
+            candidate = ClipObject(ObjectState.CANDIDATE)
         if candidate not in self._objects:  # the choice of subjects is some frames ahead, and may have dropped it
             self._objects.append(candidate)
         self._last_id += 1
-        candidate.id, candidate.state = self._last_id, State.PRESENT
+        candidate.id, candidate.state = self._last_id, ObjectState.PRESENT
         candidate.arrived = candidate.last_seen = time
         return candidate
 
@@ -169,8 +169,8 @@ class ObjectManager:
             self._objects.remove(item)
             if item.appearance is None and item.id == self._last_id:  # no result had this ID
                 self._last_id -= 1
-            if earlier.state is State.AWAY:
-                earlier.state, earlier.arrived = State.PRESENT, time
+            if earlier.state is ObjectState.AWAY:
+                earlier.state, earlier.arrived = ObjectState.PRESENT, time
             item, earlier.last_seen = earlier, time
         item.appearance = view if item.appearance is None else item.appearance.plus(view)
         return item
@@ -187,11 +187,11 @@ class ObjectManager:
 
     def retire(self, before: float = np.inf) -> None:
         """Marks the objects that were last seen *before* a time as away, and forgets the oldest ones."""
-        for item in self.in_state(State.PRESENT):
+        for item in self.in_state(ObjectState.PRESENT):
             if item.last_seen < before:
-                item.state = State.AWAY
+                item.state = ObjectState.AWAY
                 item.memory.clear()
                 item.areas.clear()
-        newest_first = sorted(self.in_state(State.AWAY), key=lambda item: -item.last_seen)
+        newest_first = sorted(self.in_state(ObjectState.AWAY), key=lambda item: -item.last_seen)
         for item in newest_first[SETTINGS.recognized :]:
             self._objects.remove(item)

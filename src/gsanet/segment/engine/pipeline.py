@@ -13,7 +13,7 @@ from gsanet.runtime.interface import Runtime
 from gsanet.segment.engine.cleaning import remove_specks
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.frame_by_frame import FrameByFrame
-from gsanet.segment.engine.ids import IdPainter
+from gsanet.segment.engine.ids import IdAssigner
 from gsanet.segment.engine.loop import follow
 from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.engine.smoothing import LOOKAHEAD, smooth_over_time
@@ -177,7 +177,7 @@ class Pipeline:
 
     def _results(self, frames: Iterable[FrameState], linker: FlowLinker) -> Iterator[FrameResult]:
         """One result for each frame and for each of its duplicates."""
-        shot, paint_ids = -1, self._id_painter()
+        shot, assign_ids = -1, self._id_assigner()
         with reread_images(self.clip) if self._reread_images else nullcontext() as reread:
             for frame in frames:
                 if frame.link is None:
@@ -186,7 +186,7 @@ class Pipeline:
                 probability = frame.get_probability()
                 if self.options.clean:
                     probability = remove_specks(probability, self.options.threshold)
-                sightings = self._objects.pop_sightings(frame.info.index)
+                detections = self._objects.pop_detections(frame.info.index)
                 ids: Ids | None = None
                 for info in (frame.info, *frame.duplicates):
                     kept = info.image if self._image_side is None else None
@@ -204,17 +204,17 @@ class Pipeline:
                         threshold=self.options.threshold,
                         predicted_iou=frame.predicted_iou,
                     )
-                    if paint_ids:
-                        ids = paint_ids(frame, result.mask, sightings) if ids is None else ids
+                    if assign_ids:
+                        ids = assign_ids(frame, result.mask, detections) if ids is None else ids
                         result.ids, result.objects = ids.copy(), list_objects(ids)
                     yield result
 
-    def _id_painter(self) -> IdPainter | None:
+    def _id_assigner(self) -> IdAssigner | None:
         """None unless the options choose objects."""
         if self.options.choice is None:
             return None
         network = load_mask_network(self.options.refine, self.device, self.options.refine_size)
-        return IdPainter(self._objects, network, self.flow_source.size)
+        return IdAssigner(self._objects, network, self.flow_source.size)
 
     def _follow(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
         """Sets the final map of each frame."""

@@ -6,8 +6,8 @@ from typing import NamedTuple
 import numpy as np
 
 from gsanet.data.prompts import less_certain
-from gsanet.segment.engine.follower import ObjectFollower, Segmented, other_maps
-from gsanet.segment.engine.objects import ObjectManager, State
+from gsanet.segment.engine.follower import CropPrediction, ObjectFollower, other_maps
+from gsanet.segment.engine.objects import ObjectManager, ObjectState
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.networks.mask_network import FULL_FRAME, INPUT_SIDE, MARGIN, SecondNetwork, box_around
 from gsanet.segment.settings import SETTINGS
@@ -39,7 +39,7 @@ class PromptFollower(ObjectFollower):
         self, objects: ObjectManager, network: SecondNetwork, given: Sequence[KnownFrame], input_side: int = INPUT_SIDE
     ) -> None:
         if any(frame.distractors is not None for frame in given):
-            objects.add(State.DISTRACTOR)
+            objects.add(ObjectState.DISTRACTOR)
         super().__init__(objects, network, input_side)
         for image, maps, distractors in given:
             self._remember_given(image, [*maps])
@@ -59,7 +59,7 @@ class PromptFollower(ObjectFollower):
             expected = np.stack([_expect(own, found * ~object_mask(other_maps(last, k))) for k, own in enumerate(last)])
         return self._finish_keyframe(frame, self._segment_or_search(frame, expected))
 
-    def _segment_or_search(self, frame: FrameState, expected: Maps) -> Segmented:
+    def _segment_or_search(self, frame: FrameState, expected: Maps) -> CropPrediction:
         """Segments a crop. If an object is unsure, the crop may have missed it, so the full frame is tried, too."""
         segmented = self._segment(frame, expected)
         is_sure = segmented.ious >= SETTINGS.certain

@@ -7,7 +7,7 @@ import numpy as np
 
 from gsanet.data.prompts import less_certain
 from gsanet.segment.engine.follower import ObjectFollower
-from gsanet.segment.engine.objects import ClipObject, ObjectManager, State
+from gsanet.segment.engine.objects import ClipObject, ObjectManager, ObjectState
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.networks.mask_network import INPUT_SIDE, SecondNetwork
 from gsanet.segment.settings import SETTINGS
@@ -21,7 +21,7 @@ class SubjectFollower(ObjectFollower):
     """Adds the foreground to the *objects*, and follows it. When the subjects change, its memory starts anew."""
 
     def __init__(self, objects: ObjectManager, network: SecondNetwork, input_side: int = INPUT_SIDE) -> None:
-        self._foreground = objects.add(State.FOREGROUND)
+        self._foreground = objects.add(ObjectState.FOREGROUND)
         super().__init__(objects, network, input_side)
 
     def start_shot(self) -> None:
@@ -39,7 +39,7 @@ class SubjectFollower(ObjectFollower):
         found = resize(frame.found, (last.shape[1], last.shape[2]))
         self._remember_previews(frame)
         if self._foreground.memory:
-            maps = self._continue(frame, last, found)
+            maps = self._segment_with_memory(frame, last, found)
             return self._restart(frame, found) if self._has_missed(frame, maps[0]) else maps
         if object_mask(found).any():
             return self._restart(frame, found)
@@ -54,7 +54,7 @@ class SubjectFollower(ObjectFollower):
                 later.probability = self._segment_keyframe(later, shown[None], certain=later.found[None])[0]
                 self._last_maps = ()
 
-    def _continue(self, frame: FrameState, last: Maps, found: ProbMap) -> Maps:
+    def _segment_with_memory(self, frame: FrameState, last: Maps, found: ProbMap) -> Maps:
         """Segments a key frame with the memory. After the subject has left, only the memory can bring it back."""
         has_left = frame.link is not None and not object_mask(last).any() and not frame.has_subjects
         is_same = iou_at_least(object_mask(last[0]), object_mask(found), SETTINGS.same_object)

@@ -14,7 +14,7 @@ from typing import NamedTuple, TypeAlias
 import numpy as np
 
 from gsanet.segment.engine.evidence import Evidence
-from gsanet.segment.engine.objects import ClipObject, ObjectManager, State, Votes
+from gsanet.segment.engine.objects import ClipObject, ObjectManager, ObjectState, Votes
 from gsanet.segment.motion.frames import FlowLink, FrameInfo, FrameState
 from gsanet.segment.motion.keyframes import total_backward_flow
 from gsanet.segment.motion.links import CUT
@@ -64,7 +64,7 @@ class _Shot:
         for item, thing, vote in zip(objects, evidence.things, evidence.votes, strict=True):
             item.votes.total += vote if self._kind is None else (thing.kind == self._kind) - 0.5
             item.votes.count += 1
-        self._objects.add_sightings(frame.info.index, [*zip(objects, evidence.things, strict=True)])
+        self._objects.add_detections(frame.info.index, [*zip(objects, evidence.things, strict=True)])
         self._clearest = [max([*self._clearest, evidence], key=lambda own: own.strength)]
         self._recent.append(_KeyFrame(evidence, objects))
         self._links = []
@@ -86,7 +86,7 @@ class _Shot:
         for item, thing in zip(known, things, strict=True):
             if item is None or item in objects:  # two things that come from one keep its votes
                 votes = item.votes if item else Votes(frame.info.time, has_subject)
-                item = self._objects.add(State.CANDIDATE, thing.kind)
+                item = self._objects.add(ObjectState.CANDIDATE, thing.kind)
                 item.votes = votes
             objects.append(item)
         return objects

@@ -14,11 +14,11 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.segment.matting.network import CELL, MULTIPLE, estimate
-from gsanet.segment.matting.tiles import TileCache
+from gsanet.segment.matting.network import CELL, estimate
+from gsanet.segment.matting.tiles import TILE, TileCache
 from gsanet.utils.masks import bounding_box, distance_to, object_mask
 from gsanet.utils.types import ImageArray, Place, ProbMap
-from gsanet.video.color.yuv import Pixels, Planes, colors_at, padded_crop, reduce_quickly, resized_rgb
+from gsanet.video.color.yuv import Pixels, YuvImage, colors_at, padded_crop, reduce_quickly, resized_rgb
 from gsanet.video.resize import Array, limit_size, resize
 
 LONG_SIDE = 1280
@@ -93,7 +93,7 @@ def estimate_alpha(
     (rows, rows_in), (columns, columns_in) = _tiles(top, bottom, height, scale), _tiles(left, right, width, scale)
     place, size = (rows, columns), (rows_in, columns_in)
     image = padded_crop(image, place)
-    pixels = resized_rgb(image, size) if isinstance(image, Planes) else reduce_quickly(image, size)
+    pixels = resized_rgb(image, size) if isinstance(image, YuvImage) else reduce_quickly(image, size)
     probability = _resample(limit_size(probability, round(long_side / scale)), np.s_[0:height, 0:width], place, size)
     if threshold != 0.5:  # the border is at 0.5 for every threshold
         probability = np.interp(probability, (0, threshold, 1), (0, 0.5, 1)).astype(np.float32)
@@ -117,10 +117,10 @@ def _tiles(start: float, end: float, side: int, scale: float) -> tuple[slice, in
     Tiles are fixed, so the cells of an object that moves a little stay the same. Their limits are even, as those of
     chroma planes are.
     """
-    tile = MULTIPLE * CELL * scale
+    tile = TILE * scale
     first = int(max(0, start - _MARGIN * scale) / tile)
     last = max(first + 2, math.ceil(min(side, end + _MARGIN * scale) / tile))  # the network needs two
-    return slice(2 * round(first * tile / 2), 2 * round(last * tile / 2)), (last - first) * MULTIPLE * CELL
+    return slice(2 * round(first * tile / 2), 2 * round(last * tile / 2)), (last - first) * TILE
 
 
 def _resample(values: Array, source: Place, target: Place, size: tuple[int, ...]) -> Array:

@@ -16,7 +16,7 @@ from gsanet.segment.matting.alpha import Region, sample
 from gsanet.segment.matting.network import CELL
 from gsanet.utils.masks import distance_to
 from gsanet.utils.types import ImageArray, Maps, ProbMap
-from gsanet.video.color.yuv import Planes, as_rgb, chroma_indices, chroma_place
+from gsanet.video.color.yuv import YuvImage, as_rgb, chroma_indices, chroma_place
 from gsanet.video.resize import resize
 
 _COLORED = 4
@@ -78,7 +78,7 @@ def cutout(image: ImageArray, region: Region | None) -> ImageArray:
     return rgba
 
 
-def cutout_planes(image: Planes, region: Region | None) -> Planes:
+def cutout_planes(image: YuvImage, region: Region | None) -> YuvImage:
     """Like :func:`cutout`, in YUVA. The inside of the object has the source's own values."""
     black = image.colors_to_yuv(np.zeros((1, 1, 3), np.uint8))[0, 0]
     y, u, v = (np.full(plane.shape, value, np.uint8) for plane, value in zip(image.yuv, black, strict=True))
@@ -112,7 +112,7 @@ def _rgb_colors(region: Region, cells: _Cells, long_side: int) -> ImageArray:
 def _yuv_colors(region: Region, cells: _Cells, opacity: ImageArray) -> list[ImageArray]:
     """The same as three planes. *opacity* (H,W) is alpha from 0 to 255."""
     source, (around, soft) = region.image, _estimate_colors(region, cells)
-    assert isinstance(source, Planes)
+    assert isinstance(source, YuvImage)
     half = resize(opacity, source.u.shape[:2])
     planes = [
         cv2.copyTo(own, alpha, resize(fill, alpha.shape[:2]))

@@ -13,7 +13,7 @@ from gsanet.segment.motion.inputs import FrameInputs
 from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.clip import Frame
-from gsanet.video.color.yuv import Pixels, Planes, as_rgb
+from gsanet.video.color.yuv import Pixels, YuvImage, as_rgb
 from gsanet.video.resize import limited_size, resize
 
 References: TypeAlias = Sequence[Sequence[Reference]]
@@ -38,7 +38,7 @@ class FrameInfo:
         """Metadata of a decoded frame. Its image is reduced to the long side *image_side*; 0 keeps no image."""
         image = frame.pixels
         if image_side and (size := limited_size(frame.size, image_side)) != frame.size:
-            image = image.resized(size) if isinstance(image, Planes) else resize(image, size)
+            image = image.resized(size) if isinstance(image, YuvImage) else resize(image, size)
         return cls(frame.index, frame.time, frame.name, frame.size, None if image_side == 0 else image)
 
 

@@ -35,5 +35,5 @@ def with_prominent_subjects(frames: Iterable[FrameState], network: SecondNetwork
     for frame in frames:
         is_searched = frame.is_keyframe and frame.found is not None
         things = choose_prominent(network.find_things(frame.image)) if is_searched else []
-        is_living = any(thing.kind != Kind.OTHER and thing.score >= SETTINGS.reliable for thing in things)
+        is_living = any(thing.is_living for thing in things)
         yield replace(frame, subjects=frame.found) if is_living else frame

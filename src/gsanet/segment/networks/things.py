@@ -49,6 +49,11 @@ class Thing(NamedTuple):
     prominence: float
     """Logit: whether a photographer meant this thing."""
 
+    @property
+    def is_living(self) -> bool:
+        """Whether it is a person or an animal with a reliable score."""
+        return self.kind != Kind.OTHER and self.score >= SETTINGS.reliable
+
 
 def find_things(session: Any, features: NDArray[np.float32]) -> list[Thing]:
     """The things in an image with these *features* (h,w,2C), the best first. They do not overlap."""
@@ -75,6 +80,4 @@ def suppress_overlaps(
 
 def find_living(things: Iterable[Thing], size: tuple[int, int]) -> list[ProbMap]:
     """Maps of the reliable people and animals among *things*, with *size* (h,w)."""
-    return [
-        resize(own.probability, size) for own in things if own.kind != Kind.OTHER and own.score >= SETTINGS.reliable
-    ]
+    return [resize(own.probability, size) for own in things if own.is_living]

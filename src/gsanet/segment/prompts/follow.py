@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 
 from gsanet.segment.engine.cleaning import remove_specks
 from gsanet.segment.engine.loop import follow
-from gsanet.segment.engine.objects import ObjectManager, State
+from gsanet.segment.engine.objects import ObjectManager, ObjectState
 from gsanet.segment.engine.prompt_follower import KnownFrame, PromptFollower
 from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.motion.links import FlowLinker
@@ -219,7 +219,7 @@ class _MaskPropagator:
             first = np.stack([*first, np.zeros_like(first[0]) if distractors is None else distractors])
         objects = ObjectManager()
         for id in _kept_ids(ids):
-            objects.add(State.GIVEN, id=id)
+            objects.add(ObjectState.GIVEN, id=id)
         follower = PromptFollower(objects, self.network, given, self.options.refine_size or INPUT_SIDE)
         offline = self.options.change({"online": False})
         for state, maps in follow(chain([start], states), follower, offline, {start.info.index: first}):

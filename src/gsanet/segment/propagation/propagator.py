@@ -10,7 +10,7 @@ from gsanet.segment.propagation.background import MaskedImage, update_plate
 from gsanet.segment.propagation.inputs import Context
 from gsanet.segment.propagation.memory import KeyframeMemory, remember
 from gsanet.segment.propagation.network import MULTIPLE, PropagationNetwork
-from gsanet.utils.masks import bounding_box, object_mask, wide_doubt
+from gsanet.utils.masks import bounding_box, object_mask
 from gsanet.utils.timing import timed
 from gsanet.utils.types import Place, ProbMap
 from gsanet.video.color.yuv import Pixels, resized_rgb
@@ -48,15 +48,11 @@ class Propagator:
         self._memory: KeyframeMemory | None = None
 
     @timed("propagate")
-    def set_keyframe(self, keyframe: MaskedImage, pixels: Pixels | None = None) -> None:
-        """Sets the key frame of the next frames. Offline, it is the last of them.
-
-        Args:
-            pixels: its image in the form that :meth:`step` gets, so that all frames are reduced alike.
-        """
-        size = self._choose_size(keyframe)
-        image = resized_rgb(keyframe.image if pixels is None else pixels, size)
-        keyframe, self._last = MaskedImage(image, resize(keyframe.probability, size)), self._last.resized(size)
+    def set_keyframe(self, image: Pixels, probability: ProbMap) -> None:
+        """Sets the key frame of the next frames. Offline, it is the last of them."""
+        size = self._choose_size(image, probability)
+        keyframe = MaskedImage(resized_rgb(image, size), resize(probability, size))
+        self._last = self._last.resized(size)
         earlier, self._memory = self._memory or self._remember(self._last), self._remember(keyframe)
         self._context = Context(keyframe, self._plate.resized(size), (earlier, self._memory))
 
@@ -77,7 +73,9 @@ class Propagator:
     @property
     def doubt(self) -> float:
         """Expected error of the last mask away from its outline, relative to its area."""
-        return wide_doubt(self._last.probability, 3)
+        probability = self._last.probability
+        errors = cv2.morphologyEx(np.minimum(probability, 1 - probability), cv2.MORPH_OPEN, np.ones((3, 3), np.uint8))
+        return float(errors.sum()) / max(1, float(probability.sum()))
 
     def correct(self, probability: ProbMap) -> ProbMap:
         """Mixes the map of another network into the last one, and returns it. Where both are sure, the other wins."""
@@ -97,10 +95,10 @@ class Propagator:
         self._plate = update_plate(self._context.plate, self._last)
         return self._last.probability
 
-    def _choose_size(self, keyframe: MaskedImage) -> tuple[int, int]:
+    def _choose_size(self, image: Pixels, probability: ProbMap) -> tuple[int, int]:
         """Size (h,w) of the scaled frames."""
-        height, width = keyframe.image.shape[:2]
-        area = height * width * max(_box_share(own.probability) for own in (keyframe, self._last))
+        height, width = image.shape[:2]
+        area = height * width * max(_box_share(probability), _box_share(self._last.probability))
         scale = min((1 - 2 * _MARGIN) * self._side / math.sqrt(max(1, area)), MAX_SIDE / max(height, width), _MAX_ZOOM)
         if not 1 / _ZOOM_STEP < scale / self._scale < _ZOOM_STEP:
             self._scale = scale

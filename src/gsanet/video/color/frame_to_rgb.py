@@ -21,7 +21,7 @@ from gsanet.video.color.container_crop import Crop
 from gsanet.video.color.hdr import HLG, LINEAR, PQ, tone_map
 from gsanet.video.color.orientation import UPRIGHT, Orientation, of_angle, of_matrix
 from gsanet.video.color.tags import SWSCALE_MATRICES, default_matrix
-from gsanet.video.color.yuv import Pixels, Planes, is_plain_yuv
+from gsanet.video.color.yuv import Pixels, YuvImage, is_plain_yuv
 
 _KINDS = {LINEAR: "linear light", PQ: "high dynamic range (PQ)", HLG: "high dynamic range (HLG)"}
 """Display names of transfer functions."""
@@ -110,7 +110,7 @@ class RgbConverter:
         """The displayed frame. It stays in its planes if it is large and needs nothing but a color matrix."""
         is_as_stored = self._tone is None and self._info.orientation == UPRIGHT and self._info.crop == Crop()
         if is_as_stored and is_plain_yuv(frame) and frame.width * frame.height >= _MIN_PLANES:
-            return Planes.of(frame, self._color_space(frame))
+            return YuvImage.of(frame, self._color_space(frame))
         return self(frame)
 
     def to_rgb(self, frame: VideoFrame) -> NDArray[np.uint8]:
@@ -165,7 +165,7 @@ class RgbConverter:
         is_gray = len(frame.format.components) < 3
         matrix = self._color_space(frame)
         if pixels == "rgb24" and is_plain_yuv(frame):
-            return Planes.of(frame, matrix)()
+            return YuvImage.of(frame, matrix)()
         return self._converter.reformat(
             frame,
             format=pixels,

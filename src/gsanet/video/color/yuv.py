@@ -27,12 +27,12 @@ _LUMA = {1: (0.2126, 0.0722), 4: (0.30, 0.11), 5: (0.299, 0.114), 7: (0.212, 0.0
 
 
 def is_plain_yuv(frame: VideoFrame) -> bool:
-    """Whether :meth:`Planes.of` takes this frame: 8-bit 4:2:0 with even sides, stored from top to bottom."""
+    """Whether :meth:`YuvImage.of` takes this frame: 8-bit 4:2:0 with even sides, stored from top to bottom."""
     return frame.format.name in _FORMATS and frame.width % 2 == frame.height % 2 == 0 and frame.planes[0].line_size > 0
 
 
 @dataclass(frozen=True, eq=False)
-class Planes:
+class YuvImage:
     """An image in 4:2:0. It takes half the memory of RGB. A call returns RGB (H,W,3)."""
 
     y: ImageArray
@@ -47,7 +47,7 @@ class Planes:
     """(H,W)"""
 
     @classmethod
-    def of(cls, frame: VideoFrame, color_space: int) -> "Planes":
+    def of(cls, frame: VideoFrame, color_space: int) -> "YuvImage":
         """The planes of a frame, without a copy. The decoder may still need them, so they must not be changed."""
         y, u, v = _arrays(frame)
         return cls(y, u, v, color_space, frame.color_range == ColorRange.JPEG or frame.format.name.startswith("yuvj"))
@@ -79,7 +79,7 @@ class Planes:
         inverse = np.linalg.inv(np.vstack([_matrix(self.color_space, self.full_range), (0, 0, 0, 1)]))
         return cv2.convertScaleAbs(cv2.transform(rgb, inverse[:3]))
 
-    def resized(self, size: tuple[int, int]) -> "Planes":
+    def resized(self, size: tuple[int, int]) -> "YuvImage":
         """This image with *size* (h,w), rounded up to even sides."""
         rows, columns = ((side + 1) // 2 for side in size)
         u, v = (resize(plane, (rows, columns)) for plane in (self.u, self.v))
@@ -93,18 +93,18 @@ class Planes:
         return frame
 
 
-Pixels: TypeAlias = ImageArray | Planes
+Pixels: TypeAlias = ImageArray | YuvImage
 """An image: RGB (H,W,3), or planes."""
 
 
 def as_rgb(image: Pixels) -> ImageArray:
     """RGB (H,W,3) of an image."""
-    return image() if isinstance(image, Planes) else image
+    return image() if isinstance(image, YuvImage) else image
 
 
 def resized_rgb(image: Pixels, size: tuple[int, int]) -> ImageArray:
     """RGB of an image with *size* (h,w). Planes are reduced before they are converted."""
-    if not isinstance(image, Planes) or size[0] >= image.shape[0]:
+    if not isinstance(image, YuvImage) or size[0] >= image.shape[0]:
         return resize(as_rgb(image), size)
     return image.colors_to_rgb(cv2.merge([reduce_quickly(plane, size) for plane in image.yuv]))
 
@@ -118,7 +118,7 @@ def reduce_quickly(image: ImageArray, size: tuple[int, int]) -> ImageArray:
 
 def padded_crop(image: Pixels, place: Place) -> Pixels:
     """A *place* of an image, with even limits for planes. Below and right of the image, its border is repeated."""
-    if not isinstance(image, Planes):
+    if not isinstance(image, YuvImage):
         return _padded_crop(image, place)
     u, v = (_padded_crop(plane, chroma_place(place)) for plane in (image.u, image.v))
     return replace(image, y=_padded_crop(image.y, place), u=u, v=v)
@@ -132,7 +132,7 @@ def chroma_place(place: Place) -> Place:
 
 def colors_at(image: Pixels, indices: NDArray[np.intp]) -> ImageArray:
     """RGB (n,3) of the pixels with these flat *indices*."""
-    if not isinstance(image, Planes):
+    if not isinstance(image, YuvImage):
         return image.reshape(-1, 3).take(indices, 0)
     if not len(indices):
         return np.zeros((0, 3), np.uint8)

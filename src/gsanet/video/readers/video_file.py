@@ -22,7 +22,7 @@ from gsanet.video.color.alpha import ON_WHITE
 from gsanet.video.color.bit_depth import ALL_BITS, Levels, ValueRange, clip_levels, sampled_frames, value_range
 from gsanet.video.color.container_crop import container_crop
 from gsanet.video.color.frame_to_rgb import DisplayInfo, RgbConverter, is_16_bit, is_float
-from gsanet.video.color.yuv import Planes
+from gsanet.video.color.yuv import YuvImage
 from gsanet.video.readers.decoder import FASTEST, VideoDecoder, last_seconds, promised_seconds
 from gsanet.video.readers.deinterlace import MAX_HEIGHT, deinterlace, has_interlaced_frames
 from gsanet.video.readers.timestamps import (
@@ -181,7 +181,7 @@ class VideoFile(Clip):
         clip._yields_16_bits = True
         return clip
 
-    def _converter(self) -> Callable[[VideoFrame], NDArray[Any] | Planes]:
+    def _converter(self) -> Callable[[VideoFrame], NDArray[Any] | YuvImage]:
         converter = RgbConverter(self._display_info, self._levels)
         return converter.to_16_bits if self._yields_16_bits else converter.to_pixels
 

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 
 from gsanet.video.color.tags import SWSCALE_MATRICES, default_matrix
-from gsanet.video.color.yuv import Planes
+from gsanet.video.color.yuv import YuvImage
 
 LARGE = 4_000_000
 """Pixels of a frame: more than 2560x1440."""
@@ -64,7 +64,7 @@ class VideoFormat:
         """Width and height of frames of this size after padding."""
         return max(self.smallest, width + self.even * width % 2), max(self.smallest, height + self.even * height % 2)
 
-    def takes(self, planes: Planes) -> bool:
+    def takes(self, planes: YuvImage) -> bool:
         """Whether the encoder takes these planes as they are."""
         height, width, _ = planes.shape
         same_colors = planes.color_space == SWSCALE_MATRICES[default_matrix(width, height)] and not planes.full_range

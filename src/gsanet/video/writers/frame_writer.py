@@ -11,7 +11,7 @@ import av
 from gsanet.utils.errors import RetryableError
 from gsanet.utils.files import atomic_write
 from gsanet.utils.types import ImageArray
-from gsanet.video.color.yuv import Pixels, Planes, resized_rgb
+from gsanet.video.color.yuv import Pixels, YuvImage, resized_rgb
 from gsanet.video.readers.decoder import error_text
 
 
@@ -47,7 +47,7 @@ class FrameWriter(AbstractContextManager["FrameWriter"]):
             image = resized_rgb(image, (image.shape[0], max(1, round(image.shape[1] * self._stretch))))
         self._time = float(self._count / self.fps) if time is None else time
         with self._delete_on_error():
-            if isinstance(image, Planes):
+            if isinstance(image, YuvImage):
                 self._write_planes(image, self._time)
             else:
                 self._write(image, self._time)
@@ -74,7 +74,7 @@ class FrameWriter(AbstractContextManager["FrameWriter"]):
     def _write(self, image: ImageArray, time: float) -> None:
         """Encodes a frame."""
 
-    def _write_planes(self, planes: Planes, time: float) -> None:
+    def _write_planes(self, planes: YuvImage, time: float) -> None:
         """Encodes a frame in YUV."""
         self._write(planes(), time)
 

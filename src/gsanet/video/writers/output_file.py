@@ -10,7 +10,7 @@ from PIL import Image
 
 from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip
-from gsanet.video.color.yuv import Pixels, Planes
+from gsanet.video.color.yuv import Pixels, YuvImage
 from gsanet.video.images.io import write_image
 from gsanet.video.writers.animation import AnimationWriter, GifWriter, WebpWriter
 from gsanet.video.writers.audio import AudioSource
@@ -87,7 +87,7 @@ class OutputFile(AbstractContextManager["OutputFile"]):
         self._image: Pixels | None = None
         self._repeated = 0
 
-    def takes(self, planes: Planes) -> bool:
+    def takes(self, planes: YuvImage) -> bool:
         """Whether the file is a video that stores these planes as they are."""
         format = self._format or CLIP_FORMATS.get(self.path.suffix.lower())
         return isinstance(format, VideoFormat) and format.takes(planes) and self._pixel_aspect == 1

@@ -16,7 +16,7 @@ from av.video.stream import VideoStream
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.types import ImageArray
 from gsanet.video.color.tags import default_matrix, rgb_to_yuv, tag_frame, tag_stream
-from gsanet.video.color.yuv import Planes
+from gsanet.video.color.yuv import YuvImage
 from gsanet.video.readers.decoder import error_text
 from gsanet.video.resize import limit_size
 from gsanet.video.writers.audio import WRONG_SOUND, AudioSource, AudioTrack, attach_sound
@@ -90,7 +90,7 @@ class VideoWriter(FrameWriter):
             image = cv2.copyMakeBorder(image, 0, pad_bottom, 0, pad_right, cv2.BORDER_REPLICATE)
         self._encode(rgb_to_yuv(self._converter, image, self._format.pixels, default_matrix(width, height)), time)
 
-    def _write_planes(self, planes: Planes, time: float) -> None:
+    def _write_planes(self, planes: YuvImage, time: float) -> None:
         if not self._format.takes(planes):
             return super()._write_planes(planes, time)
         height, width, _ = planes.shape

@@ -2,7 +2,7 @@
 
 import numpy as np
 
-from gsanet.segment.engine.objects import ObjectManager, State
+from gsanet.segment.engine.objects import ObjectManager, ObjectState
 from gsanet.segment.networks.recognition import Appearance
 from gsanet.segment.networks.things import Kind
 from gsanet.segment.settings import SETTINGS
@@ -12,11 +12,11 @@ RED, GREEN = (Appearance(row, row) for row in np.eye(2))
 
 def test_a_candidate_gets_the_id_after_those_of_a_user():
     objects = ObjectManager()
-    objects.add(State.GIVEN, id=7)
-    person = objects.add(State.CANDIDATE, Kind.PERSON)
-    objects.add_sightings(8, [])  # a later key frame has lost it
-    assert not objects.in_state(State.CANDIDATE)
-    assert objects.admit(0, person) is person and objects.in_state(State.PRESENT) == [person]
+    objects.add(ObjectState.GIVEN, id=7)
+    person = objects.add(ObjectState.CANDIDATE, Kind.PERSON)
+    objects.add_detections(8, [])  # a later key frame has lost it
+    assert not objects.in_state(ObjectState.CANDIDATE)
+    assert objects.admit(0, person) is person and objects.in_state(ObjectState.PRESENT) == [person]
     assert (person.id, objects.admit(0, person).id) == (8, 9)
 
 
@@ -25,7 +25,7 @@ def test_an_object_that_returns_uses_up_no_id():
     first = objects.recognize(objects.admit(0), RED, 0)
     first.memory.add(0, "frame")
     objects.retire()
-    assert first.state is State.AWAY and not first.memory
+    assert first.state is ObjectState.AWAY and not first.memory
     assert objects.recognize(objects.admit(5), RED, 5) is first
     assert [objects.recognize(objects.admit(5), view, 5).id for view in (GREEN, RED)] == [2, 3]
 
@@ -35,4 +35,4 @@ def test_the_oldest_absent_objects_are_forgotten():
     for time in range(SETTINGS.recognized + 3):
         objects.admit(time)
     objects.retire()
-    assert min(item.id for item in objects.in_state(State.AWAY)) == 4
+    assert min(item.id for item in objects.in_state(ObjectState.AWAY)) == 4
