@@ -22,6 +22,12 @@ class EngineSettings:
     """Intervals from one key frame to the next in a quiet scene."""
     propagation_scale: float = 0.6
     """Side of the propagation network's input, relative to that of the second network."""
+    keyframe_reach: float = 0.07
+    """Distance by which it may move the outline of a key frame, relative to its input. It is the size of a hand."""
+    warp_noise: int = 10
+    """A frame gets the warped last map if the flow leaves no cell with a larger color error, of 255."""
+    max_warps: int = 3
+    """Such frames in a row. Colors do not show the motion of a dark object before a dark wall."""
     max_doubt: float = 0.32
     """The second network corrects a frame whose doubt exceeds this share of what ``keyframe_overlap`` allows."""
     sure: float = 1.0
@@ -44,6 +50,8 @@ class EngineSettings:
     """An object with a smaller part of the frame is lost. The network then searches the full frame."""
     part_width: float = 0.03
     """Minimum width of a part of an object, relative to the frame. Narrower differences are of the outline."""
+    crop_component: float = 0.1
+    """Minimum area of a component that enlarges the crop, relative to the largest one."""
     missing: float = 0.1
     """If a mask lacks larger parts of the subjects, the memory is erased."""
     covered: float = 0.2
@@ -120,6 +128,20 @@ class EngineSettings:
     """Minimum probability of a distractor's pixels, by the first network."""
     apart: float = 0.1
     """Two masks with a smaller intersection over union show different objects."""
+    same_given: float = 0.5
+    """Two given masks of one frame with at least this intersection over union show the same object."""
+
+    # Corrections on the page
+    rim: float = 0.006
+    """Width by which two outlines of the same object may differ, relative to the frame."""
+    remains: float = 0.01
+    """Maximum width of the remains that go with a removed thing, likewise. They lie within :attr:`removed_width`."""
+    changed_part: float = 0.02
+    """Minimum area of a changed part that is followed, relative to the largest one."""
+    jump: float = 0.1
+    """Largest gap between the places of a changed part in two frames, relative to the width of the frame."""
+    after_jump: float = 0.3
+    """Smallest region after such a gap, relative to the part in the clicked frame."""
 
     # Cleaning
     max_speck: float = 0.005

@@ -9,17 +9,9 @@ from dataclasses import dataclass
 import numpy as np
 
 from gsanet.segment.result import Ids, visible_ids
+from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import distance_to, large_components, overlapping_components, wide_parts
 from gsanet.video.images.io import Mask
-
-_RIM = 0.006
-"""Width by which two outlines of the same object may differ, relative to the frame."""
-
-_JUMP = 0.1
-"""Largest gap between the places of a changed part in two frames, relative to the width of the frame."""
-
-_MIN_AREA = 0.3
-"""Smallest region after such a gap, relative to the part in the clicked frame."""
 
 
 @dataclass
@@ -38,8 +30,8 @@ class _Change:
         """The region (h,w) in the next frame, from its *old* and *new* object IDs."""
         candidates = new == self.id if self.id else _difference(old, new, adds=self.adds)
         # Thin differences along the outlines would connect all regions. Only a thin part, such as a cane, needs them.
-        is_thin = 2 * wide_parts(self.place, _RIM).sum() < self.place.sum()
-        cores = candidates if self.id or is_thin else wide_parts(candidates, _RIM)
+        is_thin = 2 * wide_parts(self.place, SETTINGS.rim).sum() < self.place.sum()
+        cores = candidates if self.id or is_thin else wide_parts(candidates, SETTINGS.rim)
         found = overlapping_components(cores, self.place)
         if not found.any():
             found = self._nearest(cores)
@@ -50,11 +42,10 @@ class _Change:
     def _nearest(self, candidates: Mask) -> Mask:
         """The region after fast motion. A whole object may also return anywhere."""
         distance = distance_to(self.place)
-        regions = [
-            region
-            for region in large_components(candidates, _MIN_AREA)
-            if self.id or (region.sum() >= _MIN_AREA * self.area and distance[region].min() < _JUMP * region.shape[1])
-        ]
+        regions = large_components(candidates, SETTINGS.after_jump)
+        if not self.id:
+            regions = [region for region in regions if region.sum() >= SETTINGS.after_jump * self.area]
+            regions = [region for region in regions if distance[region].min() < SETTINGS.jump * region.shape[1]]
         return min(regions, key=lambda region: distance[region].min(), default=np.zeros_like(candidates))
 
 
@@ -68,7 +59,8 @@ class ClickedChanges:
         self.has_whole_objects = bool(added or self._removed)
         for adds in (True, False):
             parts = _difference(before, after, adds=adds) & ~np.isin(after, added)
-            self._changes += [_Change(adds, 0, int(part.sum()), part) for part in large_components(parts, 0.02)]
+            for part in large_components(parts, SETTINGS.changed_part):
+                self._changes.append(_Change(adds, 0, int(part.sum()), part))
 
     def regions(self, old: Ids, new: Ids) -> tuple[Mask, Mask]:
         """Where the next frame may gain pixels, and where it may lose some. Both (h,w) include the soft border."""
@@ -76,7 +68,7 @@ class ClickedChanges:
         for change in self._changes:
             region = gained if change.adds else lost
             region |= change.find(old, new)
-        reach = max(2, 2 * _RIM * old.shape[1])
+        reach = max(2, 2 * SETTINGS.rim * old.shape[1])
         return distance_to(gained) <= reach, distance_to(lost) <= reach
 
 

@@ -15,6 +15,7 @@ from gsanet.segment.networks.mask_network import FULL_FRAME, Click, EncodedCrop,
 from gsanet.segment.networks.things import Thing
 from gsanet.segment.prompts.clicks import apply_clicks
 from gsanet.segment.result import result_from_masks
+from gsanet.segment.settings import SETTINGS
 from gsanet.serve.answers import AnsweringProcess
 from gsanet.serve.job import ServedJob
 from gsanet.serve.preview_options import Correction
@@ -140,7 +141,8 @@ def corrected_ids(
         if (mask := thing_at(network, image, click.pixel(ids.shape))) is None:
             continue
         if not click.on_object:  # thin remains of its border go with it
-            stays = wide_parts((ids > 0) & ~mask, 0.01) | (distance_to(mask) > 0.02 * ids.shape[1])
+            is_far = distance_to(mask) > SETTINGS.removed_width * ids.shape[1]
+            stays = wide_parts((ids > 0) & ~mask, SETTINGS.remains) | is_far
             ids = np.where(stays, ids, np.uint16(0))
         elif 2 * np.count_nonzero(ids[mask]) < mask.sum():
             ids = np.where(mask, ids.max() + np.uint16(1), ids)

@@ -71,6 +71,25 @@ def test_a_waving_hand_stays_and_leaves_no_trail(online, keyframes):
     assert min(map(region_similarity, masks, truth[:, 0] > 0)) > 0.93
 
 
+def test_the_network_skips_only_frames_that_the_flow_explains(monkeypatch):
+    frames, truth, _ = waving()
+    network, calls = Oracle(truth).propagation, []
+    monkeypatch.setattr(network, "logits", lambda *inputs, run=network.logits: calls.append(1) or run(*inputs))
+    segment(frames, Oracle(truth[:, :1]))
+    assert len(calls) == FRAMES - 1
+
+    def drift(image):
+        moves = (np.float32([[1, 0, 0.25 * index], [0, 1, 0]]) for index in range(FRAMES))
+        smooth = cv2.GaussianBlur(image, (0, 0), 1)
+        return np.stack([cv2.warpAffine(smooth, own, (WIDTH, HEIGHT), borderMode=cv2.BORDER_REFLECT) for own in moves])
+
+    calls.clear()
+    figures = drift(truth[0, 0].astype(np.float32))[:, None] > 0.5
+    masks = segment(drift(frames[0]), Oracle(figures))
+    assert len(calls) == 3  # frames 1 and 5, and the key frame
+    assert min(map(region_similarity, masks[:, 0], figures[:, 0])) > 0.97
+
+
 def test_each_object_keeps_its_own_map():
     frames, truth, _ = waving()
     masks = segment(frames, Oracle(truth))

@@ -8,15 +8,13 @@ import numpy as np
 
 from gsanet.model.input_size import SMALLEST
 from gsanet.segment.motion.inputs import CropBox
+from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import bounding_box, large_components, object_mask
 from gsanet.utils.types import ProbMap
 from gsanet.video.resize import resize
 
 MIN_CROP = 0.3
 """Smallest crop, as a fraction of the frame's sides. The surroundings tell the network what an object is."""
-
-_MIN_COMPONENT = 0.1
-"""Connected components below this fraction of the largest one do not enlarge the crop."""
 
 _GRID = 32
 """Steps of :func:`on_grid` along each side of the frame."""
@@ -44,7 +42,7 @@ def crop_input_size(box: CropBox, frame_size: tuple[int, int], side: int, multip
 
 def object_box(probability: ProbMap) -> CropBox | None:
     """Bounding box of the object in the map (h,w) of a full frame. None if there is no object."""
-    components = large_components(object_mask(probability), _MIN_COMPONENT)
+    components = large_components(object_mask(probability), SETTINGS.crop_component)
     if not components or (box := bounding_box(np.any(components, axis=0))) is None:
         return None
     (rows, columns), (height, width) = box, probability.shape

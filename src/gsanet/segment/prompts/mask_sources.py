@@ -17,6 +17,7 @@ from PIL import Image
 from gsanet.data.mask_file import list_masks, raw_mask, read_raw, read_stack
 from gsanet.data.mask_rules import covers_background, find_objects, number_objects, to_object_ids
 from gsanet.segment.prompts.mask_frames import MaskFiles, frame_index, frames_of_masks, mask_name, split_time
+from gsanet.segment.settings import SETTINGS
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import iou_at_least
 from gsanet.video.clip import Clip
@@ -26,9 +27,6 @@ from gsanet.video.inputs.image_sequence import shorten_list
 from gsanet.video.open_clip import may_be_image
 
 __all__ = ["check_masks", "frame_index", "hash_masks", "mask_files", "read_masks"]
-
-_SAME_OBJECT = 0.5
-"""Minimum intersection over union of two masks of the same object."""
 
 _LIST_OF_SAM = "metadata.csv"
 """File that SAM writes beside the masks of one image."""
@@ -142,7 +140,7 @@ def _add_series(clip: Clip, ids: StoredIds, series: _Series, kind: str) -> None:
     numbers = dict(zip(all_levels, number_objects(kind, all_levels)[1:], strict=False))
     tables = {i: np.array([0, *([numbers[x] for x in own] or [1])], np.uint16) for i, own in series.levels.items()}
     shared = {index: (ids[index], tables[index][new[index]]) for index in sorted(ids.keys() & new.keys())}
-    others = {i: pair for i, pair in shared.items() if not iou_at_least(pair[0] > 0, pair[1] > 0, _SAME_OBJECT)}
+    others = {i: pair for i, pair in shared.items() if not iou_at_least(pair[0] > 0, pair[1] > 0, SETTINGS.same_given)}
     if len(others) < len(shared):
         clip.add_warning("a frame has two masks of the same object: the last one is used")
     has_equal_ids = any(np.intersect1d(old[old > 0], more).size for old, more in others.values())

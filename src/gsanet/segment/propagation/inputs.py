@@ -19,7 +19,8 @@ CHANNELS = 15
 KEY_MASK, PLATE_MASK = 3, 11
 """The channels with the key frame's map, warped along the flow, and with that of the plate."""
 
-_FLOW = DISFlow("link")
+crop_flow = DISFlow("link")
+"""Flow between the crops of two frames."""
 
 _ROOT = (255 * np.sqrt(np.arange(256) / 128)).clip(0, 255).astype(np.uint8)
 """Spreads small differences, which tell noise from change."""
@@ -52,12 +53,17 @@ class Context:
         self.plate = plate.align(np.linalg.pinv(self._camera.homography(plate.image)), np.s_[0:height, 0:width])
         """Aligned with the key frame."""
 
-    def inputs(self, image: ImageArray, last: MaskedImage, place: Place) -> Inputs:
-        """The inputs for a *place* in the *image* (H,W,3) that follows the *last* frame."""
+    def inputs(self, image: ImageArray, last: MaskedImage, place: Place, to_last: Flow | None = None) -> Inputs:
+        """The inputs for a *place* in the *image* (H,W,3) that follows the *last* frame.
+
+        Args:
+            to_last: the :func:`crop_flow` to that frame, if it is known.
+        """
         crop, key_crop, last_crop = (
             np.ascontiguousarray(own[place]) for own in (image, self.keyframe.image, last.image)
         )
-        to_key, to_last = _FLOW(crop, key_crop), _FLOW(crop, last_crop)
+        to_key = crop_flow(crop, key_crop)
+        to_last = crop_flow(crop, last_crop) if to_last is None else to_last
         homography = self._camera.homography(image)
         planes = [
             *cv2.split(crop),

@@ -7,12 +7,13 @@ import numpy as np
 
 from gsanet.flow.warping import warp
 from gsanet.segment.propagation.background import MaskedImage, update_plate
-from gsanet.segment.propagation.inputs import Context
-from gsanet.segment.propagation.memory import KeyframeMemory, remember
+from gsanet.segment.propagation.inputs import Context, crop_flow
+from gsanet.segment.propagation.memory import STRIDE, KeyframeMemory, remember
 from gsanet.segment.propagation.network import MULTIPLE, PropagationNetwork
+from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import bounding_box, object_mask
 from gsanet.utils.timing import timed
-from gsanet.utils.types import Place, ProbMap
+from gsanet.utils.types import ImageArray, Place, ProbMap
 from gsanet.video.color.yuv import Pixels, resized_rgb
 from gsanet.video.resize import resize
 
@@ -21,9 +22,6 @@ MAX_SIDE = 960
 
 _MARGIN = 0.1
 """Room for motion around the object, relative to the side of the network's input."""
-
-_REACH = 0.07
-"""Distance by which the network may move the outline of a key frame, likewise. It is the size of a hand."""
 
 _MAX_ZOOM = 1.4
 """Small objects are enlarged by this factor at most, as in training."""
@@ -45,6 +43,9 @@ class Propagator:
         self._network, self._side = network, side
         self._scale = math.inf
         self._last = self._plate = first
+        self._source = first
+        """The last frame that a network has segmented."""
+        self._warps_left = 0
         self._memory: KeyframeMemory | None = None
 
     @timed("propagate")
@@ -52,22 +53,28 @@ class Propagator:
         """Sets the key frame of the next frames. Offline, it is the last of them."""
         size = self._choose_size(image, probability)
         keyframe = MaskedImage(resized_rgb(image, size), resize(probability, size))
-        self._last = self._last.resized(size)
+        self._source = self._last = self._last.resized(size)
+        self._warps_left = 0  # the network has not seen this key frame
         earlier, self._memory = self._memory or self._remember(self._last), self._remember(keyframe)
         self._context = Context(keyframe, self._plate.resized(size), (earlier, self._memory))
 
     @timed("propagate")
     def step(self, image: Pixels) -> ProbMap:
-        """Map (h,w) of the next frame (H,W,3)."""
-        context, last = self._context, self._last
-        image = resized_rgb(image, (last.image.shape[0], last.image.shape[1]))
-        probability = np.zeros_like(last.probability)
-        if place := self._place(np.maximum(last.probability, context.keyframe.probability)):
-            inputs = context.inputs(image, last, place)
-            expected, features = warp(last.probability[place], inputs.flow), self._network.encode(image[place])
+        """Map (h,w) of the next frame (H,W,3). If the flow explains this frame up to noise, the last map is warped."""
+        context, source = self._context, self._source
+        image = resized_rgb(image, (source.image.shape[0], source.image.shape[1]))
+        probability = np.zeros_like(source.probability)
+        self._last = MaskedImage(image, probability)
+        if place := self._place(np.maximum(source.probability, context.keyframe.probability)):
+            flow = crop_flow(image[place], source.image[place])
+            probability[place] = expected = warp(source.probability[place], flow)
+            if self._warps_left and _is_explained(image[place], warp(source.image[place], flow), expected):
+                self._warps_left -= 1
+                return probability
+            inputs, features = context.inputs(image, source, place, flow), self._network.encode(image[place])
             logits = self._network.logits(inputs, expected, features, context.memories)
             probability[place] = 1 / (1 + cv2.exp(-logits.clip(-20, 20)))
-        self._last = MaskedImage(image, probability)
+        self._source, self._warps_left = self._last, SETTINGS.max_warps
         return probability
 
     @property
@@ -80,7 +87,8 @@ class Propagator:
     def correct(self, probability: ProbMap) -> ProbMap:
         """Mixes the map of another network into the last one, and returns it. Where both are sure, the other wins."""
         image, own = self._last
-        self._last = MaskedImage(image, cv2.addWeighted(own, 0.3, resize(probability, own.shape[:2]), 0.7, 0))
+        mixed = cv2.addWeighted(own, 0.3, resize(probability, own.shape[:2]), 0.7, 0)
+        self._source = self._last = MaskedImage(image, mixed)
         return self._last.probability
 
     @timed("propagate")
@@ -90,8 +98,10 @@ class Propagator:
         The key frame says what the object is. Far from its outline, it holds: a former subject cannot stay.
         """
         image, given = self._context.keyframe
-        near = np.ones((2 * round(_REACH * self._side) + 1,) * 2, np.uint8)
-        self._last = MaskedImage(image, self.step(image).clip(cv2.erode(given, near), cv2.dilate(given, near)))
+        near = np.ones((2 * round(SETTINGS.keyframe_reach * self._side) + 1,) * 2, np.uint8)
+        self._warps_left = 0
+        probability = self.step(image).clip(cv2.erode(given, near), cv2.dilate(given, near))
+        self._source = self._last = MaskedImage(image, probability)
         self._plate = update_plate(self._context.plate, self._last)
         return self._last.probability
 
@@ -115,6 +125,13 @@ class Propagator:
     def _remember(self, frame: MaskedImage) -> KeyframeMemory:
         place = self._place(frame.probability) or self._place(self._last.probability) or np.s_[0:32, 0:32]
         return remember(frame, place, self._network.encode(frame.image[place]))
+
+
+def _is_explained(image: ImageArray, warped: ImageArray, probability: ProbMap) -> bool:
+    """Whether a *warped* frame equals an *image* (h,w,3) up to noise. The inside of the object may differ."""
+    cells = (len(image) // STRIDE, image.shape[1] // STRIDE)
+    inside = cv2.erode(object_mask(resize(probability, cells)).view(np.uint8), np.ones((5, 5), np.uint8))
+    return bool(resize(cv2.absdiff(image, warped), cells)[inside == 0].max(initial=0) <= SETTINGS.warp_noise)
 
 
 def _box_share(probability: ProbMap) -> float:
