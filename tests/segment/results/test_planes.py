@@ -84,11 +84,24 @@ def test_only_changed_tiles_get_new_alpha(monkeypatch):
     cache, image, place = tiles.TileCache(), np.zeros((160, 320, 3), np.uint8), np.s_[0:160, 0:320]
     still, with_hand = disc(200, 80)[:160], disc(200, 80)[:160]
     with_hand[70:80, 70:80] = 1
-    for level, probability in ((0, still), (1, still), (2, with_hand)):
+    for level, probability in ((0, still), (8, still), (16, with_hand)):
         np.testing.assert_array_equal(cache.estimate(place, image + level, probability, False)[0], probability)
     assert sizes == [(160, 320), (96, 96)]
-    cache.estimate(place, image + 4, with_hand, False)  # small changes of the light have added up
+    cache.estimate(place, image + 24, with_hand, False)  # small changes of the light have added up
     assert len(sizes) == 3
+
+
+def test_kept_alpha_follows_an_edge_that_moves_a_little(monkeypatch):
+    def edge(shift):
+        alpha = np.tile(((np.arange(64, dtype=np.float32) - 24 - shift) / 16).clip(0, 1), (64, 1))
+        return np.dstack([np.rint(255 * alpha).astype(np.uint8)] * 3), alpha
+
+    results = [(edge(0)[1], np.full((16, 16, 3), 1 / 3, np.float32))]
+    monkeypatch.setattr(tiles, "estimate", lambda *_: results.pop())  # a second call fails
+    cache, place = tiles.TileCache(), np.s_[0:64, 0:64]
+    cache.estimate(place, *edge(0), False)
+    alpha, _ = cache.estimate(place, *edge(1), False)
+    np.testing.assert_allclose(alpha[:, :39], edge(1)[1][:, :39], atol=0.005)
 
 
 @pytest.mark.process

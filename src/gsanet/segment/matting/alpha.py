@@ -14,7 +14,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.segment.matting.network import CELL, estimate
+from gsanet.segment.matting.network import CELL, FAINT, estimate, shift_alpha
 from gsanet.segment.matting.tiles import TILE, TileCache
 from gsanet.utils.masks import bounding_box, distance_to, object_mask
 from gsanet.utils.types import ImageArray, Place, ProbMap
@@ -32,9 +32,6 @@ BAND = 0.02
 
 _MARGIN = 32
 """Pixels around the mask that show the background, in frames of :data:`LONG_SIDE`."""
-
-_FAINT = 0.01
-"""Alpha this close to 0 or 1 is rounded."""
 
 
 class Estimate(NamedTuple):
@@ -138,7 +135,7 @@ def _limit_to_band(alpha: ProbMap, inside: NDArray[np.bool_], reach: float) -> N
     """Clips *alpha* (4h,4w). More than *reach* cells from the border of the cells *inside* the mask, it is 0 or 1."""
     lowest, highest = (resize(np.clip(reach - distance_to(side), 0, 1), alpha.shape) for side in (~inside, inside))
     cv2.max(cv2.min(alpha, highest, alpha), 1 - lowest, alpha)
-    alpha[:] = (alpha * np.float32(1 + 2 * _FAINT) - np.float32(_FAINT)).clip(0, 1)
+    alpha[:] = (alpha * np.float32(1 + 2 * FAINT) - np.float32(FAINT)).clip(0, 1)
 
 
 def _remove_specks(alpha: ProbMap, mask: NDArray[np.bool_]) -> None:
@@ -158,10 +155,7 @@ def _enlarge(small: Estimate, slopes: ProbMap, image: Pixels) -> Region:
     colors = colors_at(image, soft).astype(np.float32)
     if len(soft) and image.shape[0] > len(small.pixels):
         slopes, coarse = sample([slopes, small.pixels], soft, alpha.shape)
-        detail = np.einsum("nc,nc->n", slopes, colors - coarse) / 255
-        before = alpha.take(soft)
-        limit = 4 * np.minimum(before, 1 - before)  # noise does not show in opaque and clear places
-        alpha.reshape(-1)[soft] = (before + detail.clip(-limit, limit)).clip(0, 1)
+        alpha.put(soft, shift_alpha(alpha.take(soft), slopes, colors - coarse))
     return Region(small, image, alpha, soft, colors)
 
 

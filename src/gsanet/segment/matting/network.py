@@ -26,6 +26,9 @@ CELL = 4
 MULTIPLE = 8
 """The input has a multiple of this many cells in each direction."""
 
+FAINT = 0.01
+"""Alpha this close to 0 or 1 is rounded."""
+
 INPUTS, OUTPUTS = ("image", "probability"), ("alpha", "slopes")
 """Names in the ONNX file."""
 
@@ -60,6 +63,12 @@ def estimate(image: ImageArray, probability: ProbMap, free_weights: bool = False
         inputs["confidence"] = np.zeros((1, 1, *cells), np.float32)
     alpha, slopes = session.run(list(OUTPUTS), inputs)
     return alpha[0, 0], slopes[0]
+
+
+def shift_alpha(alpha: ProbMap, slopes: ProbMap, change: ProbMap) -> ProbMap:
+    """The *alpha* (n,) of pixels with these *slopes* (n,3), after a *change* (n,3) of their colors from 0 to 255."""
+    limit = 4 * np.minimum(alpha, 1 - alpha)  # noise does not show in opaque and clear places
+    return (alpha + (np.einsum("nc,nc->n", slopes, change) / 255).clip(-limit, limit)).clip(0, 1)
 
 
 def _guided_filter(cells: ImageArray, probability: ProbMap) -> ProbMap:
