@@ -175,6 +175,7 @@ def files(template, short_clip, tiny_weights, tmp_path, monkeypatch):
 
     def export_refiner(weights, file):  # takes half a minute; test_refine_stage.py runs the real one
         assert weights.is_file()
+        file.parent.mkdir(parents=True, exist_ok=True)
         return shutil.copy(find_refiner("lite"), file)
 
     monkeypatch.setattr("gsanet.runtime.onnx.export_refiner.export_refiner", export_refiner)
