@@ -27,8 +27,10 @@ ROOMS: dict[str, list[tuple[Walk, bool]]] = {
         (lambda time: (0.88 - 0.09 * max(0, time - 2.5), max(0, time - 2.5)), True),
     ],
     "passing": [(lambda time: (1.6 - 0.55 * time, time), False), (lambda time: (0.45 + 0.02 * time, time), True)],
+    "luggage": [(lambda time: (0.3 + 0.25 * min(2, max(0, time - 0.5)), time), True)],
 }
-"""The people of each scene from back to front, and whether each is a subject."""
+"""The people of each scene from back to front, and whether each is a subject. In `luggage`, a person walks away from
+a bundle in the colors of the clothes, and the camera drifts."""
 
 
 def room_files(coco: Path) -> list[Path]:
@@ -47,6 +49,8 @@ def render_room(scene: str, room: Path, people: Sequence[ObjectSequence]) -> tup
     """The frames (T,H,W,3) of a scene with the noise of a camera, and the masks (T,H,W) of its subjects."""
     frames = np.stack([resize(read_rgb(room), SIZE)] * (FPS * SECONDS))
     masks = np.zeros(frames.shape[:3], bool)
+    if scene == "luggage":
+        _add_bundle(frames, people[0])
     for (walk, is_subject), person in zip(ROOMS[scene], people, strict=False):
         scale = (0.75 if is_subject else 0.65) * SIZE[0] / person.height
         for index, (frame, mask) in enumerate(zip(frames, masks, strict=True)):
@@ -57,5 +61,17 @@ def render_room(scene: str, room: Path, people: Sequence[ObjectSequence]) -> tup
             layer = cv2.warpAffine(layer, np.array([[scale, 0, x], [0, scale, y]]), SIZE[::-1])
             covered = layer[..., 3] > 127
             frame[covered], mask[covered] = layer[covered, :3], is_subject
+    if scene == "luggage":
+        for index, (frame, mask) in enumerate(zip(frames, masks, strict=True)):
+            matrix = cv2.getRotationMatrix2D((SIZE[1], SIZE[0] / 2), 0, 1 + 0.001 * index)
+            frame[:], mask[:] = (cv2.warpAffine(own.view(np.uint8), matrix, SIZE[::-1]) for own in (frame, mask))
     noise = np.random.default_rng(0).integers(-3, 4, (*masks.shape, 1), np.int16)
     return (frames + noise).clip(0, 255).astype(np.uint8), masks
+
+
+def _add_bundle(frames: ImageArray, person: ObjectSequence) -> None:
+    """Draws an oval with the pattern of the *person*'s chest beside the legs, in all *frames* (T,H,W,3)."""
+    (x, y), radius = person.centers[0].astype(int), int(0.07 * person.height)
+    pattern = resize(person.images[0][y - 2 * radius : y, x - radius : x + radius], (100, 70))
+    oval = cv2.ellipse(np.zeros((100, 70), np.uint8), (35, 50), (34, 49), 0, 0, 360, 1, -1) > 0
+    frames[:, 130:230, 70:140][:, oval] = pattern[oval]

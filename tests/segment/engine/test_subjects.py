@@ -131,3 +131,11 @@ def test_a_loose_piece_stays_only_if_it_moves(moves):
     piece, images = WOMAN.probability, [draw([MAN, WOMAN]), draw([MAN] if moves else [MAN, WOMAN])]
     first, _ = choose([[MAN]] * 2, [MAN.probability + piece] * 2, images=images)
     assert shows(first, MAN.probability) and shows(first, piece) == moves
+
+
+@pytest.mark.parametrize(("samples", "is_in"), [(True, False), (False, True)])
+def test_a_part_of_a_subject_is_left_out_if_a_later_frame_shows_it_as_background(samples, is_in):
+    with_cushion = MAN._replace(probability=np.maximum(MAN.probability, CUSHION))
+    things = [[with_cushion]] * 6 + [[MAN]] * 24
+    first = choose(things, [MAN.probability] * 30, samples=samples, images=[draw([MAN]) for _ in things])[0]
+    assert shows(first, MAN.probability) and shows(first, CUSHION) == is_in

@@ -16,7 +16,7 @@ from gsanet.segment.networks.recognition import Appearance
 from gsanet.segment.networks.things import Kind, Thing
 from gsanet.segment.propagation.background import CameraTracker, MaskedImage
 from gsanet.segment.settings import SETTINGS, SUBJECT_WEIGHTS
-from gsanet.utils.masks import distance_to, large_components, object_mask, weighted_mean
+from gsanet.utils.masks import CERTAIN, distance_to, large_components, object_mask, weighted_mean
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import limit_size, resize
@@ -70,6 +70,12 @@ class Evidence:
         """Of each thing."""
         return [Appearance.of(self.image, object_mask(thing.probability), self._network) for thing in self.things]
 
+    @cached_property
+    def foreground(self) -> ProbMap:
+        """What was found, with all that may be a part of a subject, (h,w)."""
+        subjects = (thing.probability for thing, vote in zip(self.things, self.votes, strict=True) if vote > 0)
+        return reduce(np.maximum, (resize(own, self.found.shape[:2]) > CERTAIN for own in subjects), self.found)
+
     def votes_for(self, other: "Evidence", number: int, minimum: float) -> list[float]:
         """Votes of the things that resemble thing *number* of an *other* frame most, with this *minimum* similarity."""
         rows = ([own.similarity(view) for view in other.appearances] for own in self.appearances)
@@ -84,8 +90,12 @@ class Evidence:
         return self._similarity(other.image)
 
     def background(self, others: Sequence["Evidence"]) -> ProbMap:
-        """The pixels (h,w) that look the same in another frame, in which a subject is found and they are not."""
-        maps = (self.unchanged(other) * (1 - other.found) for other in others if other.strength and other is not self)
+        """The pixels (h,w) that look the same in another frame, in which a subject is found and they are not.
+
+        The camera may have moved in between.
+        """
+        aligned = (self._align(other) for other in others if other.strength and other is not self)
+        maps = (self._similarity(image) * (1 - foreground) for image, foreground in aligned)
         return reduce(np.maximum, maps, np.zeros_like(self.found))
 
     def belongings(self, subjects: ProbMap, other: "Evidence") -> Mask:
@@ -93,13 +103,16 @@ class Evidence:
 
         The other pieces rest with the room: the motion of the camera to an *other* frame explains them.
         """
-        seen, (height, width) = MaskedImage(other.image, other.found), self.found.shape
-        aligned = seen.align(CameraTracker(seen).homography(self.image), np.s_[0:height, 0:width])
-        rests, kept = self._similarity(aligned.image), object_mask(subjects)
+        rests, kept = self._similarity(self._align(other).image), object_mask(subjects)
         for piece in large_components(object_mask(self.found) | kept, 0):
             if kept[piece].any() or rests[piece].mean() < SETTINGS.still:
                 kept |= piece
-        return distance_to(kept) < SETTINGS.part_width * width
+        return distance_to(kept) < SETTINGS.part_width * kept.shape[1]
+
+    def _align(self, other: "Evidence") -> MaskedImage:
+        """An *other* frame with its foreground, as the camera of this one shows it."""
+        seen, (height, width) = MaskedImage(other.image, other.foreground), self.found.shape
+        return seen.align(CameraTracker(seen).homography(self.image), np.s_[0:height, 0:width])
 
     def _similarity(self, image: ImageArray) -> ProbMap:
         return photometric_similarity(self.image, image, np.zeros((*self.found.shape, 2), np.float32))

@@ -8,10 +8,11 @@ import numpy as np
 from gsanet.data.prompts import less_certain
 from gsanet.segment.engine.follower import ObjectFollower
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, ObjectState
+from gsanet.segment.engine.subjects import lacks_parts
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.networks.mask_network import INPUT_SIDE, SecondNetwork
 from gsanet.segment.settings import SETTINGS
-from gsanet.utils.masks import iou_at_least, object_mask, wide_parts
+from gsanet.utils.masks import iou_at_least, object_mask
 from gsanet.utils.timing import timed
 from gsanet.utils.types import Maps, ProbMap
 from gsanet.video.resize import resize
@@ -73,10 +74,8 @@ class SubjectFollower(ObjectFollower):
         """Whether the memory leads away from the subjects: it shows something else, or lacks a part of them."""
         assert frame.found is not None
         mask = object_mask(resize(probability, (frame.found.shape[0], frame.found.shape[1])))
-        if frame.subjects is not None:
-            subjects = object_mask(frame.subjects)
-            if wide_parts(subjects & ~mask, SETTINGS.part_width).sum() > SETTINGS.missing * subjects.sum():
-                return True
+        if frame.subjects is not None and lacks_parts(mask, frame.subjects):
+            return True
         found = object_mask(frame.found)
         if (mask & found).sum() >= SETTINGS.covered * found.sum():
             self._missed_since = None

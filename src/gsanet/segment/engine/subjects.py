@@ -21,7 +21,7 @@ from gsanet.segment.motion.links import CUT
 from gsanet.segment.networks.mask_network import SecondNetwork
 from gsanet.segment.networks.things import Thing
 from gsanet.segment.settings import SETTINGS
-from gsanet.utils.masks import CERTAIN, iou_at_least, object_mask
+from gsanet.utils.masks import CERTAIN, iou_at_least, object_mask, wide_parts
 from gsanet.utils.threads import DeferredErrors
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import Mask
@@ -111,7 +111,10 @@ class _Shot:
         elif not is_reliable and self._is_furniture(evidence, object_mask(subjects if subjects.any() else found)):
             found = subjects = np.zeros_like(found)  # an empty room
         elif subjects.any():
-            found = found * (1 - evidence.background([*self._clearest, *self._samples]))
+            # A part of a subject that the first network does not find may rest, or belong to the room.
+            samples = self._current_samples() if lacks_parts(object_mask(found), subjects) else self._samples
+            background = evidence.background([*self._clearest, *samples])
+            found, subjects = found * (1 - background), subjects * (1 - background)
             if is_reliable and (neighbor := self._neighbor(evidence)):
                 found = found * evidence.belongings(subjects, neighbor)
         return replace(frame, found=np.maximum(subjects, found), subjects=subjects)
@@ -147,11 +150,15 @@ class _Shot:
         return bool(evidence.background([*self._clearest, *self._later()])[mask].mean() >= SETTINGS.still)
 
     def _later(self) -> list[Evidence]:
-        """Samples of the rest of the shot. New ones are taken when the last one is reached."""
+        """Samples of the rest of the shot."""
+        return [sample for sample in self._current_samples() if sample.time > self._recent[-1].evidence.time]
+
+    def _current_samples(self) -> list[Evidence]:
+        """Samples of the shot. New ones are taken when the last one is reached."""
         now = self._recent[-1].evidence.time
         if now >= self._sampled + max(SETTINGS.samples, default=0):
             self._samples, self._sampled = self._sample_shot(SETTINGS.samples), now
-        return [sample for sample in self._samples if sample.time > now]
+        return self._samples
 
     def _sample_shot(self, seconds: Sequence[float]) -> list[Evidence]:
         """The frames these *seconds* after the newest key frame, up to the first one that shows another place."""
@@ -196,6 +203,12 @@ def choose_subjects(
     while waiting:
         yield pop()
     source.raise_deferred()
+
+
+def lacks_parts(mask: Mask, subjects: ProbMap) -> bool:
+    """Whether a *mask* (h,w) lacks larger parts of the *subjects* (h,w)."""
+    whole = object_mask(subjects)
+    return bool(wide_parts(whole & ~mask, SETTINGS.part_width).sum() > SETTINGS.missing * whole.sum())
 
 
 def with_mask_of(frame: FrameState, find: Callable[[ImageArray], ProbMap]) -> FrameState:

@@ -89,6 +89,7 @@ class Propagator:
         image, own = self._last
         mixed = cv2.addWeighted(own, 0.3, resize(probability, own.shape[:2]), 0.7, 0)
         self._source = self._last = MaskedImage(image, mixed)
+        self._warps_left = 0  # only the network can tell whether the doubt remains
         return self._last.probability
 
     @timed("propagate")
