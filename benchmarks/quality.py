@@ -11,7 +11,8 @@ The sets are in `../shared`, or in the folder GSANET_SHARED:
 - scenes: rendered clips with a second object (objects.py). In `entering`, there is no prompt, and both objects count.
   In the others, the pasted object is followed from its true first mask. J is of all frames together.
 - ids: all scenes of objects.py, with `--object all`. The score is the share of the found pixels with the correct ID.
-- rooms: rendered clips in which a person enters late, returns, rests or passes by (rooms.py). J as for scenes.
+- rooms: rendered clips in which a person enters late, returns, rests, passes by or leaves luggage (rooms.py). J as
+  for scenes.
 - dissolves: J after one video has dissolved into another one.
 - davis: J&F of 15 videos of DAVIS train.
 
@@ -48,7 +49,6 @@ from gsanet.data.layout import Video, sequences
 from gsanet.data.mask_rules import read_mask_annotation
 from gsanet.evaluation import boundary_accuracy, region_similarity
 from gsanet.evaluation.compare import bootstrap
-from gsanet.segment.result import UNSURE
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.files import atomic_write
 from gsanet.video.images.io import read_rgb
@@ -83,15 +83,14 @@ class Score(NamedTuple):
     """Of a frame."""
 
 
-PREDICTED: defaultdict[str, list[tuple[float, float]]] = defaultdict(list)
-"""J and the predicted IoU of each frame, for the labelled clips and for the videos of DAVIS."""
+WARNINGS: defaultdict[str, list[tuple[float, bool]]] = defaultdict(list)
+"""J of each frame and whether it is unsure, by the group of its clip."""
 
 
 def frame_j(result: FrameResult, mask: np.ndarray, truth: np.ndarray, group: str) -> float:
-    """J of the *mask* of a result. It is recorded in :data:`PREDICTED`."""
+    """J of the *mask* of a result. It is recorded in :data:`WARNINGS`."""
     j = 100 * region_similarity(mask, truth)
-    if result.predicted_iou is not None:
-        PREDICTED[group].append((j, result.predicted_iou))
+    WARNINGS[group].append((j, result.is_unsure))
     return j
 
 
@@ -322,12 +321,10 @@ def print_set(name: str, scores: dict[str, Score], stored: dict[str, list[float]
     print(f"| **{name}** | mean | **{mean:.1f}** | {right} of {len(scores)} right | {change} |", flush=True)
 
 
-def print_unsure(group: str, js: np.ndarray, predicted: np.ndarray) -> None:
-    """Prints how many bad and good frames have a low *predicted* IoU, for thresholds around that of gsanet."""
-    is_bad = js < BAD
-    for threshold in UNSURE + np.array([-0.04, -0.02, 0, 0.02, 0.04]):
-        bad, good = (f"{np.sum(predicted[own] < threshold)} of {own.sum()}" for own in (is_bad, ~is_bad))
-        print(f"Predicted IoU below {threshold:.2f} in {group}: {bad} frames with a J below {BAD}, and {good} others")
+def print_unsure(group: str, js: np.ndarray, is_unsure: np.ndarray) -> None:
+    """Prints how many bad and good frames the warning names."""
+    bad, good = (f"{is_unsure[own].sum():.0f} of {own.sum()}" for own in (js < BAD, js >= BAD))
+    print(f"Unsure in {group}: {bad} frames with a J below {BAD}, and {good} others")
 
 
 def print_alpha_errors() -> None:
@@ -380,7 +377,7 @@ def main() -> None:
         print(
             f"held: {kept:.1%} of the things are kept, {holes:.1%} of the frames have holes, {pieces:.1%} loose pieces"
         )
-    for group, frames in PREDICTED.items():
+    for group, frames in WARNINGS.items():
         print_unsure(group, *np.transpose(frames))
 
 

@@ -6,7 +6,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.segment.result import UNSURE, FrameResult
+from gsanet.segment.result import FrameResult
 from gsanet.video.inputs.image_sequence import shorten_list
 
 
@@ -23,7 +23,7 @@ class UnsureTimes:
 
     def add(self, result: FrameResult) -> None:
         """Adds the next frame."""
-        if result.predicted_iou is not None and result.predicted_iou < UNSURE:
+        if result.predicted_iou is not None and result.is_unsure:
             second, iou = int(result.time + 1e-3), round(result.predicted_iou, 3)
             if not self.ranges or self.ranges[-1]["end"] < second:
                 self.ranges.append({"start": second, "end": second, "lowest_predicted_iou": iou})

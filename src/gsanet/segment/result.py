@@ -17,6 +17,7 @@ from PIL import Image
 from gsanet.segment.matting import overlay
 from gsanet.segment.matting.alpha import Region, estimate_alpha, matte
 from gsanet.segment.matting.colors import cutout
+from gsanet.segment.settings import SETTINGS
 from gsanet.utils.deprecation import renamed_arguments, renamed_attributes
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import atomic_write
@@ -29,9 +30,6 @@ from gsanet.video.resize import resize
 
 Ids = NDArray[np.uint16]
 """Label image: the ID of the object at each pixel, 0 for none."""
-
-UNSURE = 0.88
-"""Frames with a lower predicted IoU are worth a look."""
 
 _TRANSPARENT_FORMATS = frozenset(("PNG", "WEBP", "TIFF", "AVIF", "JPEG2000"))
 """Image formats, by PIL's names, that store transparency."""
@@ -147,6 +145,16 @@ class FrameResult:
             mask = object_mask(self.resize_probability(), self.threshold)
             vars(self)["_mask"] = stored, self.threshold, mask
         return cast("NDArray[np.bool_]", mask)
+
+    @property
+    def is_unsure(self) -> bool:
+        """Whether the predicted IoU is lower than an inexact outline explains. The mask is then worth a look."""
+        if self.predicted_iou is None or self.predicted_iou >= SETTINGS.unsure:
+            return False
+        mask = object_mask(self.low_res_probability, self.threshold).view(np.uint8)
+        outline = np.count_nonzero(cv2.morphologyEx(mask, cv2.MORPH_GRADIENT, np.ones((2, 2), np.uint8)))
+        explained = SETTINGS.outline_error * outline / np.sqrt(max(1, cv2.countNonZero(mask)))
+        return bool(self.predicted_iou + explained < SETTINGS.unsure)
 
     @property
     def low_res_probability(self) -> ProbMap:

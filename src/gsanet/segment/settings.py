@@ -44,7 +44,7 @@ class EngineSettings:
     """Minimum predicted IoU of a frame in the memory."""
     visible: float = 0.7
     """Minimum predicted visibility of a remembered object. Below it, the object is hidden."""
-    returned: float = 0.8
+    returned: float = 0.92
     """The same of a lost object."""
     lost: float = 2e-4
     """An object with a smaller part of the frame is lost. The network then searches the full frame."""
@@ -142,6 +142,12 @@ class EngineSettings:
     """Largest gap between the places of a changed part in two frames, relative to the width of the frame."""
     after_jump: float = 0.3
     """Smallest region after such a gap, relative to the part in the clicked frame."""
+
+    # Unsure frames
+    unsure: float = 0.92
+    """A frame is worth a look if its predicted IoU is lower, also without the error of its outline."""
+    outline_error: float = 0.004
+    """Width of that error in a right mask, relative to the side of a square with its area."""
 
     # Cleaning
     max_speck: float = 0.005

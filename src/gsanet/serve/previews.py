@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 
 from gsanet.results.edits import Box
 from gsanet.segment import FrameResult
-from gsanet.segment.result import UNSURE, nearest_label
+from gsanet.segment.result import nearest_label
 from gsanet.utils.masks import object_mask
 from gsanet.video.resize import limit_size, limited_size, resize
 from gsanet.video.writers.audio import WRONG_SOUND, AudioSource, attach_sound
@@ -71,8 +71,7 @@ def write_frame(file: BinaryIO, result: FrameResult, frames: int | None) -> Prev
     file.flush()  # the page may read it immediately
     boxes = tuple((tracked.id, tracked.box) for tracked in result.objects if tracked.picked)
     offset = file.tell() - len(image) - len(mask)
-    is_unsure = result.predicted_iou is not None and result.predicted_iou < UNSURE
-    return PreviewFrame(round(result.time, 4), offset, len(image), len(mask), boxes, is_unsure)
+    return PreviewFrame(round(result.time, 4), offset, len(image), len(mask), boxes, result.is_unsure)
 
 
 def write_sound(clip: str, start: float, end: float) -> bool:

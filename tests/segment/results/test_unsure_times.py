@@ -29,3 +29,13 @@ def test_masks_without_a_predicted_iou_are_not_unsure(tiny_clip):
     clip, summary = open_clip(tiny_clip), ClipSummary()
     write_results(results({0: None, 1: None}), clip, summary.add)
     assert not clip.warnings and "unsure" not in summary.to_dict()
+
+
+def test_the_same_predicted_iou_is_unsure_for_a_compact_object_but_not_for_a_slender_one():
+    image, (body, bird) = np.zeros((200, 200, 3), np.uint8), np.zeros((2, 200, 200), np.float32)
+    body[50:150, 50:150] = bird[95:105, 10:190] = bird[10:190, 95:105] = 1
+    masks = (body, bird)
+    assert [FrameResult(0, 0, "", image, own, image, {}, predicted_iou=0.88).is_unsure for own in masks] == [
+        True,
+        False,
+    ]
