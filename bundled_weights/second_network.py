@@ -28,17 +28,20 @@ from bundled_weights.things.scenes import write_scenes
 from bundled_weights.things.train import RECIPE as HEAD_RECIPE
 from bundled_weights.things.train import export as export_head
 from bundled_weights.things.train import train_head
+from bundled_weights.things.views import draw_surroundings
 from gsanet.data.layout import image_pairs, sequences
 from gsanet.data.refiner_dataset import RefinerDataset
 from gsanet.runtime.allocator import keep_freed_memory
 from gsanet.runtime.onnx.export_refiner import export_refiner
 from gsanet.runtime.onnx.metadata import part_file
 from gsanet.runtime.precision import choose_precision
+from gsanet.runtime.torch_refiner import load_refiner
 from gsanet.segment.networks.load import load_mask_network
 from gsanet.segment.networks.mask_network import MaskNetwork
 from gsanet.segment.networks.merged_patches import single_patches
 from gsanet.training.config import TrainingConfig, load_config
 from gsanet.training.refine_stage import RefineStage, train_refiner
+from gsanet.weights.checkpoint import load_any, save_model
 
 DECODER_RECIPE = Path(__file__).with_name("decoder.toml")
 
@@ -53,6 +56,9 @@ PHOTOGRAPHS = 1300
 
 CLICK_IMAGES = 2104
 """Images of DUTS whose parts and surfaces are labelled, for clicks."""
+
+FINE_TUNED = 0.6
+"""Share of a fine-tuned decoder in its average with the earlier one. Alone, it loses small, distant objects."""
 
 CHUNK = 32
 """Images that are pasted into each other."""
@@ -103,6 +109,8 @@ class Run:
             write_views(folder / f"coco-{first:05d}.pt", first, coco[first : first + CHUNK])
         for first, images in self._labelled_chunks():
             write_views(folder / f"labelled-{first:05d}.pt", first, images)
+        for first, images in self._labelled_chunks():
+            write_views(folder / f"surroundings-{first:05d}.pt", first + 1, images, draw_surroundings)
 
     def head(self) -> None:
         """Trains and exports the head for whole things."""
@@ -133,7 +141,10 @@ class Run:
         train_refiner(
             recipe, self.out / "decoder", image_model=IMAGE_MODEL, pretrained=self.pretrained, stage=DecoderStage
         )
-        export_refiner(self.out / "decoder" / "last.safetensors", self._refiner)
+        weights = self.out / "decoder" / "last.safetensors"
+        if self.pretrained:
+            weights = write_average(self.pretrained, weights, weights.with_name("average.safetensors"))
+        export_refiner(weights, self._refiner)
 
     def clicks(self) -> None:
         """Fine-tunes the decoder on clicks and boxes, also on things that are not prominent."""
@@ -162,6 +173,16 @@ class Run:
         for first in range(0, len(images), CHUNK):
             chunk = images[first : first + CHUNK]
             yield first, (read_labelled(files, Labels.load(labels / f"{files.rgb.stem}.npz")) for files in chunk)
+
+
+def write_average(exported: Path, fine_tuned: Path, file: Path) -> Path:
+    """Writes the average of an *exported* decoder and its *fine_tuned* weights (Wortsman et al., "WiSE-FT", 2022)."""
+    model, earlier = load_any(fine_tuned), load_refiner(exported).state_dict()
+    for name, tensor in model.state_dict().items():
+        if tensor.is_floating_point():
+            tensor.copy_(earlier[name].lerp(tensor, FINE_TUNED))
+    save_model(model, file)
+    return file
 
 
 def _link(target: Path, link: Path) -> None:

@@ -41,7 +41,7 @@ INSIDE = {
         "segment.settings",
     },
     "segment.networks": {"segment.propagation", "segment.motion", "segment.options", "segment.settings"},
-    "segment.propagation": set(),
+    "segment.propagation": {"segment.settings"},
     "segment.motion": {"segment.options"},
     "segment.matting": set(),
     "video.writers": {"video.readers", "video.inputs", "video.images", "video.color", "video.clip", "video.resize"},

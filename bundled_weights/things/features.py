@@ -1,6 +1,6 @@
 """Encodes the views of all labelled images once, because the encoder is frozen."""
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
 
 import numpy as np
@@ -24,6 +24,8 @@ VALIDATION = "validation.pt"
 Sample = dict[str, torch.Tensor]
 """``features`` (h,w,2C), ``masks`` (K,2h,2w) and ``ignored`` (2h,2w) in uint8, ``kinds`` and ``prominent`` (K,)."""
 
+DrawViews = Callable[[np.random.Generator, LabelledImage, Sequence[LabelledImage]], Iterable[LabelledImage]]
+
 
 def encode(view: LabelledImage) -> Sample:
     """The features of a view, and its masks in cells."""
@@ -43,10 +45,10 @@ def encode(view: LabelledImage) -> Sample:
     }
 
 
-def write_views(file: Path, seed: int, images: Iterable[LabelledImage]) -> None:
-    """Encodes the views of *images*, unless the file exists."""
+def write_views(file: Path, seed: int, images: Iterable[LabelledImage], draw: DrawViews = draw_views) -> None:
+    """Encodes the views that *draw* gives for the *images*, unless the file exists."""
     if not file.exists():
         rng, images = np.random.default_rng(seed), [*images]
-        samples = [encode(view) for image in images for view in draw_views(rng, image, images)]
+        samples = [encode(view) for image in images for view in draw(rng, image, images)]
         with atomic_write(file, parents=True) as temporary:
             torch.save(samples, temporary)

@@ -9,7 +9,7 @@ from numpy.random import Generator
 
 from bundled_weights.things.images import Instance, LabelledImage
 from gsanet.data.augment import Augmentation, color_jitter
-from gsanet.data.props import add_belonging
+from gsanet.data.props import add_belonging, add_furniture
 from gsanet.data.shadows import add_reflection
 from gsanet.data.synthetic import Scene, blend
 from gsanet.segment.networks.things import Kind
@@ -48,10 +48,30 @@ def draw_views(rng: Generator, image: LabelledImage, others: Sequence[LabelledIm
     elif (large := large_things(image)) and rng.random() < 0.2:
         makers.append(lambda size: product(rng, image, large[0], others, size))
     for make in makers:
-        view = make([*SIZES][rng.choice(len(SIZES), p=[*SIZES.values()])])
+        view = make(_draw_size(rng))
         if view.things and rng.random() < 0.3:
             view = with_prop(rng, view, others)
         yield view._replace(rgb=color_jitter(rng, view.rgb, COLORS))
+
+
+def draw_surroundings(rng: Generator, image: LabelledImage, others: Sequence[LabelledImage]) -> Iterator[LabelledImage]:
+    """Views in which furniture or a reflection touches a subject. Without them, all that touches it is a prop."""
+    for subject in [thing for thing in large_things(image) if thing.kind != Kind.OTHER][:1]:
+        size = _draw_size(rng)
+        views = [close_up(rng, image, subject, size), wide_shot(rng, image, size)]
+        if rng.random() < 0.5:
+            floor = screen(rng, size)
+            views.append(paste(rng, floor, image, subject, size[0] * rng.uniform(0.35, 0.6), prominent=1, reflect=True))
+        for view in (view for view in views if view.things):
+            rgb, things = view.rgb, np.any([thing.mask for thing in view.things], axis=0)
+            for _ in range(rng.integers(1, 4)):
+                rgb, _ = add_furniture(rng, rgb, things)
+            view = with_prop(rng, view._replace(rgb=rgb), others) if rng.random() < 0.3 else view._replace(rgb=rgb)
+            yield view._replace(rgb=color_jitter(rng, view.rgb, COLORS))
+
+
+def _draw_size(rng: Generator) -> Size:
+    return [*SIZES][rng.choice(len(SIZES), p=[*SIZES.values()])]
 
 
 def wide_shot(rng: Generator, image: LabelledImage, size: Size) -> LabelledImage:

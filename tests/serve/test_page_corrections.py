@@ -42,6 +42,21 @@ def cut_out(page):
     return both
 
 
+def thing_at(page, place):
+    """Selector of the small image whose thing covers a place. The mouse stays on it."""
+    covers = """([x, y]) => {
+        const canvas = document.querySelector('#pointed');
+        return canvas.getContext('2d').getImageData(x * canvas.width, y * canvas.height, 1, 1).data[3] > 0;
+    }"""
+    things = "#things [aria-pressed=false]"
+    page.wait_for_selector(things)
+    for number in range(page.locator(things).count()):
+        page.hover(selector := f"{things} >> nth={number}")
+        if page.evaluate(covers, place):
+            return selector
+    raise AssertionError(f"no thing at {place}")
+
+
 def test_clicks_change_one_frame_until_they_are_applied(page):
     open_sample(page)
     result = colors(page, RABBIT, STONE, GRASS)
@@ -127,8 +142,7 @@ def test_a_tap_adds_a_thing_to_the_whole_clip(page, rabbit):
     point(page, STONE)
     run(page, "#apply")
     assert cut_out(page) == (False, True)
-    thing = "#things [aria-pressed=false]"
-    page.hover(thing)
+    thing = thing_at(page, RABBIT)
     assert page.is_visible("#pointed")
     run(page, thing)
     assert cut_out(page) == (True, True) and page.locator("#objects [aria-pressed=true]").count() == 2

@@ -19,11 +19,13 @@ from bundled_weights.things.train import RECIPE as HEAD_RECIPE
 from bundled_weights.things.train import train_head
 from gsanet.data.layout import image_pairs
 from gsanet.runtime.onnx.session import new_session
+from gsanet.runtime.torch_refiner import load_refiner
 from gsanet.segment.matting.network import open_matting
 from gsanet.training.config import load_config
 from gsanet.training.pretrain import pretrain
 from gsanet.training.train_stage import train
 from gsanet.video.images.io import read_mask, write_ids
+from gsanet.weights.checkpoint import load_any, save_model
 from gsanet.weights.packaged import find_refiner
 
 pytestmark = pytest.mark.process
@@ -114,6 +116,15 @@ def test_decoder_and_clicks(run, monkeypatch):
     assert_trained(run.out / "decoder", 2)
     run.clicks()
     assert_trained(run.out / "clicks", 2)
+
+
+def test_a_fine_tuned_decoder_is_averaged_with_the_earlier_one(tmp_path):
+    model = load_refiner(find_refiner("lite"))
+    before = model.last.weight.detach().clone()
+    model.last.weight.data += 1
+    save_model(model, tmp_path / "last.safetensors")
+    file = second_network.write_average(find_refiner("lite"), tmp_path / "last.safetensors", tmp_path / "a.safetensors")
+    torch.testing.assert_close(load_any(file).last.weight, before + second_network.FINE_TUNED)
 
 
 @pytest.mark.slow

@@ -44,7 +44,7 @@ class EngineSettings:
     """Minimum predicted IoU of a frame in the memory."""
     visible: float = 0.7
     """Minimum predicted visibility of a remembered object. Below it, the object is hidden."""
-    returned: float = 0.92
+    returned: float = 0.88
     """The same of a lost object."""
     lost: float = 2e-4
     """An object with a smaller part of the frame is lost. The network then searches the full frame."""
