@@ -25,6 +25,9 @@ MAX_DELAY = 0.75
 BUFFERED = 6
 """Frames that a camera may deliver at once from its buffer. More early frames in a row are those of a file."""
 
+_FLOW_SIDE = 320
+"""Long side of the flow that warps the results, at most. Larger flow would take most of the time of a frame."""
+
 _EARLY = 0.75
 """A frame is early if it comes within this share of its time after the one before. The rate of a camera varies."""
 
@@ -79,7 +82,7 @@ def segment_beside(
             given.push(info.image, info.time)
             return next(results)
 
-        for frame in with_neighbors(clip, lookahead=False, size=flow_size):
+        for frame in with_neighbors(clip, lookahead=False, size=min(flow_size, _FLOW_SIDE)):
             info, link = frame.info, linker(frame)
             if link is None:
                 shot += -1 if info.index in linker.after_flash else 1
