@@ -26,14 +26,13 @@ import argparse
 import hashlib
 import json
 import os
-import pickle
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import closing
 from functools import cache, partial
 from itertools import pairwise, product
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import NamedTuple
 from zlib import crc32
 
 import cv2
@@ -41,6 +40,7 @@ import numpy as np
 import objects
 import onnxruntime
 from belongings import Faults, Label, find_faults, find_owners, render_owner
+from cached_session import CachedSession
 from objects import ObjectSequence, load_sequence, render_clip
 from rooms import FPS, ROOMS, render_room, room_files
 
@@ -50,7 +50,6 @@ from gsanet.data.mask_rules import read_mask_annotation
 from gsanet.evaluation import boundary_accuracy, region_similarity
 from gsanet.evaluation.compare import bootstrap
 from gsanet.segment.settings import SETTINGS
-from gsanet.utils.files import atomic_write
 from gsanet.video.images.io import read_rgb
 from gsanet.weights.packaged import find_weights
 
@@ -285,31 +284,6 @@ SETS: dict[str, Callable[[], Clips]] = {
     "dissolves": lambda: (("-".join(pair), partial(score_dissolve, *pair)) for pair in pairwise(DISSOLVED)),
     "davis": lambda: ((name, partial(score_video, name)) for name in HELD_OUT),
 }
-
-
-class CachedSession(onnxruntime.InferenceSession):
-    """Stores each output on disk, by the hash of the model and the input."""
-
-    folder: Path
-    """One for each first network: its weights are no part of its graph."""
-
-    def __init__(self, source: str | bytes, *arguments: Any, **options: Any) -> None:
-        super().__init__(source, *arguments, **options)
-        self._hash = hashlib.sha1(source if isinstance(source, bytes) else Path(source).read_bytes())
-
-    def run(self, names: list[str] | None, inputs: dict[str, Any]) -> Any:
-        """As that of ONNX Runtime."""
-        if inputs.keys() & {"image", "planes"}:  # networks that run on every frame would fill the disk
-            return super().run(names, inputs)
-        key = self._hash.copy()
-        key.update(repr([names, *(value.shape for value in inputs.values())]).encode())
-        for value in inputs.values():
-            key.update(np.ascontiguousarray(value).data if value.size else b"")
-        file = self.folder / key.hexdigest()
-        if not file.is_file():
-            with atomic_write(file, parents=True) as temporary:
-                temporary.write_bytes(pickle.dumps(super().run(names, inputs)))
-        return pickle.loads(file.read_bytes())
 
 
 def print_set(name: str, scores: dict[str, Score], stored: dict[str, list[float]]) -> None:

@@ -1,0 +1,36 @@
+"""Sessions of ONNX Runtime that store their outputs, so that a second run of quality.py is quick."""
+
+import hashlib
+import pickle
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import onnxruntime
+
+from gsanet.utils.files import atomic_write
+
+
+class CachedSession(onnxruntime.InferenceSession):
+    """Stores each output on disk, by the hash of the model and the input."""
+
+    folder: Path
+    """One for each first network: its weights are no part of its graph."""
+
+    def __init__(self, source: str | bytes, *arguments: Any, **options: Any) -> None:
+        super().__init__(source, *arguments, **options)
+        self._hash = hashlib.sha1(source if isinstance(source, bytes) else Path(source).read_bytes())
+
+    def run(self, names: list[str] | None, inputs: dict[str, Any]) -> Any:
+        """As that of ONNX Runtime."""
+        if inputs.keys() & {"image", "planes"}:  # networks that run on every frame would fill the disk
+            return super().run(names, inputs)
+        key = self._hash.copy()
+        key.update(repr([names, *(value.shape for value in inputs.values())]).encode())
+        for value in inputs.values():
+            key.update(np.ascontiguousarray(value).data if value.size else b"")
+        file = self.folder / key.hexdigest()
+        if not file.is_file():
+            with atomic_write(file, parents=True) as temporary:
+                temporary.write_bytes(pickle.dumps(super().run(names, inputs)))
+        return pickle.loads(file.read_bytes())
