@@ -133,7 +133,12 @@ class MaskRefiner(nn.Module):
         return features
 
     def segment(
-        self, inputs: Tensor, features: Tensor, clicks: Tensor | None = None, memory: Memory | None = None
+        self,
+        inputs: Tensor,
+        features: Tensor,
+        clicks: Tensor | None = None,
+        memory: Memory | None = None,
+        embedding: Tensor | None = None,
     ) -> RefinerOutput:
         """Segments the object that a mask, clicks or the memory show.
 
@@ -142,10 +147,13 @@ class MaskRefiner(nn.Module):
             features: of the images, from :meth:`encode`.
             clicks: (B,1,H,W): 1 at clicks on the object, -1 at clicks beside it, and 0 elsewhere.
             memory: earlier frames with the object.
+            embedding: of further inputs, (B,h*w,channels). It is added to the patches.
         """
         mask = self.mask(inputs[:, 3:])
         size = (mask.shape[-2], mask.shape[-1])
         tokens = self.project(features) + _tokens(mask)
+        if embedding is not None:
+            tokens = tokens + embedding
         if clicks is not None:
             tokens = tokens + _tokens(self.clicks(clicks))
             tokens = tokens + self.around_clicks(_click_features(last_block(features), clicks))

@@ -263,7 +263,8 @@ def mask_settings(segmenter: Segmenter, clip: ClipSpec) -> dict[str, Any]:
         with suppress(GsanetError):  # segmentation reports missing files
             settings["flow_hash"] = hash_files([*flow_files(Path(options.flow), clip.name)[0].values()])
     if options.refine not in (None, REFINER) and not find_sam2(options.refine):
-        files = [file := Path(options.refine), part_file(file, "clicks"), part_file(file, "things")]
+        file = Path(options.refine)
+        files = [file, part_file(file, "clicks"), part_file(file, "things"), part_file(file, "subjects")]
         settings["refine_hash"] = hash_files([*filter(Path.is_file, files)])
     if options.masks:
         settings["masks_hash"] = hash_masks(options.masks)

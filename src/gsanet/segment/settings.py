@@ -148,6 +148,10 @@ class EngineSettings:
     """A frame is worth a look if its predicted IoU is lower, also without the error of its outline."""
     outline_error: float = 0.004
     """Width of that error in a right mask, relative to the side of a square with its area."""
+    undecided: float = 0.1
+    """A probability that is further from both 0 and 1 is undecided."""
+    undecided_width: float = 0.1
+    """Minimum width of an undecided part that lowers the predicted IoU, relative to the same side."""
 
     # Cleaning
     max_speck: float = 0.005

@@ -8,6 +8,7 @@ from states import moving
 from gsanet.segment.engine.objects import ObjectManager, ObjectMemory, ObjectState
 from gsanet.segment.engine.prompt_follower import KnownFrame, PromptFollower
 from gsanet.segment.engine.subject_follower import SubjectFollower
+from gsanet.segment.motion.evidence_maps import NO_EVIDENCE
 from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.networks.mask_network import FULL_FRAME, ScoredMap
 
@@ -141,6 +142,19 @@ def test_the_predicted_iou_decides_whether_a_frame_is_remembered(iou, remembered
     assert network.remembered == remembered and first.predicted_iou == pytest.approx(iou)
 
 
+@pytest.mark.parametrize(("part", "iou"), [(np.s_[38:54, 28:44], 0.75), (np.s_[30:62, 20:21], 1)], ids=["print", "rim"])
+def test_only_a_wide_undecided_part_lowers_the_predicted_iou(part, iou):
+    probability = HERE[0].copy()
+    probability[part] = 0.6
+
+    class Undecided(Network):
+        def predict(self, crop, mask, clicks=(), memory=()):
+            return ScoredMap(crop.take(probability), 1, 1)
+
+    SubjectFollower(ObjectManager(), Undecided()).step(state := frame(0, HERE), 0 * HERE)
+    assert state.predicted_iou == pytest.approx(iou, abs=0.03)
+
+
 def test_a_hidden_object_has_an_empty_mask_that_is_sure():
     state = frame(1)
     assert not with_prompt(Scoring(0.9, 0.05), KnownFrame(IMAGE, HERE)).step(state, HERE).any()
@@ -165,3 +179,41 @@ def test_the_memory_is_spread_over_the_shot():
     assert len(times) == 5
     assert times[0] == 0 and times[-1] == 39
     assert max(np.diff(times)) <= 20
+
+
+class RecordingEvidence(Network):
+    def segment(self, crop, mask, clicks=(), memory=()):
+        self.evidence = crop.evidence
+        return super().segment(crop, mask)
+
+
+EVIDENCE = NO_EVIDENCE._replace(found=HERE[0])
+
+
+def test_subjects_get_their_evidence_unless_they_are_lost():
+    network = RecordingEvidence()
+    follower = SubjectFollower(ObjectManager(), network)
+    follower.step(frame(0, HERE, evidence=EVIDENCE), 0 * HERE)
+    assert network.evidence is EVIDENCE
+    follower.segment_between(frame(1, is_keyframe=False), HERE)
+    assert network.evidence is NO_EVIDENCE
+    follower.step(frame(2, THERE, evidence=EVIDENCE), 0 * HERE)
+    assert network.evidence is None
+
+
+def test_an_object_of_a_user_gets_no_evidence():
+    network = RecordingEvidence()
+    with_prompt(network, KnownFrame(IMAGE, HERE)).step(frame(1, evidence=EVIDENCE), HERE)
+    assert network.evidence is None
+
+
+def test_the_first_crop_widens_for_a_part_that_was_not_found():
+    mug = HERE[0].copy()
+    mug[40:50, 52:72] = 1
+
+    class Finding(Network):
+        def segment(self, crop, mask, clicks=(), memory=()):
+            return crop.take(mug)
+
+    maps = SubjectFollower(ObjectManager(), Finding()).step(frame(0, HERE), 0 * HERE)
+    assert maps[0, 45, 70] > 0.5

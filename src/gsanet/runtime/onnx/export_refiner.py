@@ -58,7 +58,7 @@ def export_refiner(weights: Path, file: Path) -> Path:
         constants = {value.name: value.const_value.numpy() for value in graph.initializers.values()}
         own = {name: array for name, array in tensors.items() if name.startswith("backbone.") == in_encoder}
         names |= match_weights(own, constants)
-        _store_in_8_bits(graph)
+        store_in_8_bits(graph)
         for name in own.keys() - names.keys():  # the exporter has split it, or removed it because only training uses it
             graph.register_initializer(ir.val(name, const_value=ir.tensor(own[name])))
             names[name] = name
@@ -71,7 +71,7 @@ def export_refiner(weights: Path, file: Path) -> Path:
     return file
 
 
-def _store_in_8_bits(graph: Any) -> None:
+def store_in_8_bits(graph: Any) -> None:
     """Stores large weights as int8 with a scale per channel. ONNX Runtime converts them when it opens the file."""
     import onnx_ir as ir
 

@@ -35,6 +35,9 @@ REFINER_INPUTS = ("rgb", "mask", "clicks", "features", "memory", "memory_masks")
 ``features`` (1,H/14,W/14,2C) come from the encoder. ``memory`` (1,M,C) has the second half of those of earlier frames,
 and ``memory_masks`` (1,M,4) the object's share of each quarter of these patches."""
 
+EVIDENCE_INPUT = "evidence"
+"""Further input of its weights for subjects: the maps of ``EvidenceMaps`` in the crop, (1,5,H,W)."""
+
 REFINER_KEY = "gsanet_refiner"
 """Name of the entry in the metadata of this network that holds its configuration, in JSON."""
 
@@ -42,7 +45,7 @@ REFINER_WEIGHTS_KEY = "gsanet_refiner_weights"
 """The same for the names of its weights (:mod:`gsanet.runtime.onnx.weights`)."""
 
 
-def part_file(refiner: Path, part: Literal["encoder", "clicks", "things", "propagation"]) -> Path:
+def part_file(refiner: Path, part: Literal["encoder", "clicks", "subjects", "things", "propagation"]) -> Path:
     """File beside *refiner* with one of its parts, such as its head for things. It need not exist."""
     return refiner.with_suffix(f".{part}.onnx")
 

@@ -10,6 +10,7 @@ from numpy.typing import ArrayLike
 
 from gsanet.flow.dis import DISFlow
 from gsanet.flow.warping import photometric_similarity
+from gsanet.segment.motion.evidence_maps import motion_maps, same_colors
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.networks.mask_network import SecondNetwork
 from gsanet.segment.networks.recognition import Appearance
@@ -87,7 +88,13 @@ class Evidence:
 
     def unchanged(self, other: "Evidence") -> ProbMap:
         """How much each pixel (h,w) equals that of an *other* frame, from 0 to 1."""
-        return self._similarity(other.image)
+        return same_colors(self.image, other.image)
+
+    def motion(self, other: "Evidence | None") -> tuple[ProbMap, ProbMap]:
+        """The pixels (h,w) that have changed, and those that have moved, in an *other* frame. Zeros without one."""
+        if other is None:
+            return np.zeros_like(self.found), np.zeros_like(self.found)
+        return motion_maps(self.image, self._align(other).image)
 
     def background(self, others: Sequence["Evidence"]) -> ProbMap:
         """The pixels (h,w) that look the same in another frame, in which a subject is found and they are not.
@@ -95,7 +102,7 @@ class Evidence:
         The camera may have moved in between.
         """
         aligned = (self._align(other) for other in others if other.strength and other is not self)
-        maps = (self._similarity(image) * (1 - foreground) for image, foreground in aligned)
+        maps = (same_colors(self.image, image) * (1 - foreground) for image, foreground in aligned)
         return reduce(np.maximum, maps, np.zeros_like(self.found))
 
     def belongings(self, subjects: ProbMap, other: "Evidence") -> Mask:
@@ -103,7 +110,7 @@ class Evidence:
 
         The other pieces rest with the room: the motion of the camera to an *other* frame explains them.
         """
-        rests, kept = self._similarity(self._align(other).image), object_mask(subjects)
+        rests, kept = same_colors(self.image, self._align(other).image), object_mask(subjects)
         for piece in large_components(object_mask(self.found) | kept, 0):
             if kept[piece].any() or rests[piece].mean() < SETTINGS.still:
                 kept |= piece
@@ -112,7 +119,8 @@ class Evidence:
     def _align(self, other: "Evidence") -> MaskedImage:
         """An *other* frame with its foreground, as the camera of this one shows it."""
         seen, (height, width) = MaskedImage(other.image, other.foreground), self.found.shape
-        return seen.align(CameraTracker(seen).homography(self.image), np.s_[0:height, 0:width])
+        return seen.align(other._camera.homography(self.image), np.s_[0:height, 0:width])
 
-    def _similarity(self, image: ImageArray) -> ProbMap:
-        return photometric_similarity(self.image, image, np.zeros((*self.found.shape, 2), np.float32))
+    @cached_property
+    def _camera(self) -> CameraTracker:
+        return CameraTracker(MaskedImage(self.image, self.foreground))

@@ -3,11 +3,13 @@
 from collections.abc import Sequence
 from typing import Any, NamedTuple, Protocol
 
+import cv2
 import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.data.prompts import less_certain
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, ObjectState
+from gsanet.segment.motion.evidence_maps import EvidenceMaps
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.networks.crops import on_grid, touches_crop_edge
 from gsanet.segment.networks.mask_network import (
@@ -28,6 +30,9 @@ from gsanet.video.resize import limited_size
 
 _MAP_SIDES = (640, 1024)
 """Limits of the long side of the maps. Between them, maps have the resolution of the network's input."""
+
+_WIDEST_MARGIN = 2.4
+"""Of the second crop in the first frame of a shot, if the object continues outside the first one."""
 
 
 class Follower(Protocol):
@@ -96,6 +101,10 @@ class ObjectFollower(Follower):
     def _read_memory(self, item: ClipObject, index: int) -> list[Any]:
         return item.memory.read(index)
 
+    def _evidence(self, frame: FrameState) -> EvidenceMaps | None:
+        """None for the objects of a user: their memory alone says what belongs to them."""
+        return None
+
     def _segment_keyframe(self, frame: FrameState, expected: Maps, certain: Maps | None = None) -> Maps:
         return self._finish_keyframe(frame, self._segment(frame, expected, certain))
 
@@ -111,8 +120,9 @@ class ObjectFollower(Follower):
     def _finish(self, frame: FrameState, segmented: CropPrediction) -> Maps:
         """Sets the predicted IoU of a frame, and returns its maps (K,h,w)."""
         crop, maps, ious, visibilities = segmented
+        scores = ious * [1 - undecided_share(probability) for probability in maps]
         # An empty mask is right if the object is hidden.
-        frame.predicted_iou = float(np.where(ious > 0, ious, 1 - visibilities)[self.objects].min())
+        frame.predicted_iou = float(np.where(ious > 0, scores, 1 - visibilities)[self.objects].min())
         side = max(crop.frame_size) * len(crop.rgb) / (crop.frame_size[0] * (crop.box.bottom - crop.box.top))
         size = limited_size(crop.frame_size, int(np.clip(side, *_MAP_SIDES)))
         return np.stack([crop.paste(probability, size) for probability in maps])
@@ -128,9 +138,11 @@ class ObjectFollower(Follower):
         # A part may be missing since the last frame.
         known = [*expected[self.objects], *(self._last_maps[self.objects] if certain is None else ())]
         is_search = any(lost[self.objects])
-        for margin in (MARGIN, WIDE_MARGIN) if self._last_maps else (WIDE_MARGIN,):
+        for margin in (MARGIN, WIDE_MARGIN) if self._last_maps else (WIDE_MARGIN, _WIDEST_MARGIN):
             box = FULL_FRAME if is_search else on_grid(box_around(known, (), frame_size, margin))
             crop = self._network.encode(frame.image, box, self.input_side, None if is_search else certain)
+            if not is_search:  # only the memory can bring an object back
+                crop = crop._replace(evidence=self._evidence(frame))
             in_crop = []
             for number, (probability, is_lost) in enumerate(zip(expected, lost, strict=True)):
                 memory = self._read_memory(self._followed[number], frame.info.index)
@@ -152,6 +164,18 @@ def _min_visibility(item: ClipObject, is_lost: bool) -> float:
     if is_lost:
         return SETTINGS.returned
     return SETTINGS.visible if item.memory else 0
+
+
+def undecided_share(probability: ProbMap) -> float:
+    """The share of an object in wide parts of its map (h,w) that are neither in nor out.
+
+    Such a part melts when the clip is played. The network's own score hardly shows it.
+    """
+    mask = object_mask(probability)
+    width = max(3, round(SETTINGS.undecided_width * np.sqrt(mask.sum())))
+    undecided = (np.minimum(probability, 1 - probability) > SETTINGS.undecided).view(np.uint8)
+    parts = cv2.morphologyEx(undecided, cv2.MORPH_OPEN, np.ones((width, width), np.uint8)) > 0
+    return float(parts.sum() / max(1, (mask | parts).sum()))
 
 
 def other_maps(maps: Maps, number: int) -> ProbMap:

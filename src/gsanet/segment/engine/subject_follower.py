@@ -9,6 +9,7 @@ from gsanet.data.prompts import less_certain
 from gsanet.segment.engine.follower import ObjectFollower
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, ObjectState
 from gsanet.segment.engine.subjects import lacks_parts
+from gsanet.segment.motion.evidence_maps import NO_EVIDENCE, EvidenceMaps
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.networks.mask_network import INPUT_SIDE, SecondNetwork
 from gsanet.segment.settings import SETTINGS
@@ -82,6 +83,9 @@ class SubjectFollower(ObjectFollower):
         elif self._missed_since is None:
             self._missed_since = frame.info.time
         return self._missed_since is not None and frame.info.time - self._missed_since >= SETTINGS.patience
+
+    def _evidence(self, frame: FrameState) -> EvidenceMaps | None:
+        return frame.evidence if frame.is_keyframe else NO_EVIDENCE
 
     def _read_memory(self, item: ClipObject, index: int) -> list[Any]:
         return [*self._erased, *item.memory.read(index)]

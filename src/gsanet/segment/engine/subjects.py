@@ -15,6 +15,7 @@ import numpy as np
 
 from gsanet.segment.engine.evidence import Evidence
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, ObjectState, Votes
+from gsanet.segment.motion.evidence_maps import EvidenceMaps
 from gsanet.segment.motion.frames import FlowLink, FrameInfo, FrameState
 from gsanet.segment.motion.keyframes import total_backward_flow
 from gsanet.segment.motion.links import CUT
@@ -106,6 +107,7 @@ class _Shot:
             elif item.votes.score > 0:
                 subjects = np.minimum(subjects + probability, 1)
                 is_reliable |= thing.score >= SETTINGS.reliable
+        neighbor, background = self._neighbor(evidence), np.zeros_like(found)
         if self._kind is not None:
             found = subjects
         elif not is_reliable and self._is_furniture(evidence, object_mask(subjects if subjects.any() else found)):
@@ -115,9 +117,10 @@ class _Shot:
             samples = self._current_samples() if lacks_parts(object_mask(found), subjects) else self._samples
             background = evidence.background([*self._clearest, *samples])
             found, subjects = found * (1 - background), subjects * (1 - background)
-            if is_reliable and (neighbor := self._neighbor(evidence)):
+            if is_reliable and neighbor:
                 found = found * evidence.belongings(subjects, neighbor)
-        return replace(frame, found=np.maximum(subjects, found), subjects=subjects)
+        maps = EvidenceMaps(found, subjects, background, *evidence.motion(neighbor))
+        return replace(frame, found=np.maximum(subjects, found), subjects=subjects, evidence=maps)
 
     def _review(self, item: ClipObject) -> None:
         """Lets later frames vote: a newcomer may only pass by, and somebody who rests may act later."""

@@ -9,6 +9,7 @@ from typing import NamedTuple, TypeAlias
 from gsanet.flow.color_wheel import Flow
 from gsanet.flow.warping import AccumulatedFlow
 from gsanet.runtime.interface import Reference
+from gsanet.segment.motion.evidence_maps import EvidenceMaps
 from gsanet.segment.motion.inputs import FrameInputs
 from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ImageArray, ProbMap
@@ -83,6 +84,8 @@ class FrameState:
     """What the first network finds, if it was asked, with the :attr:`subjects`."""
     subjects: ProbMap | None = None
     """The whole people and animals that were chosen."""
+    evidence: EvidenceMaps | None = None
+    """What tells the belongings of the subjects from the room."""
     previews: Sequence[FrameState] = ()
     """Of the first frame of a shot: the next key frames."""
     probability: ProbMap | None = None
@@ -126,5 +129,5 @@ class FrameState:
     def finish(self, probability: ProbMap) -> None:
         """Stores the map and frees what only further predictions would need."""
         self.probability = probability
-        self.inputs = self.found = self.subjects = self.to_keyframe = None
+        self.inputs = self.found = self.subjects = self.evidence = self.to_keyframe = None
         self.references = self.previews = ()

@@ -14,9 +14,10 @@ from numpy.typing import NDArray
 
 from gsanet.data.prompts import add_click, draw_clicks
 from gsanet.model.input_size import REFINER_MULTIPLE
-from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS, part_file
+from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, EVIDENCE_INPUT, REFINER_INPUTS, part_file
 from gsanet.runtime.onnx.providers import device_of
 from gsanet.runtime.onnx.session import new_session
+from gsanet.segment.motion.evidence_maps import EvidenceMaps
 from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.crops import crop_around, crop_input_size, object_box, paste_crop
 from gsanet.segment.networks.merged_patches import MergedPatches, merge_patches, single_patches
@@ -79,6 +80,8 @@ class EncodedCrop(NamedTuple):
     """(h,w,3)"""
     features: Any
     """(h/14,w/14,2C). Those of SAM 2 are in a session of ``transformers``."""
+    evidence: EvidenceMaps | None = None
+    """If the object is the subjects of a clip, with all that belongs to them."""
 
     @property
     def patch_features(self) -> Features:
@@ -224,8 +227,8 @@ class MaskNetwork(SecondNetwork):
         session: of ONNX Runtime.
         encoder: session of the encoder.
         can_merge: whether patches can share a token. In files of earlier releases, they cannot.
-        file: of the *session*. Files beside it may have weights for clicks, things and propagation. They run on the
-            CPU.
+        file: of the *session*. Files beside it may have weights for clicks, subjects, things and propagation. They
+            run on the CPU.
     """
 
     def __init__(self, session: Any, encoder: Any, *, can_merge: bool = True, file: Path | None = None) -> None:
@@ -239,6 +242,10 @@ class MaskNetwork(SecondNetwork):
         return self._open_part("clicks") or self._session
 
     @cached_property
+    def _subjects_session(self) -> Any:
+        return self._open_part("subjects")
+
+    @cached_property
     def _things_session(self) -> Any:
         return self._open_part("things")
 
@@ -247,7 +254,7 @@ class MaskNetwork(SecondNetwork):
         file = self._file and part_file(self._file, "propagation")
         return PropagationNetwork(file) if file and file.is_file() else None
 
-    def _open_part(self, part: Literal["clicks", "things"]) -> Any:
+    def _open_part(self, part: Literal["clicks", "subjects", "things"]) -> Any:
         file = self._file and part_file(self._file, part)
         return new_session(str(file), str(file), thread_count()) if file and file.is_file() else None
 
@@ -285,7 +292,11 @@ class MaskNetwork(SecondNetwork):
         known = draw_clicks(mask, drawn)
         inputs: tuple[NDArray[Any], ...] = (crop.rgb, known, drawn.astype(np.float32), crop.features, *earlier)
         named = {name: value[None] for name, value in zip(REFINER_INPUTS, inputs, strict=True)}
-        (probability,), *scores = (self._click_session if clicks else self._session).run(None, named)
+        session = self._click_session if clicks else self._session
+        if crop.evidence is not None and self._subjects_session is not None:
+            session = self._subjects_session
+            named[EVIDENCE_INPUT] = np.stack([*map(crop.take, crop.evidence)])[None]
+        (probability,), *scores = session.run(None, named)
         return ScoredMap(probability, *scores[0][0].tolist()) if scores else ScoredMap.of(probability)
 
     @timed("things")
