@@ -1,4 +1,4 @@
-"""Trains the second network: its head for whole things, its decoder and its weights for clicks.
+"""Trains the second network: its head for whole things, its decoder, and its weights for subjects and clicks.
 
     python -m bundled_weights.second_network DATA -o runs/second
 
@@ -20,6 +20,8 @@ from timm.layers import set_fused_attn
 
 from bundled_weights.label_segments import write_segments
 from bundled_weights.muon import Muon
+from bundled_weights.subjects.train import RECIPE as SUBJECTS_RECIPE
+from bundled_weights.subjects.train import train_subjects
 from bundled_weights.things.features import VALIDATION, write_views
 from bundled_weights.things.images import LabelledImage, read_coco, read_labelled, read_prominent
 from bundled_weights.things.label import write_labels
@@ -63,7 +65,7 @@ FINE_TUNED = 0.6
 CHUNK = 32
 """Images that are pasted into each other."""
 
-STAGES = ("label", "features", "head", "scenes", "decoder", "clicks")
+STAGES = ("label", "features", "head", "scenes", "decoder", "subjects", "clicks")
 
 
 class DecoderStage(RefineStage):
@@ -92,7 +94,7 @@ class Run:
     out: Path
     scale: float = 1
     changes: Sequence[str] = ()
-    """``key=value`` for all recipes. The head has the table ``train``; decoder and clicks have ``refine``."""
+    """``key=value`` for all recipes. The head has the table ``train``; the others have ``refine``."""
     pretrained: Path | None = None
     """An exported decoder, with its head beside it."""
     images: int = IMAGES
@@ -109,7 +111,6 @@ class Run:
             write_views(folder / f"coco-{first:05d}.pt", first, coco[first : first + CHUNK])
         for first, images in self._labelled_chunks():
             write_views(folder / f"labelled-{first:05d}.pt", first, images)
-        for first, images in self._labelled_chunks():
             write_views(folder / f"surroundings-{first:05d}.pt", first + 1, images, draw_surroundings)
 
     def head(self) -> None:
@@ -123,7 +124,7 @@ class Run:
     def scenes(self) -> None:
         """Writes the data folder of the decoder."""
         for first, images in self._labelled_chunks():
-            write_scenes(self.out / "data" / "DUTS_train", first, [*images])
+            write_scenes(self.out / "data" / "DUTS_train", first, images)
         pairs = image_pairs(self.data / "DUTS_train", check_sizes=False)
         chosen = np.random.default_rng(1).permutation(len(pairs))[: self._scaled(PHOTOGRAPHS)]
         for first in range(0, len(chosen), CHUNK):
@@ -146,6 +147,15 @@ class Run:
             weights = write_average(self.pretrained, weights, weights.with_name("average.safetensors"))
         export_refiner(weights, self._refiner)
 
+    def subjects(self) -> None:
+        """Fine-tunes the decoder on subjects with their belongings. Without one in this run, it takes the earlier."""
+        recipe = self._recipe(SUBJECTS_RECIPE, self.data)
+        held_out = self._scaled(recipe.refine.validate_frames)
+        pairs = max(self._scaled(recipe.refine.images), held_out + recipe.refine.batch)
+        recipe = replace(recipe, refine=replace(recipe.refine, images=pairs, validate_frames=held_out))
+        start = self.pretrained if self.pretrained and not self._refiner.exists() else self._refiner
+        train_subjects(recipe, start, self.out, part_file(self._refiner, "subjects"))
+
     def clicks(self) -> None:
         """Fine-tunes the decoder on clicks and boxes, also on things that are not prominent."""
         segments, count = (self.out / "segments").resolve(), self._scaled(CLICK_IMAGES)
@@ -167,12 +177,12 @@ class Run:
     def _scaled(self, count: int) -> int:
         return max(1, round(self.scale * count))
 
-    def _labelled_chunks(self) -> Iterator[tuple[int, Iterator[LabelledImage]]]:
+    def _labelled_chunks(self) -> Iterator[tuple[int, list[LabelledImage]]]:
         """The number of the first image of each chunk, and its images."""
         images, labels = images_to_label(self.data, self._scaled(self.images)), self.out / "labels"
         for first in range(0, len(images), CHUNK):
             chunk = images[first : first + CHUNK]
-            yield first, (read_labelled(files, Labels.load(labels / f"{files.rgb.stem}.npz")) for files in chunk)
+            yield first, [read_labelled(files, Labels.load(labels / f"{files.rgb.stem}.npz")) for files in chunk]
 
 
 def write_average(exported: Path, fine_tuned: Path, file: Path) -> Path:
@@ -204,6 +214,7 @@ def main() -> None:
     parser.add_argument("--images", type=int, default=IMAGES, help="images of DUTS to label")
     arguments = parser.parse_args()
     keep_freed_memory()
+    torch.set_flush_denormal(True)  # denormal numbers are ten times slower
     set_fused_attn(choose_precision("auto", torch.device("cpu")) == "float32")  # its gradient is slow in bfloat16
     run = Run(arguments.data, arguments.out, arguments.scale, arguments.set, arguments.pretrained, arguments.images)
     for name in arguments.only:

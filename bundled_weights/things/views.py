@@ -56,18 +56,20 @@ def draw_views(rng: Generator, image: LabelledImage, others: Sequence[LabelledIm
 
 def draw_surroundings(rng: Generator, image: LabelledImage, others: Sequence[LabelledImage]) -> Iterator[LabelledImage]:
     """Views in which furniture or a reflection touches a subject. Without them, all that touches it is a prop."""
-    for subject in [thing for thing in large_things(image) if thing.kind != Kind.OTHER][:1]:
-        size = _draw_size(rng)
-        views = [close_up(rng, image, subject, size), wide_shot(rng, image, size)]
-        if rng.random() < 0.5:
-            floor = screen(rng, size)
-            views.append(paste(rng, floor, image, subject, size[0] * rng.uniform(0.35, 0.6), prominent=1, reflect=True))
-        for view in (view for view in views if view.things):
-            rgb, things = view.rgb, np.any([thing.mask for thing in view.things], axis=0)
-            for _ in range(rng.integers(1, 4)):
-                rgb, _ = add_furniture(rng, rgb, things)
-            view = with_prop(rng, view._replace(rgb=rgb), others) if rng.random() < 0.3 else view._replace(rgb=rgb)
-            yield view._replace(rgb=color_jitter(rng, view.rgb, COLORS))
+    subject = next((thing for thing in large_things(image) if thing.kind != Kind.OTHER), None)
+    if subject is None:
+        return
+    size = _draw_size(rng)
+    views = [close_up(rng, image, subject, size), wide_shot(rng, image, size)]
+    if rng.random() < 0.5:
+        floor = screen(rng, size)
+        views.append(paste(rng, floor, image, subject, size[0] * rng.uniform(0.35, 0.6), prominent=1, reflect=True))
+    for view in (view for view in views if view.things):
+        rgb, things = view.rgb, np.any([thing.mask for thing in view.things], axis=0)
+        for _ in range(rng.integers(1, 4)):
+            rgb, _ = add_furniture(rng, rgb, things)
+        view = with_prop(rng, view._replace(rgb=rgb), others) if rng.random() < 0.3 else view._replace(rgb=rgb)
+        yield view._replace(rgb=color_jitter(rng, view.rgb, COLORS))
 
 
 def _draw_size(rng: Generator) -> Size:

@@ -1,0 +1,1 @@
+"""Trains the weights with which the second network segments subjects and their belongings."""
