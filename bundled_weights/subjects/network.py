@@ -57,6 +57,13 @@ class SubjectDecoder(nn.Module):
         output = self.segment(rgb, mask, features.flatten(1, 2), evidence, Memory(memory, masks))
         return output.logits.sigmoid()[:, 0], output.scores.sigmoid()
 
+    @torch.no_grad()
+    def average_with(self, decoder: MaskRefiner, share: float) -> None:
+        """Keeps this *share* of the changes since the initial *decoder* (Wortsman et al., "WiSE-FT", 2022)."""
+        for name, weight in self.decoder.named_parameters():
+            weight.lerp_(decoder.get_parameter(name), 1 - share)
+        self.embed.weight.mul_(share)
+
     def _embed(self, evidence: Tensor, features: Tensor) -> Tensor:
         """Each patch gets its own evidence, that of similar patches, and that of the crop.
 

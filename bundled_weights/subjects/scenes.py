@@ -1,33 +1,30 @@
-"""Gives a subject belongings, surroundings and motion.
+"""Gives a subject belongings and surroundings.
 
 The same real things are held in one scene, and stand in the room in another one. Only their place and their motion
 tell the two apart.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 
 import cv2
 import numpy as np
 from numpy.random import Generator
 
-from bundled_weights.subjects.sources import Motion, Scene, Sources
-from bundled_weights.things.views import screen
+from bundled_weights.subjects.sources import Scene, Sources
+from bundled_weights.things.images import Instance, LabelledImage
+from bundled_weights.things.views import screen, screen_recording
 from gsanet.data import synthetic
 from gsanet.data.mask_errors import random_ellipse, random_pixel
 from gsanet.data.props import add_belonging, add_furniture
 from gsanet.data.shadows import add_reflection, add_shadow, match_colors
 from gsanet.data.synthetic import blend
-from gsanet.flow.color_wheel import Flow
-from gsanet.flow.warping import warp
-from gsanet.utils.masks import bounding_box, distance_to, object_mask
+from gsanet.segment.networks.things import Kind
+from gsanet.utils.masks import bounding_box, distance_to
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import Mask
-from gsanet.video.resize import limit_size, resize
+from gsanet.video.resize import resize
 
 Edit = Callable[[Generator, Scene, Sources], Scene]
-
-_FRAMES = np.float32(3)
-"""Motion to the neighboring key frame, relative to that to the following frame."""
 
 _SKIN = np.array([[40, 137, 85], [255, 175, 125]], np.uint8)
 """Limits in YCrCb."""
@@ -40,13 +37,34 @@ def replace_background(rng: Generator, scene: Scene, sources: Sources) -> Scene:
     return scene._replace(rgb=blend(room, scene.rgb, _alpha(scene.mask)), confusable=np.zeros_like(scene.mask))
 
 
+def stand_on_floor(rng: Generator, scene: Scene, sources: Sources) -> Scene:
+    """Moves the subject into the upper part of a room, which leaves space for its whole reflection."""
+    size, (_, _, width, height) = scene.mask.shape[:2], cv2.boundingRect(scene.mask.view(np.uint8))
+    tall = size[0] * rng.uniform(0.4, 0.65)
+    center = np.array([0.6 * tall, size[1] * rng.uniform(0.35, 0.65)])
+    rgb, mask = _place(scene, center, tall * np.sqrt(width / height), 0, size)
+    room, horizon = resize(sources.room(rng), size), int(tall * rng.uniform(0.8, 1.1))
+    room[horizon:] = cv2.blur(room, (31, 31))[horizon:] * rng.uniform(0.15, 1)
+    return Scene(blend(room, rgb, _alpha(mask)), mask, *np.zeros((3, *size), bool))
+
+
+def record_screen(rng: Generator, scene: Scene, sources: Sources) -> Scene:
+    """Shrinks the scene into a corner of a screen with text."""
+    camera = LabelledImage(scene.rgb, [Instance(scene.mask, Kind.PERSON, 1)], np.ones_like(scene.mask))
+    rgb, things, inset = screen_recording(rng, camera, scene.mask.shape[:2])
+    if not things:
+        return scene
+    text = (distance_to(cv2.Canny(rgb, 100, 200) > 0) < 6) & (distance_to(inset) > 8)
+    return Scene(rgb, things[0].mask, np.zeros_like(text), text, np.zeros_like(text))
+
+
 def hold_thing(rng: Generator, scene: Scene, sources: Sources, sizes: tuple[float, float] = (0.2, 0.65)) -> Scene:
     """Pastes a real thing in front of the subject. Skin below the head may be a hand, which grips it."""
     thing, size, angle = sources.portable_thing(rng), rng.uniform(*sizes), rng.normal(0, 30)
     skin = scene.mask & (cv2.inRange(cv2.cvtColor(scene.rgb, cv2.COLOR_RGB2YCrCb), *_SKIN) > 0)
     skin[: int(np.quantile(np.nonzero(scene.mask)[0], 0.25))] = False
     grip = random_pixel(rng, skin if rng.random() < 0.6 and skin.any() else scene.mask)
-    side = size * _side(scene)
+    side = size * scene.side
     rgb, mask = _place(thing, grip + rng.normal(0, 0.2 * side, 2), side, angle, scene.mask.shape)
     if not scene.mask[mask].any():
         return scene
@@ -119,7 +137,7 @@ def put_fence(rng: Generator, scene: Scene, sources: Sources) -> Scene:
 
 def put_posts(rng: Generator, scene: Scene, sources: Sources) -> Scene:
     """Draws posts that stand on the ground before the subject. Some have stripes or a sign."""
-    (height, width), side = scene.mask.shape, _side(scene)
+    (height, width), side = scene.mask.shape, scene.side
     thickness, spacing = max(2, int(side * rng.uniform(0.03, 0.2))), int(side * rng.uniform(0.3, 0.9))
     (row, column), drawn = random_pixel(rng, scene.mask), np.zeros((height, width), np.uint8)
     top, lean = int(row - side * rng.uniform(0, 1.2)), int(rng.normal(0, 0.03 * height))
@@ -140,7 +158,7 @@ def put_bush(rng: Generator, scene: Scene, sources: Sources) -> Scene:
     size, other = scene.mask.shape[:2], sources.photograph(int(rng.integers(2**31)))
     row, column = random_pixel(rng, scene.mask)
     rows, columns = np.ogrid[: size[0], : size[1]]
-    distance = np.hypot((size[0] - rows) / (size[0] - row), (columns - column) / (_side(scene) * rng.uniform(0.3, 1)))
+    distance = np.hypot((size[0] - rows) / (size[0] - row), (columns - column) / (scene.side * rng.uniform(0.3, 1)))
     leaves = sum(resize(rng.normal(0, 0.15, (cells, cells)).astype(np.float32), size) for cells in (10, 40))
     return _with_occluder(scene, resize(other.rgb[-100:, :100], size), distance + leaves < 1)
 
@@ -160,41 +178,9 @@ def letterbox(rng: Generator, scene: Scene, sources: Sources) -> Scene:
     return _with_occluder(scene, np.zeros_like(scene.rgb), bar)
 
 
-def render_motion(rng: Generator, scene: Scene, parallax: Sequence[float]) -> Motion:
-    """Moves the subject with its belongings, and the background by one of the distances in *parallax*.
-
-    Motion is only a hint: all or a part of the subject may rest, and bystanders and the background may move.
-    """
-    size = scene.mask.shape[:2]
-    camera = _smooth_flow(rng, size, rng.choice(parallax))
-    own = _smooth_flow(rng, size, _side(scene) * rng.choice([0, 0.01, 0.03, 0.06, 0.1]))
-    if rng.random() < 0.4:
-        own *= resize(rng.uniform(-1, 2, (3, 3)).astype(np.float32), size).clip(0, 1)[..., None]
-    moving = scene.mask | (scene.confusable & (rng.random() < 0.3))
-    room, pan = _inpaint(scene.rgb, moving), rng.normal(0, rng.choice([0, 2]), 2).astype(np.float32)
-
-    def render(behind: Flow, before: Flow) -> ImageArray:
-        subject = object_mask(warp(moving.astype(np.float32), before))
-        frame = np.where(subject[..., None], warp(scene.rgb, before), warp(room, behind))
-        return (frame + rng.normal(0, rng.uniform(0, 3), (*size, 1))).clip(0, 255).astype(np.uint8)
-
-    return Motion(render(pan + camera / _FRAMES, pan + (camera + own) / _FRAMES), render(camera, camera + own))
-
-
-def _smooth_flow(rng: Generator, size: tuple[int, int], deviation: float) -> Flow:
-    """A random shift that varies over the image, (h,w,2)."""
-    return resize((rng.normal(0, deviation, 2) + rng.normal(0, deviation / 2, (4, 4, 2))).astype(np.float32), size)
-
-
-def _inpaint(rgb: ImageArray, mask: Mask) -> ImageArray:
-    small = limit_size(rgb, 64)
-    filled = cv2.inpaint(small, resize(mask * np.uint8(255), small.shape[:2]), 2, cv2.INPAINT_TELEA)
-    return np.where(mask[..., None], resize(filled, mask.shape[:2]), rgb)
-
-
 def _paste_behind(rng: Generator, scene: Scene, thing: Scene, size: float) -> Scene:
     """Pastes a *thing* near the subject. Its *size* is relative to the subject."""
-    side, distance = size * _side(scene), distance_to(scene.mask)
+    side, distance = size * scene.side, distance_to(scene.mask)
     around = (distance > 0.2 * side) & (distance < side)
     if not around.any():
         return scene
@@ -229,10 +215,6 @@ def _with_occluder(scene: Scene, rgb: ImageArray, mask: Mask) -> Scene:
         return scene
     visible = scene._replace(mask=scene.mask & ~mask, belongings=scene.belongings & ~mask)
     return _with_confusable(visible, blend(scene.rgb, rgb, _alpha(mask)), scene.mask)
-
-
-def _side(scene: Scene) -> float:
-    return float(np.sqrt(scene.mask.sum()))
 
 
 def _alpha(mask: Mask) -> ProbMap:

@@ -54,6 +54,11 @@ class Scene(NamedTuple):
     """Things beside the subjects: furniture, bystanders, shadows and reflections."""
     ignored: Mask
 
+    @property
+    def side(self) -> float:
+        """Of a square with the area of the mask."""
+        return float(np.sqrt(self.mask.sum()))
+
     @classmethod
     def read(cls, files: FrameFiles) -> "Scene":
         """An image with the mask of its data set."""

@@ -12,7 +12,7 @@ from bundled_weights.muon import Muon
 from bundled_weights.stage import ModuleStage
 from bundled_weights.subjects.network import SubjectDecoder
 from bundled_weights.subjects.samples import Batch, make_sample
-from bundled_weights.subjects.views import list_pairs, read_pair
+from bundled_weights.subjects.views import Pair, read_pair
 from gsanet.data.sample import SampleSpec
 from gsanet.evaluation import region_similarity
 from gsanet.model.mask_refiner import Memory, RefinerOutput, last_block, patch_masks
@@ -30,15 +30,15 @@ NOISE = 0.25
 
 
 class SubjectsStage(ModuleStage):
-    """Trains on a folder of *views* (:mod:`bundled_weights.subjects.views`). The first pairs are for validation."""
+    """Trains on the *pairs* in a folder of *views*. The first ones are for validation."""
 
     name = "refine"
     optimizer = Muon
 
-    def __init__(self, recipe: TrainingConfig, views: Path) -> None:
+    def __init__(self, recipe: TrainingConfig, views: Path, pairs: list[Pair]) -> None:
         super().__init__(recipe)
         self._views, self.validation_parts = views, self.config.validate_frames
-        self._pairs = list_pairs(self.config.images)
+        self._pairs = pairs
         self.sample_names = [*range(self.validation_parts, len(self._pairs))]
         self.data = [f"{len(self.sample_names)} pairs of views"]
 
@@ -75,7 +75,7 @@ class SubjectsStage(ModuleStage):
         return {"score": region_similarity(*self._predict(model, part)[1:])}
 
     def image_grid(self, model: Any) -> ImageArray:
-        return image_grid([self._predict(model, part) for part in range(min(8, self.validation_parts))])
+        return image_grid([self._predict(model, part) for part in range(min(8, len(self._pairs)))])
 
     def _predict(self, model: SubjectDecoder, number: int) -> tuple[ImageArray, Mask, Mask]:
         """The second view of a pair, its true mask and the predicted one."""

@@ -13,7 +13,7 @@ class Style(NamedTuple):
     """How the two key frames of a shot are made."""
 
     share: float
-    """Of all shots."""
+    """Of the shots of its phase."""
     sources: dict[str, float]
     """With their shares."""
     close_ups: float
@@ -24,6 +24,8 @@ class Style(NamedTuple):
     """Each frame gets its own."""
     parallax: tuple[float, ...]
     """Pixels by which the background may move after the camera's alignment."""
+    restless: float = 0.3
+    """Probability that the things beside the subject move, too."""
 
 
 HOLDING = Style(
@@ -88,4 +90,38 @@ PRESENTING = Style(
 )
 """A person near the camera wears a print, or shows large things."""
 
-STYLES = (HOLDING, PASSING, PRESENTING)
+EXACT = PASSING._replace(
+    share=0.7,
+    sources={"photograph": 0.3, "portrait": 0.25, "video": 0.22, "vehicle": 0.18, "product": 0.05},
+    close_ups=0.35,
+    lasting={
+        scenes.replace_background: (0.2, 0.1),
+        scenes.put_thing: (0.35, 0.05),
+        scenes.wear_print: (0.35, 0.05),
+        scenes.hold_prop: (0.35, 0.1),
+        scenes.hold_thing: (0.3, 0),
+    },
+    restless=0.5,
+)
+"""All of the above without COCO, whose polygons fill wheels and gaps."""
+
+REFLECTED = Style(
+    share=0.18,
+    sources={"photograph": 1},
+    close_ups=0,
+    lasting={scenes.stand_on_floor: (1, 1), scenes.reflect: (1, 1), scenes.put_thing: (0.3, 0.3)},
+    passing={},
+    parallax=(0, 0.3, 0.7),
+    restless=0.9,
+)
+"""A reflection moves with the subject, and stays out."""
+
+RECORDED = REFLECTED._replace(
+    share=0.12, sources={"portrait": 1}, close_ups=0.3, lasting={scenes.record_screen: (1, 0.5)}
+)
+"""Text scrolls beside a small person, and stays out."""
+
+PHASES = ((HOLDING, PASSING, PRESENTING), (EXACT, REFLECTED, RECORDED))
+"""The styles of the long first phase of the training, and of the short second one."""
+
+STYLES = [style for phase in PHASES for style in phase]

@@ -10,7 +10,8 @@ import numpy as np
 from numpy.random import Generator
 from numpy.typing import NDArray
 
-from bundled_weights.subjects.scenes import Edit, render_motion
+from bundled_weights.subjects.motion import render_motion
+from bundled_weights.subjects.scenes import Edit
 from bundled_weights.subjects.sources import Motion, Scene, Sources
 from bundled_weights.subjects.styles import STYLES, Edits, Style
 from bundled_weights.things.views import BODY_PARTS, Size, far_away
@@ -80,10 +81,9 @@ class Pair(NamedTuple):
         return folder / f"{self.number:05d}-{self.style}.npz"
 
 
-def list_pairs(count: int) -> list[Pair]:
+def list_pairs(styles: Iterable[Style], count: int) -> list[Pair]:
     """About *count* pairs. At the start of the list, the styles take turns."""
-    counts = (round(style.share * count) for style in STYLES)
-    return sorted(Pair(number, style) for style, own in enumerate(counts) for number in range(own))
+    return sorted(Pair(number, STYLES.index(style)) for style in styles for number in range(round(style.share * count)))
 
 
 def read_pair(file: Path) -> list[View]:
@@ -130,7 +130,7 @@ class ViewWriter:
                 for step, edit in enumerate(lasting):
                     view = self._apply(np.random.default_rng((seed, step)), [edit], view)
                 view = self._apply(rng, _draw_edits(rng, style.passing, kind, rate), view)
-                frames.append((view, [*render_motion(rng, view, style.parallax)]))
+                frames.append((view, [*render_motion(rng, view, style.parallax, style.restless)]))
         for view, others in frames:
             colors = int(rng.integers(2**32))
             images = [color_jitter(np.random.default_rng(colors), own, AUGMENTATION) for own in (view.rgb, *others)]

@@ -20,8 +20,10 @@ from gsanet.weights.packaged import find_refiner
 pytestmark = pytest.mark.process
 
 HOLDING = [scenes.hold_prop, scenes.hold_thing, scenes.hold_large_thing, scenes.wear_print]
+SHRINKING = [scenes.stand_on_floor, scenes.record_screen]
 OTHER_EDITS = sorted(
-    {edit for style in STYLES for edit in style.lasting | style.passing} - {*HOLDING}, key=lambda edit: edit.__name__
+    {edit for style in STYLES for edit in style.lasting | style.passing} - {*HOLDING, *SHRINKING},
+    key=lambda edit: edit.__name__,
 )
 
 
@@ -75,6 +77,15 @@ def test_other_things_stay_out_of_the_mask(images, edit):
     assert any((own.rgb != scene.rgb).any() for own in edited)
 
 
+@pytest.mark.parametrize("edit", SHRINKING)
+def test_the_mask_follows_a_subject_to_its_new_place(images, edit):
+    scene = images.photograph(0)
+    scene.rgb[scene.mask] = (255, 0, 255)
+    moved = edit(np.random.default_rng(0), scene, images)
+    assert not np.array_equal(moved.mask, scene.mask)
+    np.testing.assert_allclose(np.median(moved.rgb[moved.mask], axis=0), (255, 0, 255), atol=25)
+
+
 def test_the_recipe_trains_the_layers_for_evidence(images, world, tmp_path, monkeypatch):
     exported = {}
     monkeypatch.setattr(train, "export", lambda network, file: exported.update({file.name: network}))
@@ -99,6 +110,15 @@ def test_training_starts_with_the_masks_of_the_decoder():
     decoder, inputs = load_refiner(find_refiner("lite")), random_inputs(5)
     expected = MaskDecoder(decoder)(*inputs[:-1])
     torch.testing.assert_close(SubjectDecoder(decoder)(*inputs), expected, atol=1e-4, rtol=0)
+
+
+def test_the_average_keeps_a_share_of_the_changes():
+    decoder, network = load_refiner(find_refiner("lite")), SubjectDecoder(load_refiner(find_refiner("lite")))
+    for weight in network.parameters():
+        weight.data += 1
+    network.average_with(decoder, 0.75)
+    torch.testing.assert_close(network.decoder.last.weight, decoder.last.weight + 0.75)
+    assert (network.embed.weight == 0.75).all()
 
 
 @pytest.mark.slow
