@@ -74,6 +74,13 @@ def test_later_key_frames_correct_the_first_one():
     assert shown(frame(0, HERE + THERE, previews=[frame(1, HERE)])) == [(True, False)]
 
 
+@pytest.mark.parametrize(("subject", "is_kept"), [(HERE, True), (THERE, False)])
+def test_the_mask_of_a_later_key_frame_is_dropped_if_it_lacks_the_subject(subject, is_kept):
+    later = frame(1, HERE)
+    shown(frame(0, subject, subjects=subject[0], previews=[later]))
+    assert (later.probability is not None) == is_kept
+
+
 def test_a_frame_without_motion_is_not_remembered():
     assert shown(frame(0, HERE, shows_motion=False), frame(1, THERE))[1] == (False, True)
 

@@ -67,6 +67,8 @@ class SubjectFollower(ObjectFollower):
         """Erases the memory, and segments what was *found* (h,w)."""
         erased = self._foreground.memory.before(frame.info.index)
         self.start_shot()
+        for later in frame.previews:  # their masks were the memory, and would mislead the propagation network
+            later.probability = None
         maps = self._segment_keyframe(frame, found[None])
         self._erased = erased
         return maps
