@@ -74,6 +74,10 @@ def test_subjects_are_whole_and_bystanders_stay_out(shared, segmenter, name):
         ),
         ("74_game_sky/clip.mp4", {}, 0, [(305, 245)], [(100, 100), (550, 100)]),
         ("76_glossy_floor/clip.mp4", {}, 0, [(200, 100)], [(200, 300), (200, 340)]),
+        ("75_turntable_handle/clip.mp4", {}, 0, [(469, 199)], []),
+        ("83_facecam/clip.mp4", {}, 0, [(419, 206)], [(151, 124)]),
+        ("84_first_frame/print.mp4", {}, 11, [(261, 235)], []),
+        ("85_room_kept/gap.mp4", {}, 5, [], [(273, 181)]),
     ],
     ids=lambda value: value[:2] if isinstance(value, str) else "",
 )
