@@ -165,3 +165,20 @@ def test_things_that_touch_from_the_start_get_their_own_ids(monkeypatch):
     monkeypatch.setattr(MaskNetwork, "find_things", lambda self, image: things)
     ids = last_ids(frames, [label_maps[0] > 0])
     assert sorted(np.unique(ids[label_maps[0] == disc]).tolist() for disc in (1, 2)) == [[1], [2]]
+
+
+@pytest.mark.parametrize(
+    ("at_first", "later", "expected"),
+    [([], [(1, 2)], [1]), ([], [(1,), (2,)], [1, 2]), ([(1,), (2,)], [(1, 2)], [1, 2])],
+    ids=["one person", "two people", "two people who look like one later"],
+)
+def test_new_pieces_share_an_id_if_they_are_one_person(monkeypatch, at_first, later, expected):
+    frames, label_maps = draw(3, [lambda t: (50 + 3 * t, 54), lambda t: (120 + 3 * t, 54)])
+    label_maps[0][:] = 0  # the pieces appear in the second frame
+    things = (
+        [Thing(np.isin(labels, discs).astype(np.float32), Kind.PERSON, 0.9, 0) for discs in people]
+        for labels, people in zip(label_maps[1:], (at_first, later), strict=True)
+    )
+    monkeypatch.setattr(MaskNetwork, "find_things", lambda self, image: next(things))
+    ids = last_ids(frames, [labels > 0 for labels in label_maps])
+    assert np.unique(ids[ids > 0]).tolist() == expected

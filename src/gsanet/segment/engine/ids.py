@@ -39,6 +39,7 @@ class IdAssigner:
     def __init__(self, objects: ObjectManager, network: SecondNetwork, size: int) -> None:
         self._objects, self._network, self._size = objects, network, size
         self._last: Ids = np.zeros((1, 1), np.uint16)
+        self._shot_start = 0.0
         self._viewed = 0.0
         """Time of the newest frame in the memories."""
         self._waited = 0
@@ -53,6 +54,7 @@ class IdAssigner:
         size, time = limited_size((mask.shape[0], mask.shape[1]), self._size), frame.info.time
         if frame.link is None:
             self._objects.retire()
+            self._shot_start = time
         components = _components(mask, size)
         if not components:
             for item in self._present.values():
@@ -66,8 +68,10 @@ class IdAssigner:
         ids, guessed, new = self._assign(components, expected, time)
         for id in visible_ids(ids):
             self._present[id].last_seen = time
-        if new or (frame.is_keyframe and time - self._viewed >= SETTINGS.view_interval):
-            self._update_objects(frame, ids, components, new, self._living(frame, detections, size))
+        living = cache(partial(self._living, frame, detections, size))
+        has_merged = frame.is_keyframe and len(self._newcomers(ids, time)) > 1 and self._merge(ids, living(), time)
+        if new or has_merged or (frame.is_keyframe and time - self._viewed >= SETTINGS.view_interval):
+            self._update_objects(frame, ids, components, new, living())
         self._objects.retire(before=time - SETTINGS.searched)
         self._last = ids
         nearest = cv2.resize(nearest_label(ids | guessed), mask.shape[::-1], interpolation=cv2.INTER_NEAREST_EXACT)
@@ -141,6 +145,27 @@ class IdAssigner:
                 (ClipObject(ObjectState.CANDIDATE, own.kind), own) for own in self._network.find_things(frame.image)
             ]
         return {item: resize(thing.probability, size) for item, thing in things if thing.is_living}
+
+    def _newcomers(self, ids: Ids, time: float) -> list[ClipObject]:
+        """The objects in *ids* (h,w) that have just entered the shot, oldest first."""
+        visible = (self._present[id] for id in visible_ids(ids))
+        return [item for item in visible if item.arrived > max(self._shot_start, time - SETTINGS.view_interval)]
+
+    def _merge(self, ids: Ids, living: Living, time: float) -> bool:
+        """Gives the new pieces of each person or animal one ID. Returns whether this has changed *ids* (h,w).
+
+        At the edge of the frame, a backpack and a foot may show before the body between them.
+        """
+        before = len(self._present)
+        for probability in living.values():
+            pieces = [item for item in self._newcomers(ids, time) if probability[ids == item.id].mean() > THRESHOLD]
+            if sum(piece.kind != Kind.OTHER for piece in pieces) > 1:  # an earlier frame has shown them as two
+                continue
+            for piece in pieces[1:]:
+                ids[ids == piece.id] = pieces[0].id
+                pieces[0].memory.clear()  # it shows the other pieces as background
+                self._objects.remove(piece)
+        return len(self._present) < before
 
     def _split(self, item: ClipObject, ids: Ids, living: Living, image: ImageArray, time: float) -> None:
         """Changes *ids* (h,w), so that no two people or animals share the ID of an object."""

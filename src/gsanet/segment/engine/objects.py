@@ -162,13 +162,17 @@ class ObjectManager:
         candidate.arrived = candidate.last_seen = time
         return candidate
 
+    def remove(self, item: ClipObject) -> None:
+        """Removes an object that has turned out to be another one, or a part of it."""
+        self._objects.remove(item)
+        if item.appearance is None and item.id == self._last_id:  # no result had this ID
+            self._last_id -= 1
+
     def recognize(self, item: ClipObject, view: Appearance, time: float) -> ClipObject:
         """Adds a *view* of an object. If this is an earlier object that has returned, that one replaces it."""
         # An object that comes in from the side shows little of itself at first, so later views count, too.
         if time - item.arrived <= SETTINGS.searched and (earlier := self._most_similar(view, item.arrived)):
-            self._objects.remove(item)
-            if item.appearance is None and item.id == self._last_id:  # no result had this ID
-                self._last_id -= 1
+            self.remove(item)
             if earlier.state is ObjectState.AWAY:
                 earlier.state, earlier.arrived = ObjectState.PRESENT, time
             item, earlier.last_seen = earlier, time
