@@ -105,12 +105,12 @@ class Evidence:
         maps = (same_colors(self.image, image) * (1 - foreground) for image, foreground in aligned)
         return reduce(np.maximum, maps, np.zeros_like(self.found))
 
-    def belongings(self, subjects: ProbMap, other: "Evidence") -> Mask:
+    def belongings(self, subjects: ProbMap, changed: ProbMap) -> Mask:
         """The surroundings (h,w) of all found pieces that touch the *subjects* (h,w), or that move.
 
-        The other pieces rest with the room: the motion of the camera to an *other* frame explains them.
+        The other pieces rest with the room: few of their pixels have *changed* (:meth:`motion`).
         """
-        rests, kept = same_colors(self.image, self._align(other).image), object_mask(subjects)
+        rests, kept = 1 - changed, object_mask(subjects)
         for piece in large_components(object_mask(self.found) | kept, 0):
             if kept[piece].any() or rests[piece].mean() < SETTINGS.still:
                 kept |= piece

@@ -108,6 +108,7 @@ class _Shot:
                 subjects = np.minimum(subjects + probability, 1)
                 is_reliable |= thing.score >= SETTINGS.reliable
         neighbor, background = self._neighbor(evidence), np.zeros_like(found)
+        changed, moved = evidence.motion(neighbor)
         if self._kind is not None:
             found = subjects
         elif not is_reliable and self._is_furniture(evidence, object_mask(subjects if subjects.any() else found)):
@@ -118,8 +119,8 @@ class _Shot:
             background = evidence.background([*self._clearest, *samples])
             found, subjects = found * (1 - background), subjects * (1 - background)
             if is_reliable and neighbor:
-                found = found * evidence.belongings(subjects, neighbor)
-        maps = EvidenceMaps(found, subjects, background, *evidence.motion(neighbor))
+                found = found * evidence.belongings(subjects, changed)
+        maps = EvidenceMaps(found, subjects, background, changed, moved)
         return replace(frame, found=np.maximum(subjects, found), subjects=subjects, evidence=maps)
 
     def _review(self, item: ClipObject) -> None:
