@@ -224,3 +224,32 @@ def test_the_first_crop_widens_for_a_part_that_was_not_found():
 
     maps = SubjectFollower(ObjectManager(), Finding()).step(frame(0, HERE), 0 * HERE)
     assert maps[0, 45, 70] > 0.5
+
+
+@pytest.mark.parametrize(
+    ("found", "subjects", "evidence"), [(HERE, None, EVIDENCE), (THERE, THERE[0], EVIDENCE), (THERE, None, None)]
+)
+def test_the_memory_alone_judges_what_is_neither_the_last_object_nor_a_subject(found, subjects, evidence):
+    network = RecordingEvidence()
+    follower = SubjectFollower(ObjectManager(), network)
+    follower.step(frame(0, HERE, evidence=EVIDENCE), 0 * HERE)
+    follower.step(frame(1, found, evidence=EVIDENCE, subjects=subjects), HERE)
+    assert network.evidence is evidence
+
+
+@pytest.mark.parametrize(
+    ("changed", "shows_room", "is_kept"), [(HERE, True, False), (THERE, True, True), (HERE, False, True)]
+)
+def test_a_loose_piece_is_dropped_if_it_rests_with_the_room(changed, shows_room, is_kept):
+    evidence = NO_EVIDENCE._replace(subjects=HERE[0], changed=changed[0])
+    assert shown(frame(0, HERE + THERE, evidence=evidence, shows_room=shows_room)) == [(True, is_kept)]
+
+
+def test_a_single_later_key_frame_is_finished_with_a_memory():
+    class NeedingMemory(Network):
+        def segment(self, crop, mask, clicks=(), memory=()):
+            return crop.take((HERE + THERE if memory else HERE)[0])
+
+    later = frame(1, HERE + THERE)
+    SubjectFollower(ObjectManager(), NeedingMemory()).step(frame(0, HERE + THERE, previews=[later]), 0 * HERE)
+    assert later.probability[THERE[0] > 0].mean() > 0.5

@@ -17,7 +17,7 @@ from gsanet.segment.networks.recognition import Appearance
 from gsanet.segment.networks.things import Kind, Thing
 from gsanet.segment.propagation.background import CameraTracker, MaskedImage
 from gsanet.segment.settings import SETTINGS, SUBJECT_WEIGHTS
-from gsanet.utils.masks import CERTAIN, distance_to, large_components, object_mask, weighted_mean
+from gsanet.utils.masks import CERTAIN, large_components, object_mask, weighted_mean
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import limit_size, resize
@@ -48,6 +48,18 @@ def subject_features(things: Sequence[Thing], found: ProbMap, image: ImageArray)
         "sharpness_beside_main": (sharpness - sharpness[main]).clip(max=0),
         "bias": np.ones(len(things)),
     }
+
+
+def belongings(found: ProbMap, subjects: ProbMap, changed: ProbMap) -> Mask:
+    """The *subjects* with all *found* pieces that touch them, or that move. All maps are (h,w).
+
+    The other pieces rest with the room: few of their pixels have *changed* (:meth:`Evidence.motion`).
+    """
+    kept = object_mask(subjects)
+    for piece in large_components(object_mask(found) | kept, 0):
+        if kept[piece].any() or 1 - changed[piece].mean() < SETTINGS.still:
+            kept |= piece
+    return kept
 
 
 class Evidence:
@@ -104,17 +116,6 @@ class Evidence:
         aligned = (self._align(other) for other in others if other.strength and other is not self)
         maps = (same_colors(self.image, image) * (1 - foreground) for image, foreground in aligned)
         return reduce(np.maximum, maps, np.zeros_like(self.found))
-
-    def belongings(self, subjects: ProbMap, changed: ProbMap) -> Mask:
-        """The surroundings (h,w) of all found pieces that touch the *subjects* (h,w), or that move.
-
-        The other pieces rest with the room: few of their pixels have *changed* (:meth:`motion`).
-        """
-        rests, kept = 1 - changed, object_mask(subjects)
-        for piece in large_components(object_mask(self.found) | kept, 0):
-            if kept[piece].any() or rests[piece].mean() < SETTINGS.still:
-                kept |= piece
-        return distance_to(kept) < SETTINGS.part_width * kept.shape[1]
 
     def _align(self, other: "Evidence") -> MaskedImage:
         """An *other* frame with its foreground, as the camera of this one shows it."""

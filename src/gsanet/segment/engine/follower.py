@@ -31,9 +31,6 @@ from gsanet.video.resize import limited_size
 _MAP_SIDES = (640, 1024)
 """Limits of the long side of the maps. Between them, maps have the resolution of the network's input."""
 
-_WIDEST_MARGIN = 2.4
-"""Of the second crop in the first frame of a shot, if the object continues outside the first one."""
-
 
 class Follower(Protocol):
     """Gives the maps (K,h,w) of the frames of a clip. :func:`gsanet.segment.engine.loop.follow` calls it."""
@@ -138,7 +135,7 @@ class ObjectFollower(Follower):
         # A part may be missing since the last frame.
         known = [*expected[self.objects], *(self._last_maps[self.objects] if certain is None else ())]
         is_search = any(lost[self.objects])
-        for margin in (MARGIN, WIDE_MARGIN) if self._last_maps else (WIDE_MARGIN, _WIDEST_MARGIN):
+        for margin in (MARGIN if self._last_maps else WIDE_MARGIN, WIDE_MARGIN):
             box = FULL_FRAME if is_search else on_grid(box_around(known, (), frame_size, margin))
             crop = self._network.encode(frame.image, box, self.input_side, None if is_search else certain)
             if not is_search:  # only the memory can bring an object back
@@ -151,6 +148,8 @@ class ObjectFollower(Follower):
                 in_crop.append(self._network.predict(crop, mask, memory=memory))
             if not any(touches_crop_edge(own.probability, crop.box) for own in in_crop[self.objects]):
                 break
+            if margin == WIDE_MARGIN:  # the second crop has the same margin, but around a larger object
+                known += [crop.paste(own.probability, expected.shape[1:3]) for own in in_crop[self.objects]]
         probabilities, ious, visibilities = (np.array(values, np.float32) for values in zip(*in_crop, strict=True))
         maps = separate_objects(probabilities)
         for number, is_lost in enumerate(lost):

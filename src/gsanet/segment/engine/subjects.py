@@ -13,7 +13,7 @@ from typing import NamedTuple, TypeAlias
 
 import numpy as np
 
-from gsanet.segment.engine.evidence import Evidence
+from gsanet.segment.engine.evidence import Evidence, belongings
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, ObjectState, Votes
 from gsanet.segment.motion.evidence_maps import EvidenceMaps
 from gsanet.segment.motion.frames import FlowLink, FrameInfo, FrameState
@@ -22,7 +22,7 @@ from gsanet.segment.motion.links import CUT
 from gsanet.segment.networks.mask_network import SecondNetwork
 from gsanet.segment.networks.things import Thing
 from gsanet.segment.settings import SETTINGS
-from gsanet.utils.masks import CERTAIN, iou_at_least, object_mask, wide_parts
+from gsanet.utils.masks import CERTAIN, distance_to, iou_at_least, object_mask, wide_parts
 from gsanet.utils.threads import DeferredErrors
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import Mask
@@ -109,6 +109,7 @@ class _Shot:
                 is_reliable |= thing.score >= SETTINGS.reliable
         neighbor, background = self._neighbor(evidence), np.zeros_like(found)
         changed, moved = evidence.motion(neighbor)
+        shows_room = is_reliable and neighbor is not None
         if self._kind is not None:
             found = subjects
         elif not is_reliable and self._is_furniture(evidence, object_mask(subjects if subjects.any() else found)):
@@ -118,10 +119,12 @@ class _Shot:
             samples = self._current_samples() if lacks_parts(object_mask(found), subjects) else self._samples
             background = evidence.background([*self._clearest, *samples])
             found, subjects = found * (1 - background), subjects * (1 - background)
-            if is_reliable and neighbor:
-                found = found * evidence.belongings(subjects, changed)
+            if shows_room:
+                found *= distance_to(belongings(found, subjects, changed)) < SETTINGS.part_width * found.shape[1]
         maps = EvidenceMaps(found, subjects, background, changed, moved)
-        return replace(frame, found=np.maximum(subjects, found), subjects=subjects, evidence=maps)
+        return replace(
+            frame, found=np.maximum(subjects, found), subjects=subjects, evidence=maps, shows_room=shows_room
+        )
 
     def _review(self, item: ClipObject) -> None:
         """Lets later frames vote: a newcomer may only pass by, and somebody who rests may act later."""

@@ -86,6 +86,8 @@ class FrameState:
     """The whole people and animals that were chosen."""
     evidence: EvidenceMaps | None = None
     """What tells the belongings of the subjects from the room."""
+    shows_room: bool = False
+    """Whether this evidence is complete: a subject is reliable, and another key frame shows what rests."""
     previews: Sequence[FrameState] = ()
     """Of the first frame of a shot: the next key frames."""
     probability: ProbMap | None = None
