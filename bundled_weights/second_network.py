@@ -43,6 +43,7 @@ from gsanet.segment.networks.mask_network import MaskNetwork
 from gsanet.segment.networks.merged_patches import single_patches
 from gsanet.training.config import TrainingConfig, load_config
 from gsanet.training.refine_stage import RefineStage, train_refiner
+from gsanet.weights.average import interpolate_weights
 from gsanet.weights.checkpoint import load_any, save_model
 
 DECODER_RECIPE = Path(__file__).with_name("decoder.toml")
@@ -68,22 +69,25 @@ CHUNK = 32
 STAGES = ("label", "features", "head", "scenes", "decoder", "subjects", "clicks")
 
 
-class DecoderStage(RefineStage):
-    """Stage 3 with Muon, with which new layers need fewer steps. Clicks are rare: they have their own weights."""
+class BundledEncoderStage(RefineStage):
+    """Stage 3 with the bundled encoder in 8 bits, which clips use. It is faster than that of PyTorch."""
+
+    def _encode(self, images: NDArray[np.uint8]) -> tuple[NDArray[np.uint8], NDArray[np.float16]]:
+        masks = self._predict_masks(torch.from_numpy(images).permute(0, 3, 1, 2))
+        network = load_mask_network(device="cpu")
+        assert isinstance(network, MaskNetwork)
+        features = np.stack([network.features(image, single_patches(image.shape[:2])) for image in images])
+        return masks[:, 0].numpy(), features.reshape(len(images), -1, features.shape[-1]).astype(np.float16)
+
+
+class DecoderStage(BundledEncoderStage):
+    """Trains with Muon, with which new layers need fewer steps. Clicks are rare: they have their own weights."""
 
     optimizer = Muon
 
     def __init__(self, *arguments: Any) -> None:
         super().__init__(*arguments)
         self.dataset = RefinerDataset(self.views, clicked=(0.1, 0.02))
-
-    def _encode(self, images: NDArray[np.uint8]) -> tuple[NDArray[np.uint8], NDArray[np.float16]]:
-        """Uses the bundled encoder in 8 bits, as clips do. It is faster than that of PyTorch."""
-        masks = self._predict_masks(torch.from_numpy(images).permute(0, 3, 1, 2))
-        network = load_mask_network(device="cpu")
-        assert isinstance(network, MaskNetwork)
-        features = np.stack([network.features(image, single_patches(image.shape[:2])) for image in images])
-        return masks[:, 0].numpy(), features.reshape(len(images), -1, features.shape[-1]).astype(np.float16)
 
 
 @dataclass(frozen=True)
@@ -96,7 +100,7 @@ class Run:
     changes: Sequence[str] = ()
     """``key=value`` for all recipes. The head has the table ``train``; the others have ``refine``."""
     pretrained: Path | None = None
-    """An exported decoder, with its head beside it."""
+    """An exported decoder, with its head and its weights for clicks beside it."""
     images: int = IMAGES
 
     def label(self) -> None:
@@ -161,7 +165,8 @@ class Run:
         segments, count = (self.out / "segments").resolve(), self._scaled(CLICK_IMAGES)
         write_segments(self.data / "DUTS_train", segments, count)
         recipe = self._recipe("lite-refiner", self.data, segments=str(segments), images=count, only_clicks=True)
-        train_refiner(recipe, self.out / "clicks", image_model=IMAGE_MODEL, pretrained=self._refiner)
+        start = part_file(self.pretrained, "clicks") if self.pretrained else self._refiner
+        train_refiner(recipe, self.out / "clicks", image_model=IMAGE_MODEL, pretrained=start, stage=BundledEncoderStage)
         export_refiner(self.out / "clicks" / "last.safetensors", part_file(self._refiner, "clicks"))
 
     def _recipe(self, name: str | Path, data: Path, **changes: Any) -> TrainingConfig:
@@ -186,11 +191,9 @@ class Run:
 
 
 def write_average(exported: Path, fine_tuned: Path, file: Path) -> Path:
-    """Writes the average of an *exported* decoder and its *fine_tuned* weights (Wortsman et al., "WiSE-FT", 2022)."""
-    model, earlier = load_any(fine_tuned), load_refiner(exported).state_dict()
-    for name, tensor in model.state_dict().items():
-        if tensor.is_floating_point():
-            tensor.copy_(earlier[name].lerp(tensor, FINE_TUNED))
+    """Writes the average of an *exported* decoder and its *fine_tuned* weights."""
+    model = load_any(fine_tuned)
+    interpolate_weights(model, load_refiner(exported), FINE_TUNED)
     save_model(model, file)
     return file
 

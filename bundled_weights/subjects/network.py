@@ -7,13 +7,13 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from gsanet.model.input_size import REFINER_MULTIPLE
-from gsanet.model.mask_refiner import PATCH, MaskRefiner, Memory, RefinerOutput, last_block, patch_masks
-from gsanet.runtime.onnx.export_refiner import store_in_8_bits
+from gsanet.model.mask_refiner import MaskRefiner, Memory, RefinerOutput, last_block, patch_masks
+from gsanet.runtime.onnx.export_refiner import decoder_inputs, store_in_8_bits
 from gsanet.runtime.onnx.metadata import EVIDENCE_INPUT, PROBABILITY, REFINER_INPUTS
-from gsanet.runtime.onnx.trace import MOST, export_module
+from gsanet.runtime.onnx.trace import export_module
 from gsanet.segment.motion.evidence_maps import EvidenceMaps
 from gsanet.utils.files import atomic_write
+from gsanet.weights.average import interpolate_weights
 
 MAPS = len(EvidenceMaps._fields)
 
@@ -59,9 +59,8 @@ class SubjectDecoder(nn.Module):
 
     @torch.no_grad()
     def average_with(self, decoder: MaskRefiner, share: float) -> None:
-        """Keeps this *share* of the changes since the initial *decoder* (Wortsman et al., "WiSE-FT", 2022)."""
-        for name, weight in self.decoder.named_parameters():
-            weight.lerp_(decoder.get_parameter(name), 1 - share)
+        """Keeps this *share* of the changes since the initial *decoder*."""
+        interpolate_weights(self.decoder, decoder, share)
         self.embed.weight.mul_(share)
 
     def _embed(self, evidence: Tensor, features: Tensor) -> Tensor:
@@ -78,20 +77,10 @@ class SubjectDecoder(nn.Module):
 
 def export(network: SubjectDecoder, file: Path) -> None:
     """Writes an ONNX file for crops and memories of any size."""
-    height, width = (torch.export.Dim(axis, min=3, max=MOST[axis] // REFINER_MULTIPLE) for axis in ("height", "width"))
-    image = {1: REFINER_MULTIPLE * height, 2: REFINER_MULTIPLE * width}
-    earlier = {1: torch.export.Dim("memory", min=2, max=2**20)}
-    size, channels = (12 * PATCH, 16 * PATCH), network.decoder.key.in_features
-    inputs = (
-        (torch.zeros(1, *size, 3, dtype=torch.uint8), image),
-        (torch.zeros(1, *size), image),
-        (torch.zeros(1, *size), image),
-        (torch.zeros(1, 12, 16, 2 * channels), {1: 2 * height, 2: 2 * width}),
-        (torch.zeros(1, 50, channels), earlier),
-        (torch.zeros(1, 50, 4), earlier),
-        (torch.zeros(1, MAPS, *size), {2: image[1], 3: image[2]}),
-    )
-    example, sizes = zip(*inputs, strict=True)
+    example, sizes = decoder_inputs(network.decoder)
+    rgb, axes = example[0], sizes[0]
+    example += (torch.zeros(1, MAPS, *rgb.shape[1:3]),)
+    sizes += ({2: axes[1], 3: axes[2]},)
     traced = export_module(network.eval(), example, sizes, (*REFINER_INPUTS, EVIDENCE_INPUT), [PROBABILITY, "scores"])
     store_in_8_bits(traced.graph)
     with atomic_write(file, parents=True) as temporary:

@@ -118,6 +118,14 @@ def test_decoder_and_clicks(run, monkeypatch):
     assert_trained(run.out / "clicks", 2)
 
 
+def test_clicks_continue_those_of_an_earlier_run(run, monkeypatch):
+    starts = []
+    monkeypatch.setattr(second_network, "export_refiner", lambda *_: None)
+    monkeypatch.setattr(second_network, "train_refiner", lambda *_, pretrained, **__: starts.append(pretrained.name))
+    second_network.Run(run.data, run.out, pretrained=find_refiner("lite")).clicks()
+    assert starts == ["lite.refiner.clicks.onnx"]
+
+
 def test_a_fine_tuned_decoder_is_averaged_with_the_earlier_one(tmp_path):
     model = load_refiner(find_refiner("lite"))
     before = model.last.weight.detach().clone()

@@ -8,7 +8,7 @@ import numpy as np
 import torch
 
 from gsanet.model.input_size import REFINER_MULTIPLE
-from gsanet.model.mask_refiner import PATCH, MaskRefiner, last_block
+from gsanet.model.mask_refiner import PATCH, MaskRefiner
 from gsanet.runtime.onnx.metadata import (
     ENCODER_INPUTS,
     PROBABILITY,
@@ -36,21 +36,11 @@ def export_refiner(weights: Path, file: Path) -> Path:
     model = load_any(weights)
     assert isinstance(model, MaskRefiner)
     fold_refiner(model)
-    height, width = (torch.export.Dim(axis, min=3, max=MOST[axis] // REFINER_MULTIPLE) for axis in ("height", "width"))
-    image = {1: REFINER_MULTIPLE * height, 2: REFINER_MULTIPLE * width}
-    patch = {1: REFINER_MULTIPLE // PATCH * height, 2: REFINER_MULTIPLE // PATCH * width}
-    earlier = {1: torch.export.Dim("memory", min=2, max=2**20)}
-    size = (6 * REFINER_MULTIPLE, 8 * REFINER_MULTIPLE)
-    rgb = torch.zeros(1, *size, 3, dtype=torch.uint8)
-    merged = torch.arange(4 * size[0] // REFINER_MULTIPLE * size[1] // REFINER_MULTIPLE).reshape(-1, 4)
-    with torch.no_grad():
-        features = ImageEncoder(model)(rgb, merged)
-    # The exporter would join inputs that are the same tensor.
-    mask, clicks, memory = torch.zeros(1, *size), torch.zeros(1, *size), last_block(features).flatten(1, 2)[:, :50]
-    example = (rgb, mask, clicks, features, memory, torch.zeros(1, 50, 4))
+    example, sizes = decoder_inputs(model)
+    rgb = example[0]
+    merged = torch.arange(rgb.shape[1] * rgb.shape[2] // PATCH**2).reshape(-1, 4)
     tokens = {0: torch.export.Dim("tokens", min=2, max=2**20)}
-    encoder = export_module(ImageEncoder(model), (rgb, merged), (image, tokens), ENCODER_INPUTS, ["features"])
-    sizes = (image, image, image, patch, earlier, earlier)
+    encoder = export_module(ImageEncoder(model), (rgb, merged), (sizes[0], tokens), ENCODER_INPUTS, ["features"])
     decoder = export_module(MaskDecoder(model), example, sizes, REFINER_INPUTS, [PROBABILITY, "scores"])
     tensors = {name: tensor.numpy() for name, tensor in model.state_dict().items()}
     names: dict[str, str] = {}
@@ -69,6 +59,25 @@ def export_refiner(weights: Path, file: Path) -> Path:
         with atomic_write(path, parents=True) as temp_path:
             ir.save(traced, temp_path)
     return file
+
+
+def decoder_inputs(model: MaskRefiner) -> tuple[tuple[torch.Tensor, ...], tuple[dict[int, Any], ...]]:
+    """Examples of :data:`REFINER_INPUTS`, and the dynamic axes of each one."""
+    height, width = (torch.export.Dim(axis, min=3, max=MOST[axis] // REFINER_MULTIPLE) for axis in ("height", "width"))
+    image = {1: REFINER_MULTIPLE * height, 2: REFINER_MULTIPLE * width}
+    patch = {1: REFINER_MULTIPLE // PATCH * height, 2: REFINER_MULTIPLE // PATCH * width}
+    earlier = {1: torch.export.Dim("memory", min=2, max=2**20)}
+    size, channels = (12 * PATCH, 16 * PATCH), model.key.in_features
+    inputs = (
+        (torch.zeros(1, *size, 3, dtype=torch.uint8), image),
+        (torch.zeros(1, *size), image),
+        (torch.zeros(1, *size), image),  # the exporter would join inputs that are the same tensor
+        (torch.zeros(1, 12, 16, 2 * channels), patch),
+        (torch.zeros(1, 50, channels), earlier),
+        (torch.zeros(1, 50, 4), earlier),
+    )
+    example, sizes = zip(*inputs, strict=True)
+    return example, sizes
 
 
 def store_in_8_bits(graph: Any) -> None:
