@@ -77,6 +77,8 @@ def test_subjects_are_whole_and_bystanders_stay_out(shared, segmenter, name):
         ("75_turntable_handle/clip.mp4", {}, 0, [(469, 199)], []),
         ("83_facecam/clip.mp4", {}, 0, [(419, 206)], [(151, 124)]),
         ("84_first_frame/print.mp4", {}, 11, [(261, 235)], []),
+        ("85_room_kept/desk.mp4", {}, 0, [], [(143, 273)]),
+        ("84_first_frame/armchair.mp4", {}, 0, [(79, 156)], []),
         ("85_room_kept/gap.mp4", {}, 5, [], [(273, 181)]),
     ],
     ids=lambda value: value[:2] if isinstance(value, str) else "",
