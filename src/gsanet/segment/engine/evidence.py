@@ -50,7 +50,7 @@ def subject_features(things: Sequence[Thing], found: ProbMap, image: ImageArray)
     }
 
 
-def belongings(found: ProbMap, subjects: ProbMap, changed: ProbMap) -> Mask:
+def touching_or_moving(found: ProbMap, subjects: ProbMap, changed: ProbMap) -> Mask:
     """The *subjects* with all *found* pieces that touch them, or that move. All maps are (h,w).
 
     The other pieces rest with the room: few of their pixels have *changed* (:meth:`Evidence.motion`).

@@ -69,7 +69,8 @@ class IdAssigner:
         for id in visible_ids(ids):
             self._present[id].last_seen = time
         living = cache(partial(self._living, frame, detections, size))
-        has_merged = frame.is_keyframe and len(self._newcomers(ids, time)) > 1 and self._merge(ids, living(), time)
+        may_merge = frame.is_keyframe and len(self._new_objects(ids, time)) > 1
+        has_merged = may_merge and self._merge_ids(ids, living(), time)
         if new or has_merged or (frame.is_keyframe and time - self._viewed >= SETTINGS.view_interval):
             self._update_objects(frame, ids, components, new, living())
         self._objects.retire(before=time - SETTINGS.searched)
@@ -146,19 +147,19 @@ class IdAssigner:
             ]
         return {item: resize(thing.probability, size) for item, thing in things if thing.is_living}
 
-    def _newcomers(self, ids: Ids, time: float) -> list[ClipObject]:
+    def _new_objects(self, ids: Ids, time: float) -> list[ClipObject]:
         """The objects in *ids* (h,w) that have just entered the shot, oldest first."""
         visible = (self._present[id] for id in visible_ids(ids))
         return [item for item in visible if item.arrived > max(self._shot_start, time - SETTINGS.view_interval)]
 
-    def _merge(self, ids: Ids, living: Living, time: float) -> bool:
+    def _merge_ids(self, ids: Ids, living: Living, time: float) -> bool:
         """Gives the new pieces of each person or animal one ID. Returns whether this has changed *ids* (h,w).
 
         At the edge of the frame, a backpack and a foot may show before the body between them.
         """
         before = len(self._present)
         for probability in living.values():
-            pieces = [item for item in self._newcomers(ids, time) if probability[ids == item.id].mean() > THRESHOLD]
+            pieces = [item for item in self._new_objects(ids, time) if probability[ids == item.id].mean() > THRESHOLD]
             if sum(piece.kind != Kind.OTHER for piece in pieces) > 1:  # an earlier frame has shown them as two
                 continue
             for piece in pieces[1:]:

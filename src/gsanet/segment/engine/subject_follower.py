@@ -6,7 +6,7 @@ from typing import Any
 import numpy as np
 
 from gsanet.data.prompts import less_certain
-from gsanet.segment.engine.evidence import belongings
+from gsanet.segment.engine.evidence import touching_or_moving
 from gsanet.segment.engine.follower import CropPrediction, ObjectFollower
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, ObjectState
 from gsanet.segment.engine.subjects import lacks_parts
@@ -76,7 +76,7 @@ class SubjectFollower(ObjectFollower):
         """Drops the pieces of the room that only the second network has separated from the subjects."""
         crop, (probability,) = segmented.crop, segmented.maps
         if frame.shows_room and crop.evidence is not None:
-            kept = belongings(probability, crop.take(crop.evidence.subjects), crop.take(crop.evidence.changed))
+            kept = touching_or_moving(probability, crop.take(crop.evidence.subjects), crop.take(crop.evidence.changed))
             if (loose := object_mask(probability) & ~kept).any():
                 probability[distance_to(loose) < distance_to(kept)] = 0
         return super()._finish_keyframe(frame, segmented)

@@ -13,7 +13,7 @@ from typing import NamedTuple, TypeAlias
 
 import numpy as np
 
-from gsanet.segment.engine.evidence import Evidence, belongings
+from gsanet.segment.engine.evidence import Evidence, touching_or_moving
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, ObjectState, Votes
 from gsanet.segment.motion.evidence_maps import EvidenceMaps
 from gsanet.segment.motion.frames import FlowLink, FrameInfo, FrameState
@@ -120,7 +120,8 @@ class _Shot:
             background = evidence.background([*self._clearest, *samples])
             found, subjects = found * (1 - background), subjects * (1 - background)
             if shows_room:
-                found *= distance_to(belongings(found, subjects, changed)) < SETTINGS.part_width * found.shape[1]
+                kept = touching_or_moving(found, subjects, changed)
+                found *= distance_to(kept) < SETTINGS.part_width * found.shape[1]
         maps = EvidenceMaps(found, subjects, background, changed, moved)
         return replace(
             frame, found=np.maximum(subjects, found), subjects=subjects, evidence=maps, shows_room=shows_room
