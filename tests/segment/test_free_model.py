@@ -16,6 +16,7 @@ import pytest
 import gsanet
 from gsanet import GsanetError, Segmenter
 from gsanet.segment.networks import load
+from gsanet.segment.networks.hub_models import REVISIONS
 from gsanet.segment.networks.mask_network import FULL_FRAME, Click
 from gsanet.segment.networks.prominence import choose_prominent, prominence
 from gsanet.segment.networks.things import Kind, Thing
@@ -28,11 +29,11 @@ from serve_client import post, start_server, wait_for_job
 
 pytestmark = pytest.mark.one_network
 
-SIDE, REVISION = 128, "0" * 40
+SIDE = 128
 
 
 def snapshot(hub, repository):
-    return hub / f"models--{repository.replace('/', '--')}" / "snapshots" / REVISION
+    return hub / f"models--{repository.replace('/', '--')}" / "snapshots" / REVISIONS[repository]
 
 
 @pytest.fixture(scope="module")
@@ -40,9 +41,7 @@ def hub(tmp_path_factory):
     """A cache of the hub with both networks."""
     hub = tmp_path_factory.mktemp("hub")
     for repository, save in ((DETR_REPOSITORY, save_detr), (SAM2_REPOSITORY, save_sam2)):
-        references = save(snapshot(hub, repository)).parents[1] / "refs"
-        references.mkdir()
-        (references / "main").write_text(REVISION)
+        save(snapshot(hub, repository))
     yield hub
     load.load_free_network.cache_clear()
 
@@ -192,7 +191,24 @@ def test_a_cpu_says_how_long_it_takes(segmenter, network, tiny_frames, caplog, m
     monkeypatch.setattr(network, "seconds_per_keyframe", 60)
     with caplog.at_level(logging.WARNING, "gsanet"):
         segmenter.stream(tiny_frames, keyframe_interval=4).close()
-    assert "takes about 3 minutes" in caplog.text
+        segmenter.stream(tiny_frames[:2]).close()
+    assert "takes from 4 minutes to 12 minutes with fast motion" in caplog.text
+    assert "takes about 2 minutes" in caplog.text
+
+
+def test_cached_networks_need_no_request(hub, monkeypatch):
+    requests = []
+    monkeypatch.setattr("huggingface_hub.constants.HF_HUB_CACHE", str(hub))
+    monkeypatch.setattr("huggingface_hub.constants.HF_HUB_OFFLINE", False)
+    monkeypatch.setattr(httpx.Client, "send", lambda self, request, **options: requests.append(request) or 1 / 0)
+    assert load.load_free_network.__wrapped__("cpu", SIDE).device == "cpu" and not requests
+
+
+def test_a_failed_download_names_the_offline_mode(tmp_path, monkeypatch):
+    monkeypatch.setattr("huggingface_hub.constants.HF_HUB_CACHE", str(tmp_path))
+    monkeypatch.setattr("huggingface_hub.constants.HF_HUB_OFFLINE", True)
+    with pytest.raises(GsanetError, match=r"cannot load SAM 2 .* HF_HUB_OFFLINE=1"):
+        load.load_free_network.__wrapped__("cpu", SIDE)
 
 
 def test_one_encoding_serves_things_clicks_and_memory(network, tiny_frames, monkeypatch):

@@ -31,14 +31,20 @@ def options_for(runtime: Runtime, options: Options) -> Options:
 
 
 def warn_of_duration(clip: Clip, options: Options, device: str) -> None:
-    """Logs how long the model ``free`` takes for a video on a CPU."""
+    """Logs how long the model ``free`` takes for a video on a CPU. With fast motion, each frame is a key frame."""
     if not options.free_weights or device != "cpu" or (length := clip.length) == 1:
         return
-    keyframes = (length or float(clip.fps)) / (options.keyframe_interval if options.sparse else 1)
-    seconds = math.ceil(keyframes) * load_free_network(device, options.refine_size).seconds_per_keyframe
-    duration = f"{math.ceil(seconds)} s" if seconds < 120 else f"{round(seconds / 60)} minutes"
+    most = length or math.ceil(clip.fps)
+    fewest = min(most, math.ceil((most - 1) / options.keyframe_interval) + 1) if options.sparse else most
+    seconds = load_free_network(device, options.refine_size).seconds_per_keyframe
+    shortest, longest = _duration(fewest * seconds), _duration(most * seconds)
+    duration = f"about {longest}" if shortest == longest else f"from {shortest} to {longest} with fast motion"
     part = clip.name if length else f"each second of {clip.name}"
-    log.warning("the model free is made for a GPU: %s takes about %s here, more with fast motion", part, duration)
+    log.warning("the model free is made for a GPU: on this CPU, %s takes %s", part, duration)
+
+
+def _duration(seconds: float) -> str:
+    return f"{math.ceil(seconds)} s" if seconds < 120 else f"{round(seconds / 60)} minutes"
 
 
 def with_free_edges(results: Generator[FrameResult, None, None]) -> Generator[FrameResult, None, None]:

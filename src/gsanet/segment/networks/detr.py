@@ -8,6 +8,7 @@ import torch
 from numpy.typing import NDArray
 from transformers import DetrForObjectDetection
 
+from gsanet.segment.networks.hub_models import OFFLINE_ADVICE, load_pretrained
 from gsanet.segment.networks.image_network import normalized_input
 from gsanet.segment.networks.quiet_loading import quiet_loading
 from gsanet.segment.networks.things import SURROUNDINGS, Kind, kind_of
@@ -50,9 +51,11 @@ class Detector:
     @quiet_loading()
     def __init__(self, name: str, device: str = "cpu", **options: Any) -> None:
         try:
-            self._model = DetrForObjectDetection.from_pretrained(name, use_safetensors=True, **options)
+            self._model = load_pretrained(DetrForObjectDetection, name, use_safetensors=True, **options)
         except (OSError, ValueError, RuntimeError) as error:
-            raise GsanetError(f"cannot load DETR from {name} ({error_reason(error)}): check the connection") from None
+            raise GsanetError(
+                f"cannot load DETR from {name} ({error_reason(error)}): check the connection. {OFFLINE_ADVICE}"
+            ) from None
         self._model.to(device).eval()
 
     @torch.inference_mode()

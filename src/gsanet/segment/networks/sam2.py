@@ -12,6 +12,7 @@ import torch
 from transformers import AutoConfig, Sam2VideoConfig, Sam2VideoInferenceSession, Sam2VideoModel
 
 from gsanet.segment.motion.inputs import CropBox
+from gsanet.segment.networks.hub_models import OFFLINE_ADVICE, load_pretrained
 from gsanet.segment.networks.image_network import normalized_input
 from gsanet.segment.networks.mask_network import FULL_FRAME, INPUT_SIDE, Click, EncodedCrop, Features, SecondNetwork
 from gsanet.segment.networks.quiet_loading import quiet_loading
@@ -51,17 +52,17 @@ class Sam2Follower(SecondNetwork):
         # It warns about a setting in the published models.
         logging.getLogger("transformers.models.sam2_video.configuration_sam2_video").setLevel(logging.ERROR)
         try:
-            config = AutoConfig.from_pretrained(name)
+            config = load_pretrained(AutoConfig, name)
             if not isinstance(config, Sam2VideoConfig):
                 raise ValueError(f"it has a model of type {config.model_type}")
             config.image_size = config.prompt_encoder_config.image_size = self._side
             config.vision_config.backbone_feature_sizes = [[self._side // stride] * 2 for stride in (4, 8, 16)]
             config.memory_attention_rope_feat_sizes = [self._side // 16] * 2
-            self._model = Sam2VideoModel.from_pretrained(name, config=config).to(device).eval()
+            self._model = load_pretrained(Sam2VideoModel, name, config=config).to(device).eval()
         except (OSError, ValueError, RuntimeError) as error:
             raise GsanetError(
                 f"cannot load SAM 2 from {name} ({error_reason(error)}): check the name and the connection, or name a "
-                "folder with the model"
+                f"folder with the model. {OFFLINE_ADVICE}"
             ) from None
 
     def encode(
