@@ -110,3 +110,11 @@ def test_a_killed_run_leaves_no_file_for_ever(tmp_path):
     leftover.touch()
     copy(ArrayClip(np.zeros((2, 16, 16, 3), np.uint8)), tmp_path / "out.webm")
     assert [file.name for file in tmp_path.iterdir()] == ["out.webm"]
+
+
+@pytest.mark.parametrize(("width", "pixels"), [(32, "yuv420p"), (33, "yuv444p")])
+def test_the_chroma_of_a_matte_follows_its_own_size(tmp_path, width, pixels):
+    with OutputFile(tmp_path / "a.mp4", ArrayClip(np.zeros((2, 47, 65, 3), np.uint8)), is_matte=True) as file:
+        file.write(np.zeros((24, width, 3), np.uint8), 0)
+    with av.open(str(tmp_path / "a.mp4")) as video:
+        assert (video.streams.video[0].width, video.streams.video[0].pix_fmt) == (width, pixels)

@@ -98,6 +98,17 @@ def read_alpha(path):
         return [f.to_ndarray(format="rgba")[..., 3] for packet in packets for f in decoder.decode(packet)]
 
 
+def test_a_moving_mask_leaves_no_specks_in_webm(tmp_path):
+    rows, columns = np.mgrid[:180, :320]
+    distances = [np.hypot(rows - 90, columns - 60 - 7.3 * min(k, 20)) for k in range(30)]
+    with VideoWriter(tmp_path / "a.webm", Fraction(25), format=VP9_ALPHA) as writer:
+        for distance in distances:
+            writer.write(
+                np.dstack([np.full((180, 320, 3), 128), ((40 - distance) * 128).clip(0, 255)]).astype(np.uint8)
+            )
+    assert np.array(read_alpha(tmp_path / "a.webm"))[np.array(distances) > 48].max() <= 16
+
+
 @pytest.mark.parametrize("format", [VP9_ALPHA, PRORES_4444], ids=lambda format: format.container)
 @pytest.mark.parametrize("size", [(90, 160), (67, 91), (1, 1), (2, 90)])
 def test_alpha_is_written_and_read(tmp_path, format, size):

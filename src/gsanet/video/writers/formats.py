@@ -103,13 +103,13 @@ VP9_ALPHA = VideoFormat(
     pixels="yuva420p",
     sound=AudioFormat(frozenset({"opus", "vorbis"}), encoder="libopus", rate=48_000, bits_per_channel=64_000),
     # Constant quality. "realtime" selects fast encoding, which costs little at this quality.
-    # Blocks that hardly change, such as the transparent ones, are skipped.
+    # A "static-thresh" above 0 skips blocks that hardly change, which leaves specks of alpha behind a moving mask.
     options={
         "crf": "24",
         "b": "0",
         "deadline": "realtime",
         "cpu-used": "8",
-        "static-thresh": "100",
+        "static-thresh": "0",
         "row-mt": "1",
         "auto-alt-ref": "0",
         "lag-in-frames": "0",

@@ -62,7 +62,7 @@ class OutputFile(AbstractContextManager["OutputFile"]):
         path: its suffix is in :data:`CLIP_FORMATS`, or in :data:`IMAGE_FORMATS` for one frame.
         fps: constant frame rate: frames are repeated or dropped. If None, they keep their times.
         keep_aspect: whether the images have the pixel aspect ratio of the clip. Otherwise their pixels are square.
-        is_matte: whether the file must have the size of the clip. H.264 of an odd size has 4:4:4 chroma then.
+        is_matte: whether the file must have the size of the images. H.264 of an odd size has 4:4:4 chroma then.
         format: replaces that of the suffix.
         min_seconds: with *fps*, the last frame of a shorter clip is repeated until this time.
     """
@@ -100,7 +100,7 @@ class OutputFile(AbstractContextManager["OutputFile"]):
         """
         if self._writer is None:
             self._start = time
-            self._writer = self._open()
+            self._writer = self._open(image.shape[1], image.shape[0])
         previous, self._time = self._time, time - self._start
         if self._fps is None:
             if self.path.suffix == ".mov" and self._time - previous > 1.5 / self._clip.fps and not self._clip.files:
@@ -116,7 +116,7 @@ class OutputFile(AbstractContextManager["OutputFile"]):
             self._writer.write(self._image, float(self._repeated / fps))
             self._repeated += 1
 
-    def _open(self) -> FrameWriter:
+    def _open(self, width: int, height: int) -> FrameWriter:
         suffix, clip = self.path.suffix.lower(), self._clip
         fps = self._fps or clip.fps
         if suffix in IMAGE_FORMATS and (clip.length == 1 or suffix not in CLIP_FORMATS):
@@ -126,7 +126,7 @@ class OutputFile(AbstractContextManager["OutputFile"]):
         format = self._format or CLIP_FORMATS[suffix]
         if not isinstance(format, VideoFormat):
             return format(self.path, fps, self._pixel_aspect)
-        if format.even and self._is_matte and format.encoded_size(clip.width, clip.height) != (clip.width, clip.height):
+        if format.even and self._is_matte and format.encoded_size(width, height) != (width, height):
             format = replace(format, pixels="yuv444p", even=False, smallest=1)
         return VideoWriter(
             self.path,
