@@ -29,8 +29,8 @@ def raising(error):
 @pytest.mark.parametrize(
     ("module", "message"),
     [
-        ("lightning_fabric.utilities", "gsanet runs needs lightning-fabric: pip install 'gsanet[train]'\n"),
-        ("torch", "gsanet runs needs torch: pip install 'gsanet[torch]'\n"),
+        ("lightning_fabric.utilities", 'gsanet runs needs lightning-fabric: pip install "gsanet[train]"\n'),
+        ("torch", 'gsanet runs needs torch: pip install "gsanet[torch]"\n'),
     ],
 )
 def test_message_names_the_extra_to_install(gsanet, monkeypatch, module, message):
@@ -48,7 +48,7 @@ def test_refused_thread_gives_one_line(gsanet, monkeypatch):
 @pytest.mark.parametrize("command", ["train", "export"])
 def test_message_names_the_extra_of_the_command(command):
     message = missing_package(ModuleNotFoundError("gone", name="torch"), [command, "lite"])
-    assert message == f"gsanet {command} needs torch: pip install 'gsanet[{command}]'"
+    assert message == f'gsanet {command} needs torch: pip install "gsanet[{command}]"'
 
 
 @pytest.mark.process
@@ -93,7 +93,7 @@ def test_info_without_pytorch(gsanet, monkeypatch):
     code, out, err = gsanet("info")
     assert (code, err) == (0, "")
     assert out.startswith("gsanet ") and "torch " not in out.splitlines()[0] and "onnxruntime" in out.splitlines()[0]
-    assert "pip install 'gsanet[torch]'" in out
+    assert 'pip install "gsanet[torch]"' in out
 
 
 ROOT = Path(__file__).parents[2]

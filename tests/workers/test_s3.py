@@ -1,6 +1,6 @@
 """Results on S3, with a local server.
 
-Needs packages that are not test dependencies: pip install s3fs 'moto[s3]' flask flask-cors
+Needs packages that are not test dependencies: pip install s3fs "moto[s3]" flask flask-cors
 """
 
 from __future__ import annotations

@@ -136,4 +136,4 @@ def missing_package(error: ModuleNotFoundError, argv: Sequence[str]) -> str | No
 
 def install(extra: str) -> str:
     """The command that installs an extra of gsanet."""
-    return f"pip install 'gsanet[{extra}]'"
+    return f'pip install "gsanet[{extra}]"'  # cmd.exe keeps single quotes

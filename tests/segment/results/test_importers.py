@@ -1,7 +1,7 @@
 """The importers of annotation tools read ``coco.json``, and gsanet reads their exports.
 
 These tools are not test dependencies, because they install hundreds of packages:
-    pip install 'datumaro[cli]' fiftyone label-studio-sdk label-studio-converter
+    pip install "datumaro[cli]" fiftyone label-studio-sdk label-studio-converter
 """
 
 from __future__ import annotations
