@@ -28,16 +28,16 @@ def add_job(root, minutes_ago, finished=True):
 def test_jobs_expire_after_the_time_of_their_own_server(tmp_path):
     with jobs_folder(1, keep=100) as root:
         jobs = [add_job(root, minutes, finished) for minutes in (90, 110) for finished in (True, False)]
-    remove_expired_jobs(tmp_path / "own", keep=1)
+    remove_expired_jobs(tmp_path / "own")
     assert [job.exists() for job in jobs] == [True, True, False, False]
 
 
-def test_jobs_of_an_earlier_release_stay_for_the_default_time(tmp_path):
+def test_jobs_of_an_earlier_release_stay_because_their_time_is_unknown(tmp_path):
     with jobs_folder(1, keep=1) as root:
-        jobs = [add_job(root, 50), add_job(root, 70)]
+        jobs = [add_job(root, 120), add_job(root, 100_000, finished=False)]
     (root / "keep").unlink()
-    remove_expired_jobs(tmp_path / "own", keep=1)
-    assert [job.exists() for job in jobs] == [True, False]
+    remove_expired_jobs(tmp_path / "own")
+    assert [job.exists() for job in jobs] == [True, True]
 
 
 @pytest.mark.process

@@ -7,11 +7,11 @@ import tempfile
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
+from math import inf
 from pathlib import Path
 from typing import BinaryIO
 
 from gsanet.serve.job import STATE
-from gsanet.serve.limits import Limits
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import TempFolder, try_lock, write_text
 
@@ -49,12 +49,10 @@ def jobs_folder(port: int, keep: float) -> Iterator[Path]:
         yield root
 
 
-def remove_expired_jobs(own: Path, keep: float) -> None:
+def remove_expired_jobs(own: Path) -> None:
     """Delete the expired jobs of this user's stopped servers, beside the folder *own* of this server.
 
-    Args:
-        keep: minutes of this server. Folders of earlier releases lack their own value. They get this one, or the
-            default if that is longer.
+    Early releases did not store how long they keep jobs. Their jobs stay until a server starts on the same port.
     """
     for root in own.parent.glob(f"{_PREFIX}{_user_id()}-*"):
         with suppress(OSError):
@@ -62,7 +60,7 @@ def remove_expired_jobs(own: Path, keep: float) -> None:
                 continue
             with (root / _LOCK).open("r+b") as lock:
                 if try_lock(lock):
-                    _remove_jobs(root, before=time.time() - 60 * _minutes_kept(root, max(keep, Limits().keep)))
+                    _remove_jobs(root, before=time.time() - 60 * _minutes_kept(root))
 
 
 def describe_files(root: Path, keep: float) -> str:
@@ -85,11 +83,11 @@ def _wait_for_lock(file: BinaryIO) -> bool:
     return True
 
 
-def _minutes_kept(root: Path, default: float) -> float:
+def _minutes_kept(root: Path) -> float:
     try:
         return float((root / _KEEP).read_text())
     except (OSError, ValueError):
-        return default
+        return inf
 
 
 def _remove_jobs(root: Path, before: float) -> None:
