@@ -91,6 +91,11 @@ def test_outputs_are_those_of_the_stream(run, host, images, tiny_frames, tiny_mo
     assert host.done == host.total == 12
 
 
+def test_the_log_says_if_nothing_was_found(run, images, monkeypatch, caplog):
+    monkeypatch.setattr("gsanet.segment.result.object_mask", lambda values, threshold: np.zeros(values.shape, bool))
+    assert not run(images=images[:2])[2].any() and "no object found in any frame" in caplog.text
+
+
 def test_takes_transparency_and_values_beyond_white(run, images):
     """Other nodes give four channels, and upscalers give values slightly outside of 0 to 1."""
     beyond = torch.where(images == images.max(), images + 0.01, images)

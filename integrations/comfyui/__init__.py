@@ -14,6 +14,7 @@ from comfy.utils import ProgressBar
 from PIL import ImageColor
 
 import gsanet
+from gsanet.results.clip_warnings import with_warnings
 from gsanet.runtime.load import has_torch
 from gsanet.runtime.onnx.providers import has_provider
 
@@ -117,7 +118,8 @@ class RemoveVideoBackground:
         drawn = {} if object_mask is None else masks_by_frame(object_mask, (height, width))
         segmenter, clip = load_segmenter(quality, str(get_torch_device())), gsanet.open_clip(frames, fps=fps)
         progress = ProgressBar(count)
-        with closing(segmenter.stream(clip, hint=point.strip() or None, masks=drawn)) as results:
+        stream = segmenter.stream(clip, hint=point.strip() or None, masks=drawn)
+        with closing(with_warnings(stream, clip, segmenter)) as results:
             for result in results:
                 throw_exception_if_processing_interrupted()
                 cutouts[result.index] = cutout = torch.from_numpy(result.cutout) / 255

@@ -75,7 +75,6 @@ def test_edits_reach_files_and_folders(gsanet, short_clip, tiny_weights, tmp_pat
     [
         (["out", "--invert"], "invert changes only cut-outs, mattes and composites: save one of alpha,"),
         (["out{id}"], "{id} needs a local file as --out"),
-        (["{id:02}.mov"], "{id:02} in {id:02}.mov is unknown"),
         (["a.mov", "--grow", 999], "grow must be at most 200, got 999"),
     ],
 )

@@ -24,7 +24,7 @@ from gsanet.serve.limits import RequestError
 from gsanet.serve.preview_options import Correction
 from gsanet.serve.previews import PREVIEW, decode_ids, read_mask, write_frame
 from gsanet.serve.probe import MediaInfo
-from gsanet.serve.submissions import correct_frame, frame_things, submit_correction
+from gsanet.serve.submissions import correct_frame, frame_things, submit_correction, submit_export
 from gsanet.serve.uploads import UploadForm
 from gsanet.serve.worker import run_worker
 from gsanet.video import VideoWriter
@@ -131,6 +131,20 @@ def test_each_correction_holds_in_both_directions_and_in_later_runs(queue, sourc
     best = correct(second, quality="best")
     assert shown(best) == {ADDED, SQUARE} and best.request.values["quality"] == "best"
     assert [step.time for step in queue.status(best).corrections] == [0.25, 0.75]
+
+
+@pytest.mark.parametrize(("object", "id", "exported"), [(3, 3, (3,)), (0, 5, (3,)), (None, 5, (3, 5))])
+def test_the_object_of_a_click_on_a_separate_region(queue, source, correct, object, id, exported):
+    job = correct(source, time=0.25, hint=[ADDED], object=object)
+    assert {decode_ids(read_mask(job.folder, frame), (64, 96))[ADDED[::-1]] for frame in job.views} == {id}
+    with queue.reserve("export") as export:
+        submit_export(queue, job, export, UploadForm(fields={"options": '{"format": "webm", "objects": [3]}'}))
+    assert export.export.objects == exported
+
+
+def test_the_object_of_a_click_must_exist(queue, source):
+    with pytest.raises(RequestError, match="the clip has no object 9"):
+        submit(queue, source, hint=[ADDED], object=9)
 
 
 def test_clicks_in_several_frames_at_once(source, correct):

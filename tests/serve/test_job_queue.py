@@ -119,7 +119,7 @@ def test_a_deleted_folder_fails_only_its_job(tmp_path, monkeypatch, is_missing):
         if job.folder == folders[0]:
             job.folder.rmdir()
             raise GsanetError(f"cannot read {job.folder}/clip.mp4")
-        return ["a warning"]
+        return ["a warning"], ["a note"]
 
     ours, theirs = multiprocessing.Pipe()
     for folder in folders:
@@ -130,7 +130,7 @@ def test_a_deleted_folder_fails_only_its_job(tmp_path, monkeypatch, is_missing):
     ours.close()
     worker.join()
     failure = "the results cannot be written: No such file or directory" if is_missing else "cannot read holiday.mp4"
-    assert answers == [("failed", failure), ("done", ["a warning"], {})]
+    assert answers == [("failed", failure), ("done", ["a warning"], ["a note"], {})]
 
 
 @pytest.mark.process
@@ -192,7 +192,7 @@ def test_probe_of_an_hdr_image(tmp_path):
 
 
 def test_the_oldest_results_are_deleted_when_there_is_no_space(mock_worker, tmp_path, tiny_clip):
-    mock_worker.work = lambda worker: "ready" if worker.task is None else ("done", [], {})
+    mock_worker.work = lambda worker: "ready" if worker.task is None else ("done", [], [], {})
     queue = JobQueue(tmp_path, Limits(max_disk=0.6))
     queue.start()
     jobs = [add_job(queue, tiny_clip), add_job(queue, tiny_clip)]
@@ -271,7 +271,7 @@ def test_a_job_cancelled_at_its_end_does_not_affect_the_next(mock_worker, tmp_pa
         assert added.wait(60)
         if worker.task is jobs[0]:
             queue.remove(jobs[0])  # before its last message is handled
-        return ("done", [], {})
+        return ("done", [], [], {})
 
     mock_worker.work = work
     queue = JobQueue(tmp_path)
@@ -283,7 +283,7 @@ def test_a_job_cancelled_at_its_end_does_not_affect_the_next(mock_worker, tmp_pa
 
 
 def test_the_next_queue_continues_with_the_jobs(mock_worker, tmp_path, tiny_clip):
-    mock_worker.work = lambda worker: "ready" if worker.task is None else ("done", [], {"a.png": 1})
+    mock_worker.work = lambda worker: "ready" if worker.task is None else ("done", [], [], {"a.png": 1})
     with closing(JobQueue(tmp_path)) as queue:
         done, expired, damaged = jobs = [add_job(queue, tiny_clip) for _ in range(3)]
         wait_until(lambda: all(job.over for job in jobs))

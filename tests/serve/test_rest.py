@@ -182,6 +182,28 @@ def test_an_animation_fits_into_a_number_of_megabytes(client, previewed):
     assert 0 < size(max_megabytes=limit / 1e6) <= limit
 
 
+def test_a_file_for_social_media_fits_into_its_megabytes(client):
+    def export(megabytes):
+        options = {"format": "mp4", "background": "original", "social": True, "end": 1.4, "max_megabytes": megabytes}
+        answer = client.post("/v1/jobs/sample/exports", files={"options": (None, json.dumps(options))})
+        job = wait_for_job(client, answer.json()["id"])
+        return job["results"][0]["bytes"], " ".join(job["warnings"])
+
+    size, warning = export(0.008)
+    assert size <= 8000 and "fewer than the 360 pixels" in warning
+    assert "the smallest possible file has" in export(0.0001)[1]
+
+
+def test_previews_and_exports_have_warnings_and_notes(client, tmp_path):
+    Image.new("RGBA", (64, 48), (0, 0, 0, 0)).save(tmp_path / "empty.png")
+    preview = post(client, tmp_path / "empty.png", {"size": 64}, preview=(None, "true")).json()["id"]
+    wait_for_job(client, preview)
+    export = client.post(f"/v1/jobs/{preview}/exports", files={"options": (None, '{"format": "png"}')}).json()["id"]
+    for job in (wait_for_job(client, id) for id in (preview, export)):
+        assert job["warnings"][0].startswith("empty.png: no object found in any frame")
+        assert job["notes"] == ["transparent pixels are shown on white"]
+
+
 def test_the_clip_of_a_job_runs_again(client, previewed):
     form = {
         "job": (None, previewed),

@@ -100,6 +100,7 @@ def segment(
     """
     from gsanet.results.background import check_background
     from gsanet.results.clip_file import is_output_file
+    from gsanet.results.clip_warnings import printed_notes
     from gsanet.results.file_names import ID
     from gsanet.results.ground_truth import PANELS
     from gsanet.results.jobs import input_files
@@ -124,7 +125,8 @@ def segment(
         raise GsanetError(
             f"--mask shows an object of one clip, and there are {len(clip_specs)}: segment them one by one"
         )
-    with protect_inputs(input_files(clip_specs, background, truth, arguments.get("flow"), *mask_files(masks))):
+    inputs = input_files(clip_specs, background, truth, arguments.get("flow"), *mask_files(masks))
+    with protect_inputs(inputs), printed_notes():
         if is_output_file(out) and not is_url(out):
             if used := [name for name in _FOLDER_OPTIONS if context.params[name]]:
                 raise GsanetError(f"--{used[0]} needs a folder as --out, and {out} is a file")
@@ -175,12 +177,13 @@ def _write_files(
         Interrupted: a signal arrived. Finished files are kept.
     """
     from gsanet.results.clip_file import choose_content, segment_to_file
-    from gsanet.results.file_names import NAME, FileName
+    from gsanet.results.file_names import NAME, FileName, warn_of_typos
     from gsanet.results.folders import unique_folder_names
     from gsanet.segment import Segmenter
     from gsanet.video.inputs.image_sequence import shorten_list
 
     choose_content(file, options["save"], options["background"], edits)
+    warn_of_typos(file)
     names = [FileName.parse(file, name) for name in unique_folder_names(clips)]
     if len({*names}) < len(clips):
         example = file.with_name(f"{NAME}{file.suffix}")

@@ -13,8 +13,9 @@ from typing_extensions import Unpack
 
 from gsanet.results.background import TRANSPARENT, Background, check_background, open_background
 from gsanet.results.clip_folder import write_results
+from gsanet.results.clip_warnings import with_warnings
 from gsanet.results.edits import NO_EDITS, Box, Edits, steady_box
-from gsanet.results.file_names import FileName
+from gsanet.results.file_names import FileName, warn_of_typos
 from gsanet.results.jobs import input_files
 from gsanet.results.planes import YuvRenderer
 from gsanet.results.render import FrameRenderer
@@ -35,8 +36,10 @@ from gsanet.video.images.display import orientation_of_image, rgb_or_rgba
 from gsanet.video.images.io import SUFFIXES, encode_image, open_bytes
 from gsanet.video.inputs.clip_spec import ClipSpec
 from gsanet.video.inputs.file_kinds import VIDEOS as VIDEO_SUFFIXES
+from gsanet.video.inputs.image_sequence import shorten_list
 from gsanet.video.open_clip import open_clip
 from gsanet.video.queues import queue_depth
+from gsanet.video.readers.memory import to_frames
 from gsanet.video.readers.source_colors import SourceColors
 from gsanet.video.writers.formats import H264
 from gsanet.video.writers.output_file import CLIP_FORMATS, IMAGE_FORMATS, OutputFile, is_transparent
@@ -101,8 +104,10 @@ def segment_to_file(
     content = choose_content(path, save, chosen, edits)
     clip = open_clip(source, start=start, end=end, every=every)
     name = FileName.parse(file, clip.name)
+    warn_of_typos(file)
     if (existing := name.existing()) and not overwrite:
-        raise GsanetError(f"{existing[0]} exists already: --overwrite replaces it (from Python overwrite=True)")
+        names, exist = shorten_list([*map(str, existing)]), "exists" if len(existing) == 1 else "exist"
+        raise GsanetError(f"{names} {exist} already: --overwrite replaces existing files (from Python overwrite=True)")
     _check_length(clip, path)
     backdrop = check_background(chosen) if content == "composite" else TRANSPARENT
     if chosen and content != "composite":
@@ -133,7 +138,9 @@ def segment_to_file(
             make_folder(name.path(id).parent)
             output = stack.enter_context(OutputFile(name.path(id), clip, fps=fps, is_matte=keeps_size))
             targets.append(_Target(output, id, box, open_background(backdrop, clip.pixel_aspect)))
-        _write_targets(results, clip, targets, content, edits, progress)
+        _write_targets(results, clip, targets, content, edits, progress, segmenter)
+    if earlier := [str(path) for path in existing if path not in {target.output.path for target in targets}]:
+        clip.add_warning(f"this run has no object for {shorten_list(earlier)}: the files of an earlier run stay there")
     if on_file is not None:
         for target in targets:
             on_file(target.output.path)
@@ -150,7 +157,13 @@ class _Target(NamedTuple):
 
 
 def _write_targets(
-    results: Results, clip: Clip, targets: Sequence[_Target], content: str, edits: Edits, progress: Progress | None
+    results: Results,
+    clip: Clip,
+    targets: Sequence[_Target],
+    content: str,
+    edits: Edits,
+    progress: Progress | None,
+    segmenter: Segmenter,
 ) -> None:
     """Renders the results in one thread, and encodes them in another one."""
     takes_more_bits = targets[0].output.path.suffix.lower() == ".mov" and content in ("cutout", "composite")
@@ -165,7 +178,7 @@ def _write_targets(
                 frame = FrameRenderer(result if id is None else result.only(id), background, edits=edits, box=box)
                 encoder.put(partial(output.write, render(frame, remainder), result.time))
 
-        write_results(results, clip, write, progress)
+        write_results(results, clip, write, progress, segmenter=segmenter)
 
 
 def choose_content(file: Path, save: str | None, background: str | None = None, edits: Edits = NO_EDITS) -> str:
@@ -249,7 +262,8 @@ def remove(
     elif isinstance(data, Image.Image):
         result = Image.fromarray(remove(rgb_or_rgba(data), segmenter=segmenter, **edits.given()))
     elif isinstance(data, np.ndarray) and data.ndim == 3:
-        (frame,) = segmenter.stream(data if data.shape[-1] == 3 else composite_on_white(data))
+        clip = open_clip(to_frames(data if data.shape[-1] == 3 else composite_on_white(data)))
+        (frame,) = with_warnings(segmenter.stream(clip), clip, segmenter)
         box = steady_box((item.box for item, _ in frame.selected_objects()), data.shape[:2], edits) if crop else None
         result = FrameRenderer(frame, edits=edits, box=box).cutout
     else:

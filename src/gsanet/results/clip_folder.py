@@ -17,11 +17,12 @@ import cv2
 from typing_extensions import Unpack
 
 from gsanet.results.background import DEFAULT_BACKGROUND, check_background
+from gsanet.results.clip_warnings import with_warnings
 from gsanet.results.edits import Edits
 from gsanet.results.folders import atomic_folder, copy_tree, lock_folders
 from gsanet.results.jobs import ClipJob, Existing, input_files, plan_clips, result_settings, skip_finished
 from gsanet.results.stored_masks import read_results
-from gsanet.results.summary import ClipSummary, UnsureTimes
+from gsanet.results.summary import ClipSummary
 from gsanet.results.two_passes import find_crop
 from gsanet.results.writer import DEFAULT, NEED_SLOTS, NO_IMAGE, ClipWriter, copy_user_files, parse_outputs
 from gsanet.runtime.load import runtime_version
@@ -44,11 +45,6 @@ from gsanet.video.inputs.fingerprint import source_fingerprint
 from gsanet.video.open_clip import open_clip
 from gsanet.video.queues import queue_depth
 from gsanet.video.trim import TimeRange, parse_time
-
-NOTHING_FOUND = (
-    "no object found in any frame. Try a larger --size for small objects, or --flow none for objects that do not move; "
-    "--save probability writes the probability of each pixel"
-)
 
 
 def segment_clip(
@@ -106,7 +102,7 @@ def segment_clip(
             with ClipWriter(
                 folder, clip, kinds, background=background, truth=truth, fps=job.source.fps, edits=job.edits, box=box
             ) as writer:
-                write_results(results, clip, writer.add, progress, watch)
+                write_results(results, clip, writer.add, progress, watch, None if job.added_outputs else segmenter)
                 if job.added_outputs:
                     copy_tree(job.folder, folder)
             copy_user_files(job.folder, folder)
@@ -130,17 +126,18 @@ def write_results(
     write: Callable[[FrameResult], None],
     progress: Callable[[int, int | None], None] | None = None,
     watch: Callable[[FrameResult], None] | None = None,
+    segmenter: Segmenter | None = None,
 ) -> None:
-    """Calls *write* with each result in another thread, and closes *results*. A warning names unsure times.
+    """Calls *write* with each result in another thread, and closes *results*. The *clip* gets their warnings.
 
     Args:
         progress, watch: as in :func:`segment_clip`.
+        segmenter: as in :func:`gsanet.results.clip_warnings.with_warnings`.
     """
-    total, unsure = clip.length, UnsureTimes()
+    total, results = clip.length, with_warnings(results, clip, segmenter)
 
     def write_next(result: FrameResult) -> None:
         write(result)
-        unsure.add(result)
         if watch is not None:
             watch(result)
         if progress is not None:
@@ -150,8 +147,6 @@ def write_results(
     with closing(results), BackgroundWriter(write_next, depth) as queue:
         for result in results:
             queue.put(result)
-    if unsure.ranges and total != 1:
-        clip.add_warning(f"check {unsure}: the masks there are unsure")
 
 
 def segment_to_folder(
@@ -231,16 +226,8 @@ def _extended_summary(clip: Clip, job: ClipJob, frames: ClipSummary, settings: M
 def _summary(
     segmenter: Segmenter, clip: Clip, job: ClipJob, save: Sequence[str], frames: ClipSummary, seconds: float
 ) -> dict[str, Any]:
-    if not frames.has_object:
-        clip.add_warning(NOTHING_FOUND)
     values = frames.to_dict()
     masks, device = segmenter.options.masks, segmenter.runtime.device
-    refine_device = refiner_device(segmenter.options, device)
-    if refine_device == "cpu" != device:
-        clip.add_warning(
-            f"the second network ran on the CPU, not on {device}: to use a GPU, --refine lite needs gsanet[torch], and "
-            "other networks need onnxruntime-gpu"
-        )
     return {
         "clip": clip.name,
         "source": job.source.display_name,
@@ -257,7 +244,7 @@ def _summary(
         "backend": segmenter.runtime.name,  # the old name of the runtime
         "request": segmenter.options.given,  # the old name of "given"
         "device": device,
-        "refine_device": refine_device,
+        "refine_device": refiner_device(segmenter.options, device),
         "saved": sorted(save),
         "seconds": round(seconds, 3),
         "frames_per_second": round(values["frames"] / seconds, 2),

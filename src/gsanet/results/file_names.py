@@ -1,16 +1,23 @@
 """Placeholders in the path of an output file: ``{name}`` is the clip, and ``{id}`` an object."""
 
-import glob
+import logging
 import os
 import re
+import unicodedata
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from gsanet.utils.errors import GsanetError
+log = logging.getLogger("gsanet")
 
 NAME, ID = "{name}", "{id}"
 
 _BRACES = re.compile(r"(\{\{|\}\}|\{[^{}]*\})")
+
+_TYPO = re.compile(r"\{\s*(ids?|names?|object|clip|file_?name|stem)\s*([:!].*)?\}", re.IGNORECASE)
+"""Text in braces that was probably meant as a placeholder, such as ``{ID}`` or ``{id:02}``."""
+
+_ID_DIGITS = re.compile(r"[1-9][0-9]{0,4}")
 
 
 @dataclass(frozen=True)
@@ -21,23 +28,16 @@ class FileName:
 
     @classmethod
     def parse(cls, path: str | os.PathLike[str], clip: str) -> "FileName":
-        """Fills in the name of the *clip*. Doubled braces are single ones, and existing folders keep their names.
-
-        Raises:
-            GsanetError: the path has another name in braces.
-        """
+        """Fills in the name of the *clip*. Doubled braces are single ones, and other braces are part of the name."""
         if isinstance(path, FileName):
             return path
-        folders = (str(folder) for folder in Path(path).parents if folder.name and os.access(folder, os.F_OK))
-        parts = [next((folder for folder in folders if NAME not in folder and ID not in folder), "")]
-        replacements = {NAME: clip, "{{": "{", "}}": "}"}
-        for text in _BRACES.split(str(Path(path)).removeprefix(parts[0])):
+        folder, texts = _split(path)
+        parts, replacements = [folder], {NAME: clip, "{{": "{", "}}": "}"}
+        for text in texts:
             if text == ID:
                 parts.append("")
-            elif text in replacements or not _BRACES.fullmatch(text):
-                parts[-1] += replacements.get(text, text)
             else:
-                raise GsanetError(f"{text} in {path} is unknown: use {NAME} or {ID}, or {{{text}}} to keep the braces")
+                parts[-1] += replacements.get(text, text)
         return cls(tuple(parts))
 
     def __fspath__(self) -> str:
@@ -58,7 +58,34 @@ class FileName:
         return Path(str(id).join(self.parts))
 
     def existing(self) -> list[Path]:
-        """The files that a run may replace."""
-        pattern = re.compile(r"[1-9]\d*".join(map(re.escape, self.parts)))
-        names = glob.glob("*".join(map(glob.escape, self.parts)))  # noqa: PTH207 - Path.glob takes no absolute pattern
-        return sorted(Path(name) for name in names if pattern.fullmatch(name))
+        """The files that a run may replace. The file system decides whether letter case matters."""
+        paths = map(self.path, self._possible_ids() if self.has_id else [1])
+        return [path for path in paths if os.path.lexists(path)]
+
+    def _possible_ids(self) -> list[int]:
+        """The numbers at the place of the first ``{id}`` in the names of :attr:`folder`."""
+        prefix, ids = _folded(Path(self.parts[0] + ID).name.removesuffix(ID)), set[int]()
+        with suppress(OSError):  # the folder does not exist yet
+            for name in (_folded(path.name) for path in self.folder.iterdir()):
+                if name.startswith(prefix) and (digits := _ID_DIGITS.match(name, len(prefix))):
+                    ids.update(int(digits[0][:end]) for end in range(1, len(digits[0]) + 1))  # as in {id}2024.mov
+        return sorted(ids)
+
+
+def warn_of_typos(path: str | os.PathLike[str]) -> None:
+    """Logs a warning for each text in braces that looks like a placeholder, but is none."""
+    for text in () if isinstance(path, FileName) else _split(path)[1]:
+        if text not in (NAME, ID) and _TYPO.fullmatch(text):
+            log.warning("%s in %s stays as it is: the placeholders are %s and %s", text, path, NAME, ID)
+
+
+def _split(path: str | os.PathLike[str]) -> tuple[str, list[str]]:
+    """The existing folder at the start of *path*, which keeps its name, and the rest, split at its braces."""
+    folders = (str(folder) for folder in Path(path).parents if folder.name and os.access(folder, os.F_OK))
+    start = next((folder for folder in folders if NAME not in folder and ID not in folder), "")
+    return start, _BRACES.split(str(Path(path)).removeprefix(start))
+
+
+def _folded(name: str) -> str:
+    """A name as Windows and macOS compare it."""
+    return unicodedata.normalize("NFC", name).casefold()

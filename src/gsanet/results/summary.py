@@ -24,11 +24,15 @@ class UnsureTimes:
     def add(self, result: FrameResult) -> None:
         """Adds the next frame."""
         if result.predicted_iou is not None and result.is_unsure:
-            second, iou = int(result.time + 1e-3), round(result.predicted_iou, 3)
-            if not self.ranges or self.ranges[-1]["end"] < second:
-                self.ranges.append({"start": second, "end": second, "lowest_predicted_iou": iou})
-            last = self.ranges[-1]
-            last |= {"end": second + 1, "lowest_predicted_iou": min(iou, last["lowest_predicted_iou"])}
+            self.add_time(result.time, result.predicted_iou)
+
+    def add_time(self, time: float, predicted_iou: float = 0.0) -> None:
+        """Adds the next unsure frame by its *time* in seconds."""
+        second, iou = int(time + 1e-3), round(predicted_iou, 3)
+        if not self.ranges or self.ranges[-1]["end"] < second:
+            self.ranges.append({"start": second, "end": second, "lowest_predicted_iou": iou})
+        last = self.ranges[-1]
+        last |= {"end": second + 1, "lowest_predicted_iou": min(iou, last["lowest_predicted_iou"])}
 
     def __str__(self) -> str:
         pairs = ((divmod(item[key], 60) for key in ("start", "end")) for item in self.ranges)
@@ -48,11 +52,6 @@ class ClipSummary:
         self._ious: list[float] = []
         self._mask_area = 0.0
         """Sum over all frames, each a fraction of the frame."""
-
-    @property
-    def has_object(self) -> bool:
-        """Whether any mask has a pixel."""
-        return self._mask_area > 0
 
     def add(self, result: FrameResult) -> None:
         """Adds the next frame."""

@@ -135,6 +135,8 @@ def corrected_ids(
     clicks += [Click(*point, on_object=False) for point in correction.exclude if clicks or ids.any()]
     if not correction.whole:
         clicked = apply_clicks(network, image, ids, clicks, replace=correction.replace)
+        if correction.object and not correction.replace:
+            return np.where((clicked > 0) & (ids == 0), np.uint16(correction.object), clicked)
         return clicked if correction.replace or not ids.any() else _with_new_objects(clicked, ids)
     ids = ids * np.uint16(not correction.replace)
     for click in clicks:
@@ -145,7 +147,7 @@ def corrected_ids(
             stays = wide_parts((ids > 0) & ~mask, SETTINGS.remains) | is_far
             ids = np.where(stays, ids, np.uint16(0))
         elif 2 * np.count_nonzero(ids[mask]) < mask.sum():
-            ids = np.where(mask, ids.max() + np.uint16(1), ids)
+            ids = np.where(mask, np.uint16(correction.object or ids.max() + 1), ids)
     return ids
 
 

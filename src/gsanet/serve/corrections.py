@@ -38,6 +38,9 @@ class Corrector:
 
     The stored masks take the place of the first network. Frames without a change keep their images and mattes.
     The *store* has the features of earlier jobs.
+
+    Attributes:
+        parts: the new entries of :attr:`ServedJob.parts`.
     """
 
     def __init__(
@@ -47,6 +50,7 @@ class Corrector:
         self._network = load_mask_network(self._options.refine, segmenter.runtime.device, self._options.refine_size)
         self._follower = store if store and store.network is self._network else self._network
         self._size, self._length = (clip.height, clip.width), clip.length or 0
+        self.parts: dict[int, int] = {}
         indices, *stored = np.load(EARLIER_MASKS).values() if job.applied else [[]]
         self._masks: dict[int, Ids] = dict(zip(map(int, indices), stored, strict=True))
 
@@ -78,7 +82,9 @@ class Corrector:
     def _apply(self, index: int, step: Correction, before: Ids, after: Ids) -> Generator[int, None, None]:
         """Applies one correction, to the nearest frames first. Yields the number of finished frames."""
         if before.any() and not step.replace:
-            after = self._with_unused_ids(after, before)
+            after = after if step.object else self._with_unused_ids(after, before)
+            if step.object is None and not step.whole:
+                self.parts |= _nearest_objects(after, before)
         self._masks[index] = with_removed(after, (before > 0) | (self._masks.get(index, before) > 0))
         ranges = [range(index, self._length)]
         if index and self._job.keep_earlier:
@@ -154,6 +160,13 @@ def _merged(followed: FrameResult, stored: bytes, changes: ClickedChanges, step:
         ids = nearest_label(labels)
     frame = Frame(followed.index, followed.time, followed.name, followed.image)
     return result_from_masks(frame, probability, ids).copy_with(predicted_iou=followed.predicted_iou)
+
+
+def _nearest_objects(after: Ids, before: Ids) -> dict[int, int]:
+    """ID of each object that clicks have added -> ID of the nearest one that was there *before* and is still there."""
+    kept = before * (after > 0)
+    added = {*visible_ids(after)} - {*visible_ids(before)} if kept.any() else ()
+    return {id: int(np.bincount(nearest_label(kept)[after == id]).argmax()) for id in added}
 
 
 def _only_kept(ids: Ids, step: Correction) -> Ids:

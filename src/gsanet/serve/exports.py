@@ -15,6 +15,7 @@ from PIL import Image
 
 from gsanet.results import render
 from gsanet.results.background import open_background
+from gsanet.results.clip_warnings import with_warnings
 from gsanet.results.two_passes import MAX_OBJECTS
 from gsanet.results.writer import ClipWriter
 from gsanet.runtime.interface import Runtime
@@ -26,7 +27,7 @@ from gsanet.serve.job import RESULTS, ServedJob
 from gsanet.serve.look import styled
 from gsanet.serve.preview_options import ExportOptions
 from gsanet.serve.previews import SOUND, decode_mask, read_mask, write_sound
-from gsanet.serve.worker import pack, run_jobs
+from gsanet.serve.worker import Messages, pack, run_jobs
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip
 from gsanet.video.open_clip import open_clip
@@ -46,23 +47,27 @@ def run_exports(pipe: Connection, arguments: Mapping[str, Any]) -> None:
     """Main function of the export process. It loads the network only for slot maps. *arguments* as for the worker."""
     load_segmenter = cache(partial(Segmenter.from_pretrained, **arguments))
 
-    def run(job: ServedJob) -> list[str]:
+    def run(job: ServedJob) -> Messages:
         assert job.export is not None
         folder = Path(RESULTS)
         folder.mkdir()
         if job.export.format == "maps":
             _write_maps(job, load_segmenter().runtime, folder)
-        elif job.export.per_object:
-            _write_objects(job, job.export, folder, lambda done: pipe.send(("frames", done, len(job.views))))
-        else:
-            _write(job, job.export, folder, lambda done: pipe.send(("frames", done, len(job.views))))
-        return []
+            return [], []
+        span = job.request.span
+        end = min((end for end in (job.export.end, span.end) if end is not None), default=None)
+        clip = open_clip(job.clip, start=job.views[0].time, end=end, every=span.every)
+        write = _write_objects if job.export.per_object else _write
+        write(job, job.export, clip, folder, lambda done: pipe.send(("frames", done, len(job.views))))
+        return clip.warnings, clip.notes
 
     pipe.send("ready")
     run_jobs(pipe, run)
 
 
-def _write_objects(job: ServedJob, export: ExportOptions, folder: Path, on_frame: Callable[[int], object]) -> None:
+def _write_objects(
+    job: ServedJob, export: ExportOptions, clip: Clip, folder: Path, on_frame: Callable[[int], object]
+) -> None:
     """One file for each object, in a ZIP file."""
     ids = sorted({id for view in job.views for id, _ in view.boxes if export.objects is None or id in export.objects})
     if not 0 < len(ids) <= MAX_OBJECTS:
@@ -73,20 +78,17 @@ def _write_objects(job: ServedJob, export: ExportOptions, folder: Path, on_frame
 
     (files := folder / "clip" / "objects").mkdir(parents=True)
     for number, id in enumerate(ids):
-        _write(job, replace(export, objects=(id,)), files, partial(report, number), f"object{id}")
+        _write(job, replace(export, objects=(id,)), clip, files, partial(report, number), f"object{id}")
     pack(job, files.parent)
 
 
 def _write(
-    job: ServedJob, export: ExportOptions, folder: Path, on_frame: Callable[[int], object], name: str = ""
+    job: ServedJob, export: ExportOptions, clip: Clip, folder: Path, on_frame: Callable[[int], object], name: str = ""
 ) -> None:
-    span = job.request.span
-    end = min((end for end in (export.end, span.end) if end is not None), default=None)
-    clip = open_clip(job.clip, start=job.views[0].time, end=end, every=span.every)
     if export.format in ("masks", "coco"):
         (folder / "clip").mkdir()
         with ClipWriter(folder / "clip", clip, (export.format,)) as writer:
-            for result in _results(job, export, clip, on_frame):
+            for result in with_warnings(_results(job, export, clip, on_frame), clip):
                 writer.add(result)
         pack(job, folder / "clip")
         return
@@ -95,26 +97,34 @@ def _write(
     crops = crops_around(job.views, export, (clip.height, clip.width), float(clip.pixel_aspect), float(clip.fps))
     size, start, max_bytes = (crops[0][3], crops[0][2]), 0.0, (export.max_megabytes or inf) * 1e6
     side, open_file = min(export.size or inf, max(size)), partial(OutputFile, path)
+    social_side, with_sound = float(_MIN_SIDE), clip
     if export.social:
         aspect = ASPECTS.get(export.aspect or "", size[1] / size[0] * float(clip.pixel_aspect))
         size = social.frame_size(size[0], aspect, export.size or inf)
         side, start, end = max(size), job.views[0].time, job.views[-1].time + clip.last_duration
+        social_side = max(social.frame_size(size[0], aspect, 1))  # of the smallest frame within the limits
         fps, format = social.frame_rate(clip.fps), social.video_format(end - start, max_bytes)
         open_file = partial(open_file, fps=fps, format=format, keep_aspect=False, min_seconds=social.MIN_SECONDS)
-        clip = TrimmedClip(clip, TimeRange())  # a copy, whose file has the converted sound
-        clip.path = Path(SOUND) if write_sound(job.clip, start, end) else None
+        with_sound = TrimmedClip(clip, TimeRange())  # a copy, whose file has the converted sound
+        with_sound.path = Path(SOUND) if write_sound(job.clip, start, end) else None
     while True:
         text = job.background or export.background
         pixel_aspect = Fraction(1) if export.social else clip.pixel_aspect
         background = None if text == "original" else open_background(text, pixel_aspect)
         source = SourceColors.of(clip) if export.format == "prores" else None
-        with open_file(clip) as file:
-            for result, crop in zip(_results(job, export, clip, on_frame), crops, strict=False):
+        with open_file(with_sound) as file:
+            results = with_warnings(_results(job, export, clip, on_frame), clip)
+            for result, crop in zip(results, crops, strict=False):
                 image = styled(result, export, background, placed(crop, export), limited_size(size, int(side)), source)
                 file.write(image, result.time - start)
-        if (written := path.stat().st_size) <= max_bytes or side <= _MIN_SIDE or export.social:
-            return
-        side = max(_MIN_SIDE, 0.95 * side * (max_bytes / written) ** 0.5)
+        if (written := path.stat().st_size) <= max_bytes or side <= _MIN_SIDE:
+            break
+        lowest = social_side if side > social_side else _MIN_SIDE
+        side = max(lowest, 0.95 * side * (max_bytes / written) ** 0.5)
+    if written > max_bytes:
+        clip.add_warning(f"the smallest possible file has {written / 1e6:.3g} MB: choose a shorter part")
+    elif export.social and side < social_side:
+        clip.add_warning(f"to fit its megabytes, the file has fewer than the {social.SIDES[0]} pixels of social")
 
 
 def _results(

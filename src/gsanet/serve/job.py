@@ -1,6 +1,7 @@
 """State of one job, from its upload to its end."""
 
 import time
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -60,6 +61,8 @@ class ServedJob:
     """All corrections of the clip, the oldest first, each with the index of its frame."""
     applied: int = 0
     """Number of corrections that come from earlier jobs."""
+    parts: dict[int, int] = field(default_factory=dict)
+    """ID of each separate region that a click without ``object`` has added -> ID of the nearest object."""
     keep_earlier: bool = False
     """Whether the new corrections hold only from their frames on."""
     runs_again: bool = False
@@ -74,6 +77,7 @@ class ServedJob:
     total: int | None = None
     error: str | None = None
     warnings: list[str] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
     results: dict[str, int] = field(default_factory=dict)
     """Size of each result file in bytes, by name."""
     views: list[PreviewFrame] = field(default_factory=list)
@@ -118,8 +122,10 @@ class ServedJob:
         elif kind == "draft":
             index, view = payload
             self.drafts[index] = view
+        elif kind == "parts":
+            self.parts.update(*payload)
         elif kind == "done":
-            self.warnings, self.results = payload
+            self.warnings, self.notes, self.results = payload
             self.end("done")
         else:
             self.end("failed", *payload)
@@ -152,6 +158,16 @@ class ServedJob:
         if self.state != "running" or self.total is None or not self.speed:
             return None
         return max(0.0, (self.total - self.frames) / self.speed - (time.monotonic() - self.updated))
+
+    def with_parts(self, objects: Sequence[int] | None) -> tuple[int, ...] | None:
+        """The IDs of the chosen *objects* and of their :attr:`parts`. None means all objects."""
+        if objects is None:
+            return None
+        ids = dict.fromkeys(objects)
+        for part, owner in sorted(self.parts.items()):  # a part has a higher ID than its owner
+            if owner in ids:
+                ids[part] = None
+        return tuple(ids)
 
     def with_upload_name(self, text: str) -> str:
         """Replace the internal file name in a message with the name of the upload."""

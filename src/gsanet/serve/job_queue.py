@@ -126,7 +126,7 @@ class JobQueue:
             speed, left, url = job.speed, job.seconds_left, f"/v1/jobs/{job.id}/results"
             speed, left = speed and round(speed, 2), left and round(left, 1)
             return JobStatus(
-                **{name: getattr(job, name) for name in ("id", "name", "state", "warnings", "error")},
+                **{name: getattr(job, name) for name in ("id", "name", "state", "warnings", "notes", "error")},
                 waiting_before=position,
                 starts_in=None if position is None else round(self._groups[job.kind].seconds_to_start(position)),
                 progress=Progress(frames=job.frames, total=job.total, frames_per_second=speed, seconds_left=left),
@@ -193,7 +193,7 @@ class JobQueue:
         next_sweep = 0.0
         while not self._closed.is_set():
             if time.monotonic() >= next_sweep:
-                remove_expired_jobs(self.root, self.limits.keep)
+                remove_expired_jobs(self.root)
                 next_sweep = time.monotonic() + _SWEEP_INTERVAL
             for job in self._jobs.copy().values():
                 if job.ended is not None and not self._seconds_kept(job):

@@ -54,7 +54,8 @@ class ExportOptions(Edits, _Format):
     size: Annotated[int, Field(ge=16)] | None = None
     """Maximum long side, in pixels. With `social`, the short side keeps its 360 pixels."""
     max_megabytes: PositiveFloat | None = None
-    """Maximum size of the file. The image gets smaller until it fits. With `social`, the bit rate gets lower."""
+    """Maximum size of the file. The image gets smaller until it fits. With `social`, the bit rate gets lower first.
+    A warning says if the file is still too large."""
     start: NonNegativeFloat = 0.0
     """First time of the clip to include, in seconds."""
     end: PositiveFloat | None = None
@@ -83,6 +84,9 @@ class Correction:
     """Whether `hint` shows another object, which replaces the objects and their corrections."""
     whole: bool = False
     """Whether each point adds or removes the whole thing at it (`POST /v1/jobs/{id}/things`)."""
+    object: Annotated[int, Field(ge=0, lt=65_535)] | None = None
+    """ID of the object that gains what `hint` adds. With 0, a separate region is a new object. If missing, such a
+    region gets a new ID, and stays wherever `objects` keeps the nearest object."""
 
 
 @config_dataclass

@@ -2,10 +2,10 @@
 
 import json
 import time
-from dataclasses import fields
+from dataclasses import fields, replace
 from math import inf
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
 from gsanet.results.edits import Box, Edits
 from gsanet.results.folders import link_or_copy
@@ -25,6 +25,8 @@ _MAX_NAME_LENGTH = 120
 
 _TOLERANCE = 0.001
 """Seconds by which the time in a request may differ from the time of a frame."""
+
+_Options = TypeVar("_Options", ExportOptions, Correction, Corrections)
 
 
 def submit_clip(queue: JobQueue, job: ServedJob, form: UploadForm) -> None:
@@ -61,6 +63,8 @@ def submit_export(queue: JobQueue, source: ServedJob, job: ServedJob, form: Uplo
         GsanetError: *source* has no masks yet, no frame is in the time range, or an option is wrong.
     """
     job.export = export_options(_options(form), background_file="background" in form.files)
+    if not job.export.per_object:
+        job.export = _with_parts(job.export, source)
     job.options, job.views = source.options, _exported_frames(source, job.export)
     _take_clip(job, source)
     link_or_copy(source.folder / PREVIEW, job.folder / PREVIEW)
@@ -74,7 +78,7 @@ def submit_correction(queue: JobQueue, source: ServedJob, job: ServedJob, form: 
     Raises:
         GsanetError: *source* has no mask at this time yet, an option is wrong, or a point is outside the frame.
     """
-    options = parse_config(Corrections, _options(form))
+    options = _with_parts(parse_config(Corrections, _options(form)), source)
     first = Correction(**{field.name: getattr(options, field.name) for field in fields(Correction)})
     is_new = bool(first.hint or first.exclude) or first.objects is not None
     if not is_new and (options.more or not options.quality):
@@ -92,7 +96,7 @@ def submit_correction(queue: JobQueue, source: ServedJob, job: ServedJob, form: 
         if not source.views:
             raise RequestError("the job has no masks yet: try again later", 409)
         link_or_copy(source.folder / MASKS, job.folder / EARLIER_MASKS)
-        job.applied = len(source.corrections)
+        job.applied, job.parts = len(source.corrections), source.parts.copy()
     job.corrections = source.corrections[: job.applied] + new
     job.options = source.options | ({"quality": options.quality} if options.quality else {})
     job.watch, job.total = True, source.total
@@ -109,7 +113,7 @@ def correct_frame(queue: JobQueue, source: ServedJob, form: UploadForm) -> bytes
     Raises:
         GsanetError: as for :func:`submit_correction`.
     """
-    correction = parse_config(Correction, _options(form))
+    correction = _with_parts(parse_config(Correction, _options(form)), source)
     return queue.clicked_masks(source, source.views[_frame_index(source, correction)], correction)
 
 
@@ -121,10 +125,14 @@ def frame_things(queue: JobQueue, source: ServedJob, form: UploadForm) -> Any:
 
 def export_crops(source: ServedJob, form: UploadForm) -> list[Box]:
     """The crop of each frame in a download. Raises the errors of :func:`submit_export`."""
-    options, info = parse_config(ExportOptions, _options(form)), source.clip_info
+    options, info = _with_parts(parse_config(ExportOptions, _options(form)), source), source.clip_info
     size = source.media.height, source.media.width
     crops = crops_around(_exported_frames(source, options), options, size, info["pixel_aspect"], info["fps"])
     return [placed(crop, options) for crop in crops]
+
+
+def _with_parts(options: _Options, source: ServedJob) -> _Options:
+    return replace(options, objects=source.with_parts(options.objects))
 
 
 def _exported_frames(source: ServedJob, options: ExportOptions) -> list[PreviewFrame]:
@@ -147,6 +155,8 @@ def _frame_index(source: ServedJob, correction: Correction) -> int:
     for x, y in (*correction.hint, *correction.exclude):
         if x > width or y > height:
             raise RequestError(f"{x:g},{y:g} is outside the frame, which has {width}x{height} pixels", 422)
+    if correction.object and not any(correction.object in dict(frame.boxes) for frame in source.views):
+        raise RequestError(f"the clip has no object {correction.object}: name one of its IDs, or 0 for a new one", 422)
     return count - 1
 
 

@@ -14,6 +14,8 @@ from typing import Any
 
 from gsanet.results.annotations import CocoWriter, CvatWriter
 from gsanet.results.clip_folder import segment_to_folder
+from gsanet.results.clip_warnings import warn_of_unsure_times, with_warnings
+from gsanet.results.summary import UnsureTimes
 from gsanet.results.two_passes import Progress
 from gsanet.segment import Segmenter
 from gsanet.segment.networks.feature_store import FeatureStore
@@ -31,6 +33,9 @@ from gsanet.video.open_clip import open_clip
 _NICENESS = 5
 """Niceness of worker processes. The server still responds while they use all CPU cores."""
 
+Messages = tuple[list[str], list[str]]
+"""Warnings and notes of a job."""
+
 
 def run_worker(pipe: Connection, arguments: Mapping[str, Any], max_frames: int) -> None:
     """Main function of a process that segments clips, or follows corrected objects through them.
@@ -39,7 +44,6 @@ def run_worker(pipe: Connection, arguments: Mapping[str, Any], max_frames: int) 
         arguments: of :meth:`gsanet.Segmenter.from_pretrained`.
         max_frames: maximum number of frames of a clip. It does not depend on the length in the file header.
     """
-    logging.getLogger("gsanet").addHandler(logging.NullHandler())  # job results contain the warnings
     segmenter = Segmenter.from_pretrained(**arguments)
     load_network = partial(load_mask_network, segmenter.options.refine, segmenter.runtime.device)
     if segmenter.options.free_weights:
@@ -50,16 +54,17 @@ def run_worker(pipe: Connection, arguments: Mapping[str, Any], max_frames: int) 
     run_jobs(pipe, partial(_segment, pipe, segmenter, max_frames, store=store))
 
 
-def run_jobs(pipe: Connection, run: Callable[[ServedJob], list[str]]) -> None:
+def run_jobs(pipe: Connection, run: Callable[[ServedJob], Messages]) -> None:
     """Run the jobs from *pipe*, each in its folder, until it closes.
 
     Before, the process sends ``ready``. During a job it sends ``("frames", done, total)``, ``("clip", metadata)``,
-    ``("draft", index, frame)`` and ``("view", frame)``. The last message is
-    ``("done", warnings, {name of a result: bytes})`` or ``("failed", line)``.
+    ``("draft", index, frame)``, ``("parts", owners)`` and ``("view", frame)``. The last message is
+    ``("done", warnings, notes, {name of a result: bytes})`` or ``("failed", line)``.
 
     Args:
-        run: writes the results of a job and returns its warnings.
+        run: writes the results of a job and returns its warnings and notes.
     """
+    logging.getLogger("gsanet").addHandler(logging.NullHandler())  # job results contain the warnings
     if hasattr(os, "nice"):
         os.nice(_NICENESS)
     while True:
@@ -67,9 +72,9 @@ def run_jobs(pipe: Connection, run: Callable[[ServedJob], list[str]]) -> None:
         folder = os.path.realpath(job.folder)
         try:
             os.chdir(folder)  # relative names keep the paths of the server out of messages and summaries
-            warnings = [job.with_upload_name(line) for line in run(job)]
+            warnings, notes = ([*map(job.with_upload_name, lines)] for lines in run(job))
             files = sorted(filter(Path.is_file, Path(RESULTS).glob("*")))
-            pipe.send(("done", warnings, {file.name: file.stat().st_size for file in files}))
+            pipe.send(("done", warnings, notes, {file.name: file.stat().st_size for file in files}))
         except GsanetError as error:
             # A cancelled job has no folder any more, so the system cannot tell the current one.
             pipe.send(("failed", job.with_upload_name(str(error).replace(f"{folder}{os.sep}", ""))))
@@ -83,7 +88,7 @@ def run_jobs(pipe: Connection, run: Callable[[ServedJob], list[str]]) -> None:
 
 def _segment(
     pipe: Connection, segmenter: Segmenter, max_frames: int, job: ServedJob, store: FeatureStore | None = None
-) -> list[str]:
+) -> Messages:
     def progress(done: int, total: int | None) -> None:
         if done > max_frames:
             raise GsanetError(
@@ -112,12 +117,12 @@ def _segment(
     summary |= {"clip": Path(job.name).stem, "source": job.name, "warnings": [*map(job.with_upload_name, warnings)]}
     (folder / SUMMARY).write_text(json.dumps(summary, indent=2) + "\n")
     pack(job, folder)
-    return warnings
+    return warnings, summary["notes"]
 
 
 def _write_preview(
     pipe: Connection, segmenter: Segmenter, job: ServedJob, progress: Progress, store: FeatureStore | None
-) -> list[str]:
+) -> Messages:
     """Segment the clip, or follow its corrected objects, and write its preview; no result files."""
     clip, times = open_clip(job.clip, **job.request.span.to_dict()), []
     pipe.send(("clip", {"fps": float(clip.fps), "pixel_aspect": float(clip.pixel_aspect)}))
@@ -131,7 +136,7 @@ def _write_preview(
         times.append(view.time)
     if len(times) > 1:
         pipe.send(("clip", {"sound": write_sound(job.clip, times[0], times[-1] + float(1 / clip.fps))}))
-    return clip.warnings
+    return clip.warnings, clip.notes
 
 
 def _corrected_frames(
@@ -139,10 +144,16 @@ def _corrected_frames(
 ) -> Iterator[PreviewFrame]:
     drafts = Drafts(job, lambda index, view: pipe.send(("draft", index, view)))
     segmenter = segmenter.with_options(object=None, hint=None, exclude=None)
-    masks = Corrector(segmenter, clip, job, drafts, store).run(progress)
+    corrector = Corrector(segmenter, clip, job, drafts, store)
+    masks = corrector.run(progress)
+    pipe.send(("parts", corrector.parts))
     if job.runs_again or not job.drafts:
         return _segmented_frames(pipe, segmenter.with_options(masks=masks), clip, progress)
     progress(len(drafts.views), clip.length)
+    unsure = UnsureTimes()
+    for time in sorted(view.time for view in drafts.views.values() if view.is_unsure):
+        unsure.add_time(time)
+    warn_of_unsure_times(clip, unsure)
     return drafts.write_preview()
 
 
@@ -154,7 +165,7 @@ def _segmented_frames(pipe: Connection, segmenter: Segmenter, clip: Clip, progre
                 for result in Segmenter(segmenter.runtime, quality="fast", object="all").stream(frame.image):
                     position = write_frame(file, result, clip.length)[1:4]
                     pipe.send(("clip", {"draft": (frame.time, *position, [item.id for item in result.objects])}))
-        with closing(segmenter.stream(clip)) as results:
+        with closing(with_warnings(segmenter.stream(clip), clip, segmenter)) as results:
             for result in results:
                 yield write_frame(file, result, clip.length)
                 progress(result.index + 1, clip.length)

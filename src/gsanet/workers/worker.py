@@ -6,6 +6,7 @@ from contextlib import closing, nullcontext
 from dataclasses import replace
 
 from gsanet.results.clip_folder import segment_clip
+from gsanet.results.clip_warnings import printed_notes
 from gsanet.results.jobs import ClipJob, read_summary, skip_finished
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError, RetryableError, error_reason
@@ -40,7 +41,8 @@ class ClipWorker:
         """
         started = time.perf_counter()
         try:
-            result = self._run(job, attempt, progress)
+            with printed_notes():
+                result = self._run(job, attempt, progress)
         except GsanetError as error:
             result = ClipResult("failed", error=str(error), retryable=isinstance(error, RetryableError))
         except Exception as error:

@@ -206,7 +206,7 @@ def test_warning_if_no_object_is_found(segmenter, short_clip, all_outputs, tmp_p
     )
     (summary,) = save_all(segmenter, [short_clip], tmp_path)
     (line,) = summary["warnings"]
-    assert re.search(r"tiny\.mp4: no object found in any frame\..*--size.*--flow none.*--save probability", line)
+    assert re.search(r"tiny\.mp4: no object found in any frame\..*--hint.*--size", line)
     assert summary["mean_mask_area"] == 0 and [record.getMessage() for record in caplog.records] == [line]
 
 

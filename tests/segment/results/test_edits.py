@@ -120,7 +120,7 @@ def test_each_object_gets_a_file_with_all_frames(segmenter, clip, tmp_path):
         [[255, 255, 255, 255], [0, 0, 0, 0]],
         [[0, 0, 0, 0], [0, 0, 255, 255]],
     ]
-    with pytest.raises(GsanetError, match=r"clip1\.mov exists already"):
+    with pytest.raises(GsanetError, match=r"clip1\.mov, .*clip2\.mov exist already"):
         segment_to_file(clip, tmp_path / "clip{id}.mov", segmenter=segmenter)
     segment_to_file(clip, tmp_path / "clip{id}.mov", segmenter=segmenter, overwrite=True, crop=True, background=clip)
     assert [rgba(file).shape[1:3] for file in files] == [(32, 40), (34, 24)]
@@ -135,9 +135,39 @@ def test_braces_that_are_no_placeholders(segmenter, tmp_path):
 
 
 @pytest.mark.parametrize(
+    ("name", "is_typo"),
+    [("Heat {imdb-tt0113277}.mov", False), ("{2024} trip.mov", False), ("{ID}.mov", True), ("{id:02}.mov", True)],
+)
+def test_other_braces_are_part_of_the_name(segmenter, clip, tmp_path, caplog, name, is_typo):
+    assert segment_to_file(clip, tmp_path / name, segmenter=segmenter, end=0.1) == tmp_path / name
+    assert (tmp_path / name).is_file() and ("the placeholders are {name} and {id}" in caplog.text) == is_typo
+
+
+def test_the_file_system_decides_whether_letter_case_matters(tmp_path, monkeypatch):
+    for name in ("Person1.mov", "person12.mov", "person02.mov", "person3.mp4"):
+        (tmp_path / name).touch()
+    names = {path.name for path in tmp_path.iterdir()}
+
+    def existing(pattern):
+        return [path.name for path in FileName.parse(tmp_path / pattern, "").existing()]
+
+    monkeypatch.setattr("os.path.lexists", lambda path: path.name in names)
+    assert existing("person{id}.mov") == existing("person{id}2.mov") == ["person12.mov"]
+    monkeypatch.setattr("os.path.lexists", lambda path: path.name.lower() in map(str.lower, names))
+    assert existing("person{id}.mov") == ["person1.mov", "person12.mov"]
+
+
+def test_a_warning_names_files_of_an_earlier_run(segmenter, clip, tmp_path, caplog):
+    for name in ("p1.mov", "p2.mov"):
+        (tmp_path / name).write_text("old")
+    segment_to_file(clip, tmp_path / "p{id}.mov", segmenter=segmenter, overwrite=True, end=0.1)
+    assert f"no object for {tmp_path / 'p2.mov'}: the files of an earlier run stay" in caplog.text
+    assert (tmp_path / "p2.mov").read_text() == "old" and len(rgba(tmp_path / "p1.mov")) == 2
+
+
+@pytest.mark.parametrize(
     ("name", "options", "message"),
     [
-        ("{object}.mov", {}, r"\{object\} in .* is unknown: use \{name\} or \{id\}"),
         ("{id}.mov", {}, "clip has more than 1 objects"),
         ("clip.mp4/{id}.mov", {}, "cannot make the folder"),
         ("a.mov", {"grow": 1.5}, "grow must be a whole number"),
