@@ -8,6 +8,7 @@ The sets are in `../shared`, or in the folder GSANET_SHARED:
 - between: the same for frames between the key frames of `subjects`, if label_between.py has labelled them.
 - held: J with the things that subjects hold and wear, in clips from COCO (belongings.py) and in those of `subjects`.
 - every_frame: clips with true alpha in all frames. The score is the share of the cut-outs without a visible fault.
+- plain: the same for things on plain backdrops.
 - scenes: rendered clips with a second object (objects.py). In `entering`, there is no prompt, and both objects count.
   In the others, the pasted object is followed from its true first mask. J is of all frames together.
 - ids: all scenes of objects.py, with `--object all`. The score is the share of the found pixels with the correct ID.
@@ -174,13 +175,14 @@ class AlphaErrors(NamedTuple):
     """Mean absolute error, times 1000."""
 
 
-ALPHA_ERRORS: list[AlphaErrors] = []
+ALPHA_ERRORS: defaultdict[str, list[AlphaErrors]] = defaultdict(list)
+"""By the name of the set."""
 
 
-def alpha_clips() -> Clips:
+def alpha_clips(folder: str) -> Clips:
     """Clips with true alpha in every frame."""
-    for file in sorted((SHARED / "every_frame/alpha").glob("*.npz")):
-        yield file.stem, partial(score_alpha, SHARED / "every_frame/clips" / f"{file.stem}.mp4", file)
+    for file in sorted((SHARED / folder / "alpha").glob("*.npz")):
+        yield file.stem, partial(score_alpha, SHARED / folder / "clips" / f"{file.stem}.mp4", file)
 
 
 def score_alpha(clip: Path, alphas: Path, segmenter: Segmenter) -> Score:
@@ -191,7 +193,7 @@ def score_alpha(clip: Path, alphas: Path, segmenter: Segmenter) -> Score:
         sides = (cv2.distanceTransform(side.view(np.uint8), cv2.DIST_L2, 3) for side in (truth > 0.5, truth <= 0.5))
         has_fault = np.count_nonzero(errors[sum(sides) >= FAULT_DISTANCE] > 0.5) > FAULT_AREA
         is_keyframe = result.index % segmenter.options.keyframe_interval == 0
-        ALPHA_ERRORS.append(AlphaErrors(is_keyframe, has_fault, 1000 * errors.mean()))
+        ALPHA_ERRORS[alphas.parents[1].name].append(AlphaErrors(is_keyframe, has_fault, 1000 * errors.mean()))
         scores.append(0 if has_fault else 100)
     return Score(float(np.mean(scores)), min(scores))
 
@@ -275,7 +277,8 @@ SETS: dict[str, Callable[[], Clips]] = {
     "subjects": partial(labelled_clips, "subjects"),
     "between": partial(labelled_clips, "subjects", BETWEEN),
     "held": held_clips,
-    "every_frame": alpha_clips,
+    "every_frame": partial(alpha_clips, "every_frame"),
+    "plain": partial(alpha_clips, "plain"),
     "moving": partial(labelled_clips, "subjects/moving"),
     "everyday": partial(labelled_clips, "everyday"),
     "scenes": partial(rendered_clips, score_scene, SCENES),
@@ -303,10 +306,11 @@ def print_unsure(group: str, js: np.ndarray, is_unsure: np.ndarray) -> None:
 
 def print_alpha_errors() -> None:
     """Prints the errors of regular key frames and of the others apart."""
-    for name, kinds in (("all frames", {True, False}), ("key frames", {True}), ("other frames", {False})):
-        if frames := [frame for frame in ALPHA_ERRORS if frame.is_keyframe in kinds]:
+    groups = (("all frames", {True, False}), ("key frames", {True}), ("other frames", {False}))
+    for (folder, errors), (name, kinds) in product(ALPHA_ERRORS.items(), groups):
+        if frames := [frame for frame in errors if frame.is_keyframe in kinds]:
             _, faults, mad = np.mean(frames, axis=0)
-            print(f"every_frame, {name}: {100 * faults:.0f} % with a fault, MAD {mad:.2f}")
+            print(f"{folder}, {name}: {100 * faults:.0f} % with a fault, MAD {mad:.2f}")
 
 
 def main() -> None:

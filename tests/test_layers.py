@@ -33,6 +33,7 @@ INSIDE = {
         *("segment.object_choice", "segment.options", "segment.result", "segment.settings"),
     },
     "segment.engine": {
+        "segment.backdrop",
         "segment.propagation",
         "segment.networks",
         "segment.motion",
@@ -43,7 +44,8 @@ INSIDE = {
     "segment.networks": {"segment.propagation", "segment.motion", "segment.options", "segment.settings"},
     "segment.propagation": {"segment.settings"},
     "segment.motion": {"segment.options"},
-    "segment.matting": set(),
+    "segment.matting": {"segment.backdrop"},
+    "segment.backdrop": {"segment.options"},
     "video.writers": {"video.readers", "video.inputs", "video.images", "video.color", "video.clip", "video.resize"},
     "video.readers": {"video.inputs", "video.images", "video.color", "video.clip", "video.resize"},
     "video.inputs": {"video.images", "video.color", "video.clip", "video.resize"},

@@ -201,7 +201,7 @@ def test_previews_and_exports_have_warnings_and_notes(client, tmp_path):
     export = client.post(f"/v1/jobs/{preview}/exports", files={"options": (None, '{"format": "png"}')}).json()["id"]
     for job in (wait_for_job(client, id) for id in (preview, export)):
         assert job["warnings"][0].startswith("empty.png: no object found in any frame")
-        assert job["notes"] == ["transparent pixels are shown on white"]
+        assert job["notes"] == ["transparent pixels are shown on white, and stay transparent in cut-outs"]
 
 
 def test_the_clip_of_a_job_runs_again(client, previewed):

@@ -167,6 +167,7 @@ _CHOICES = {
     "flow_directions": choices.FLOW_DIRECTIONS,
 }
 _METAVARS = {
+    "backdrop": "auto|none|COLOR",
     "exclude": "X,Y[@TIME]", "flow": "NAME|FOLDER", "flow_weights": "FILE", "hint": "X,Y[@TIME]",
     "keyframe_overlap": "0..1", "masks": "FILE[@TIME]", "object": "largest|all|people|animals|ID,...",
     "refine": "lite|sam2|none|FILE",

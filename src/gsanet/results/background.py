@@ -1,7 +1,6 @@
 """Backgrounds of a composite: a color, an image, a video, the blurred or gray clip, or transparency."""
 
 import os
-import re
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from fractions import Fraction
@@ -10,9 +9,9 @@ from pathlib import Path
 
 import cv2
 import numpy as np
-from PIL import ImageColor
 
 from gsanet.segment.result import FrameResult
+from gsanet.utils.colors import parse_color
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip, Frame
@@ -25,9 +24,6 @@ from gsanet.video.resize import resize
 BLUR, GRAYSCALE, TRANSPARENT = "blur", "grayscale", "transparent"
 
 DEFAULT_BACKGROUND = BLUR
-
-CHROMA_GREEN = (0, 177, 64)
-"""RGB of ``green``: the color of green screens, which video editors key out. In CSS, green is (0,128,0)."""
 
 _BLUR_DOWNSCALE = 4
 """Frames are reduced by this factor before the blur. The difference is not visible."""
@@ -87,22 +83,6 @@ def _blurred(result: FrameResult, alpha: ImageArray) -> ImageArray:
     # Far inside a large object, all weights are 0. The plain blur fills this area, which the object hides.
     blurred = (blurred_background + 1e-3 * blurred_image) / (blurred_weight + 1e-3)
     return resize(np.clip(blurred, 0, 255).astype(np.uint8), (height, width))
-
-
-def parse_color(text: str) -> tuple[int, ...]:
-    """RGB of ``#00ff00``, ``00ff00``, ``0,255,0``, ``0 255 0``, a CSS color or ``green`` (:data:`CHROMA_GREEN`).
-
-    Raises a ValueError for other texts.
-    """
-    text = re.sub(r"(?<=\d)[\s;]+(?=\d)", ",", text)
-    text = re.sub(r"\s", "", text).lower()
-    if text == "green":
-        return CHROMA_GREEN
-    text = re.sub(r"^(0x)?([0-9a-f]{3}|[0-9a-f]{6})$", r"#\2", text)
-    rgb = ImageColor.getrgb(f"rgb({text})" if re.fullmatch(r"\d+,\d+,\d+", text) else text)[:3]
-    if max(rgb) > 255:
-        raise ValueError(f"{text} has a value above 255")
-    return rgb
 
 
 def open_background(text: str, pixel_aspect: Fraction = Fraction(1)) -> Background | None:

@@ -31,7 +31,6 @@ from gsanet.utils.files import make_folder
 from gsanet.utils.input_files import check_not_input, protect_inputs
 from gsanet.utils.threads import BackgroundWriter
 from gsanet.video.clip import Clip
-from gsanet.video.color.alpha import composite_on_white
 from gsanet.video.images.display import orientation_of_image, rgb_or_rgba
 from gsanet.video.images.io import SUFFIXES, encode_image, open_bytes
 from gsanet.video.inputs.clip_spec import ClipSpec
@@ -262,7 +261,7 @@ def remove(
     elif isinstance(data, Image.Image):
         result = Image.fromarray(remove(rgb_or_rgba(data), segmenter=segmenter, **edits.given()))
     elif isinstance(data, np.ndarray) and data.ndim == 3:
-        clip = open_clip(to_frames(data if data.shape[-1] == 3 else composite_on_white(data)))
+        clip = open_clip(to_frames(data) if data.shape[-1] == 3 else [Image.fromarray(data)])
         (frame,) = with_warnings(segmenter.stream(clip), clip, segmenter)
         box = steady_box((item.box for item, _ in frame.selected_objects()), data.shape[:2], edits) if crop else None
         result = FrameRenderer(frame, edits=edits, box=box).cutout

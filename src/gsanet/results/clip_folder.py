@@ -89,7 +89,8 @@ def segment_clip(
             progress(0, clip.length)
         if job.added_outputs:
             stored = read_results(clip, job.folder, options.threshold)
-            results = (result.copy_with(free_weights=options.free_weights) for result in stored)
+            edges = {"free_weights": options.free_weights, "backdrop_choice": options.backdrop}
+            results = (result.copy_with(**edges) for result in stored)
         else:
             tracked: OptionChanges = {"object": ALL} if "ids" in save and options.choice is None else {}
             slots = watch is not None or not NEED_SLOTS.isdisjoint(save)

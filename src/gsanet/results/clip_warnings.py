@@ -10,6 +10,7 @@ from contextlib import ExitStack, closing, contextmanager
 
 from gsanet.results.summary import UnsureTimes
 from gsanet.results.two_passes import Results
+from gsanet.segment.options import AUTO, NO_BACKDROP
 from gsanet.segment.prompts.follow import refiner_device
 from gsanet.segment.segmenter import Segmenter
 from gsanet.video.clip import Clip
@@ -23,11 +24,14 @@ def with_warnings(results: Results, clip: Clip, segmenter: Segmenter | None = No
     Args:
         segmenter: the source of the results; None if they come from stored masks.
     """
-    has_object, unsure = False, UnsureTimes()
+    has_object, has_backdrop, unsure = False, False, UnsureTimes()
     with closing(results):
         for result in results:
             has_object = has_object or bool(result.mask.any())
             unsure.add(result)
+            if result.backdrop is not None and not has_backdrop:
+                has_backdrop = True
+                clip.add_note(f"plain backdrop ({result.backdrop.name}): --backdrop none ignores it")
             yield result
     if has_object:
         warn_of_unsure_times(clip, unsure)
@@ -35,6 +39,9 @@ def with_warnings(results: Results, clip: Clip, segmenter: Segmenter | None = No
         clip.add_warning(NOTHING_FOUND)
     if segmenter is not None:
         _warn_of_unused_gpu(clip, segmenter)
+        options = segmenter.options
+        if options.backdrop not in (AUTO, NO_BACKDROP) and not (has_backdrop or options.has_prompts):
+            clip.add_warning(f"no backdrop of the color {options.backdrop} found: name another one, or leave it out")
 
 
 def warn_of_unsure_times(clip: Clip, unsure: UnsureTimes) -> None:

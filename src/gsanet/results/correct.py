@@ -27,7 +27,7 @@ from gsanet.results.writer import CUTOUTS, ClipWriter
 from gsanet.segment.matting.network import PACKAGED, matting_name
 from gsanet.segment.motion.frames import FrameInfo
 from gsanet.segment.networks.load import load_mask_network
-from gsanet.segment.options import Options
+from gsanet.segment.options import AUTO, Options
 from gsanet.segment.prompts.follow import follow_objects, link_frames, with_removed
 from gsanet.segment.prompts.mask_frames import frame_index
 from gsanet.segment.result import FrameResult
@@ -267,9 +267,9 @@ def _follow_shots(
                     "`gsanet segment` with --hint or --exclude"
                 )
         for result in results:
-            yield result.copy_with(
-                index=first + result.index, shot=number, free_weights=_has_free_weights(summary), **without_ids
-            )
+            result.free_weights = _has_free_weights(summary)
+            result.backdrop_choice = (summary.get("options") or {}).get("backdrop", AUTO)
+            yield result.copy_with(index=first + result.index, shot=number, **without_ids)
         first += shot.length or 0
 
 

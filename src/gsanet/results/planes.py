@@ -8,7 +8,6 @@ from av.video.reformatter import VideoReformatter
 from numpy.typing import NDArray
 
 from gsanet.results.render import FrameRenderer
-from gsanet.segment.matting.alpha import estimate_alpha
 from gsanet.segment.matting.colors import cutout_planes
 from gsanet.segment.matting.tiles import TileCache
 from gsanet.utils.masks import bounding_box
@@ -36,10 +35,7 @@ class YuvRenderer:
         is_plain = self._content in ("cutout", "composite") and not frame.is_edited
         if not (is_plain and isinstance(source, YuvImage) and self._file.takes(source)):
             return frame.render(self._content, remainder)
-        region = estimate_alpha(
-            source, result.low_res_probability, result.threshold, free_weights=result.free_weights, tiles=self._tiles
-        )
-        cutout = cutout_planes(source, region)
+        cutout = cutout_planes(source, result.estimate_alpha(self._tiles))
         if self._content == "cutout" or frame.background is None:
             return cutout
         assert cutout.alpha is not None

@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 from gsanet.results.background import Background, composite
 from gsanet.results.edits import NO_EDITS, Box, Edits, edit_matte, masked_image, with_alpha
 from gsanet.results.ground_truth import Truth
-from gsanet.segment.matting.alpha import Region, matte
+from gsanet.segment.matting.alpha import AnyRegion, matte
 from gsanet.segment.matting.colors import cutout
 from gsanet.segment.matting.overlay import TINT
 from gsanet.segment.result import FrameResult
@@ -114,7 +114,7 @@ class FrameRenderer:
         self._crop = np.s_[:, :] if box is None else np.s_[box[1] : box[1] + box[3], box[0] : box[0] + box[2]]
 
     @cached_property
-    def _region(self) -> Region | None:
+    def _region(self) -> AnyRegion | None:
         return self.result.estimate_alpha()
 
     @property

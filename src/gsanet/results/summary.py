@@ -64,6 +64,8 @@ class ClipSummary:
             self._shots.append({"first_frame": name, "last_frame": name, "start": time, "end": time})
         del self._shots[result.shot + 1 :]  # after a flash, the shot before it continues
         self._shots[-1] |= {"last_frame": name, "end": time}
+        if result.backdrop is not None:
+            self._shots[-1].setdefault("backdrop", result.backdrop.name)
         self._has_ids = self._has_ids or result.ids is not None
         for tracked in result.objects:
             first = {"id": tracked.id, "picked": False, "frames": 0, "first_frame": name, "first_time": time}
@@ -79,7 +81,8 @@ class ClipSummary:
     def to_dict(self) -> dict[str, Any]:
         """Values for JSON: ``frames``, ``mean_mask_area``, ``shots``, ``mask_hashes`` and, with tracking, ``ids``.
 
-        With the second network, there are ``mean_predicted_iou`` and ``unsure``, too.
+        With the second network, there are ``mean_predicted_iou`` and ``unsure``, too. A shot on a plain
+        backdrop has its color as ``backdrop``, and the clip has that of the first such shot.
 
         The area of an object is a fraction of the frame, averaged over the frames with the object. Its box is x, y,
         width and height where the object is largest.
@@ -91,10 +94,12 @@ class ClipSummary:
             "mean_predicted_iou": round(float(np.mean(self._ious)), 3),
             "unsure": self._unsure.ranges,
         }
+        backdrops = [shot["backdrop"] for shot in self._shots if "backdrop" in shot]
         return {
             "frames": len(self._hashes),
             "mean_mask_area": round(self._mask_area / max(1, len(self._hashes)), 6),
             "shots": self._shots,
+            **({"backdrop": backdrops[0]} if backdrops else {}),
             **({"ids": ids} if self._has_ids else {}),
             **(ious or {}),
             "mask_hashes": " ".join(self._hashes),  # a list would have a line for each frame

@@ -46,6 +46,9 @@ class InputView(NamedTuple):
     mirrored: bool
 
 
+AUTO, NO_BACKDROP = "auto", "none"
+"""The values of the option ``backdrop`` that are no color."""
+
 Quality = Literal["fast", "balanced", "best", "plain"]
 
 
@@ -61,6 +64,23 @@ def _as_text(value: Any) -> Any:
 
 def _refiner_name(value: Any) -> Any:
     return None if value == "none" or value is False else _as_text(value)
+
+
+def _backdrop_name(value: Any) -> Any:
+    """``auto``, ``none``, or a color as in ``#00b140``."""
+    text = NO_BACKDROP if value is None else ",".join(map(str, value)) if isinstance(value, tuple | list) else value
+    if not isinstance(text, str):
+        return value
+    if (word := text.strip().lower()) in (AUTO, NO_BACKDROP):
+        return word
+    from gsanet.utils.colors import parse_color
+
+    try:
+        return "#" + bytes(parse_color(text)).hex()
+    except ValueError:
+        raise GsanetError(
+            f"unknown backdrop {text!r}: choose {AUTO}, {NO_BACKDROP}, or a color such as white, #00b140 or 0,177,64"
+        ) from None
 
 
 def _check_masks(masks: Any) -> Any:
@@ -145,6 +165,11 @@ class Options:
     The side of a square with as many pixels. None: the long side of the first network's input."""
     threshold: Annotated[float, Field(gt=0, lt=1)] = THRESHOLD
     """Minimum probability of a pixel in the mask. A lower value finds more."""
+    backdrop: Annotated[str, BeforeValidator(_backdrop_name)] = AUTO
+    """The plain backdrop of the clip: auto finds it, none ignores it, and a color (white, #00b140) names it. All
+    things before a backdrop are kept, with exact edges.
+
+    In Python also (0, 177, 64) (:mod:`gsanet.segment.backdrop.finder`)."""
     object: Annotated[str | None, BeforeValidator(prompt_text)] = None
     """Track each object, and keep the largest of each shot, all of them, or those with these IDs (1,3; see `--save ids`
     or summary.json). people and animals take everyone of this kind, also if they sit still.
@@ -330,6 +355,7 @@ class OptionChanges(TypedDict, total=False):
     refine: str | os.PathLike[str] | None
     refine_size: int | None
     threshold: float
+    backdrop: str | Sequence[int] | None
     object: str | int | Sequence[int] | None
     hint: str | Sequence[Any] | None
     exclude: str | Sequence[Any] | None
@@ -344,7 +370,7 @@ QUALITY: dict[Quality, OptionChanges] = {
     "fast": {**_SUBJECTS, "keyframe_overlap": 0.6, "refine_size": 224},
     "balanced": {**_SUBJECTS, "keyframe_overlap": 0.75},
     "best": {**_SUBJECTS, "keyframe_overlap": 0.87, "refine_size": 476},
-    "plain": {"fovea": "off", "keyframes": False, "smooth": False, "clean": False},
+    "plain": {"fovea": "off", "keyframes": False, "smooth": False, "clean": False, "backdrop": NO_BACKDROP},
 }
 """Options of each preset. The README has the speed and the accuracy of the first three.
 

@@ -14,9 +14,14 @@ import numpy as np
 from numpy.typing import NDArray
 from PIL import Image
 
+from gsanet.segment.backdrop.finder import BackdropFinder
+from gsanet.segment.backdrop.surface import Backdrop
 from gsanet.segment.matting import overlay
-from gsanet.segment.matting.alpha import Region, estimate_alpha, matte
+from gsanet.segment.matting.alpha import AnyRegion, estimate_alpha, limit_alpha, matte
 from gsanet.segment.matting.colors import cutout
+from gsanet.segment.matting.key import key_alpha
+from gsanet.segment.matting.tiles import TileCache
+from gsanet.segment.options import AUTO
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.deprecation import renamed_arguments, renamed_attributes
 from gsanet.utils.errors import GsanetError
@@ -126,6 +131,12 @@ class FrameResult:
     """Estimate of the mask's intersection over union with the true one. None without the second network."""
     free_weights: bool = False
     """Whether the cut-out avoids the packaged network for edges, which is for non-commercial use."""
+    backdrop: Backdrop | None = None
+    """The plain backdrop from which the mask was separated. Its ``name`` is its color, such as ``#00b140``."""
+    backdrop_choice: str = AUTO
+    """How the cut-out of a given or stored mask finds the backdrop in this frame, as the option ``backdrop``."""
+    source_alpha: ImageArray | None = None
+    """Of a transparent source, (H,W). The cut-out is never more opaque."""
 
     @property
     def pixels(self) -> Pixels:
@@ -185,9 +196,23 @@ class FrameResult:
         """Alpha of the cut-out, from 0 to 65535, (H,W)."""
         return matte(self.image, self.estimate_alpha())
 
-    def estimate_alpha(self) -> Region | None:
-        """The common part of :attr:`cutout` and :attr:`matte`."""
-        return estimate_alpha(self.image, self.low_res_probability, self.threshold, free_weights=self.free_weights)
+    def estimate_alpha(self, tiles: TileCache | None = None) -> AnyRegion | None:
+        """The common part of :attr:`cutout` and :attr:`matte`.
+
+        Args:
+            tiles: of the earlier frames of a video. With them, the region has the planes of :attr:`pixels`.
+        """
+        image = self.image if tiles is None else self.pixels
+        probability, backdrop = self.low_res_probability, self.backdrop
+        if backdrop is None:
+            finder = BackdropFinder(self.backdrop_choice, self.threshold, adds_things=False)
+            probability, backdrop, _ = finder.key(image, probability, self.source_alpha)
+        region: AnyRegion | None
+        if backdrop is None:
+            region = estimate_alpha(image, probability, self.threshold, free_weights=self.free_weights, tiles=tiles)
+        else:
+            region = key_alpha(image, probability, self.threshold, backdrop)
+        return region and limit_alpha(region, image, self.source_alpha)
 
     def plot(self) -> ImageArray:
         """The overlay with a box and an ID for each selected object, RGB (H,W,3)."""
@@ -234,11 +259,7 @@ class FrameResult:
         # The soft border around a mask belongs to the nearest object.
         nearest = nearest_label(ids) == id if own.any() else own
         objects = tuple(item for item in self.objects if item.id == id)
-        return FrameResult(
-            self.index, self.time, self.name, vars(self)["_image"], self.resize_probability() * nearest,
-            vars(self)["_flow"], self.slots, self.size, ids * own, objects, self.shot, self.threshold,
-            self.predicted_iou, self.free_weights,
-        )  # fmt: skip
+        return self.copy_with(probability=self.resize_probability() * nearest, ids=ids * own, objects=objects)
 
     def to_supervision(self) -> Any:
         """The selected objects as ``supervision.Detections``, with masks, boxes and IDs.
@@ -297,6 +318,7 @@ def result_from_masks(
     result = FrameResult(
         frame.index, frame.time, frame.name, frame.pixels, probability, _no_flow, {}, size, threshold=threshold
     )
+    result.source_alpha = frame.alpha
     if nearest_ids is not None:
         ids = cv2.resize(nearest_ids, size[::-1], interpolation=cv2.INTER_NEAREST_EXACT)
         result.ids = np.where(result.mask, ids, np.uint16(0))

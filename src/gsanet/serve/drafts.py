@@ -31,7 +31,7 @@ class Drafts:
     def put(self, index: int, result: FrameResult) -> None:
         """Replaces a frame."""
         with Path(DRAFTS).open("ab") as file:
-            result = result.copy_with(free_weights=self._job.free_weights)
+            result = result.copy_with(**self._job.edges)
             self.views[index] = write_frame(file, result, self._job.total)
         if index < len(self._job.drafts):
             self._on_change(index, self.views[index])

@@ -137,7 +137,7 @@ def _results(
         if export.objects is not None:
             probability[~np.isin(nearest_ids, (0, *export.objects))] = 0
         ids = nearest_ids if export.format == "coco" else None
-        yield result_from_masks(frame, probability, ids, export.threshold).copy_with(free_weights=job.free_weights)
+        yield result_from_masks(frame, probability, ids, export.threshold).copy_with(**job.edges)
         on_frame(done)
 
 

@@ -94,6 +94,11 @@ class ServedJob:
     """End time (system clock). None also for the sample, which never expires."""
 
     @property
+    def edges(self) -> dict[str, Any]:
+        """The fields of a result that say how the cut-out of a stored mask gets its edges."""
+        return {"free_weights": self.free_weights, "backdrop_choice": self.request.options.backdrop}
+
+    @property
     def clip(self) -> str:
         """Name of the upload in the folder. It contains nothing from the client."""
         return f"clip{self.media.suffix}"

@@ -5,9 +5,9 @@ from typing import Annotated, Any, Literal
 
 from pydantic import Field
 
-from gsanet.results.background import parse_color
 from gsanet.results.edits import Edits
 from gsanet.segment.options import Quality
+from gsanet.utils.colors import parse_color
 from gsanet.utils.config import NonNegativeFloat, NonNegativeInt, PositiveFloat, config_dataclass, parse_config
 from gsanet.utils.errors import GsanetError
 

@@ -54,11 +54,18 @@ def large_components(mask: NDArray[np.bool_], min_area: float) -> list[NDArray[n
 
 def overlapping_components(mask: NDArray[np.bool_], pixels: NDArray[np.bool_]) -> NDArray[np.bool_]:
     """The connected components of *mask* (h,w) that have any of the *pixels* (h,w)."""
-    _, labels = cv2.connectedComponents(mask.view(np.uint8))
-    return np.isin(labels, np.unique(labels[mask & pixels]))
+    count, labels = cv2.connectedComponents(mask.view(np.uint8))
+    overlaps = np.zeros(count, bool)
+    overlaps[labels[mask & pixels]] = True
+    return overlaps.take(labels)
 
 
 def wide_parts(mask: NDArray[np.bool_], width: float) -> NDArray[np.bool_]:
     """The parts of *mask* (h,w) that are at least this wide, relative to the frame."""
     side = max(3, round(width * mask.shape[1])) | 1  # OpenCV moves the result of an even kernel
     return cv2.morphologyEx(mask.view(np.uint8), cv2.MORPH_OPEN, np.ones((side, side), np.uint8)).view(np.bool_)
+
+
+def dilated(mask: NDArray[np.bool_], radius: int) -> NDArray[np.bool_]:
+    """A *mask* (h,w) with all pixels that are at most *radius* rows and columns from it."""
+    return cv2.dilate(mask.view(np.uint8), np.ones((2 * radius + 1,) * 2, np.uint8)).view(np.bool_)

@@ -14,5 +14,8 @@ ProbMap: TypeAlias = NDArray[np.float32]
 Maps: TypeAlias = NDArray[np.float32]
 """Probability maps of K objects, (K,h,w)."""
 
+Color = tuple[int, int, int]
+"""RGB from 0 to 255."""
+
 Place = tuple[slice, slice]
 """Rows and columns of a frame. They may reach beyond it."""

@@ -9,15 +9,20 @@ from dataclasses import dataclass
 from fractions import Fraction
 from functools import cached_property
 from pathlib import Path
+from typing import Any
+
+import numpy as np
 
 from gsanet.utils.deprecation import renamed_attributes
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.lazy import Lazy
 from gsanet.utils.limits import MAX_IMAGE_PIXELS
 from gsanet.utils.types import ImageArray
+from gsanet.video.color.alpha import composite_on_white
 from gsanet.video.color.bit_depth import Levels
 from gsanet.video.color.yuv import Pixels, resized_rgb
 from gsanet.video.inputs.frame_names import plain_name
+from gsanet.video.resize import resize
 
 DEFAULT_FPS = Fraction(24)
 """Frame rate of image folders and arrays, which have none of their own."""
@@ -54,7 +59,13 @@ class Frame:
     name: str
     """``00042``, or the file name without its extension if each frame is a file."""
     image: Lazy[ImageArray] = Lazy()
-    """RGB, (H,W,3)."""
+    """RGB, (H,W,3). Transparent pixels are shown on white."""
+    alpha: ImageArray | None = None
+    """(H,W); None if all pixels are opaque."""
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        """Unpickles a frame, also one whose image has the key of earlier releases."""
+        vars(self).update({"_image" if key == "image" else key: value for key, value in state.items()})
 
     @property
     def pixels(self) -> Pixels:
@@ -68,7 +79,7 @@ class Frame:
 
     def with_index(self, index: int) -> Frame:
         """The same frame in a part of its clip."""
-        return Frame(index, self.time, self.name, self.pixels)
+        return Frame(index, self.time, self.name, self.pixels, self.alpha)
 
 
 @renamed_attributes(problems="warnings", facts="notes", note="add_warning", remark="add_note", fit="resize_to_first")
@@ -180,6 +191,15 @@ class Clip(ABC):
                 f"{self.path or self.name}: frame {index} is {width}x{height}, the frames before it "
                 f"{self.width}x{self.height}; split the clip there or scale all frames to one size"
             )
+
+    def make_frame(self, index: int, time: float, name: str, image: Pixels) -> Frame:
+        """The frame of a decoded *image*, which may be RGBA (H,W,4), with the size of the first frame."""
+        alpha = None
+        if isinstance(image, np.ndarray) and image.shape[2] == 4:
+            if image[..., 3].min() < 255:
+                alpha = resize(np.ascontiguousarray(image[..., 3]), (self.height, self.width))
+            image = composite_on_white(image)
+        return Frame(index, time, name, self.resize_to_first(image, index), alpha)
 
     def resize_to_first(self, image: Pixels, index: int) -> Pixels:
         """Scales a frame to the size of the first frame. Adds one warning for each different size."""

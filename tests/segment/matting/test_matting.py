@@ -174,7 +174,9 @@ def disc_before(background, color):
     return np.clip(alpha * color + (1 - alpha) * background + noise, 0, 255).astype(np.uint8), inside
 
 
-@pytest.mark.parametrize("screen", [(0, 177, 64), (68, 152, 102), (0, 255, 0), (0, 71, 187), (10, 20, 240)])
+@pytest.mark.parametrize(
+    "screen", [(0, 177, 64), (68, 152, 102), (0, 255, 0), (0, 71, 187), (10, 20, 240), (255, 0, 255), (255, 215, 0)]
+)
 def test_a_screen_does_not_tint_the_rim(screen):
     image, inside = disc_before(screen, (60, 60, 60))
     rgba = result_of(image, inside > 0).cutout
@@ -190,8 +192,8 @@ def test_a_green_object_before_a_green_screen_stays_green():
     assert green - max(red, blue) > 45
 
 
-@pytest.mark.parametrize("background", [(95, 135, 50), (120, 170, 230), (200, 40, 30), "leaves"], ids=str)
-def test_other_backgrounds_leave_the_colors_of_the_object(background):
+@pytest.mark.parametrize("background", [(120, 130, 110), "leaves"], ids=str)
+def test_backgrounds_without_a_key_color_leave_the_colors_of_the_object(background):
     leaves = texture(np.random.default_rng(0), (40, 130, 60), 5)
     image, inside = disc_before(leaves if background == "leaves" else background, (60, 60, 60))
     rgba = result_of(image, inside > 0).cutout

@@ -53,7 +53,8 @@ def test_duplicates_keep_their_own_images(tiny_runtime, tiny_frames, large):
 def test_large_images_are_not_kept(large, images, max_alive):
     clip = Counting(60, 80, 128)
     # Frames of at most the flow size are not resized, so flow would keep the frames themselves.
-    segmenter = Segmenter(EmptyRuntime(), flow="none", fovea="off", size=64, flow_size=64)
+    # So would the search for a backdrop, which reduces only frames above 1920 pixels.
+    segmenter = Segmenter(EmptyRuntime(), flow="none", fovea="off", size=64, flow_size=64, backdrop="none")
     count = 0
     for result in segmenter.stream(clip, images=images):
         count += 1

@@ -229,7 +229,7 @@ def test_transparent_videos_are_shown_on_white(tmp_path, suffix, codec, pixels):
     image = next(iter(clip)).image.astype(int)
     assert np.abs(image[4:28] - 255).max() <= 4
     assert np.abs(image[36:60] - (200, 40, 40)).max() <= 12
-    assert clip.notes == ["transparent pixels are shown on white"]
+    assert clip.notes == ["transparent pixels are shown on white, and stay transparent in cut-outs"]
 
 
 @pytest.mark.parametrize("rotated", [False, True])

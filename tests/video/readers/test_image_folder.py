@@ -173,7 +173,7 @@ def test_transparent_pixels_are_white(tmp_path, mode, suffix):
     image = next(iter(clip)).image
     assert (image[:, 15:] == 255).all()
     assert (image[:, :15] == ((0, 200, 0) if mode == "RGBA" else (117, 117, 117))).all()
-    assert clip.notes == ["transparent pixels are shown on white"]
+    assert clip.notes == ["transparent pixels are shown on white, and stay transparent in cut-outs"]
 
 
 def test_half_transparent_pixels_are_mixed(tmp_path):
@@ -301,4 +301,4 @@ def test_shared_frames(shared):
     clip = ImageFolder(folder / "17_alpha" / "frames")
     # The noise is gone: neighboring pixels are similar.
     assert all(np.abs(np.diff(frame.image.astype(int), axis=1)).mean() < 10 for frame in clip)
-    assert clip.notes == ["transparent pixels are shown on white"]
+    assert clip.notes == ["transparent pixels are shown on white, and stay transparent in cut-outs"]

@@ -10,6 +10,7 @@ from functools import cached_property
 
 from gsanet.flow.dis import DIS_METHODS
 from gsanet.runtime.interface import Runtime
+from gsanet.segment.backdrop.finder import BackdropFinder, Keyed
 from gsanet.segment.engine.cleaning import remove_specks
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.frame_by_frame import FrameByFrame
@@ -35,7 +36,7 @@ from gsanet.segment.networks.references import (
     no_references,
     sample_frames,
 )
-from gsanet.segment.options import Options
+from gsanet.segment.options import NO_BACKDROP, Options
 from gsanet.segment.result import FrameResult, Ids, list_objects, no_image
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.errors import GsanetError
@@ -100,7 +101,8 @@ class Pipeline:
         """Whether results get their images from a second decoder."""
         self._image_side: int | None = None
         if is_large or not (images or options.choice or self._refiner):
-            self._image_side = NETWORK_SIDE if self._refiner or options.choice else 0
+            reads_images = self._refiner or options.choice or options.backdrop != NO_BACKDROP
+            self._image_side = NETWORK_SIDE if reads_images else 0
         self._queue_size = max(1, min(2 * batch, queue_depth("decoded", clip)))
         self._predictor = FramePredictor(
             runtime,
@@ -178,14 +180,19 @@ class Pipeline:
     def _results(self, frames: Iterable[FrameState], linker: FlowLinker) -> Iterator[FrameResult]:
         """One result for each frame and for each of its duplicates."""
         shot, assign_ids = -1, self._id_assigner()
+        finder = BackdropFinder(self.options.backdrop, self.options.threshold, is_photo=self.clip.length == 1)
         with reread_images(self.clip) if self._reread_images else nullcontext() as reread:
             for frame in frames:
                 if frame.link is None:
                     shot += -1 if frame.info.index in linker.after_flash else 1
+                    finder.start_shot()
                 assert frame.render_flow is not None
                 probability = frame.get_probability()
                 if self.options.clean:
                     probability = remove_specks(probability, self.options.threshold)
+                keyed = Keyed(probability)
+                if frame.info.image is not None:
+                    keyed = finder.key(frame.info.image, probability, frame.info.alpha)
                 detections = self._objects.pop_detections(frame.info.index)
                 ids: Ids | None = None
                 for info in (frame.info, *frame.duplicates):
@@ -196,13 +203,16 @@ class Pipeline:
                         info.time,
                         info.name,
                         no_image if image is None else image,
-                        probability,
+                        keyed.probability,
                         frame.render_flow,
                         frame.slots,
                         size=info.size,
                         shot=shot,
                         threshold=self.options.threshold,
-                        predicted_iou=frame.predicted_iou,
+                        predicted_iou=keyed.corrected_iou(frame.predicted_iou),
+                        backdrop=keyed.backdrop,
+                        backdrop_choice=NO_BACKDROP,
+                        source_alpha=info.alpha,
                     )
                     if assign_ids:
                         ids = assign_ids(frame, result.mask, detections) if ids is None else ids

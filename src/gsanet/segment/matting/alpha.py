@@ -8,17 +8,18 @@ or 1.
 import math
 from collections.abc import Iterable
 from functools import partial
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeAlias
 
 import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet.segment.backdrop.bars import area_between_bars
 from gsanet.segment.matting.network import CELL, FAINT, estimate, shift_alpha
 from gsanet.segment.matting.tiles import TILE, TileCache
 from gsanet.utils.masks import bounding_box, distance_to, object_mask
 from gsanet.utils.types import ImageArray, Place, ProbMap
-from gsanet.video.color.yuv import Pixels, YuvImage, colors_at, padded_crop, reduce_quickly, resized_rgb
+from gsanet.video.color.yuv import Pixels, YuvImage, as_rgb, colors_at, padded_crop, reduce_quickly, resized_rgb
 from gsanet.video.resize import Array, limit_size, resize
 
 LONG_SIDE = 1280
@@ -56,17 +57,50 @@ class Region(NamedTuple):
     soft_colors: ProbMap
     """Their RGB, (n,3)."""
 
-    def copy_to(self, frame: NDArray[Any], values: NDArray[Any]) -> None:
-        """Copies *values* of the region into a frame."""
-        target = frame[self.small.place]
-        target[:] = values[: target.shape[0], : target.shape[1]]
+    @property
+    def place(self) -> Place:
+        """In the frame."""
+        return self.small.place
 
 
-def matte(image: ImageArray, region: Region | None) -> NDArray[np.uint16]:
+class KeyedRegion(NamedTuple):
+    """Part of a frame around an object before a known backdrop (:mod:`gsanet.segment.matting.key`)."""
+
+    place: Place
+    image: Pixels
+    alpha: ProbMap
+    """(H,W)"""
+    colors: ImageArray
+    """Of the object, (H,W,3). Black far from it."""
+
+
+AnyRegion: TypeAlias = Region | KeyedRegion
+
+
+def paste(values: NDArray[Any], frame: NDArray[Any], place: Place) -> None:
+    """Copies the *values* of a *place* into a frame."""
+    target = frame[place]
+    target[:] = values[: target.shape[0], : target.shape[1]]
+
+
+def limit_alpha(region: AnyRegion, image: Pixels, source_alpha: ImageArray | None) -> AnyRegion:
+    """A *region* that is transparent in the black bars of its *image*, and at most as opaque as the source (H,W)."""
+    for lines, inside, own in zip((region.alpha, region.alpha.T), area_between_bars(image), region.place, strict=True):
+        lines[: max(0, inside.start - own.start)] = lines[max(0, inside.stop - own.start) :] = 0
+    if source_alpha is None:
+        return region
+    alpha = np.minimum(region.alpha, as_rgb(padded_crop(source_alpha, region.place)) / np.float32(255))
+    if isinstance(region, KeyedRegion):
+        return region._replace(alpha=alpha)
+    soft = np.flatnonzero((alpha > 0) & (alpha < 1))
+    return region._replace(alpha=alpha, soft=soft, soft_colors=colors_at(region.image, soft).astype(np.float32))
+
+
+def matte(image: ImageArray, region: AnyRegion | None) -> NDArray[np.uint16]:
     """Alpha of the cut-out of a frame (H,W,3), from 0 to 65535: (H,W)."""
     values = np.zeros(image.shape[:2], np.uint16)
     if region is not None:
-        region.copy_to(values, np.rint(region.alpha * np.float32(65535)))
+        paste(np.rint(region.alpha * np.float32(65535)), values, region.place)
     return values
 
 

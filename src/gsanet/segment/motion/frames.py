@@ -33,6 +33,8 @@ class FrameInfo:
     """(H,W)"""
     image: Pixels | None = None
     """That of a large frame may be reduced."""
+    alpha: ImageArray | None = None
+    """Of a transparent source, (H,W)."""
 
     @classmethod
     def of(cls, frame: Frame, image_side: int | None = None) -> FrameInfo:
@@ -40,7 +42,7 @@ class FrameInfo:
         image = frame.pixels
         if image_side and (size := limited_size(frame.size, image_side)) != frame.size:
             image = image.resized(size) if isinstance(image, YuvImage) else resize(image, size)
-        return cls(frame.index, frame.time, frame.name, frame.size, None if image_side == 0 else image)
+        return cls(frame.index, frame.time, frame.name, frame.size, None if image_side == 0 else image, frame.alpha)
 
 
 class FlowLink(NamedTuple):

@@ -69,7 +69,7 @@ def follow_objects(
     clicks: Clicks = MappingProxyType({}),
     start: int = 0,
     link: LinkFrames | None = None,
-) -> Iterator[FrameResult]:
+) -> Generator[FrameResult, None, None]:
     """Yields a result for each frame of *clip* from number *start* on, in order.
 
     Frames before the first mask are followed backwards. Their results wait on disk.
@@ -119,7 +119,7 @@ def follow_objects(
 
 def follow_live(
     clip: Clip, masks: Masks, network: SecondNetwork, clicks: Clicks, options: Options
-) -> Iterator[FrameResult]:
+) -> Generator[FrameResult, None, None]:
     """Like :func:`follow_objects`, for a clip that can be read only once.
 
     Frames before the first one with a mask or a click have empty masks. A result waits for one frame at most.
@@ -225,7 +225,7 @@ class _MaskPropagator:
         for state, maps in follow(chain([start], states), follower, offline, {start.info.index: first}):
             for info in (state.info, *state.duplicates):
                 assert info.image is not None
-                yield Frame(info.index, info.time, info.name, info.image), maps, state.predicted_iou
+                yield Frame(info.index, info.time, info.name, info.image, info.alpha), maps, state.predicted_iou
 
     def _known_frame(self, known: _MaskedFrame, ids: Sequence[int], found: ProbMap | None) -> KnownFrame:
         """A frame for the memory. Its distractors are what the user has removed, and what else was *found* (h,w)."""

@@ -106,11 +106,15 @@ def _follow(
         masks = {first: with_removed(mask.astype(np.uint16), found.mask)}
     clicks = {index: [*starmap(_to_click, shown)] for index, shown in points.items()}
     if clip.live:
-        yield from follow_live(clip, masks, network, clicks, options)
+        results = follow_live(clip, masks, network, clicks, options)
     else:
         options = options.change({"refine_size": pipeline.refiner_side})
         masks = with_earlier_objects(clip, masks, network)
-        yield from follow_objects(clip, masks, network, options, clicks=clicks, start=start, link=pipeline.find)
+        results = follow_objects(clip, masks, network, options, clicks=clicks, start=start, link=pipeline.find)
+    with closing(results):
+        for result in results:
+            result.backdrop_choice = options.backdrop
+            yield result
 
 
 def _points_by_frame(clip: Clip, options: Options) -> Points:

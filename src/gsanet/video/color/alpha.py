@@ -7,7 +7,7 @@ from numpy.typing import NDArray
 
 from gsanet.utils.types import ImageArray
 
-ON_WHITE = "transparent pixels are shown on white"
+ON_WHITE = "transparent pixels are shown on white, and stay transparent in cut-outs"
 """Note for clips with transparent pixels."""
 
 

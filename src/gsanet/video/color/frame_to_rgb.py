@@ -104,14 +104,18 @@ class RgbConverter:
 
     def __call__(self, frame: VideoFrame) -> ImageArray:
         """Returns the displayed frame (H,W,3), cropped and rotated. Non-square pixels are not resampled."""
-        return self._info.orientation.apply(composite_on_white(self._info.crop.apply(self.to_rgb(frame))))
+        return composite_on_white(self.to_displayed(frame))
+
+    def to_displayed(self, frame: VideoFrame) -> NDArray[np.uint8]:
+        """The same, but RGBA (H,W,4) if the frame has alpha."""
+        return self._info.orientation.apply(self._info.crop.apply(self.to_rgb(frame)))
 
     def to_pixels(self, frame: VideoFrame) -> Pixels:
-        """The displayed frame. It stays in its planes if it is large and needs nothing but a color matrix."""
+        """As :meth:`to_displayed`. The frame stays in its planes if it is large and needs only a color matrix."""
         is_as_stored = self._tone is None and self._info.orientation == UPRIGHT and self._info.crop == Crop()
         if is_as_stored and is_plain_yuv(frame) and frame.width * frame.height >= _MIN_PLANES:
             return YuvImage.of(frame, self._color_space(frame))
-        return self(frame)
+        return self.to_displayed(frame)
 
     def to_rgb(self, frame: VideoFrame) -> NDArray[np.uint8]:
         """Returns RGB (H,W,3) or RGBA (H,W,4) with straight alpha, before cropping and rotation."""

@@ -15,7 +15,7 @@ from PIL import Image
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip
-from gsanet.video.color.alpha import ON_WHITE, composite_on_white
+from gsanet.video.color.alpha import ON_WHITE
 from gsanet.video.color.bit_depth import Values
 from gsanet.video.color.hdr import ToneMap, tone_map
 from gsanet.video.color.icc import in_srgb
@@ -86,13 +86,13 @@ class ImageRef(NamedTuple):
             return DecodedImage(values, orientation, is_animated, image.info.get("icc_profile"))
 
 
-def to_display_rgb(pixels: Values, orientation: Orientation, clip: Clip) -> ImageArray:
-    """Composites a decoded RGB or RGBA image on white and applies its orientation. Adds notes on both to *clip*."""
+def as_displayed(pixels: Values, orientation: Orientation, clip: Clip) -> ImageArray:
+    """Applies the orientation of a decoded RGB or RGBA image. Adds notes on it and on transparency to *clip*."""
     if pixels.shape[-1] == 4 and pixels[..., 3].min() < 255:
         clip.add_note(ON_WHITE)
     if orientation != UPRIGHT:
         clip.add_note("its images are rotated or mirrored by their EXIF orientation")
-    return orientation.apply(composite_on_white(pixels))
+    return orientation.apply(pixels)
 
 
 def display_size(page: ImageRef) -> tuple[int, int]:

@@ -15,7 +15,7 @@ from PIL import Image
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip, Frame
 from gsanet.video.color.icc import in_srgb_with
-from gsanet.video.images.display import orientation_of_image, rgb_or_rgba, to_display_rgb
+from gsanet.video.images.display import as_displayed, orientation_of_image, rgb_or_rgba
 from gsanet.video.images.io import open_image
 from gsanet.video.readers.decoder import VideoDecoder
 
@@ -75,8 +75,7 @@ class Animation(Clip):
                         self.add_warning(f"cut off: {index} of {self._count} frames could be read, and these are used")
                     return
                 if index in selected:
-                    rgb = to_display_rgb(pixels, self._orientation, self)
-                    yield Frame(index, time, f"{index:05d}", self.resize_to_first(rgb, index))
+                    yield self.make_frame(index, time, f"{index:05d}", as_displayed(pixels, self._orientation, self))
                 time += _seconds(image)
 
 

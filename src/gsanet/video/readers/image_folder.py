@@ -16,7 +16,7 @@ from gsanet.utils.types import ImageArray
 from gsanet.video.clip import DEFAULT_FPS, Clip, Frame
 from gsanet.video.color.bit_depth import Levels, ValueRange, Values, clip_levels, sampled_frames, to_uint8, value_range
 from gsanet.video.color.icc import in_srgb_with
-from gsanet.video.images.display import ImageRef, broken_images, display_size, to_display_rgb, video_in_photo
+from gsanet.video.images.display import ImageRef, as_displayed, broken_images, display_size, video_in_photo
 from gsanet.video.images.io import image_type, read_rgb, read_size
 from gsanet.video.inputs.frame_names import frame_positions
 from gsanet.video.inputs.image_sequence import RGB, list_frames, list_images, shorten_list
@@ -122,7 +122,7 @@ class ImageFolder(Clip):
                     self.add_warning(f"{error}; the other images are used")
                     continue
                 time = float((self._slots[index] - self._slots[0]) / self.fps)
-                yield Frame(index, time, name, self.resize_to_first(image, index))
+                yield self.make_frame(index, time, name, image)
 
     def _read(self, page: ImageRef) -> ImageArray:
         values, orientation, animated, profile = page.decode()
@@ -132,7 +132,7 @@ class ImageFolder(Clip):
             hint = "save each as a file of its own" if kind == "heif" else "open the file alone to use all"
             self.add_warning(f"{page.file.name} {contents}: only its first image is used; {hint}")
         image = values if values.dtype == np.uint8 else in_srgb_with(profile, self._to_uint8(values))
-        return to_display_rgb(image, orientation, self)
+        return as_displayed(image, orientation, self)
 
     def _to_uint8(self, values: Values) -> ImageArray:
         kind = values.dtype.name

@@ -43,10 +43,10 @@ class ListClip(Clip):
         """Like :meth:`Clip.frames_at`. Converts only these frames."""
         for index in sorted(set(indices)):
             if 0 <= index < len(self._frames):
-                image = to_rgb_array(self._frames[index], index)
+                image = _with_alpha(self._frames[index], index)
                 self.check_size(image, index)
                 # Frames are copied, so that drawing on them does not change the caller's array.
-                yield Frame(index, float(index / self.fps), f"{index:05d}", np.array(image, order="C"))
+                yield self.make_frame(index, float(index / self.fps), f"{index:05d}", np.array(image, order="C"))
 
 
 class ArrayClip(ListClip):
@@ -184,6 +184,11 @@ def to_rgb_array(value: object, index: int) -> ImageArray:
     Raises:
         GsanetError: the value has another type or shape.
     """
+    return composite_on_white(_with_alpha(value, index))
+
+
+def _with_alpha(value: object, index: int) -> ImageArray:
+    """As :func:`to_rgb_array`, but RGBA (H,W,4) for a PIL image that may have transparent pixels."""
     if isinstance(value, pil.Image):
         if value.mode.startswith(("I", "F")):
             # PIL would clip the values at 255, so nearly all would be white. The white level needs the whole clip.
@@ -191,7 +196,7 @@ def to_rgb_array(value: object, index: int) -> ImageArray:
                 f"frame {index} is a PIL image of more than eight bits (mode {value.mode}): open its file as a clip, "
                 "or scale it to uint8"
             )
-        return composite_on_white(rgb_or_rgba(value))
+        return rgb_or_rgba(value)
     if isinstance(value, str | os.PathLike):
         raise GsanetError(
             f"frame {index} is a path ({os.fspath(value)}), not an image: to open image files, pass their folder or a "

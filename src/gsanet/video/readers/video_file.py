@@ -152,7 +152,7 @@ class VideoFile(Clip):
                 if decoder.broken or "_index" in vars(self):
                     self._correct_index(index, decoded.pts)
                 time = clock(self._stamp(decoded, index))
-                yield Frame(index, time, f"{index:05d}", self.resize_to_first(converter(decoded), index))
+                yield self.make_frame(index, time, f"{index:05d}", converter(decoded))
         if clock.restarts:
             self.add_note(f"its timestamps restart {clock.restarts} time(s): frame times continue without a gap")
         self._report(index + 1, decoder)
@@ -222,7 +222,7 @@ class VideoFile(Clip):
                 seconds = float(
                     (times[index] - times[0]) * self._time_base if self._has_timestamps else index / self.fps
                 )
-                yield Frame(index, seconds, f"{index:05d}", self.resize_to_first(converter(decoded), index))
+                yield self.make_frame(index, seconds, f"{index:05d}", converter(decoded))
 
     def _decode_at(self, decoder: VideoDecoder, indices: list[int]) -> Iterator[tuple[int, VideoFrame]]:
         """Yields decoded frames by index. Ends if a frame is not where the index says."""

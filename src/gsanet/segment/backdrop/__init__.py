@@ -1,0 +1,1 @@
+"""Plain backdrops and black bars. Start reading at :mod:`gsanet.segment.backdrop.finder`."""

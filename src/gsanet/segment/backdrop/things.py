@@ -1,0 +1,157 @@
+"""Separates things from a plain backdrop by their colors. The networks decide where colors cannot."""
+
+from typing import NamedTuple
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from gsanet.segment.backdrop.surface import NEUTRAL, Backdrop, difference, is_even, is_key_color, is_shade, key_distance
+from gsanet.utils.masks import dilated, overlapping_components
+from gsanet.utils.types import ImageArray
+from gsanet.video.images.io import Mask
+
+FAINT, STRONG = 32, 64
+"""Differences from the backdrop. Fainter things count only if the networks see them. Weaker ones are pale."""
+
+_BAND = 0.02
+"""Distance to which hair and leaves reach beyond a mask of the networks, relative to the long side."""
+
+
+class Separation(NamedTuple):
+    """The things of a frame. All masks are (h,w)."""
+
+    subject: Mask
+    """The mask of the networks, with the outline and the gaps that the colors show."""
+    others: Mask
+    """Things and parts that the networks have left out, without shadows and reflections."""
+    has_clutter: bool
+    """Whether something else than the subject reaches the border of the frame, such as a floor, a wire or a stand."""
+
+
+def band_width(size: tuple[int, ...]) -> int:
+    """Pixels on each side of an outline in which colors decide, for a frame of this *size*."""
+    return max(2, round(_BAND * max(size)))
+
+
+def border_of(size: tuple[int, ...]) -> Mask:
+    """The two outermost pixels at each side of an image with this *size* (h,w)."""
+    border = np.ones(size[:2], bool)
+    border[2:-2, 2:-2] = False
+    return border
+
+
+def separate(image: ImageArray, backdrop: Backdrop, mask: Mask) -> Separation:
+    """Splits all that differs from the *backdrop* in an *image* (h,w,3) by the *mask* (h,w) of the networks."""
+    if backdrop.alpha is not None:
+        opaque = backdrop.alpha > 127
+        return Separation(opaque & dilated(mask, 2), opaque & ~dilated(mask, 2), has_clutter=False)
+    band, distance = band_width(mask.shape), difference(image, backdrop.plate)
+    near = dilated(mask, band)
+    differs = _differs(distance, backdrop.tolerance)
+    shade = is_shade(image, backdrop.plate)
+    if is_key_color(backdrop.color):
+        subject = mask & ~_colored_gaps(key_distance(image, backdrop.color), differs, mask)
+    else:
+        subject = mask & ~_neutral_gaps(distance, differs, mask) & ~_around_one_color(image, distance, differs, mask)
+
+    parts = _Parts(differs & ~mask)
+    is_attached = parts.share(dilated(subject, 2)) > 0
+    is_visible = (parts.share(distance >= FAINT) > 0.25) & (parts.areas > 2)
+    is_solid = is_visible & ~_is_shadow_or_reflection(parts, image, shade & differs, distance, subject)
+    is_rim = is_visible & (parts.share(dilated(mask, 3)) == 1) & (parts.share(shade) < 0.5)
+    is_outline = is_attached & (is_solid | is_rim) & (parts.share(near) == 1)
+    is_other = np.where(is_attached, is_solid & ~is_outline, is_visible)
+    clutter = border_of(mask.shape) & ~near & (distance > 2 * backdrop.tolerance)
+    outline = parts.mask(is_outline) & (distance >= cv2.dilate(distance, np.ones((band | 1,) * 2, np.uint8)) // 2)
+    return Separation(subject | outline, parts.mask(is_other), int(clutter.sum()) > 2)
+
+
+class _Parts:
+    """The connected components of a *mask* (h,w). Arrays have a value for the background, and one for each part."""
+
+    def __init__(self, mask: Mask) -> None:
+        _, self._labels, stats, centers = cv2.connectedComponentsWithStats(mask.view(np.uint8))
+        self._pixels = np.flatnonzero(mask)
+        self._own_labels = self._labels.take(self._pixels)
+        self.areas, self.rows = stats[:, cv2.CC_STAT_AREA].clip(1), centers[:, 1]
+
+    def share(self, where: Mask) -> NDArray[np.float64]:
+        """The share of each part that lies in a mask (h,w)."""
+        return np.asarray(np.bincount(self._own_labels, where.take(self._pixels), len(self.areas)) / self.areas)
+
+    def mask(self, is_chosen: NDArray[np.bool_]) -> Mask:
+        """The pixels (h,w) of some parts."""
+        mask = np.zeros(self._labels.shape, bool)
+        mask.put(self._pixels, is_chosen.take(self._own_labels))
+        return mask
+
+
+def _differs(distance: ImageArray, tolerance: int) -> Mask:
+    """Pixels that show more of a thing than of the backdrop, by their *distance* (h,w) from its color."""
+    ringing = cv2.dilate(distance, np.ones((9, 9), np.uint8)) // 8
+    is_clear = (distance <= tolerance) | (distance < ringing)
+    is_mixed = distance < cv2.dilate(distance, np.ones((3, 3), np.uint8)) // 2
+    return np.asarray(~is_clear & ~(is_mixed & dilated(is_clear, 2)))
+
+
+def _is_shadow_or_reflection(
+    parts: _Parts, image: ImageArray, shade: Mask, distance: ImageArray, subject: Mask
+) -> NDArray[np.bool_]:
+    """A hard shadow is even and has the hue of the backdrop. A reflection lies below the subject, and is fainter."""
+    if not subject.any():
+        return np.zeros(len(parts.areas), bool)
+    is_shadow = parts.share(shade & dilated(shade & is_even(image), 3)) > 0.75
+    contrast = max(STRONG, int(0.6 * np.median(distance[subject])))
+    middle = np.average(np.arange(len(subject)), weights=np.count_nonzero(subject, axis=1))
+    return np.asarray(is_shadow | ((parts.rows > middle) & (parts.share(distance >= contrast) < 0.25)))
+
+
+def _colored_gaps(distance: ImageArray, differs: Mask, mask: Mask) -> Mask:
+    """The pixels of a *mask* that show a key color: all that have it, and narrow places beside them that nearly do."""
+    narrow = mask & (distance < 0.6 * np.minimum(_closed(distance), NEUTRAL))
+    return ~differs | _chained(narrow, ~differs | ~mask)
+
+
+def _neutral_gaps(distance: ImageArray, differs: Mask, mask: Mask) -> Mask:
+    """The pixels of a *mask* that show a white, gray or black backdrop. Others with its color belong to a thing.
+
+    Only things without pale parts have gaps: inlets of their outline, and narrow places beside these, as among leaves.
+    """
+    band = band_width(mask.shape)
+    pale = dilated(~dilated(~(mask & differs & (distance < STRONG)), 1), 1)
+    window = (6 * band + 1,) * 2
+    pale_area, area = (cv2.boxFilter(own.view(np.uint8), cv2.CV_32F, window) for own in (pale, mask))
+    is_plain = mask & (pale_area <= area / 200)
+    inlets = is_plain & overlapping_components(~differs, border_of(mask.shape)) & dilated(~mask, band)
+    narrow = is_plain & (distance < np.minimum(0.4 * _closed(distance), 1.5 * FAINT))
+    return inlets | _chained(narrow, inlets & ~dilated(~mask, 3))
+
+
+def _around_one_color(image: ImageArray, distance: ImageArray, differs: Mask, mask: Mask) -> Mask:
+    """The backdrop's color in and beside letters and other shapes of one color, unless these are mere outlines."""
+    differs = overlapping_components(differs, (distance >= STRONG) | ~dilated(~differs, 2))  # without ringing
+    clear = mask & ~differs
+    if not (clear.any() and differs.any()):
+        return clear
+    _, nearest = cv2.distanceTransformWithLabels((~differs).view(np.uint8), cv2.DIST_L2, cv2.DIST_MASK_3)
+    count = int(nearest.max()) + 1
+    inner = np.flatnonzero(~dilated(~differs, 1))[:: 1 + np.count_nonzero(differs) // 20000]
+    shapes, colors = nearest.take(inner), image.reshape(-1, 3).take(inner, 0).astype(np.float64)
+    areas = np.bincount(shapes, minlength=count).clip(1)
+    means = np.stack([np.bincount(shapes, channel, count) / areas for channel in colors.T], axis=1)
+    spread = np.bincount(shapes, np.abs(colors - means[shapes]).max(1), count) / areas
+    ink, fill = (np.bincount(nearest[where], minlength=count) for where in (differs, clear))
+    is_pale = np.bincount(shapes, distance.take(inner) < FAINT, count) > areas / 2
+    return np.asarray(clear & ((spread < FAINT / 2) & ~is_pale & (2 * ink > fill)).take(nearest))
+
+
+def _closed(distance: ImageArray) -> ImageArray:
+    """A map (h,w) without its narrow dips."""
+    side = band_width(distance.shape) | 1
+    return np.asarray(cv2.morphologyEx(distance, cv2.MORPH_CLOSE, np.ones((side, side), np.uint8)))
+
+
+def _chained(places: Mask, start: Mask) -> Mask:
+    """The *places* that short steps from one to the next reach from the pixels *start*."""
+    return places & overlapping_components(dilated(places | start, band_width(places.shape) // 2), start)
