@@ -92,6 +92,18 @@ def test_shadows_stay_out(backdrop, softness):
     assert result.backdrop and alpha_error(result, DISC) < 0.03
 
 
+@pytest.mark.parametrize("backdrop", [flat(WHITE), lit(WALL)], ids=["white", "sweep"])
+def test_a_deep_tinted_contact_shadow_stays_out(backdrop):
+    shadow = cv2.GaussianBlur(shape("ellipse", (70, 145, 160, 168)), (0, 0), 4)
+    result = keyed(compose(backdrop, (shadow, (50, 20, 10)), (DISC, textured((200, 40, 30)))), DISC)
+    assert result.backdrop and alpha_error(result, DISC) < 0.03
+
+
+def test_a_label_in_the_color_of_a_lit_screen_stays():
+    image = compose(lit(GREEN), (DISC, textured(BROWN)), (shape("rectangle", (90, 90, 130, 130)), lit(GREEN)))
+    assert alpha_error(keyed(image, DISC), DISC) < 0.02
+
+
 def test_a_reflection_stays_out():
     box, mirrored = shape("rectangle", (150, 40, 230, 120)), shape("rectangle", (150, 120, 230, 200))
     image = compose(flat(WHITE), (0.3 * mirrored, textured(BROWN)), (box, textured(BROWN)))
@@ -135,8 +147,9 @@ def test_a_bird_does_not_gain_a_wire(sky, row):
     assert not result.mask[beside].any() and result.cutout[beside, 3].max() < 25
 
 
-def test_a_framed_photograph_is_no_thing():
-    image = compose(flat(WHITE), (shape("rectangle", (30, 30, 350, 190)), textured(GREEN)), (DISC, BROWN))
+@pytest.mark.parametrize("scene", [textured(GREEN), flat((190, 195, 200))], ids=["textured", "even"])
+def test_a_framed_photograph_is_no_thing(scene):
+    image = compose(flat(WHITE), (shape("rectangle", (30, 30, 350, 190)), scene), (DISC, BROWN))
     assert keyed(image, DISC).backdrop is None
 
 

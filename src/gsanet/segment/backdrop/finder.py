@@ -3,6 +3,7 @@
 The first frame that shows anything decides what its shot has: see :func:`_decide`.
 """
 
+from dataclasses import replace
 from enum import Enum, auto
 from typing import NamedTuple
 
@@ -17,13 +18,14 @@ from gsanet.segment.backdrop.surface import (
     fit_stripes,
     fit_surface,
     is_key_color,
+    is_key_for,
     is_shade,
     with_shading,
 )
 from gsanet.segment.backdrop.things import FAINT, Separation, border_of, separate
 from gsanet.segment.options import AUTO, NO_BACKDROP
 from gsanet.utils.colors import parse_color
-from gsanet.utils.masks import THRESHOLD, dilated, object_mask, overlapping_components
+from gsanet.utils.masks import THRESHOLD, bounding_box, dilated, object_mask, overlapping_components
 from gsanet.utils.timing import timed
 from gsanet.utils.types import Color, ImageArray, Place, ProbMap
 from gsanet.video.color.yuv import Pixels, resized_rgb
@@ -79,8 +81,9 @@ class _Fit(NamedTuple):
     """Share of the border of the frame that shows the surface."""
     at_subject: float
     """The same for the surroundings of the subject."""
+    is_key: bool
     is_drawn: bool
-    """Whether its colors are exact ones that no wall has."""
+    """Both as in :class:`Backdrop`."""
     is_empty: bool
     """Whether the frame shows nothing else."""
 
@@ -127,7 +130,7 @@ class BackdropFinder:
         if min(thumbnail.size) < _SMALLEST:
             return None
         is_cutout = alpha is not None and _share(thumbnail.crop(alpha) < 128, _surroundings(thumbnail.mask)) > 0.4
-        fit = _Fit(_WHITE, thumbnail.image, 1, 1, True, False) if is_cutout else self._fit(thumbnail)
+        fit = _Fit(_WHITE, thumbnail.image, 1, 1, False, True, False) if is_cutout else self._fit(thumbnail)
         if fit is None or not self._is_plain(fit):
             self._keep = _Keep.UNCHANGED
             return None
@@ -141,15 +144,17 @@ class BackdropFinder:
             surface = fit_stripes(view.image)
             surface = resize(fit.surface, view.size) if surface is None else surface
             backdrop = with_shading(view.image, surface, ~dilated(view.mask, 2), fit.color)
+            backdrop = replace(backdrop, is_drawn=fit.is_drawn, is_key=fit.is_key)
         things = separate(view.image, backdrop, view.mask)
         # Lettering that slides in looks like clutter until it has left the border.
         if self._keep is None or (self._keep is _Keep.SUBJECT and fit.is_drawn):
             self._keep = _decide(fit, things, is_named=self._color is not None)
-        if self._keep is _Keep.UNCHANGED:
+        if self._keep in (None, _Keep.UNCHANGED):
             return None
         self._last = mask = things.subject | self._kept_of(things.others)
         by_color = 1 if is_cutout else _share(difference(view.image, backdrop.plate) >= FAINT, mask)
-        whole = Backdrop(backdrop.color, view.pad(backdrop.plate), backdrop.tolerance, alpha if is_cutout else None)
+        plate = cv2.copyTo(view.image, (dilated(things.shadows, 2) & ~mask).view(np.uint8), backdrop.plate.copy())
+        whole = replace(backdrop, plate=view.pad(plate), alpha=alpha if is_cutout else None)
         return Keyed(view.pad(mask.astype(np.float32)), whole, by_color)
 
     def _fit(self, view: "_View") -> _Fit | None:
@@ -173,7 +178,8 @@ class BackdropFinder:
         is_flat = stripes is not None or np.ptp(surface, axis=(0, 1)).max() <= TOLERANCE // 2
         is_pure = is_key_color(color) or min(color) >= 255 - TOLERANCE or max(color) <= TOLERANCE // 2
         at_border, at_subject = _share(shows, border), _share(shows, around)
-        return _Fit(color, surface, at_border, at_subject, bool(is_flat and is_pure), distance.max() < FAINT)
+        is_key = is_key_for(image, view.mask, color)
+        return _Fit(color, surface, at_border, at_subject, is_key, bool(is_flat and is_pure), distance.max() < FAINT)
 
     def _is_plain(self, fit: _Fit) -> bool:
         """Whether a frame may have a backdrop. Once a shot has one, things may cover much of it."""
@@ -181,7 +187,7 @@ class BackdropFinder:
             return True
         if self._keep is not None:
             return max(fit.at_border, fit.at_subject) > 0.4
-        is_screen = is_key_color(fit.color) and fit.at_subject > 0.75
+        is_screen = fit.is_key and fit.at_subject > 0.75
         return is_screen or (fit.at_border > (0.7 if fit.is_drawn else 0.9) and fit.at_subject > 0.4)
 
     def _kept_of(self, others: Mask) -> Mask:
@@ -195,18 +201,30 @@ class BackdropFinder:
         return others & ~at_border
 
 
-def _decide(fit: _Fit, things: Separation, *, is_named: bool) -> _Keep:
-    """What the masks of a shot keep, by its first frame with a plain surface.
+def _decide(fit: _Fit, things: Separation, *, is_named: bool) -> _Keep | None:
+    """What the masks of a shot keep, by its first frame with a plain surface. None leaves it to the next frame.
 
     A room shows itself at the border of the frame: there is clutter, or the frame cuts off the subject. Its walls have
     pale colors and uneven light.
     """
+    if not is_named and _is_framed(things):
+        return _Keep.UNCHANGED
     if fit.is_drawn and not things.has_clutter:
         return _Keep.ALL
     is_cut_off = (things.subject & border_of(things.subject.shape)).any()
     if is_named or not (things.has_clutter or is_cut_off):
         return _Keep.INSIDE
-    return _Keep.SUBJECT if is_key_color(fit.color) or fit.is_drawn else _Keep.UNCHANGED
+    if fit.is_key:
+        return _Keep.SUBJECT
+    return None if fit.is_drawn else _Keep.UNCHANGED
+
+
+def _is_framed(things: Separation) -> bool:
+    """Whether the other things are a scene around the subject, as in a photograph with a white margin."""
+    inner, outer = bounding_box(things.subject), bounding_box(things.others)
+    if inner is None or outer is None or things.others.mean() < 0.2:
+        return False
+    return all(around.start < own.start and own.stop < around.stop for own, around in zip(inner, outer, strict=True))
 
 
 class _View:

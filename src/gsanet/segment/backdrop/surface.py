@@ -40,6 +40,10 @@ class Backdrop:
     """The frame without its things, but with their soft shadows, (h,w,3)."""
     tolerance: int = TOLERANCE
     """Largest difference of a channel from the plate that is noise."""
+    is_drawn: bool = False
+    """Whether its colors are exact ones that no wall has: white, black or saturated, and without a gradient."""
+    is_key: bool = False
+    """Whether its hue alone tells it from the subject (:func:`is_key_for`)."""
     alpha: ImageArray | None = None
     """(h,w), if the source is a cut-out already. Its transparent pixels are the backdrop then."""
 
@@ -56,7 +60,7 @@ def is_key_color(color: Color) -> bool:
 
 def difference(image: ImageArray, other: ImageArray) -> ImageArray:
     """The largest difference (h,w) of the channels of two images (h,w,3)."""
-    return _largest_channel(cv2.absdiff(image, other))
+    return largest_channel(cv2.absdiff(image, other))
 
 
 def key_distance(image: ImageArray, color: Color) -> ImageArray:
@@ -65,18 +69,26 @@ def key_distance(image: ImageArray, color: Color) -> ImageArray:
     return np.asarray(cv2.transform(image, NEUTRAL * np.array([[*(-chroma / (chroma @ chroma)), 1]])))
 
 
+def is_key_for(image: ImageArray, mask: Mask, color: Color) -> bool:
+    """Whether a *color* is saturated, and most of the subject in an *image* (h,w,3) has another hue."""
+    if not is_key_color(color):
+        return False
+    subject = mask & (difference(image, np.full_like(image, color)) > 2 * TOLERANCE)
+    return not subject.any() or bool(np.median(key_distance(image, color)[subject]) > NEUTRAL / 3)
+
+
 def is_even(image: ImageArray) -> Mask:
     """Pixels (h,w) of an *image* (h,w,3) without an edge or a texture. Noise does not count."""
     gray = cv2.blur(cv2.cvtColor(image, cv2.COLOR_RGB2GRAY), (3, 3))
     return np.asarray(cv2.morphologyEx(gray, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8)) < _EDGE)
 
 
-def is_shade(image: ImageArray, surface: ImageArray) -> Mask:
-    """Pixels (h,w) of an *image* (h,w,3) that may be the *surface* in less or more light."""
+def is_shade(image: ImageArray, surface: ImageArray, darkest: int = 40, tolerance: int = 2 * TOLERANCE) -> Mask:
+    """Pixels (h,w) of an *image* (h,w,3) that may be the *surface* in other light, of at least *darkest* percent."""
     brightness, own = (cv2.cvtColor(colors, cv2.COLOR_RGB2GRAY) for colors in (image, surface))
     factor = cv2.divide(brightness, cv2.max(own, 1), scale=100)
     shaded = cv2.multiply(surface, cv2.merge([factor] * 3), scale=0.01)
-    return np.asarray((difference(image, shaded) <= 2 * TOLERANCE) & (factor >= 40) & (factor <= 140))
+    return np.asarray((difference(image, shaded) <= tolerance) & (factor >= darkest) & (factor <= 140))
 
 
 def fit_surface(image: ImageArray, visible: Mask, color: Color) -> ImageArray:
@@ -145,7 +157,8 @@ def fill_in(weighted: Maps, weight: ProbMap) -> Maps:
     return np.asarray((weighted + np.float32(0.02) * coarse) / (weights + np.float32(0.02)))
 
 
-def _largest_channel(image: ImageArray) -> ImageArray:
+def largest_channel(image: ImageArray) -> ImageArray:
+    """(h,w) of an *image* (h,w,3)."""
     red, green, blue = cv2.split(image)
     return np.asarray(cv2.max(cv2.max(red, green), blue))
 

@@ -6,7 +6,15 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.segment.backdrop.surface import NEUTRAL, Backdrop, difference, is_even, is_key_color, is_shade, key_distance
+from gsanet.segment.backdrop.surface import (
+    NEUTRAL,
+    Backdrop,
+    difference,
+    is_even,
+    is_shade,
+    key_distance,
+    largest_channel,
+)
 from gsanet.utils.masks import dilated, overlapping_components
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask
@@ -25,6 +33,8 @@ class Separation(NamedTuple):
     """The mask of the networks, with the outline and the gaps that the colors show."""
     others: Mask
     """Things and parts that the networks have left out, without shadows and reflections."""
+    shadows: Mask
+    """Shadows and reflections of the subject."""
     has_clutter: bool
     """Whether something else than the subject reaches the border of the frame, such as a floor, a wire or a stand."""
 
@@ -45,26 +55,28 @@ def separate(image: ImageArray, backdrop: Backdrop, mask: Mask) -> Separation:
     """Splits all that differs from the *backdrop* in an *image* (h,w,3) by the *mask* (h,w) of the networks."""
     if backdrop.alpha is not None:
         opaque = backdrop.alpha > 127
-        return Separation(opaque & dilated(mask, 2), opaque & ~dilated(mask, 2), has_clutter=False)
+        return Separation(opaque & dilated(mask, 2), opaque & ~dilated(mask, 2), np.zeros_like(mask), False)
     band, distance = band_width(mask.shape), difference(image, backdrop.plate)
     near = dilated(mask, band)
     differs = _differs(distance, backdrop.tolerance)
-    shade = is_shade(image, backdrop.plate)
-    if is_key_color(backdrop.color):
-        subject = mask & ~_colored_gaps(key_distance(image, backdrop.color), differs, mask)
+    if backdrop.is_key:
+        subject = mask & ~_colored_gaps(image, backdrop, differs, mask)
     else:
-        subject = mask & ~_neutral_gaps(distance, differs, mask) & ~_around_one_color(image, distance, differs, mask)
+        subject = mask & ~_neutral_gaps(distance, differs, mask)
+        if backdrop.is_drawn:
+            subject &= ~_around_one_color(image, distance, differs, mask)
 
     parts = _Parts(differs & ~mask)
     is_attached = parts.share(dilated(subject, 2)) > 0
     is_visible = (parts.share(distance >= FAINT) > 0.25) & (parts.areas > 2)
-    is_solid = is_visible & ~_is_shadow_or_reflection(parts, image, shade & differs, distance, subject)
-    is_rim = is_visible & (parts.share(dilated(mask, 3)) == 1) & (parts.share(shade) < 0.5)
-    is_outline = is_attached & (is_solid | is_rim) & (parts.share(near) == 1)
+    is_shadow = is_attached & _is_shadow_or_reflection(parts, image, backdrop, distance, differs, subject)
+    is_rim = parts.share(dilated(mask, 2)) == 1  # the mask of the networks is inexact
+    is_solid = is_visible & ~is_shadow
+    is_outline = is_attached & is_solid & (parts.share(near) == 1)
     is_other = np.where(is_attached, is_solid & ~is_outline, is_visible)
     clutter = border_of(mask.shape) & ~near & (distance > 2 * backdrop.tolerance)
     outline = parts.mask(is_outline) & (distance >= cv2.dilate(distance, np.ones((band | 1,) * 2, np.uint8)) // 2)
-    return Separation(subject | outline, parts.mask(is_other), int(clutter.sum()) > 2)
+    return Separation(subject | outline, parts.mask(is_other), parts.mask(is_shadow & ~is_rim), int(clutter.sum()) > 2)
 
 
 class _Parts:
@@ -96,21 +108,30 @@ def _differs(distance: ImageArray, tolerance: int) -> Mask:
 
 
 def _is_shadow_or_reflection(
-    parts: _Parts, image: ImageArray, shade: Mask, distance: ImageArray, subject: Mask
+    parts: _Parts, image: ImageArray, backdrop: Backdrop, distance: ImageArray, differs: Mask, subject: Mask
 ) -> NDArray[np.bool_]:
-    """A hard shadow is even and has the hue of the backdrop. A reflection lies below the subject, and is fainter."""
+    """A shadow is an even shade of the backdrop, or it has a soft outline. A reflection is fainter than the subject."""
     if not subject.any():
         return np.zeros(len(parts.areas), bool)
-    is_shadow = parts.share(shade & dilated(shade & is_even(image), 3)) > 0.75
-    contrast = max(STRONG, int(0.6 * np.median(distance[subject])))
-    middle = np.average(np.arange(len(subject)), weights=np.count_nonzero(subject, axis=1))
-    return np.asarray(is_shadow | ((parts.rows > middle) & (parts.share(distance >= contrast) < 0.25)))
+    # Real shadows are deeper than drawn ones, and take on the colors of things.
+    shade = is_shade(image, backdrop.plate) if backdrop.is_drawn else is_shade(image, backdrop.plate, 0, FAINT)
+    is_even_shade = parts.share(shade & dilated(shade & differs & is_even(image), 3)) > 0.75
+    outline = dilated(~differs & ~subject, 1)
+    step = largest_channel(cv2.morphologyEx(image, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8)))
+    is_soft = parts.share(outline & (step >= 1.5 * FAINT)) < 0.85 * parts.share(outline)
+    is_soft &= not backdrop.is_key  # there, such parts are hair and motion blur
+    is_faint = parts.share(distance >= max(STRONG, int(0.6 * np.median(distance[subject])))) < 0.25
+    is_below = parts.rows > np.average(np.arange(len(subject)), weights=np.count_nonzero(subject, axis=1))
+    is_hole = parts.share(outline) == 0
+    return np.asarray(~is_hole & (is_even_shade | (is_below & (is_faint | is_soft))))
 
 
-def _colored_gaps(distance: ImageArray, differs: Mask, mask: Mask) -> Mask:
-    """The pixels of a *mask* that show a key color: all that have it, and narrow places beside them that nearly do."""
+def _colored_gaps(image: ImageArray, backdrop: Backdrop, differs: Mask, mask: Mask) -> Mask:
+    """The pixels of a *mask* that show a key color: narrow places from the outline inward, and an exact drawn color."""
+    distance = key_distance(image, backdrop.color)
     narrow = mask & (distance < 0.6 * np.minimum(_closed(distance), NEUTRAL))
-    return ~differs | _chained(narrow, ~differs | ~mask)
+    certain = ~differs if backdrop.is_drawn else ~differs & overlapping_components(~differs, dilated(~mask, 3))
+    return certain | _chained(narrow, certain | ~mask)
 
 
 def _neutral_gaps(distance: ImageArray, differs: Mask, mask: Mask) -> Mask:

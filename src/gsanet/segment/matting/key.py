@@ -18,7 +18,6 @@ from gsanet.segment.backdrop.surface import (
     Backdrop,
     difference,
     fill_in,
-    is_key_color,
     key_distance,
 )
 from gsanet.segment.backdrop.things import FAINT, band_width
@@ -26,7 +25,7 @@ from gsanet.segment.matting.alpha import KeyedRegion, sample
 from gsanet.segment.matting.colors import COLORED
 from gsanet.segment.matting.spill import remove_spill
 from gsanet.utils.masks import bounding_box, dilated, object_mask, overlapping_components
-from gsanet.utils.types import Color, ImageArray, Maps, ProbMap
+from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.color.yuv import Pixels, as_rgb, padded_crop
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize
@@ -54,7 +53,7 @@ def key_alpha(pixels: Pixels, probability: ProbMap, threshold: float, backdrop: 
     if backdrop.alpha is not None:
         return KeyedRegion(place, source, *crop.of_cutout(backdrop.alpha[place]))
     alpha, colors = crop.unmix(resize(backdrop.plate, size)[place], backdrop)
-    if is_key_color(backdrop.color):
+    if backdrop.is_key:
         remove_spill(colors, alpha, backdrop.color, max(size))
     return KeyedRegion(place, source, alpha, colors)
 
@@ -84,8 +83,8 @@ class _Crop:
 
     def unmix(self, plate: ImageArray, backdrop: Backdrop) -> tuple[ProbMap, ImageArray]:
         """Alpha (H,W) and colors (H,W,3) of the object before a *plate* (H,W,3)."""
-        distance, is_key = difference(self.image, plate), is_key_color(backdrop.color)
-        opaque = self._opaque(distance, backdrop.color)
+        distance, is_key = difference(self.image, plate), backdrop.is_key
+        opaque = self._opaque(distance, backdrop)
         means, covariance = self._object_colors(opaque)
 
         inner = [~dilated(~self.mask, steps * self.unit) for steps in (1, 2, 3)]
@@ -111,12 +110,12 @@ class _Crop:
         colors.reshape(-1, 3)[soft] = np.rint(_without_backdrop(own, alpha.take(soft)[:, None], front, back, is_key))
         return alpha, colors
 
-    def _opaque(self, distance: ImageArray, color: Color) -> Mask:
+    def _opaque(self, distance: ImageArray, backdrop: Backdrop) -> Mask:
         """The pixels of the mask that have the pure color of the object, by their *distance* (H,W) from the plate."""
         is_peak = distance >= cv2.convertScaleAbs(cv2.dilate(distance, self._square(2)), alpha=0.8)  # of thin lines
         opaque = self.mask & (is_peak | ~dilated(~self.mask, 2 * self.unit))
-        if is_key_color(color):  # it also shows through hair and motion blur, deep in the mask
-            own, window = key_distance(self.image, color), (4 * self.band + 1,) * 2
+        if backdrop.is_key:  # it also shows through hair and motion blur, deep in the mask
+            own, window = key_distance(self.image, backdrop.color), (4 * self.band + 1,) * 2
             coarse = (max(1, len(own) // 8), max(1, own.shape[1] // 8))
             total, weight = (
                 cv2.blur(resize(values, coarse).astype(np.float32), (window[0] // 8 | 1,) * 2)
