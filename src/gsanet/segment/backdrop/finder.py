@@ -221,8 +221,9 @@ def _decide(fit: _Fit, things: Separation, *, is_named: bool) -> _Keep | None:
 
 def _is_framed(things: Separation) -> bool:
     """Whether the other things are a scene around the subject, as in a photograph with a white margin."""
-    inner, outer = bounding_box(things.subject), bounding_box(things.others)
-    if inner is None or outer is None or things.others.mean() < 0.2:
+    rest = things.others | things.shadows
+    inner, outer = bounding_box(things.subject), bounding_box(rest)
+    if inner is None or outer is None or rest.mean() < 0.2:
         return False
     return all(around.start < own.start and own.stop < around.stop for own, around in zip(inner, outer, strict=True))
 
