@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from gsanet.results.clip_file import remove as remove
     from gsanet.results.clip_file import segment_to_file as segment_to_file
     from gsanet.results.clip_folder import segment_to_folder as segment_to_folder
+    from gsanet.results.render_again import render as render
     from gsanet.segment.options import Options as Options
     from gsanet.segment.result import FrameResult as FrameResult
     from gsanet.segment.segmenter import LiveSegmenter as LiveSegmenter
@@ -38,6 +39,7 @@ _HOMES = {
     "Segmenter": "segment.segmenter",
     "open_clip": "video.open_clip",
     "remove": "results.clip_file",
+    "render": "results.render_again",
     "sample_clip": "video.sample_clip",
     "segment_to_file": "results.clip_file",
     "segment_to_folder": "results.clip_folder",

@@ -190,6 +190,8 @@ def run_all(gsanet, lines):
         name, *args = arguments_of(line)
         if name == "segment" and not {"--resume", "--overwrite"} & {*args}:
             args.append("--overwrite")  # several examples write into the same folder
+        if name == "render" and not Path(args[0]).exists():
+            run_all(gsanet, ["gsanet segment holiday.mp4 -o out"])
         code, _, err = gsanet(name, *args)
         assert code == 0, f"{line}: {err}"
 

@@ -6,6 +6,7 @@ import os
 import re
 import subprocess
 import sys
+from dataclasses import fields
 from functools import cache
 from typing import get_args
 from unittest.mock import patch
@@ -16,6 +17,7 @@ import typer
 from gsanet.cli import choices
 from gsanet.cli.app import app
 from gsanet.cli.commands import DEPRECATED_OPTIONS, FILES, GROUPS
+from gsanet.results.edits import Edits
 
 JARGON = ("GsanetError", "METHOD", "founder", "mission", "docstring", "stage 1", "stage 2", "nothing to say", "TODO")
 """Internal words that users do not know."""
@@ -89,8 +91,17 @@ def test_pages_fit_the_window_and_have_no_internal_words(help_page):
 
 def test_short_option_for_help(gsanet, help_page, monkeypatch):
     monkeypatch.setenv("COLUMNS", "80")
-    for command_name in ("", "segment", "bench loader"):
+    for command_name in ("", "correct", "bench loader"):
         assert gsanet(*command_name.split(), "-h") == (0, help_page(command_name), ""), command_name
+
+
+def test_the_short_help_of_segment_fits_one_screen(gsanet):
+    code, out, _ = gsanet("segment", "-h")
+    lines = out.splitlines()
+    assert code == 0 and len(lines) < 24 and max(map(len, lines)) < 80 and "-o FILE|FOLDER" in lines[0]
+    named = set(re.findall(r"--[\w-]+", out)) - {"--help"}
+    assert named <= {name for param in COMMANDS["segment"].params for name in param.opts}
+    assert named >= {f"--{field.name.replace('_', '-')}" for field in fields(Edits)}
 
 
 def test_every_option_has_a_text_and_a_default(help_page):
@@ -268,8 +279,8 @@ def test_first_screen_has_the_purpose_and_three_examples(help_page, command_name
 
 def test_options_for_research_come_last(help_page):
     page = help_page("segment")
-    titles = re.findall(r"^(\w[\w ()]*):$", page, re.MULTILINE)
-    assert titles[:2] == ["Arguments", "Results"] and titles[-2:] == ["Motion (optical flow)", "Research"]
+    titles = re.findall(r"^(\w[\w ()-]*):$", page, re.MULTILINE)
+    assert titles[:3] == ["Arguments", "Cut-out", "Results"] and titles[-2:] == ["Motion (optical flow)", "Research"]
     assert all(f"\n  {name} " in page.partition("\nResearch:")[2] for name in ("--scales", "--flip", "--truth"))
 
 

@@ -147,6 +147,13 @@ def test_the_object_of_a_click_must_exist(queue, source):
         submit(queue, source, hint=[ADDED], object=9)
 
 
+def test_a_correction_of_a_part_keeps_shots_and_unsure_frames(source, correct):
+    source.views = [view._replace(is_unsure=index > 8, shot=index // 6) for index, view in enumerate(source.views)]
+    job = correct(source, time=0.25, hint=[ADDED])
+    assert shown(job) == {ADDED, SQUARE, SMALL} and "check 0:00 to 0:01" in job.warnings[0]
+    assert all(view.is_unsure for view in job.views[9:]) and [view.shot for view in job.views] == [0] * 6 + [1] * 6
+
+
 def test_clicks_in_several_frames_at_once(source, correct):
     more = [{"time": 0.1, "hint": [ADDED]}, {"time": 0.9, "hint": [OTHER_ADDED]}]
     assert shown(correct(source, time=0.5, exclude=[SMALL], more=more)) == {ADDED, OTHER_ADDED, SQUARE}

@@ -243,6 +243,8 @@ def test_invalid_export_options():
         {"format": "png", "background": __file__},
         {"format": "png", "background": "file"},
         {"format": "png", "tint": "clip.mp4"},
+        {"format": "png", "outline": "clip.mp4"},
+        {"format": "png", "blur": 20, "background": "red"},
         {"format": "exe"},
         {"format": "gif", "social": True},
         {"format": "masks", "grow": 2},
@@ -253,6 +255,11 @@ def test_invalid_export_options():
     ]:
         with pytest.raises(GsanetError):
             export_options(options)
+
+
+def test_export_options_that_imply_or_need_nothing():
+    assert export_options({"format": "mp4", "blur": 30}).background == "blur"
+    assert export_options({"format": "masks", "outline": "white", "aspect": "1:1"}).format == "masks"
 
 
 def test_a_rotated_video_has_the_size_that_players_show(client, tiny_clip, tmp_path):

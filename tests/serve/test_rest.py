@@ -172,6 +172,22 @@ def test_a_job_takes_edits_for_its_cutouts(client, clip):
     assert "give it to its export" in post(client, clip, {"grow": 3}, preview=(None, "true")).json()["detail"]
 
 
+def test_result_files_are_written_again(client, clip, previewed):
+    def render(id, **options):
+        return client.post(f"/v1/jobs/{id}/render", files={"options": (None, json.dumps(options))}).json()
+
+    source = wait_for_job(client, post(client, clip).json()["id"])["id"]
+    job = wait_for_job(client, render(source, save=["cutout"], aspect="1:1", outline="red")["id"])
+    assert [result["name"] for result in job["results"]] == ["cutout.zip", "summary.json"], job
+    with zipfile.ZipFile(io.BytesIO(client.get(job["results"][0]["url"]).content)) as files:
+        assert len(files.namelist()) == 3 and len({*Image.open(files.open("cutout/00000.png")).size}) == 1
+    assert client.get(job["results"][1]["url"]).json()["edits"] == {"aspect": "1:1", "outline": "red"}
+    assert "quality" in render(source, quality="best")["detail"]
+    assert "background must be" in render(source, background="clip.mp4")["detail"]
+    assert "the job has no masks" in render(job["id"])["detail"]
+    assert "use its exports" in render(previewed)["detail"]
+
+
 def test_an_animation_fits_into_a_number_of_megabytes(client, previewed):
     def size(**options):
         form = {"options": (None, json.dumps({"format": "gif", "background": "original", **options}))}
@@ -183,15 +199,15 @@ def test_an_animation_fits_into_a_number_of_megabytes(client, previewed):
 
 
 def test_a_file_for_social_media_fits_into_its_megabytes(client):
-    def export(megabytes):
-        options = {"format": "mp4", "background": "original", "social": True, "end": 1.4, "max_megabytes": megabytes}
+    def export(megabytes, **options):
+        options |= {"background": "original", "end": 1.22, "max_megabytes": megabytes}
         answer = client.post("/v1/jobs/sample/exports", files={"options": (None, json.dumps(options))})
         job = wait_for_job(client, answer.json()["id"])
         return job["results"][0]["bytes"], " ".join(job["warnings"])
 
-    size, warning = export(0.008)
+    size, warning = export(0.008, format="mp4", social=True)
     assert size <= 8000 and "fewer than the 360 pixels" in warning
-    assert "the smallest possible file has" in export(0.0001)[1]
+    assert "the smallest possible file has" in export(0.0001, format="jpg")[1]
 
 
 def test_previews_and_exports_have_warnings_and_notes(client, tmp_path):
@@ -201,7 +217,7 @@ def test_previews_and_exports_have_warnings_and_notes(client, tmp_path):
     export = client.post(f"/v1/jobs/{preview}/exports", files={"options": (None, '{"format": "png"}')}).json()["id"]
     for job in (wait_for_job(client, id) for id in (preview, export)):
         assert job["warnings"][0].startswith("empty.png: no object found in any frame")
-        assert job["notes"] == ["transparent pixels are shown on white, and stay transparent in cut-outs"]
+        assert job["notes"][0] == "transparent pixels are shown on white, and stay transparent in cut-outs"
 
 
 def test_the_clip_of_a_job_runs_again(client, previewed):

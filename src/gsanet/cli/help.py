@@ -15,11 +15,13 @@ import typer
 from typer.core import TyperArgument, TyperCommand, TyperGroup
 
 from gsanet.cli.commands import DEPRECATED_COMMANDS, DEPRECATED_OPTIONS, GROUPS
+from gsanet.cli.short_help import SHORT_HELP
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import check_writable
 from gsanet.utils.input_files import check_not_input, protect_inputs
 
 RESULTS, FRAMES, QUALITY, MOTION, MACHINE = ("Results", "Which frames", "Quality", "Motion (optical flow)", "Machine")
+CUTOUT, MANY_CLIPS = "Cut-out", "Many clips"
 """Headings of options that several commands share (``rich_help_panel``)."""
 
 _RESEARCH = "Research"
@@ -28,7 +30,7 @@ _RESEARCH_OPTIONS = frozenset(
 )
 """Parameters that move from their shared heading to :data:`_RESEARCH`."""
 
-_RANKS = {"Arguments": -1, MOTION: 1, _RESEARCH: 2}
+_RANKS = {"Arguments": -2, CUTOUT: -1, MANY_CLIPS: 1, MOTION: 2, _RESEARCH: 3}
 """Order of headings. All others have 0."""
 
 _FIRST_EXAMPLES = 3
@@ -71,7 +73,16 @@ class Command(TyperCommand):
         for name, value in pairwise(args):
             if name in OUTPUTS and not value:
                 raise GsanetError(f"{name} is empty: name a file or folder")
+        ctx.meta["short_help"] = "-h" in args and "--help" not in args
         return super().parse_args(ctx, _join_lists(self, args))
+
+    def format_help(self, ctx: Any, formatter: Any) -> None:
+        """Writes the help. For ``-h``, a command with many options has a page that fits one screen."""
+        if ctx.meta.get("short_help") and ctx.parent is ctx.find_root() and self.name in SHORT_HELP:
+            self.format_usage(ctx, formatter)
+            formatter.write(SHORT_HELP[self.name])
+        else:
+            super().format_help(ctx, formatter)
 
     def invoke(self, ctx: Any) -> Any:
         """Runs the command. Typer would print only "Aborted!" for an ``EOFError``."""

@@ -13,7 +13,7 @@ import typer
 
 from gsanet.cli import choices
 from gsanet.cli.app import add_options, parameters_of
-from gsanet.cli.help import MACHINE, MOTION, QUALITY, RESULTS
+from gsanet.cli.help import CUTOUT, MACHINE, MOTION, QUALITY, RESULTS
 from gsanet.segment.options import DEFAULT_QUALITY, Options
 from gsanet.segment.options import QUALITY as PRESETS
 from gsanet.utils.errors import GsanetError
@@ -57,7 +57,13 @@ _MATTING = "Network for the edges of cut-outs: lite (inside the package, non-com
 _MATTING_DEFAULT = "the variable GSANET_MATTING, else lite; none with --model free"
 Matting = Annotated[
     str | None,
-    typer.Option(help=_MATTING, metavar="lite|none|FILE", show_default=_MATTING_DEFAULT, callback=_use_matting),
+    typer.Option(
+        help=_MATTING,
+        metavar="lite|none|FILE",
+        show_default=_MATTING_DEFAULT,
+        callback=_use_matting,
+        rich_help_panel=CUTOUT,
+    ),
 ]
 
 
@@ -91,6 +97,12 @@ def edits(
     feather: Annotated[float, typer.Option(metavar="PIXELS")] = 0,
     invert: Annotated[bool, typer.Option("--invert")] = False,
     crop: Annotated[bool, typer.Option("--crop")] = False,
+    aspect: Annotated[str | None, typer.Option(metavar="W:H", show_default="that of the clip or the crop")] = None,
+    outline: Annotated[str | None, typer.Option(metavar="COLOR", show_default="none")] = None,
+    outline_width: Annotated[
+        float | None, typer.Option(metavar="PIXELS", show_default="1/300 of the long side")
+    ] = None,
+    blur: Annotated[int | None, typer.Option(metavar="1..100", show_default="10")] = None,
 ) -> Any:
     """Edits of cut-outs, as :class:`~gsanet.results.edits.Edits`.
 
@@ -99,10 +111,17 @@ def edits(
         feather: Soften the edge: it fades over about this many pixels on each side. At most 200.
         invert: Keep the background, and drop the subject.
         crop: Crop the cut-out to one steady box around the subject, for the whole clip.
+        aspect: Shape of the result, such as 1:1 or 9:16. Without --crop, the largest such box follows the subject.
+        outline: Draw a line in this color around the subject, such as white or #ffcc00.
+        outline_width: Width of this line. At most 200.
+        blur: Strength of `--background blur`, which it also chooses. 30 hides a face in a close-up.
     """
     from gsanet.results.edits import Edits
 
-    return Edits(grow=grow, feather=feather, invert=invert, crop=crop)
+    return Edits(
+        grow=grow, feather=feather, invert=invert, crop=crop, aspect=aspect, outline=outline,
+        outline_width=outline_width, blur=blur,
+    )  # fmt: skip
 
 
 def image_settings(

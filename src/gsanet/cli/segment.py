@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -13,7 +14,7 @@ from gsanet.cli import options as opt
 from gsanet.cli.app import add_options, command
 from gsanet.cli.batch import BatchRun
 from gsanet.cli.choices import SAVES, choice, split_commas
-from gsanet.cli.help import FRAMES, RESULTS
+from gsanet.cli.help import CUTOUT, FRAMES, MANY_CLIPS, RESULTS
 from gsanet.cli.progress import MAX_NAMES, frame_progress, result_line
 from gsanet.cli.stopping import handle_stop
 from gsanet.utils.errors import GsanetError, Interrupted
@@ -47,19 +48,17 @@ _DEMO_BACKGROUND = Path(__file__).parents[1] / "serve" / "static" / "backgrounds
 )
 @add_options("time_range", opt.time_range, panel=FRAMES)
 @add_options("image_settings", opt.image_settings, panel=FRAMES)
-@add_options("edits", opt.edits, panel="Cut-out")
-@add_options("batch_run", BatchRun, panel="Many clips")
+@add_options("edits", opt.edits, panel=CUTOUT)
+@add_options("batch_run", BatchRun, panel=MANY_CLIPS)
 @opt.segmenter_options(*opt.PARAMETERS)
 def segment(
     context: typer.Context,
     clips: Annotated[list[str], typer.Argument(metavar="CLIP")],
-    out: Annotated[str, typer.Option("--out", "-o", metavar="FOLDER", rich_help_panel=RESULTS)],
+    out: Annotated[str, typer.Option("--out", "-o", metavar="FILE|FOLDER", rich_help_panel=CUTOUT)],
     save: Annotated[str, choice("--save", SAVES, several=True, panel=RESULTS)] = DEFAULT_SAVE,
     resume: Annotated[bool, typer.Option("--resume", rich_help_panel=RESULTS)] = False,
     overwrite: Annotated[bool, typer.Option("--overwrite", rich_help_panel=RESULTS)] = False,
-    background: Annotated[
-        str | None, typer.Option(metavar="WHAT", show_default="blur", rich_help_panel=RESULTS)
-    ] = None,
+    background: Annotated[str | None, typer.Option(metavar="WHAT", show_default="blur", rich_help_panel=CUTOUT)] = None,
     keep_location: Annotated[bool, typer.Option("--keep-location", rich_help_panel=RESULTS)] = False,
     preview: Annotated[bool, typer.Option("--preview", rich_help_panel=RESULTS)] = False,
     truth: Annotated[Path | None, typer.Option(metavar="FOLDER", show_default="none", rich_help_panel=RESULTS)] = None,
@@ -84,14 +83,14 @@ def segment(
     Args:
         clips: Videos, images, folders of either, patterns (*.mp4); also a URL (https://, rtsp://), a camera (0,
             /dev/video0) or a pipe (-).
-        out: Folder of the results, with a subfolder for each clip: FOLDER/holiday/. It may be a URL such as
-            s3://BUCKET/FOLDER. A name that ends with .webm, .webp, .mov, .mp4, .gif or .png gives one file per clip:
-            {name}.webm has the name of the clip, and person{id}.mov is one file for each object.
+        out: A name that ends with .webm, .webp, .mov, .mp4, .gif or .png gives one file per clip: {name}.webm has the
+            name of the clip, and person{id}.mov is one file for each object. Any other name is a folder of results,
+            with a subfolder for each clip: FOLDER/holiday/. It may be a URL such as s3://BUCKET/FOLDER.
         save: What to write, separated by commas.
         resume: Skip clips that are finished, and segment the others.
         overwrite: Replace existing results.
-        background: New background for `--save composite`: a color (#00ff00; green is that of green screens, 0,177,64),
-            an image, a video, blur, grayscale, or transparent.
+        background: New background, in a folder for `--save composite`: a color (#00ff00; green is that of green
+            screens, 0,177,64), an image, a video, blur, grayscale, or transparent.
         keep_location: Keep the place of the recording in videos and photos. Dates, titles and chapters are always kept.
         preview: Show small frames in the terminal, with the object tinted. Clips are then segmented one at a time.
         truth: Ground truth to show in `--save panel`: FOLDER/holiday/00000.png or FOLDER/holiday/GT/00000.png, named
@@ -114,6 +113,8 @@ def segment(
         raise GsanetError("--resume and --overwrite exclude each other")
     if matting and batch_run.address:
         raise GsanetError("--matting does not reach the machines of a cluster: set GSANET_MATTING on each of them")
+    if shapes := [clip for clip in clips if re.fullmatch(r"\d+:\d+", clip) and edits.crop and not Path(clip).exists()]:
+        raise GsanetError(f"--crop takes no value: write --crop --aspect {shapes[0]}")
     search = find_clips(clips, each=each, results=Path(out) if resume else None)
     clip_specs = [replace(clip, keep_location=keep_location, **image_settings) for clip in search.clips]
     if not clip_specs:
@@ -176,8 +177,9 @@ def _write_files(
         GsanetError: several clips have one path, or the only clip cannot be segmented.
         Interrupted: a signal arrived. Finished files are kept.
     """
-    from gsanet.results.clip_file import choose_content, segment_to_file
+    from gsanet.results.clip_file import segment_to_file
     from gsanet.results.file_names import NAME, FileName, warn_of_typos
+    from gsanet.results.file_writer import choose_content
     from gsanet.results.folders import unique_folder_names
     from gsanet.segment import Segmenter
     from gsanet.video.inputs.image_sequence import shorten_list

@@ -10,27 +10,22 @@ from pathlib import Path
 import cv2
 import numpy as np
 
+from gsanet.results.edits import BLUR as BLUR
+from gsanet.results.edits import DEFAULT_BLUR
+from gsanet.results.frame_background import FrameBackground
 from gsanet.segment.result import FrameResult
 from gsanet.utils.colors import parse_color
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip, Frame
-from gsanet.video.color.yuv import resized_rgb
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.inputs.fingerprint import source_fingerprint
 from gsanet.video.open_clip import open_clip
 from gsanet.video.resize import resize
 
-BLUR, GRAYSCALE, TRANSPARENT = "blur", "grayscale", "transparent"
+GRAYSCALE, TRANSPARENT = "grayscale", "transparent"
 
 DEFAULT_BACKGROUND = BLUR
-
-_BLUR_DOWNSCALE = 4
-"""Frames are reduced by this factor before the blur. The difference is not visible."""
-
-_BLUR_SIGMA = 1 / 40
-"""Standard deviation of the blur, relative to the long side."""
-
 
 Background = Callable[[FrameResult, ImageArray], ImageArray]
 """Returns the background image of a frame, RGB (H,W,3). Its arguments are the frame and the alpha of the object, (H,W)
@@ -69,29 +64,14 @@ class _RepeatedClip:
             offset += frame.time + self._clip.last_duration
 
 
-def _blurred(result: FrameResult, alpha: ImageArray) -> ImageArray:
-    height, width = alpha.shape
-    size = (-(-height // _BLUR_DOWNSCALE), -(-width // _BLUR_DOWNSCALE))
-    image = resized_rgb(result.pixels, size).astype(np.float32)
-    # Pixels of the object have no weight. Otherwise its colors would glow around its edges.
-    small_alpha: ImageArray = cv2.dilate(resize(alpha, size), np.ones((3, 3), np.uint8))
-    weight = 1 - small_alpha.astype(np.float32) / 255
-    sigma = max(1.0, max(size) * _BLUR_SIGMA)
-    blurred_weight = cv2.GaussianBlur(weight, (0, 0), sigma)[..., None]
-    blurred_background = cv2.GaussianBlur(image * weight[..., None], (0, 0), sigma)
-    blurred_image = cv2.GaussianBlur(image, (0, 0), sigma)
-    # Far inside a large object, all weights are 0. The plain blur fills this area, which the object hides.
-    blurred = (blurred_background + 1e-3 * blurred_image) / (blurred_weight + 1e-3)
-    return resize(np.clip(blurred, 0, 255).astype(np.uint8), (height, width))
-
-
-def open_background(text: str, pixel_aspect: Fraction = Fraction(1)) -> Background | None:
+def open_background(text: str, pixel_aspect: Fraction = Fraction(1), blur: int | None = None) -> Background | None:
     """Opens a background; returns None for ``transparent``.
 
     Args:
         text: ``blur``, ``grayscale``, ``transparent``, a color (:func:`parse_color`), or an image, a video or another
             source of :func:`gsanet.open_clip`. Images fill the frame and are cropped to its shape. Short videos repeat.
         pixel_aspect: of the segmented clip (:attr:`gsanet.video.clip.Clip.pixel_aspect`).
+        blur: strength of ``blur`` (:attr:`gsanet.results.edits.Edits.blur`).
 
     Raises:
         GsanetError: *text* is none of these, or cannot be read.
@@ -99,9 +79,9 @@ def open_background(text: str, pixel_aspect: Fraction = Fraction(1)) -> Backgrou
     if text == TRANSPARENT:
         return None
     if text == BLUR:
-        return _blurred
+        return FrameBackground(blur or DEFAULT_BLUR)
     if text == GRAYSCALE:
-        return lambda result, alpha: cv2.cvtColor(cv2.cvtColor(result.image, cv2.COLOR_RGB2GRAY), cv2.COLOR_GRAY2RGB)
+        return FrameBackground(gray=True)
     if not Path(text).exists():
         with suppress(ValueError):  # not a color, perhaps a URL
             filled = cache(partial(np.full, fill_value=parse_color(text), dtype=np.uint8))

@@ -161,6 +161,10 @@ def segment_to_folder(
     feather: float = 0,
     invert: bool = False,
     crop: bool = False,
+    aspect: str | None = None,
+    outline: str | Sequence[int] | None = None,
+    outline_width: float | None = None,
+    blur: int | None = None,
     existing: Existing = "error",
     start: float | str = 0.0,
     end: float | str | None = None,
@@ -176,7 +180,7 @@ def segment_to_folder(
         segmenter: the default one if None.
         save: outputs (:data:`gsanet.results.writer.KINDS`), as a list or as text with commas.
         background: of a ``composite`` (:func:`gsanet.results.background.open_background`). It adds this output.
-        grow, feather, invert, crop: edits of the cut-out (:class:`gsanet.results.edits.Edits`).
+        grow, feather, invert, crop, aspect, outline, outline_width, blur: see :class:`gsanet.results.edits.Edits`.
         existing: how to handle existing results: ``error``, ``overwrite``, or ``resume``, which keeps them if source
             and settings are the same.
         start, end: time range to segment, in seconds or as ``1:02.5``.
@@ -196,7 +200,10 @@ def segment_to_folder(
             f"segment_to_folder takes the name of a clip, not a {type(source).__name__}: "
             "pass frames to Segmenter.stream"
         )
-    edits = Edits(grow=grow, feather=feather, invert=invert, crop=crop)
+    edits = Edits.from_python(
+        grow=grow, feather=feather, invert=invert, crop=crop, aspect=aspect, outline=outline,
+        outline_width=outline_width, blur=blur,
+    )  # fmt: skip
     kinds = parse_outputs(save, background, edits)
     background = check_background(prompt_text(background))
     clip = parse_clip(source)

@@ -1,6 +1,8 @@
-"""Edits of a cut-out: grow, feather, invert and crop. Masks and annotations stay as they are."""
+"""Edits of a cut-out: its edge, an outline, its crop and the blur behind it. Masks and annotations stay as they are."""
 
-from collections.abc import Iterable
+import re
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from dataclasses import fields
 from math import ceil
 from typing import Annotated, Any
@@ -10,6 +12,8 @@ import numpy as np
 from numpy.typing import NDArray
 from pydantic import Field
 
+from gsanet.segment.object_choice import prompt_text
+from gsanet.utils.colors import parse_color
 from gsanet.utils.config import config_dataclass
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import bounding_box
@@ -17,6 +21,15 @@ from gsanet.utils.types import ImageArray
 
 Box = tuple[int, int, int, int]
 """x, y, width and height in pixels of the frame."""
+
+BLUR, DEFAULT_BLUR = "blur", 10
+"""Name of the blurred background, and its usual strength."""
+
+_OUTLINE = 1 / 300
+"""Default width of the outline, relative to the long side. The page uses the same value."""
+
+_MAX_RATIO = 10
+"""Largest ratio of the long to the short side in ``aspect``."""
 
 _STEP = 6
 """Largest radius of one dilation. Several small ones give nearly a disk, in time that is linear in its radius."""
@@ -30,7 +43,7 @@ _COLORED = np.ones((9, 9), np.uint8)
 
 @config_dataclass
 class Edits:
-    """Edits of a cut-out, in the order in which they are applied."""
+    """Edits of a cut-out, and of the background of a composite."""
 
     grow: Annotated[int, Field(ge=-200, le=200)] = 0
     """Moves the edge of the subject outward by this many pixels. Negative values shrink it."""
@@ -40,6 +53,31 @@ class Edits:
     """Keeps the background and drops the subject."""
     crop: bool = False
     """Crops all frames to one steady box around the subject."""
+    aspect: str | None = None
+    """Width to height of the result, such as `1:1` or `9:16`. Without `crop`, the largest such box follows the subject.
+    It reaches beyond the frame if the subject needs that."""
+    outline: str | None = None
+    """Color of a line around the subject."""
+    outline_width: Annotated[float, Field(gt=0, le=200)] | None = None
+    """Width of this line in pixels; 1/300 of the long side of the frame if missing."""
+    blur: Annotated[int, Field(ge=1, le=100)] | None = None
+    """Strength of the background `blur`; 10 if missing. It looks the same at every resolution."""
+
+    def __post_init__(self) -> None:
+        if self.aspect is not None and not 1 / _MAX_RATIO <= (self.ratio or 0) <= _MAX_RATIO:
+            raise ValueError(f"aspect must be like 1:1 or 9:16, from 1:10 to 10:1, got {self.aspect[:80]!r}")
+        if self.outline is not None:
+            try:
+                parse_color(self.outline)
+            except ValueError:
+                raise ValueError(f"outline must be a color such as #00ff00, got {self.outline[:80]!r}") from None
+        elif self.outline_width is not None:
+            raise ValueError("outline_width needs the color of the outline, such as --outline white")
+
+    @classmethod
+    def from_python(cls, outline: str | Sequence[int] | None = None, **edits: Any) -> "Edits":
+        """Edits from the arguments of a function, which may have a color as (red, green, blue)."""
+        return Edits(outline=prompt_text(outline), **edits)
 
     def given(self) -> dict[str, Any]:
         """The edits that differ from their defaults, by name."""
@@ -52,8 +90,35 @@ class Edits:
 
     @property
     def reach(self) -> int:
-        """Pixels by which the edge may move outward."""
-        return max(0, self.grow) + _blur_radius(self.feather)
+        """Pixels by which the edge may move outward. The default outline fits into the margin of any crop."""
+        return max(0, self.grow) + _blur_radius(self.feather) + ceil(self.outline_width or 0)
+
+    @property
+    def reframes(self) -> bool:
+        """Whether the result shows a box around the subject instead of the frame."""
+        return self.crop or self.aspect is not None
+
+    @property
+    def ratio(self) -> float | None:
+        """:attr:`aspect` as a number."""
+        with suppress(ValueError, ZeroDivisionError):
+            width, height = map(float, re.split("[:x/]", self.aspect or ""))
+            return width / height
+        return None
+
+    def line_width(self, shape: Sequence[int]) -> float:
+        """Width of the outline in pixels, in frames of this *shape*."""
+        return self.outline_width or max(shape[:2]) * _OUTLINE
+
+    def background_or_blur(self, background: str | None) -> str | None:
+        """The chosen *background*. A strength of the blur chooses that one.
+
+        Raises:
+            GsanetError: there is a strength, and another background.
+        """
+        if self.blur is not None and background not in (None, BLUR):
+            raise GsanetError(f"blur is the strength of the background {BLUR}: leave it out, or the other background")
+        return background if self.blur is None else BLUR
 
     def require_cutout(self, has_cutout: bool, advice: str) -> None:
         """Raises a GsanetError with this *advice* if there are edits, and no output shows them."""
@@ -68,8 +133,7 @@ def edit_matte(matte: NDArray[np.uint16], edits: Edits) -> NDArray[np.uint16]:
     """Grows, feathers and inverts a *matte* (H,W). The border of the frame is no edge of the subject."""
     if (edits.grow or edits.feather) and (place := bounding_box(matte > 0, edits.reach + 1)):
         part, matte = matte[place], matte.copy()
-        for remaining in range(abs(edits.grow), 0, -_STEP):
-            part = (cv2.dilate if edits.grow > 0 else cv2.erode)(part, _disk(min(remaining, _STEP)))
+        part = _grow(part, edits.grow)
         if edits.feather:
             side = 2 * _blur_radius(edits.feather) + 1
             part = cv2.GaussianBlur(part, (side, side), edits.feather / 2, borderType=cv2.BORDER_REPLICATE)
@@ -88,6 +152,23 @@ def with_alpha(cutout: ImageArray, image: ImageArray, alpha: ImageArray) -> Imag
     edited[..., :3][soft] = np.rint((1 - share) * cutout[..., :3][soft] + share * image[soft])
     opaque = (before == 255).view(np.uint8)  # these may have lost the tint of a green screen
     return np.asarray(cv2.insertChannel(alpha, cv2.copyTo(cutout, opaque, edited), 3))
+
+
+def draw_outline(cutout: ImageArray, color: str, width: float) -> ImageArray:
+    """A *cutout* (H,W,4) on an outline of *width* pixels."""
+    if not (place := bounding_box(cutout[..., 3] > 0, ceil(width) + len(_COLORED))):
+        return cutout
+    outlined, part = cutout.copy(), cutout[place]
+    # The width may be a fraction of pixels. The steeper ramp keeps faint hair from getting a faint line.
+    inner, outer = (_grow(np.ascontiguousarray(part[..., 3]), int(width) + more) for more in (0, 1))
+    grown = cv2.addWeighted(inner, 1 - width % 1, outer, width % 1, 0).astype(np.float32) / np.float32(255)
+    own = part[..., 3] * np.float32(1 / 255)
+    alpha = own + (1 - own) * (2 * grown - 0.5).clip(0, 1)
+    share = own / np.maximum(alpha, np.float32(1e-6))
+    line = np.full_like(part[..., :3], parse_color(color))
+    colors = cv2.blendLinear(cv2.cvtColor(part, cv2.COLOR_RGBA2RGB), line, share, 1 - share)
+    outlined[place] = np.dstack([colors, cv2.convertScaleAbs(alpha, alpha=255)])
+    return outlined
 
 
 def masked_image(image: ImageArray, alpha: ImageArray) -> ImageArray:
@@ -109,6 +190,12 @@ def steady_box(boxes: Iterable[Box], size: tuple[int, int], edits: Edits) -> Box
     high = ((found[:, :2] + found[:, 2:]).max(0) + margin + 1) // 2 * 2
     (left, top), (right, bottom) = low.tolist(), np.minimum(high, size[::-1]).tolist()
     return left, top, right - left, bottom - top
+
+
+def _grow(alpha: NDArray[Any], pixels: int) -> NDArray[Any]:
+    for remaining in range(abs(pixels), 0, -_STEP):
+        alpha = (cv2.dilate if pixels > 0 else cv2.erode)(alpha, _disk(min(remaining, _STEP)))
+    return alpha
 
 
 def _blur_radius(feather: float) -> int:

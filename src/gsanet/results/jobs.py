@@ -176,6 +176,8 @@ def skip_finished(
             message = f"{job.folder} was made with other settings ({differences}): --overwrite replaces it"
             if stored.get("corrected"):
                 message += f" and your corrections; --mask {job.folder / 'masks'} with another --out uses them"
+            if any(stored.get(key) != settings[key] for key in settings.keys() & {"edits", "background"}):
+                message += f". `gsanet render {job.folder}` changes edits and backgrounds without segmenting"
             if len(jobs) == 1:
                 raise GsanetError(message)
             checked_jobs.append(replace(job, error=message, previous_summary=None))
@@ -235,15 +237,18 @@ def result_settings(
     if "composite" in save:
         settings |= background_hash(background)
     if not CUTOUTS.isdisjoint(save):
-        open_matting(
-            name := matting_name(segmenter.options.free_weights)
-        )  # a wrong file fails before the clip is segmented
-        settings["matting"] = name if name in (PACKAGED, NONE) else hash_files([Path(name)])
+        settings["matting"] = matting_hash(segmenter.options.free_weights)
         settings["edits"] = job.edits.given()
     if not PANELS.isdisjoint(save):
         files = [] if truth is None else [*find_ground_truth(Path(truth), job.source.name).values()]
         settings["truth_hash"] = hash_files(files) if files else None
     return settings
+
+
+def matting_hash(free_weights: bool) -> str | None:
+    """Name or hash of the network for edges. A wrong file raises a GsanetError, before the clip is segmented."""
+    open_matting(name := matting_name(free_weights))
+    return name if name in (PACKAGED, NONE) else hash_files([Path(name)])
 
 
 def mask_settings(segmenter: Segmenter, clip: ClipSpec) -> dict[str, Any]:

@@ -8,7 +8,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.results.background import Background, composite
-from gsanet.results.edits import NO_EDITS, Box, Edits, edit_matte, masked_image, with_alpha
+from gsanet.results.edits import NO_EDITS, Box, Edits, draw_outline, edit_matte, masked_image, with_alpha
+from gsanet.results.frame_background import FrameBackground
+from gsanet.results.framing import cut
 from gsanet.results.ground_truth import Truth
 from gsanet.segment.matting.alpha import AnyRegion, matte
 from gsanet.segment.matting.colors import cutout
@@ -97,7 +99,7 @@ class FrameRenderer:
         background: for :attr:`composite`; transparent if None.
         truth: ground truth for :attr:`panel`.
         edits: of the cut-out, the matte and the composite.
-        box: their crop (:func:`gsanet.results.edits.steady_box`); None for the whole frame.
+        box: their crop (:mod:`gsanet.results.framing`); None for the whole frame.
     """
 
     def __init__(
@@ -110,8 +112,8 @@ class FrameRenderer:
     ) -> None:
         self.result = result
         self.background, self._truth = background, truth
-        self._edits, self.is_edited = edits, edits.changes_alpha or box is not None
-        self._crop = np.s_[:, :] if box is None else np.s_[box[1] : box[1] + box[3], box[0] : box[0] + box[2]]
+        self._edits, self._box = edits, box
+        self.is_edited = edits.changes_alpha or edits.outline is not None or box is not None
 
     @cached_property
     def _region(self) -> AnyRegion | None:
@@ -133,19 +135,32 @@ class FrameRenderer:
         return self.result.overlay
 
     @cached_property
+    def _whole_alpha(self) -> NDArray[np.uint16]:
+        return edit_matte(matte(self.result.image, self._region), self._edits)
+
+    @cached_property
+    def whole_cutout(self) -> ImageArray:
+        """:attr:`cutout` of the whole frame, without the outline."""
+        image = self.result.image
+        if not self._edits.changes_alpha:
+            return cutout(image, self._region)
+        alpha = cv2.convertScaleAbs(self._whole_alpha, alpha=1 / 257)
+        return (
+            masked_image(image, alpha) if self._edits.invert else with_alpha(cutout(image, self._region), image, alpha)
+        )
+
+    @cached_property
     def cutout(self) -> ImageArray:
         """:attr:`gsanet.segment.result.FrameResult.cutout` after the edits."""
-        if not self._edits.changes_alpha:
-            return np.ascontiguousarray(cutout(self.result.image, self._region)[self._crop])
-        image, alpha = self.result.image[self._crop], cv2.convertScaleAbs(self.alpha, alpha=1 / 257)
-        if self._edits.invert:
-            return masked_image(image, alpha)
-        return with_alpha(cutout(self.result.image, self._region)[self._crop], image, alpha)
+        image, color = cut(self.whole_cutout, self._box), self._edits.outline
+        return image if color is None else draw_outline(image, color, self._edits.line_width(self.whole_cutout.shape))
 
     @cached_property
     def alpha(self) -> NDArray[np.uint16]:
         """:attr:`gsanet.segment.result.FrameResult.matte` after the edits."""
-        return np.ascontiguousarray(edit_matte(matte(self.result.image, self._region), self._edits)[self._crop])
+        return (
+            cut(self._whole_alpha, self._box) if self._edits.outline is None else self.cutout[..., 3] * np.uint16(257)
+        )
 
     @property
     def matte(self) -> ImageArray:
@@ -157,13 +172,17 @@ class FrameRenderer:
         """The object on the background, RGB. Without a background it is the cut-out, RGBA."""
         if self.background is None:
             return self.cutout
-        cropped = self.result.copy_with(image=self.result.image[self._crop])
-        return composite(self.cutout, self.background(cropped, self.cutout[..., 3]))
+        if self._box is not None and isinstance(self.background, FrameBackground):
+            alpha, box, size = self.whole_cutout[..., 3], self._box, (self._box[3], self._box[2])
+            return composite(
+                self.cutout, self.background.cropped(self.result, alpha, box, size, box, self._edits.invert)
+            )
+        return composite(self.cutout, self.background(self.result, self.cutout[..., 3]))
 
     def render(self, content: str, remainder: NDArray[np.int16] | None = None) -> NDArray[Any]:
         """The attribute *content*. With the *remainder* of a source (:class:`SourceColors`), it has 16 bits."""
         image: ImageArray = getattr(self, content)
-        return image if remainder is None else add_remainder(image, self.cutout[..., 3], remainder[self._crop])
+        return image if remainder is None else add_remainder(image, self.cutout[..., 3], cut(remainder, self._box))
 
     @cached_property
     def panel(self) -> ImageArray:

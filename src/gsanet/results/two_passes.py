@@ -1,10 +1,10 @@
-"""Segments a whole clip before its first frame is written. A steady crop and one file per object need this."""
+"""Segments a whole clip before its first frame is written. A crop and one file per object need this."""
 
-from collections import defaultdict
 from collections.abc import Callable, Generator, Iterator
 from contextlib import closing, contextmanager
 
-from gsanet.results.edits import Box, Edits, steady_box
+from gsanet.results.edits import Box, Edits
+from gsanet.results.framing import Crop, choose_crop
 from gsanet.segment.result import FrameResult
 from gsanet.segment.tracking.result_buffer import ResultBuffer
 from gsanet.utils.errors import GsanetError
@@ -29,10 +29,11 @@ class TwoPasses:
 
     def __init__(self, clip: Clip, progress: Progress | None = None) -> None:
         if clip.live:
-            raise GsanetError(f"{clip.name} can be read only once: for crop or {{id}}, save it to a file first")
-        self._clip, self._progress, self._count = clip, progress, 0
+            raise GsanetError(f"{clip.name} can be read only once: for crop, aspect or {{id}}, save it to a file first")
+        self._clip, self._progress = clip, progress
         self._buffer = ResultBuffer(clip)
-        self._boxes: dict[int, list[Box]] = defaultdict(list)
+        self._frames: list[dict[int, Box]] = []
+        self._ids: set[int] = set()
 
     def read(self, results: Results, *, per_object: bool = False) -> None:
         """The first pass, which closes *results*.
@@ -43,24 +44,23 @@ class TwoPasses:
         with closing(results):
             for result in results:
                 self._buffer.put(result)
-                for item, _ in result.selected_objects():
-                    self._boxes[item.id].append(item.box)
-                if per_object and len(self._boxes) > MAX_OBJECTS:
+                self._frames.append({item.id: item.box for item, _ in result.selected_objects()})
+                self._ids.update(self._frames[-1])
+                if per_object and len(self._ids) > MAX_OBJECTS:
                     raise GsanetError(
                         f"{self._clip.name} has more than {MAX_OBJECTS} objects: choose some, as in --object 1,2,3"
                     )
-                self._count += 1
                 self.progress(0, self._clip.length)
 
     @property
     def ids(self) -> list[int]:
         """IDs of the chosen objects."""
-        return sorted(self._boxes)
+        return sorted(self._ids)
 
-    def box(self, edits: Edits, id: int | None = None) -> Box | None:
+    def box(self, edits: Edits, id: int | None = None) -> Crop | None:
         """Crop around one object, or around all. None if the *edits* have no crop."""
-        boxes = (box for own in self.ids if id in (None, own) for box in self._boxes[own])
-        return steady_box(boxes, (self._clip.height, self._clip.width), edits) if edits.crop else None
+        clip, boxes = self._clip, [[frame[own] for own in frame if id in (None, own)] for frame in self._frames]
+        return choose_crop(boxes, (clip.height, clip.width), edits, float(clip.pixel_aspect), float(clip.fps))
 
     def results(self) -> Results:
         """The second pass."""
@@ -69,7 +69,7 @@ class TwoPasses:
     def progress(self, done: int, total: int | None) -> None:
         """Reports that *done* frames of the second pass are written."""
         if self._progress is not None:
-            self._progress((self._count + done) // 2, total)
+            self._progress((len(self._frames) + done) // 2, total)
 
     def close(self) -> None:
         """Deletes the stored results."""
@@ -79,9 +79,9 @@ class TwoPasses:
 @contextmanager
 def find_crop(
     results: Results, clip: Clip, edits: Edits, progress: Progress | None
-) -> Iterator[tuple[Results, Box | None, Progress | None]]:
+) -> Iterator[tuple[Results, Crop | None, Progress | None]]:
     """Yields the results, their crop, and the function for the progress of writing. Only a crop takes two passes."""
-    if not edits.crop:
+    if not edits.reframes:
         yield results, None, progress
         return
     with closing(TwoPasses(clip, progress)) as passes:

@@ -14,8 +14,9 @@ from numpy.typing import NDArray
 
 from gsanet.results.annotations import RECORDS, yolo_name
 from gsanet.results.background import DEFAULT_BACKGROUND, open_background
-from gsanet.results.edits import NO_EDITS, Box, Edits
+from gsanet.results.edits import NO_EDITS, Edits
 from gsanet.results.folders import link_or_copy
+from gsanet.results.framing import Crop, box_at
 from gsanet.results.ground_truth import PANELS, open_ground_truth
 from gsanet.results.planes import YuvRenderer
 from gsanet.results.render import FrameRenderer, to_uint8_gray
@@ -114,9 +115,12 @@ def parse_outputs(save: str | Iterable[str], background: object = None, edits: E
     unknown = [kind for kind in kinds if kind not in KINDS]
     if unknown or not kinds:
         raise GsanetError(f"cannot save {', '.join(unknown) or 'nothing'}: choose from {', '.join(sorted(KINDS))}")
+    background = edits.background_or_blur(None if background is None else str(background))
     if background is not None and kinds == DEFAULT:
         kinds += ("composite",)
-    if background is not None and str(background) != DEFAULT_BACKGROUND and "composite" not in kinds:
+    if edits.blur is not None and "composite" not in kinds:
+        raise GsanetError("blur changes only the output composite: save it, too")
+    if background is not None and background != DEFAULT_BACKGROUND and "composite" not in kinds:
         raise GsanetError("a background is only for the output composite: save it, too, or remove the background")
     edits.require_cutout(not CUTOUTS.isdisjoint(kinds), f"save one of {', '.join(sorted(CUTOUTS))}")
     return kinds
@@ -132,7 +136,7 @@ class ClipWriter(AbstractContextManager["ClipWriter"]):
         background: of a composite (:func:`gsanet.results.background.open_background`).
         truth: a folder of ground truth, for panels (:func:`gsanet.results.ground_truth.open_ground_truth`).
         fps: constant frame rate of the videos. If None, frames keep their times.
-        edits, box: as for :class:`FrameRenderer`.
+        edits, box: as for :class:`FrameRenderer`; the crop may differ between frames.
 
     Raises:
         GsanetError: the background is invalid, or the clip has no ground truth.
@@ -148,14 +152,14 @@ class ClipWriter(AbstractContextManager["ClipWriter"]):
         truth: str | os.PathLike[str] | None = None,
         fps: Fraction | None = None,
         edits: Edits = NO_EDITS,
-        box: Box | None = None,
+        box: Crop | None = None,
     ) -> None:
         self.folder = folder
         self.summary = ClipSummary()
         self._edits, self._box = edits, box
         self._source = SourceColors.of(clip) if "prores" in kinds else None
         self._truth = None if truth is None else open_ground_truth(Path(truth), clip.name)
-        self._background = open_background(background, clip.pixel_aspect) if "composite" in kinds else None
+        self._background = open_background(background, clip.pixel_aspect, edits.blur) if "composite" in kinds else None
         self._images = [IMAGES[kind] for kind in kinds if kind in IMAGES]
         if "masks" in kinds and not FROM_OBJECTS.isdisjoint(kinds):  # corrected masks need the IDs of their objects
             self._images.append(lambda frame: {} if frame.result.ids is None else {"ids": frame.ids})
@@ -181,7 +185,7 @@ class ClipWriter(AbstractContextManager["ClipWriter"]):
         Raises:
             GsanetError: a file cannot be written.
         """
-        frame = FrameRenderer(result, self._background, self._truth, self._edits, self._box)
+        frame = FrameRenderer(result, self._background, self._truth, self._edits, box_at(self._box, result.index))
         for images_of in self._images:
             for folder, image in images_of(frame).items():
                 make_folder(self.folder / folder)

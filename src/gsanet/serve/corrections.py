@@ -122,7 +122,7 @@ class Corrector:
             stored = self._drafts.mask(indices[result.index])
             new = _merged(result, stored, changes, step) if changes and stored else result
             if new is not None and (result.index or indices.step > 0):
-                self._drafts.put(indices[result.index], new)
+                self._drafts.put(indices[result.index], new, is_partial=new is not result)
                 last_change = result.index
             yield result.index
             is_quiet = result.index - last_change > _QUIET_SECONDS * self._clip.fps

@@ -28,11 +28,12 @@ class Drafts:
         """The PNG file with the mask of a frame, if it has one."""
         return read_mask(Path(), self.views[index], DRAFTS) if index in self.views else None
 
-    def put(self, index: int, result: FrameResult) -> None:
-        """Replaces a frame."""
+    def put(self, index: int, result: FrameResult, *, is_partial: bool = False) -> None:
+        """Replaces a frame. If the change *is_partial*, an unsure mask stays so: its other parts are as they were."""
         with Path(DRAFTS).open("ab") as file:
-            result = result.copy_with(**self._job.edges)
-            self.views[index] = write_frame(file, result, self._job.total)
+            new = write_frame(file, result.copy_with(**self._job.edges), self._job.total)
+        old = self.views.get(index) or self.views.get(index - 1) or new
+        self.views[index] = new._replace(shot=old.shot, is_unsure=new.is_unsure or (is_partial and old.is_unsure))
         if index < len(self._job.drafts):
             self._on_change(index, self.views[index])
 

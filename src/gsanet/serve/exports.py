@@ -1,5 +1,6 @@
 """Renders downloads from the masks of a finished job, without running the network on the clip again."""
 
+import shutil
 from collections.abc import Callable, Generator, Mapping
 from contextlib import closing
 from dataclasses import replace
@@ -13,21 +14,22 @@ from typing import Any
 import numpy as np
 from PIL import Image
 
-from gsanet.results import render
+from gsanet.results import render, render_again
 from gsanet.results.background import open_background
 from gsanet.results.clip_warnings import with_warnings
-from gsanet.results.two_passes import MAX_OBJECTS
+from gsanet.results.frame_background import FrameBackground
+from gsanet.results.two_passes import MAX_OBJECTS, Progress
 from gsanet.results.writer import ClipWriter
 from gsanet.runtime.interface import Runtime
 from gsanet.segment import FrameResult, Segmenter
 from gsanet.segment.result import result_from_masks
 from gsanet.serve import social
-from gsanet.serve.framing import ASPECTS, crops_around, placed
-from gsanet.serve.job import RESULTS, ServedJob
+from gsanet.serve.framing import crops_around
+from gsanet.serve.job import RESULTS, STORED, ServedJob
 from gsanet.serve.look import styled
 from gsanet.serve.preview_options import ExportOptions
 from gsanet.serve.previews import SOUND, decode_mask, read_mask, write_sound
-from gsanet.serve.worker import Messages, pack, run_jobs
+from gsanet.serve.worker import Messages, pack, publish, run_jobs
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip
 from gsanet.video.open_clip import open_clip
@@ -39,6 +41,9 @@ from gsanet.video.writers.output_file import OutputFile
 _MIN_SIDE = 64
 """Long side in pixels below which an image gets no smaller to save bytes."""
 
+_STEP = 0.85
+"""Each further attempt to fit a file into its megabytes reduces the image more, by this factor."""
+
 _MAP_SIZE = 480
 """Long side of the images of flow and slot maps."""
 
@@ -48,7 +53,8 @@ def run_exports(pipe: Connection, arguments: Mapping[str, Any]) -> None:
     load_segmenter = cache(partial(Segmenter.from_pretrained, **arguments))
 
     def run(job: ServedJob) -> Messages:
-        assert job.export is not None
+        if job.export is None:
+            return _render_again(job, lambda done, total: pipe.send(("frames", done, total)))
         folder = Path(RESULTS)
         folder.mkdir()
         if job.export.format == "maps":
@@ -63,6 +69,23 @@ def run_exports(pipe: Connection, arguments: Mapping[str, Any]) -> None:
 
     pipe.send("ready")
     run_jobs(pipe, run)
+
+
+def _render_again(job: ServedJob, progress: Progress) -> Messages:
+    """Writes result files from the masks of another job."""
+    for archive in Path(STORED).glob("*.zip"):
+        shutil.unpack_archive(archive, STORED)
+    request = job.request
+    folder = render_again.render(
+        STORED,
+        RESULTS,
+        save=request.save,
+        background=job.background or request.background,
+        clip=job.clip,
+        progress=progress,
+        **request.edits.given(),
+    )
+    return publish(job, folder)
 
 
 def _write_objects(
@@ -99,7 +122,7 @@ def _write(
     side, open_file = min(export.size or inf, max(size)), partial(OutputFile, path)
     social_side, with_sound = float(_MIN_SIDE), clip
     if export.social:
-        aspect = ASPECTS.get(export.aspect or "", size[1] / size[0] * float(clip.pixel_aspect))
+        aspect = export.ratio or size[1] / size[0] * float(clip.pixel_aspect)
         size = social.frame_size(size[0], aspect, export.size or inf)
         side, start, end = max(size), job.views[0].time, job.views[-1].time + clip.last_duration
         social_side = max(social.frame_size(size[0], aspect, 1))  # of the smallest frame within the limits
@@ -107,20 +130,22 @@ def _write(
         open_file = partial(open_file, fps=fps, format=format, keep_aspect=False, min_seconds=social.MIN_SECONDS)
         with_sound = TrimmedClip(clip, TimeRange())  # a copy, whose file has the converted sound
         with_sound.path = Path(SOUND) if write_sound(job.clip, start, end) else None
+    step = 1.0
     while True:
         text = job.background or export.background
         pixel_aspect = Fraction(1) if export.social else clip.pixel_aspect
-        background = None if text == "original" else open_background(text, pixel_aspect)
+        background = FrameBackground() if text == "original" else open_background(text, pixel_aspect, export.blur)
         source = SourceColors.of(clip) if export.format == "prores" else None
         with open_file(with_sound) as file:
             results = with_warnings(_results(job, export, clip, on_frame), clip)
             for result, crop in zip(results, crops, strict=False):
-                image = styled(result, export, background, placed(crop, export), limited_size(size, int(side)), source)
+                image = styled(result, export, background, crop, limited_size(size, int(side)), source)
                 file.write(image, result.time - start)
         if (written := path.stat().st_size) <= max_bytes or side <= _MIN_SIDE:
             break
         lowest = social_side if side > social_side else _MIN_SIDE
-        side = max(lowest, 0.95 * side * (max_bytes / written) ** 0.5)
+        side = max(lowest, side * min(0.95 * (max_bytes / written) ** 0.5, step))
+        step *= _STEP
     if written > max_bytes:
         clip.add_warning(f"the smallest possible file has {written / 1e6:.3g} MB: choose a shorter part")
     elif export.social and side < social_side:

@@ -27,6 +27,9 @@ RESULTS = "results"
 STATE = "job.json"
 """File from which the next server reads the job."""
 
+STORED = "stored"
+"""Folder of a job that writes results again, with the files of its source."""
+
 MASKS, EARLIER_MASKS, BEFORE, AFTER = "masks.npz", "earlier.npz", "before.png", "after.png"
 """Files of a correction: the masks of its corrected frames, those of its source, and its first new frame."""
 
@@ -57,6 +60,8 @@ class ServedJob:
     """Whether the job writes a preview for the page instead of result files."""
     export: ExportOptions | None = None
     """Options of a download that is rendered from the preview of another job."""
+    things: dict[int, list[dict[str, Any]]] = field(default_factory=dict)
+    """Things of each shot that a client has asked for."""
     corrections: list[tuple[int, Correction]] = field(default_factory=list)
     """All corrections of the clip, the oldest first, each with the index of its frame."""
     applied: int = 0

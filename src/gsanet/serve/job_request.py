@@ -40,12 +40,18 @@ _FIRST_LINES = {
 
 
 @config_dataclass
-class ClipOptions(Edits):
+class RenderOptions(Edits):
+    """Options of the result files of a job."""
+
+    save: list[Literal[KINDS]] = field(default_factory=lambda: list(DEFAULT))  # type: ignore[valid-type]
+    background: str | None = None
+
+
+@config_dataclass
+class ClipOptions(RenderOptions):
     """Options of a job beside those of the segmenter."""
 
     quality: Quality | None = DEFAULT_QUALITY
-    save: list[Literal[KINDS]] = field(default_factory=lambda: list(DEFAULT))  # type: ignore[valid-type]
-    background: str | None = None
     start: float | str = 0.0
     end: float | str | None = None
     every: int = 1
@@ -86,7 +92,7 @@ def validate_request(values: Mapping[str, Any], *, background_file: bool = False
     """
     checked = parse_config(JobOptions, values)
     background = check_color("background", checked.background, BLUR, GRAYSCALE, TRANSPARENT)
-    save = parse_outputs(checked.save, background_file or background, checked)
+    save = parse_outputs(checked.save, "file" if background_file else background, checked)
     span = TimeRange(parse_time(checked.start), None if checked.end is None else parse_time(checked.end), checked.every)
     options = preset(checked.quality, {name: getattr(checked, name) for name in values if name in _ALLOWED})
     resolved = vars(checked) | {name: value for name, value in options.to_dict().items() if name in _ALLOWED}

@@ -5,6 +5,7 @@ from typing import Any, Literal
 
 from pydantic import BaseModel, Field, TypeAdapter
 
+from gsanet.results.edits import Box
 from gsanet.serve.job_request import schema
 from gsanet.serve.limits import Limits
 from gsanet.serve.preview_options import Correction
@@ -98,6 +99,9 @@ class PreviewIndex(BaseModel):
         "follows, and the IDs of its objects. In a mask, red is the probability. Green and blue are the low and the "
         "high byte of the ID of the nearest object. Its chunk `maTE` is a gray PNG image with the opacity."
     )
+    boxes: list[list[Box]] = Field(description="For each of `frames`: x, y, width and height of each of its objects.")
+    areas: list[list[int]] = Field(description="For each of `frames`: the pixels of each of its objects, if known.")
+    shots: list[int] = Field(description="For each of `frames`: the number of its shot.")
     drafts: list[PreviewPosition] = Field(
         description="All frames while a correction runs, in the file `preview/drafts`. Those near the points change "
         "first. Otherwise it is empty."

@@ -1,11 +1,12 @@
 """Options of requests that use the masks of a preview: exports and corrections."""
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Annotated, Any, Literal
 
 from pydantic import Field
 
-from gsanet.results.edits import Edits
+from gsanet.results.edits import BLUR, Edits
 from gsanet.segment.options import Quality
 from gsanet.utils.colors import parse_color
 from gsanet.utils.config import NonNegativeFloat, NonNegativeInt, PositiveFloat, config_dataclass, parse_config
@@ -44,10 +45,6 @@ class ExportOptions(Edits, _Format):
     """IDs of the objects to keep; all if missing."""
     tint: str | None = None
     """Color of the object."""
-    outline: str | None = None
-    """Color of a line around the object."""
-    aspect: Literal["9:16", "1:1"] | None = None
-    """Width to height of the result. It holds the objects, and reaches beyond the frame if they need it."""
     social: bool = False
     """Keep an `mp4` within the limits of Instagram and TikTok: 23 to 60 fps, sides of 360 to 1920, stereo AAC, at least
     3 s, at most 25 Mbit/s and 300 MB, no edit lists."""
@@ -107,13 +104,17 @@ def export_options(values: Mapping[str, Any], *, background_file: bool = False) 
     Raises:
         GsanetError: an option is unknown or has a wrong value.
     """
-    options = parse_config(ExportOptions, {**values, "background": "file"} if background_file else values)
+    implied = {} if values.get("blur") is None else {"background": BLUR}
+    options = parse_config(ExportOptions, {**implied, **values, **({"background": "file"} if background_file else {})})
+    options.background_or_blur(options.background)
     if not background_file:
         check_color("background", options.background, "transparent", "original", "blur", "grayscale")
-    for name in ("tint", "outline"):
-        check_color(name, getattr(options, name))
+    check_color("tint", options.tint)
     advice = f"choose another format than {options.format}"
-    options.require_cutout(options.format not in NO_CUTOUT, advice)
+    # Clients send the look of their cut-out with every format.
+    replace(options, aspect=None, outline=None, outline_width=None).require_cutout(
+        options.format not in NO_CUTOUT, advice
+    )
     if options.format in NO_CUTOUT and (options.per_object or options.scale != 1 or any(options.move)):
         raise GsanetError(f"per_object, scale and move need a cut-out: {advice}")
     if options.social and options.format != "mp4":

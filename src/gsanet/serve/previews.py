@@ -16,6 +16,7 @@ from gsanet.results.edits import Box
 from gsanet.segment import FrameResult
 from gsanet.segment.result import nearest_label
 from gsanet.utils.masks import object_mask
+from gsanet.utils.types import ImageArray
 from gsanet.video.resize import limit_size, limited_size, resize
 from gsanet.video.writers.audio import WRONG_SOUND, AudioSource, attach_sound
 from gsanet.video.writers.formats import AudioFormat
@@ -56,6 +57,9 @@ class PreviewFrame(NamedTuple):
     boxes: tuple[tuple[int, Box], ...]
     """ID and bounding box of each object in its mask."""
     is_unsure: bool = False
+    shot: int = 0
+    areas: tuple[int, ...] = ()
+    """Pixels of each object. Jobs of earlier releases lack them."""
 
     @property
     def position(self) -> tuple[float, int, int, int, list[int]]:
@@ -69,9 +73,12 @@ def write_frame(file: BinaryIO, result: FrameResult, frames: int | None) -> Prev
     image, mask = cv2.imencode(".jpg", limit_size(result.image, size)[..., ::-1], _JPEG)[1], encode_mask(result)
     file.write(bytes(image) + mask)
     file.flush()  # the page may read it immediately
-    boxes = tuple((tracked.id, tracked.box) for tracked in result.objects if tracked.picked)
+    objects = [tracked for tracked in result.objects if tracked.picked]
+    boxes, areas = tuple((item.id, item.box) for item in objects), tuple(item.area for item in objects)
     offset = file.tell() - len(image) - len(mask)
-    return PreviewFrame(round(result.time, 4), offset, len(image), len(mask), boxes, result.is_unsure)
+    return PreviewFrame(
+        round(result.time, 4), offset, len(image), len(mask), boxes, result.is_unsure, result.shot, areas
+    )
 
 
 def write_sound(clip: str, start: float, end: float) -> bool:
@@ -113,6 +120,12 @@ def encode_mask(result: FrameResult) -> bytes:
     png, matte = (bytes(cv2.imencode(".png", pixels, _PNG)[1]) for pixels in (image, alpha))
     chunk = struct.pack(">I", len(matte)) + _MATTE_CHUNK + matte + struct.pack(">I", zlib.crc32(_MATTE_CHUNK + matte))
     return png[:-_END_BYTES] + chunk + png[-_END_BYTES:]
+
+
+def read_image(folder: Path, frame: PreviewFrame) -> ImageArray:
+    """The image of a frame (h,w,3) at the size of the preview, in BGR."""
+    data = np.fromfile(folder / PREVIEW, np.uint8, frame.image_bytes, offset=frame.offset)
+    return np.asarray(cv2.imdecode(data, cv2.IMREAD_COLOR))
 
 
 def read_mask(folder: Path, frame: PreviewFrame, name: str = PREVIEW) -> bytes:

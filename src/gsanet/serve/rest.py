@@ -13,6 +13,7 @@ from gsanet.results.edits import Box
 from gsanet.serve import submissions
 from gsanet.serve.job import DRAFTS, RESULTS, Kind, ServedJob
 from gsanet.serve.job_queue import JobQueue
+from gsanet.serve.job_request import RenderOptions
 from gsanet.serve.limits import RequestError
 from gsanet.serve.openapi import ERRORS, FILE, Health, JobStatus, PreviewIndex, ServerLimits, job_form, options_form
 from gsanet.serve.preview_options import Correction, Corrections, ExportOptions
@@ -36,6 +37,7 @@ def create_routes(queue: JobQueue, option_help: Mapping[str, str]) -> APIRouter:
     router = APIRouter(prefix="/v1", responses=ERRORS)
     post_job = partial(router.post, status_code=202)
     click_form = partial(options_form, example={"time": 2.4, "hint": [[320, 180]]})
+    render_form = options_form(RenderOptions, {"save": ["alpha"], "feather": 3}, background=FILE)
     export_form = options_form(ExportOptions, {"format": "webm"}, background=FILE)
 
     @router.get("/health", tags=["service"], response_model=Health)
@@ -97,13 +99,25 @@ def create_routes(queue: JobQueue, option_help: Mapping[str, str]) -> APIRouter:
         shown = f"{job.name.rpartition('.')[0] or job.name}-{name}"
         return FileResponse(file, media_type=kind, filename=shown, content_disposition_type=disposition)
 
+    @post_job("/jobs/{id}/render", tags=["jobs"], openapi_extra=render_form)
+    async def submit_render(id: str, request: Request, response: Response) -> JobStatus:
+        """Write the results of a finished job again from its masks, with other edits, backgrounds and formats.
+
+        The answer is a new job. The job with this ID stays as it is. A job with a preview has `exports` instead.
+        """
+        submit = partial(submissions.submit_render, queue, find_job(queue, id))
+        return await _receive(queue, request, response, "export", submit)
+
     @router.get("/jobs/{id}/preview", tags=["preview"], response_model=PreviewIndex)
     async def get_preview(id: str, after: Annotated[int, Query(ge=0)] = 0) -> dict[str, Any]:
         """Frames and masks that are ready, without the first `after`."""
         job = _found_preview(queue, id)
         info, url = {"fps": 24.0, "pixel_aspect": 1.0, "draft": None, **job.clip_info}, f"/v1/jobs/{id}/preview"
         sound = f"{url}/sound" if info.get("sound") else None
-        frames = [view.position for view in job.views[after:]]
+        views = job.views[after:]
+        frames = [view.position for view in views]
+        info["boxes"] = [[box for _, box in view.boxes] for view in views]
+        info |= {"areas": [view.areas for view in views], "shots": [view.shot for view in views]}
         unsure = [number for number, view in enumerate(job.views[: after + len(frames)]) if view.is_unsure]
         info["drafts"] = [view.position for view in job.drafts] if job.frames and not job.over else []
         return {**info, "url": f"{url}/file", "sound": sound, "frames": frames, "unsure": unsure}
@@ -165,6 +179,11 @@ def create_routes(queue: JobQueue, option_help: Mapping[str, str]) -> APIRouter:
         """
         job = _found_preview(queue, id)
         return await to_thread.run_sync(submissions.frame_things, queue, job, await _small_form(queue, request, job))
+
+    @router.get("/jobs/{id}/things", tags=["preview"])
+    async def get_shot_things(id: str, time: Annotated[float, Query(ge=0)] = 0) -> list[dict[str, Any]]:
+        """The things of the shot at `time`, each one once. Each is described at the `time` of its best view."""
+        return await to_thread.run_sync(submissions.things_of_shot, queue, _found_preview(queue, id), time)
 
     @post_job("/jobs/{id}/corrections", tags=["preview"], openapi_extra=click_form(Corrections))
     async def submit_correction(id: str, request: Request, response: Response) -> JobStatus:

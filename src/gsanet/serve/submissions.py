@@ -10,15 +10,17 @@ from typing import Any, TypeVar
 from gsanet.results.edits import Box, Edits
 from gsanet.results.folders import link_or_copy
 from gsanet.serve.framing import crops_around, placed
-from gsanet.serve.job import AFTER, BEFORE, EARLIER_MASKS, EARLIER_PREVIEW, MASKS, ServedJob
+from gsanet.serve.job import AFTER, BEFORE, EARLIER_MASKS, EARLIER_PREVIEW, MASKS, RESULTS, STORED, ServedJob
 from gsanet.serve.job_queue import JobQueue
+from gsanet.serve.job_request import RenderOptions
 from gsanet.serve.limits import RequestError
 from gsanet.serve.preview_options import ONE_FRAME, Correction, Corrections, ExportOptions, export_options
 from gsanet.serve.previews import PREVIEW, PreviewFrame, read_mask
+from gsanet.serve.shot_things import shot_things
 from gsanet.serve.uploads import EXAMPLE, UploadForm
 from gsanet.utils.config import parse_config
 from gsanet.video.images.io import SUFFIXES
-from gsanet.video.inputs.file_kinds import check_not_raw
+from gsanet.video.inputs.file_kinds import SUMMARY, check_not_raw
 
 _MAX_NAME_LENGTH = 120
 """Maximum length of the display name of an upload."""
@@ -72,6 +74,31 @@ def submit_export(queue: JobQueue, source: ServedJob, job: ServedJob, form: Uplo
     queue.submit(job)
 
 
+def submit_render(queue: JobQueue, source: ServedJob, job: ServedJob, form: UploadForm) -> None:
+    """Submit result files that are written from the masks of *source*, a job with result files.
+
+    Raises:
+        GsanetError: *source* is not done or has no masks, or an option is wrong.
+    """
+    if source.watch:
+        raise RequestError("a job with a preview has no result files: use its exports", 422)
+    if source.state != "done":
+        raise RequestError("render needs a finished job", 409)
+    names = source.results.keys() & {"masks.zip", "ids.zip", "probability.zip", SUMMARY}
+    if SUMMARY not in names or names.isdisjoint({"masks.zip", "ids.zip"}):
+        raise RequestError('the job has no masks: submit its clip with "save": ["masks"]', 422)
+    parse_config(RenderOptions, options := _options(form))
+    replaced = {field.name for field in fields(RenderOptions)}
+    job.options = {name: value for name, value in source.options.items() if name not in replaced} | options
+    _take_clip(job, source)
+    _take_background(queue, job, form)
+    (job.folder / STORED).mkdir()
+    for name in names:
+        link_or_copy(source.folder / RESULTS / name, job.folder / STORED / name)
+    _check_length(job, queue.limits.max_seconds)  # it validates the options, too
+    queue.submit(job)
+
+
 def submit_correction(queue: JobQueue, source: ServedJob, job: ServedJob, form: UploadForm) -> None:
     """Submit a correction of the masks of *source*, a job with a preview.
 
@@ -121,6 +148,19 @@ def frame_things(queue: JobQueue, source: ServedJob, form: UploadForm) -> Any:
     """The things in one frame of *source* (:func:`gsanet.serve.things.list_things`)."""
     frame = source.views[_frame_index(source, parse_config(Correction, _options(form)))]
     return queue.clicked_masks.ask((source.folder, source.clip, frame, None))
+
+
+def things_of_shot(queue: JobQueue, source: ServedJob, time: float) -> Any:
+    """The things in the shot of *source* at this *time* (:func:`gsanet.serve.shot_things.shot_things`)."""
+    if source.state != "done":
+        raise RequestError("the things of a shot need a finished job", 409)
+    shot = source.views[_frame_index(source, Correction(time=time))].shot
+    if shot not in source.things:  # clicks are answered between the frames
+        found = shot_things(
+            source, shot, lambda view: queue.clicked_masks.ask((source.folder, source.clip, view, None))
+        )
+        source.things = source.things | {shot: found}
+    return source.things[shot]
 
 
 def export_crops(source: ServedJob, form: UploadForm) -> list[Box]:

@@ -111,6 +111,11 @@ def _segment(
         **request.edits.given(),
         **request.span.to_dict(),
     )
+    return publish(job, folder)
+
+
+def publish(job: ServedJob, folder: Path) -> Messages:
+    """Make the results in *folder* those of the job, with the name of the upload. Returns their warnings and notes."""
     summary = json.loads((folder / SUMMARY).read_text())
     warnings: list[str] = summary["warnings"]
     summary.pop("source_facts", None)  # contains the path

@@ -11,7 +11,8 @@ import pytest
 from PIL import Image
 
 from gsanet import GsanetError, open_clip, segment_to_file
-from gsanet.results.clip_file import choose_content, is_output_file
+from gsanet.results.clip_file import is_output_file
+from gsanet.results.file_writer import choose_content
 from gsanet.video.writers.video_writer import VideoWriter
 
 pytestmark = pytest.mark.one_network

@@ -1,57 +1,23 @@
-"""Grow, feather, invert, crop, one file per object, and the colors of written files."""
+"""Edits of cut-outs, one file per object, and the colors of written files."""
 
 import json
-from fractions import Fraction
 from pathlib import Path
 
 import av
 import numpy as np
 import pytest
 from PIL import Image
+from video_pixels import rgba
 
-from gsanet import GsanetError, Segmenter, open_clip, remove, segment_to_file, segment_to_folder
+from gsanet import GsanetError, open_clip, remove, segment_to_file, segment_to_folder
 from gsanet.results.correct import correct_results
 from gsanet.results.edits import Edits, edit_matte, steady_box, with_alpha
 from gsanet.results.file_names import FileName
-from gsanet.segment.result import result_from_masks
-from gsanet.video import VideoWriter
-from gsanet.video.readers.memory import to_frames
 
-pytestmark = pytest.mark.one_network
+pytestmark = [pytest.mark.one_network, pytest.mark.usefixtures("known_masks")]
 
 RADIUS = np.hypot(*np.mgrid[-80:81, -80:81])
 DISK = np.where(RADIUS <= 40, 65535, 0).astype(np.uint16)
-
-
-def object_ids(index):
-    """Object 1 moves to the right. Object 2 appears in the third frame."""
-    ids = np.zeros((64, 96), np.uint16)
-    ids[16:44, 12 + 4 * index : 36 + 4 * index] = 1
-    ids[20:50, 64:84] = 2 * (index >= 2)
-    return ids
-
-
-@pytest.fixture(autouse=True)
-def _known_masks(monkeypatch):
-    def stream(self, source, **options):
-        for frame in open_clip(to_frames(source)):
-            ids = object_ids(frame.index)
-            yield result_from_masks(frame, (ids > 0).astype(np.float32), ids)
-
-    monkeypatch.setattr(Segmenter, "stream", stream)
-
-
-@pytest.fixture
-def clip(tmp_path):
-    with VideoWriter(tmp_path / "clip.mp4", Fraction(12), crf=0) as writer:
-        for index in range(4):
-            writer.write(np.array([(40, 40, 40), (220, 90, 60), (230, 220, 90)], np.uint8)[object_ids(index)])
-    return tmp_path / "clip.mp4"
-
-
-def rgba(file):
-    with av.open(str(file)) as video:
-        return np.array([frame.to_ndarray(format="rgba") for frame in video.decode(video=0)])
 
 
 @pytest.mark.parametrize("grow", [-20, -3, 1, 7, 25])
@@ -94,6 +60,49 @@ def test_one_crop_holds_the_subject_of_all_frames(segmenter, clip, tmp_path):
     assert seen == sorted(seen) and seen[-1] == (4, 4)
     assert remove(Image.new("RGB", (96, 64)), segmenter=segmenter, crop=True).size == (28, 32)
     assert steady_box([], (64, 96), Edits()) == (0, 0, 96, 64)
+
+
+def test_an_outline_has_its_color_and_width_and_fits_into_the_crop(segmenter):
+    image = np.full((64, 96, 3), 200, np.uint8)
+    sticker = remove(image, segmenter=segmenter, outline="#0000ff", outline_width=6, crop=True)
+    row, plain = sticker[len(sticker) // 2], remove(image, segmenter=segmenter)[30, :, 3]
+    assert not sticker[[0, -1], :, 3].any() and (row[:, 3] > 127).sum() == (plain > 127).sum() + 12
+    assert row[[6, 20]].tolist() == [[0, 0, 255, 255], [200, 200, 200, 255]]
+    assert row[np.flatnonzero(row[:, 3])[0] : 20, 3].min() == 255, "no gap between the line and the subject"
+
+
+def test_a_matte_includes_the_outline(segmenter, clip, tmp_path):
+    folder = segment_to_folder(clip, tmp_path, segmenter=segmenter, save="matte,cutout", outline="red", outline_width=5)
+    matte, cutout = (np.asarray(Image.open(folder / name / "00000.png")) for name in ("matte", "cutout"))
+    assert matte[30, 9] == 65535 and np.array_equal(matte >> 8, cutout[..., 3])
+
+
+def test_a_crop_gets_its_aspect_ratio_also_beyond_the_frame(segmenter, clip, tmp_path):
+    options = {"segmenter": segmenter, "crop": True, "aspect": "1:1"}
+    cutout = rgba(segment_to_file(clip, tmp_path / "a.mov", **options))
+    assert cutout.shape == (4, 76, 76, 4) and np.count_nonzero(cutout[3, ..., 3] > 127) == pytest.approx(1272, rel=0.05)
+    for background in ("blur", "grayscale"):
+        top = rgba(segment_to_file(clip, tmp_path / f"{background}.mov", background=background, **options))[:, :20]
+        assert top[..., :3].min() > 30 and top[..., :3].max() < 70, "the scene fills it, without bars or the subject"
+
+
+def test_an_aspect_ratio_alone_follows_the_subject(segmenter, clip, tmp_path):
+    segment_to_file(clip, tmp_path / "{id}.mov", segmenter=segmenter, aspect="13:32")
+    alpha = rgba(tmp_path / "1.mov")[..., 3] > 127
+    assert alpha.shape == (4, 64, 26) and alpha.sum((1, 2)) == pytest.approx([28 * 24] * 4, rel=0.05)
+
+
+def test_a_stronger_blur_hides_more(segmenter, tmp_path):
+    stripes = np.full((64, 96, 3), 30, np.uint8)  # black would be a bar
+    stripes[:, np.arange(96) % 12 < 6] = 230
+    Image.fromarray(stripes).save(tmp_path / "stripes.png")
+
+    def contrast(name, **options):
+        file = segment_to_file(tmp_path / "stripes.png", tmp_path / name, segmenter=segmenter, invert=True, **options)
+        return int(np.ptp(np.asarray(Image.open(file))[30, 18:30, 0]))
+
+    usual = contrast("usual.png", background="blur")
+    assert contrast("weak.png", blur=2) > usual == contrast("ten.png", blur=10) > 4 * contrast("strong.png", blur=60)
 
 
 def test_a_folder_keeps_its_edits_and_its_whole_masks(segmenter, clip, tmp_path):
@@ -172,6 +181,13 @@ def test_a_warning_names_files_of_an_earlier_run(segmenter, clip, tmp_path, capl
         ("clip.mp4/{id}.mov", {}, "cannot make the folder"),
         ("a.mov", {"grow": 1.5}, "grow must be a whole number"),
         ("a.mov", {"feather": -1}, "feather must be at least 0"),
+        ("a.mov", {"aspect": "wide"}, "aspect must be like 1:1 or 9:16"),
+        ("a.mov", {"aspect": "1:0"}, "aspect must be like"),
+        ("a.mov", {"aspect": "nan:1"}, "aspect must be like"),
+        ("a.mov", {"outline": "whte"}, "outline must be a color"),
+        ("a.mov", {"outline_width": 3}, "outline_width needs the color"),
+        ("a.mov", {"blur": 0}, "blur must be at least 1"),
+        ("a.mov", {"blur": 5, "background": "red"}, "blur is the strength of the background blur"),
         ("a.mp4", {"crop": True}, "crop changes only cut-outs.* give a --background"),
     ],
 )

@@ -1,0 +1,67 @@
+"""``gsanet render``: writes finished results again."""
+
+from pathlib import Path
+from typing import Annotated, Any
+
+import typer
+
+from gsanet.cli import options as opt
+from gsanet.cli.app import add_options, command
+from gsanet.cli.choices import SAVES, choice
+from gsanet.cli.help import CUTOUT, RESULTS
+from gsanet.cli.progress import frame_progress
+from gsanet.cli.stopping import handle_stop
+from gsanet.utils.errors import GsanetError
+from gsanet.utils.files import is_url
+
+
+@command(
+    "gsanet render out/holiday -o sticker.webp --crop --outline white",
+    "gsanet render out/holiday -o upright.mp4 --aspect 9:16 --blur 20",
+    "gsanet render out/holiday --save alpha --feather 3 --overwrite",
+)
+@add_options("edits", opt.edits, panel=CUTOUT)
+def render(
+    folder: Annotated[str, typer.Argument(metavar="FOLDER")],
+    out: Annotated[
+        str | None, typer.Option("--out", "-o", metavar="FILE|FOLDER", show_default="FOLDER", rich_help_panel=CUTOUT)
+    ] = None,
+    background: Annotated[
+        str | None, typer.Option(metavar="WHAT", show_default="that of the results", rich_help_panel=CUTOUT)
+    ] = None,
+    matting: opt.Matting = None,
+    save: Annotated[
+        str | None, choice("--save", SAVES, several=True, default="those of the results", panel=RESULTS)
+    ] = None,
+    overwrite: Annotated[bool, typer.Option("--overwrite", rich_help_panel=RESULTS)] = False,
+    clip: Annotated[
+        str | None, typer.Option(metavar="CLIP", show_default="where it was", rich_help_panel=RESULTS)
+    ] = None,
+    *,
+    edits: Any,
+) -> None:
+    """Write results again with other edits, backgrounds or formats.
+
+    The masks of the results are used as they are, so the clip is not segmented again. The given edits replace all
+    earlier ones.
+
+    Args:
+        folder: Results of gsanet segment, with masks.
+        out: A file or a folder, as for gsanet segment. Without it, the results themselves change, and other edits
+            change all their cut-outs.
+        background: New background: a color, an image, a video, blur, grayscale, or transparent.
+        save: What to write, separated by commas.
+        overwrite: Replace existing files and cut-outs.
+        clip: The clip, if it has moved.
+    """
+    from gsanet.results import render_again
+    from gsanet.results.clip_warnings import printed_notes
+
+    if out is not None and is_url(out):
+        raise GsanetError(f"render writes only local files and folders, and {out} is a URL")
+    written: list[Path] = []
+    options = {"save": save, "background": background, "clip": clip, "overwrite": overwrite, **edits.given()}
+    label = Path(out or folder).resolve().name
+    with handle_stop("stopped; nothing was written"), printed_notes(), frame_progress(label) as progress:
+        render_again.render(folder, out, progress=progress, on_file=written.append, **options)
+    typer.echo("\n".join(map(str, written)))

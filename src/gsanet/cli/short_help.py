@@ -1,0 +1,28 @@
+"""Pages of ``-h``. Each fits a terminal of 80x24 with its usage line and the prompt."""
+
+_SEGMENT = """
+  gsanet segment holiday.mp4 -o holiday.webm
+  gsanet segment holiday.mp4 -o new.mp4 --background beach.jpg
+  gsanet segment holiday.mp4 -o sticker.webp --crop --outline white
+
+  -o FILE             Transparent: .webm, .mov (ProRes), .webp, .gif, .png.
+                      With a background: .mp4, .jpg. A FOLDER gets masks.
+  --background WHAT   A color, an image, a video, blur or grayscale.
+  --blur 1..100       Strength of the blurred background.
+  --grow PIXELS       Move the edge outward, or inward if negative.
+  --feather PIXELS    Soften the edge.
+  --outline COLOR     Draw a line around the subject; see --outline-width.
+  --crop              Crop to one steady box around the subject.
+  --aspect W:H        Shape of the result, such as 1:1 or 9:16.
+  --invert            Keep the background, and drop the subject.
+  --hint X,Y          Cut out the object at this pixel.
+  --object WHICH      Cut out: largest, all, people or animals.
+  --quality PRESET    fast, balanced or best.
+  --start, --end TIME Only this part of the clip, such as 1:02.5.
+  --overwrite         Replace an existing result.
+
+`gsanet segment --help` lists all options.
+"""
+
+SHORT_HELP = {"segment": _SEGMENT}
+"""Command -> its page below the usage line."""
