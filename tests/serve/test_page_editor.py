@@ -40,20 +40,22 @@ def test_image_and_download_are_always_in_view(page, width, height):
     assert page.locator("#save").bounding_box() == before, "nothing moves under the pointer"
 
 
-@pytest.mark.parametrize(("kind", "aspect", "background"), [("upright", 9 / 16, "blur"), ("square", 1, "sunset")])
-def test_a_crop_for_social_media_is_what_the_page_shows(page, kind, aspect, background):
+@pytest.mark.parametrize(("shape", "aspect", "background"), [("9:16", 9 / 16, "blur"), ("1:1", 1, "sunset")])
+def test_a_crop_for_social_media_is_what_the_page_shows(page, shape, aspect, background):
     open_sample(page)
     page.locator("#part-start").fill("10")
     page.locator("#part-end").fill("14")
     page.check(f"[value={background}]", force=True)
-    page.select_option("#format", kind)
+    page.check(f"[value='{shape}']", force=True)
+    page.reload()
+    wait_until(page, DONE)
     seek(page, 12)
     wait_until(
         page, f"(({{width, height}}) => Math.abs(width / height - {aspect}) < 0.01)(document.querySelector('#canvas'))"
     )
     points = [(x / 20, y / 20) for x in range(1, 20) for y in range(1, 20)]
     shown = np.array(colors(page, *points), float)
-    with av.open(str(download(page, kind).path())) as video:
+    with av.open(str(download(page, "mp4").path())) as video:
         frames = [frame.to_ndarray(format="rgb24") for frame in video.decode(video=0)]
     height, width = frames[2].shape[:2]
     assert (len(frames), width, height) == (75, 360, round(360 / aspect)), "the last of 5 frames stays until 3 s"
@@ -126,7 +128,7 @@ def test_edge_and_backgrounds_are_in_view_on_a_small_laptop(page):
     page.set_viewport_size({"width": 1366, "height": 650})
     open_sample(page)
     assert page.evaluate("document.querySelector('#tools').scrollTop") == 0
-    for selector in ("#correct", "#backgrounds", "#edge", "#feather", "#scale"):
+    for selector in ("#correct", "#backgrounds", "#aspects", "#edge", "#feather", "#scale"):
         box = page.locator(selector).bounding_box()
         assert box["y"] + box["height"] <= page.locator("#save").bounding_box()["y"], selector
 
@@ -148,6 +150,82 @@ def test_edits_look_the_same_in_the_download(page, sliders, boxes):
     shown = canvas_image(page)
     assert not np.array_equal(shown, before)
     assert np.abs(shown - saved).mean() < 3 and (np.abs(shown - saved).max(axis=2) > 60).mean() < 0.01
+
+
+def test_placing_leaves_nothing_uncovered(page):
+    open_sample(page)
+    page.select_option("#format", "png")
+    page.check("[value=blur]", force=True)
+    unplaced, usual = canvas_image(page), None
+    page.locator("#scale").fill("40")
+    assert np.abs(canvas_image(page) - unplaced)[:, 500:].max() < 2, "the blurred background stays where it is"
+    for background, blur in (("blur", 10), ("blur", 60), ("original", None), ("grayscale", None)):
+        page.check(f"[value={background}]", force=True)
+        if blur:
+            page.locator("#blur").fill(str(blur))
+        saved = np.asarray(Image.open(download(page, "png").path()).convert("RGB"), float)
+        assert np.abs(canvas_image(page) - saved).mean() < 4, background
+        assert saved[:100, 500:].mean() > 80, "sky, and no black"
+        usual = usual or saved.std()
+        assert blur != 60 or saved.std() < 0.9 * usual
+
+
+def test_handles_and_a_pinch_scale_the_subject_and_can_be_undone(page):
+    def handles():
+        box = page.locator("#handles").bounding_box()
+        return np.array([box["x"], box["y"], box["x"] + box["width"], box["y"] + box["height"]])
+
+    def touch(kind, *points):
+        points = [{"x": x, "y": y, "id": id} for id, (x, y) in enumerate(points)]
+        device.send("Input.dispatchTouchEvent", {"type": kind, "touchPoints": points})
+
+    open_sample(page)
+    start = handles()
+    page.mouse.move(*(start[:2] + 3))
+    page.mouse.down()
+    page.mouse.move(*(start[:2] + start[2:] + 3) / 2, steps=3)
+    page.mouse.up()
+    half = handles()
+    assert page.input_value("#scale") == "50"
+    assert half == pytest.approx([*(start[:2] + start[2:]) / 2, *start[2:]], abs=3), "the opposite corner stays"
+    device, (x, y) = page.context.new_cdp_session(page), (half[:2] + half[2:]) / 2
+    touch("touchStart", (x - 20, y), (x + 20, y))
+    touch("touchMove", (x - 30, y), (x + 30, y))
+    touch("touchEnd")
+    wait_until(page, "document.querySelector('#scale').value === '75'")
+    assert (handles()[:2] + handles()[2:]) / 2 == pytest.approx([x, y], abs=3), "it grows around the fingers"
+    for button, box in (("#undo", half), ("#undo", start), ("#redo", half)):
+        page.click(button)
+        assert handles() == pytest.approx(box, abs=1)
+
+
+def test_edits_of_revision_235186f8_stay_with_their_clip(page):
+    open_sample(page)
+    page.evaluate(
+        """() => {
+            const key = 'gsanet.clip.sample', edits = { scale: '60', crop: true };
+            localStorage[key] = JSON.stringify({ ...JSON.parse(localStorage[key]), edits });
+        }"""
+    )
+    page.reload()
+    wait_until(page, DONE)
+    assert page.input_value("#scale") == "60" and page.is_checked("#crop")
+
+
+def test_objects_and_things_keep_their_best_views(page):
+    open_sample(page)
+    page.wait_for_selector("#things button")
+    listed = page.evaluate_handle("[...document.querySelectorAll('#choices canvas')]")
+    seek(page, 40)
+    page.click("#play")
+    assert listed.evaluate("canvases => canvases.length > 1 && canvases.every(canvas => canvas.isConnected)")
+    best = """async () => {
+        const preview = new (await import('/static/preview.js')).Preview('sample');
+        await preview.update();
+        const areas = preview.areas.flat();
+        return areas[preview.bestView(1)] === Math.max(...areas);
+    }"""
+    assert page.evaluate(best)
 
 
 def test_a_drag_moves_the_subject_until_it_is_reset(page):

@@ -36,6 +36,7 @@ export async function getJobs(ids) {
 export const getCrops = (id, options) => json(`/v1/jobs/${id}/crops`, form(options, {}));
 export const getPreview = (id, after) => json(`/v1/jobs/${id}/preview?after=${after}`);
 export const getThings = (id, time) => json(`/v1/jobs/${id}/things`, form({ time }, {}));
+export const getShotThings = (id, time) => json(`/v1/jobs/${id}/things?time=${time}`);
 export const getMask = async (id, options) => (await call(`/v1/jobs/${id}/masks`, form(options, {}))).blob();
 /** `onProgress` gets the part of the file that is sent, from 0 to 1. `fetch` cannot tell that. */
 export const submitClip = (file, options, onProgress, signal) => new Promise((done, fail) => {

@@ -1,21 +1,31 @@
 // Draws a frame with its mask, its background and its effects on a canvas, with WebGL.
 
-import { COMPOSITE, FEATHER, GROW, MATTE } from './shader.js';
+import { COMPOSITE, FILL_HOLES, GAUSSIAN, GROW, MATTE, WITHOUT_OBJECT } from './shader.js';
 
 const BACKGROUNDS = ['transparent', 'original', 'blur', 'color', 'file', 'grayscale'];
-const TARGETS = ['matte', 'ping', 'pong']; // textures with an opacity. Each pass of an edit reads one, and writes another.
-const UNITS = ['frame', 'mask', 'kept', 'backdrop', 'stored', ...TARGETS];
+const TARGETS = ['matte', 'ping', 'pong', 'spare']; // textures with an opacity. Each pass of an edit reads one, and writes another.
+const SMALL = ['holed', 'filled', 'blurred']; // textures with the reduced frame
+const UNITS = ['frame', 'mask', 'kept', 'backdrop', 'stored', ...TARGETS, ...SMALL];
 const GROW_STEP = 5; // most pixels in one pass
 
+// The server uses the same values.
+const SIGMA_PER_STRENGTH = 1 / 400, DEFAULT_BLUR = 10, SMALL_SIGMA = 6, OUTLINE = 1 / 300;
+
 /** The subject as the server has cut it out. The names are those of an export. */
-export const UNEDITED = { grow: 0, feather: 0, invert: false, scale: 1, move: [0, 0] };
+export const UNEDITED = { grow: 0, feather: 0, invert: false, outline: undefined, outline_width: undefined, scale: 1, move: [0, 0] };
 
 const rgb = hex => [1, 3, 5].map(i => parseInt(hex.slice(i, i + 2), 16) / 255);
+
+/** A crop, reduced around its center and moved until it lies in the frame. */
+function fitInside([x, y, width, height]) {
+  const scale = Math.min(1, 1 / width, 1 / height), start = (at, side) => Math.max(0, Math.min(1 - scale * side, at + side * (1 - scale) / 2));
+  return [start(x, width), start(y, height), scale * width, scale * height];
+}
 
 export class Compositor {
   constructor(canvas) {
     this.canvas = canvas;
-    this.look = { background: 'transparent', color: '#20a060', tint: false, tintColor: '#8a3cff', outline: false, threshold: 0.5, split: 0 };
+    this.look = { background: 'transparent', color: '#20a060', tint: false, tintColor: '#8a3cff', threshold: 0.5, split: 0 };
     this.edits = UNEDITED;
     this.frameHeight = null; // of the clip, whose pixels are the unit of the edits
     this.override = {}; // replaces parts of the look, the edits and the removed objects, for a while
@@ -36,9 +46,10 @@ export class Compositor {
   #setUp() {
     const { gl } = this;
     this.textures = UNITS.map((name, unit) => this.#texture(unit, name === 'kept' ? gl.NEAREST : gl.LINEAR));
-    [this.matte, this.grow, this.feather, this.composite] = [MATTE, GROW, FEATHER, COMPOSITE].map(sources => this.#program(...sources));
+    [this.matte, this.grow, this.gaussian, this.withoutObject, this.fillHoles, this.composite] =
+      [MATTE, GROW, GAUSSIAN, WITHOUT_OBJECT, FILL_HOLES, COMPOSITE].map(sources => this.#program(...sources));
     this.framebuffer = gl.createFramebuffer();
-    this.maskSize = this.uploaded = null;
+    this.maskSize = this.smallSize = this.uploaded = null;
   }
 
   /**
@@ -75,7 +86,6 @@ export class Compositor {
   draw() {
     const { gl, canvas } = this, look = { ...this.look, ...this.edits, ...this.override };
     if (!this.maskSize || gl.isContextLost()) return;
-    this.#setMipmaps(look.background === 'blur');
     const removed = this.override.removed ?? this.removed;
     this.#uploadKept(removed);
     gl.viewport(0, 0, ...this.size);
@@ -84,12 +94,17 @@ export class Compositor {
       gl.uniform1i(at('complete'), removed.size ? 0 : 1);
       gl.uniform1i(at('hasStored'), this.shown[0].mask.matte ? 1 : 0);
     });
-    const edited = this.#editMatte(look);
+    const edited = this.#editMatte(look), lineWidth = this.#lineWidth(look);
+    const grown = this.#grow(edited, TARGETS.filter(name => ![edited, 'matte'].includes(name)), look.invert ? -lineWidth : lineWidth);
+    const showsFrame = ['original', 'grayscale'].includes(look.background), hasBars = `${fitInside(this.crop)}` !== `${this.crop}`;
+    if (look.background === 'blur' || (showsFrame && hasBars)) this.#blurFrame(edited, look.invert, showsFrame ? DEFAULT_BLUR : look.blur);
     gl.bindFramebuffer(gl.FRAMEBUFFER, null);
     gl.viewport(0, 0, canvas.width, canvas.height);
     this.#run(this.composite, at => {
       gl.uniform1i(at('edited'), UNITS.indexOf(edited));
+      gl.uniform1i(at('grown'), UNITS.indexOf(grown));
       gl.uniform1f(at('inverted'), look.invert ? 1 : 0);
+      gl.uniform4fv(at('steady'), fitInside(this.shown[0].crop));
       gl.uniform4fv(at('crop'), this.crop);
       const background = look.background === 'file' && !this.backdrop ? 'transparent' : look.background;
       if (background === 'file') gl.uniform2f(at('backdropSize'), ...this.#uploadBackdrop());
@@ -98,7 +113,8 @@ export class Compositor {
       gl.uniform3fv(at('tint'), rgb(look.tintColor));
       gl.uniform1f(at('dimmed'), look.dim ? 1 : 0);
       gl.uniform1f(at('tinted'), look.tint ? 1 : 0);
-      gl.uniform1f(at('outlined'), look.outline ? 1 : 0);
+      gl.uniform1f(at('lineWidth'), lineWidth);
+      gl.uniform3fv(at('outline'), rgb(look.outline ?? '#000000'));
       gl.uniform1f(at('split'), look.split);
       gl.uniform2i(at('pointed'), this.pointed & 255, this.pointed >> 8);
     });
@@ -118,23 +134,64 @@ export class Compositor {
     return pixel[0] / 255 > this.look.threshold ? pixel[1] + 256 * pixel[2] : 0;
   }
 
+  /** Pixels of the shown image for one pixel of the clip. */
+  get #pixel() { return this.size[1] / (this.frameHeight ?? this.size[1]); }
+
   /** Grows and feathers the matte. Returns the name of the texture with the result. */
   #editMatte({ grow, feather }) {
-    const { gl } = this, pixel = this.size[1] / (this.frameHeight ?? this.size[1]);
-    let source = 'matte';
-    const pass = (program, setUniforms) => {
-      const target = source === 'ping' ? 'pong' : 'ping';
-      this.#attach(target);
-      this.#run(program, at => {
-        gl.uniform1i(at('edited'), UNITS.indexOf(source));
-        setUniforms(at);
-      });
-      source = target;
-    };
-    const steps = Math.ceil(Math.abs(grow) * pixel / GROW_STEP), sigma = feather * pixel / 2;
-    for (let i = 0; i < steps; i++) pass(this.grow, at => gl.uniform1f(at('radius'), grow * pixel / steps));
-    for (const axis of sigma ? [[sigma, 0], [0, sigma]] : []) pass(this.feather, at => gl.uniform2fv(at('sigma'), axis));
-    return source;
+    const targets = ['ping', 'pong'], sigma = feather * this.#pixel / 2;
+    const grown = this.#grow('matte', targets, grow * this.#pixel);
+    return sigma ? this.#blur(grown, targets, sigma) : grown;
+  }
+
+  /** Width of the outline in pixels of the shown image. */
+  #lineWidth({ outline, outline_width: width }) {
+    if (!outline) return 0;
+    return width ? width * this.#pixel : Math.max(...this.size) * OUTLINE;
+  }
+
+  /** Draws the frame without the object, reduced and blurred, into the texture "blurred". */
+  #blurFrame(edited, invert, strength) {
+    const { gl } = this, sigma = Math.max(...this.size) * strength * SIGMA_PER_STRENGTH, reduction = Math.max(1, sigma / SMALL_SIGMA);
+    const size = this.size.map(side => Math.ceil(side / reduction));
+    for (const name of `${size}` === this.smallSize ? [] : SMALL) {
+      gl.activeTexture(gl.TEXTURE0 + UNITS.indexOf(name));
+      gl.texImage2D(gl.TEXTURE_2D, 0, gl.RGBA, ...size, 0, gl.RGBA, gl.UNSIGNED_BYTE, null);
+    }
+    this.smallSize = `${size}`;
+    gl.viewport(0, 0, ...size);
+    this.#setMipmaps('frame', true);
+    this.#pass(this.withoutObject, edited, ['holed'], at => {
+      gl.uniform1f(at('reduction'), reduction);
+      gl.uniform1f(at('inverted'), invert ? 1 : 0);
+    });
+    this.#setMipmaps('holed', true);
+    this.#pass(this.fillHoles, 'holed', ['filled']);
+    for (const name of ['frame', 'holed']) this.#setMipmaps(name, false);
+    this.#blur('filled', ['holed', 'blurred'], sigma / reduction);
+  }
+
+  #grow(source, targets, radius) {
+    const steps = Math.ceil(Math.abs(radius) / GROW_STEP);
+    let result = source;
+    for (let i = 0; i < steps; i++) result = this.#pass(this.grow, result, targets, at => this.gl.uniform1f(at('radius'), radius / steps));
+    return result;
+  }
+
+  #blur(source, targets, sigma) {
+    const along = (texture, axis) => this.#pass(this.gaussian, texture, targets, at => this.gl.uniform2fv(at('sigma'), axis));
+    return along(along(source, [sigma, 0]), [0, sigma]);
+  }
+
+  /** Runs a program on the texture `source`, into the first other one of `targets`. Returns its name. */
+  #pass(program, source, targets, setUniforms = () => {}) {
+    const target = targets.find(name => name !== source);
+    this.#attach(target);
+    this.#run(program, at => {
+      this.gl.uniform1i(at('edited'), UNITS.indexOf(source));
+      setUniforms(at);
+    });
+    return target;
   }
 
   #texture(unit, filter) {
@@ -191,10 +248,10 @@ export class Compositor {
     gl.texImage2D(gl.TEXTURE_2D, 0, gl.R8, 256, 256, 0, gl.RED, gl.UNSIGNED_BYTE, kept);
   }
 
-  /** The blur reads small versions of the frame, which no other background needs. */
-  #setMipmaps(needed) {
+  /** The blur reads small versions of a texture, which no other pass needs. */
+  #setMipmaps(name, needed) {
     const { gl } = this;
-    gl.activeTexture(gl.TEXTURE0);
+    gl.activeTexture(gl.TEXTURE0 + UNITS.indexOf(name));
     gl.texParameteri(gl.TEXTURE_2D, gl.TEXTURE_MIN_FILTER, needed ? gl.LINEAR_MIPMAP_LINEAR : gl.LINEAR);
     if (needed) gl.generateMipmap(gl.TEXTURE_2D);
   }

@@ -38,9 +38,9 @@ export class Corrections {
     };
   }
 
-  /** Adds a whole thing of the frame that is shown to the clip, or removes it. */
-  setThing(point, adds) {
-    const options = { time: this.#time, [adds ? 'hint' : 'exclude']: [point], whole: true, objects: this.editor.objects.kept };
+  /** Adds a whole thing to the clip, or removes it. Its point is in the frame at its time. */
+  setThing({ point, time = this.#time }, adds) {
+    const options = { time, [adds ? 'hint' : 'exclude']: [point], whole: true, objects: this.editor.objects.kept };
     this.#submit(id => submitCorrection(id, options));
   }
 
@@ -104,7 +104,7 @@ export class Corrections {
     const { job: { width, height }, objects } = this.editor, clicks = this.#clicks.filter(click => click.time === time);
     const points = adds => clicks.filter(click => click.adds === adds).map(({ x, y }) => [x * width, y * height]);
     const replace = this.mode === 'replace';
-    return { time, hint: points(true), exclude: points(false), replace: replace && clicks.length > 0, objects: replace ? undefined : objects.kept };
+    return { time, hint: points(true), exclude: points(false), object: 0, replace: replace && clicks.length > 0, objects: replace ? undefined : objects.kept };
   }
 
   /** The correction that follows only the objects that are not removed; none if all are kept. */
@@ -144,13 +144,13 @@ export class Corrections {
 
   /** Opens the job that `send(id)` submits, as a new step. */
   async #submit(send) {
-    const { editor, editor: { history } } = this, step = JSON.stringify(history.step);
+    const { editor, editor: { history } } = this, current = () => JSON.stringify({ ...history.step, edits: null }), step = current();
     clearNotices();
     this.sending = true;
     editor.draw();
     try {
       const job = await send(editor.id);
-      if (step === JSON.stringify(history.step)) history.add(stepOf(job.id));
+      if (step === current()) history.add(stepOf(job.id));
       else await deleteJob(job.id); // the person has changed something since
     } catch (error) {
       notice('files', error.message);
@@ -182,7 +182,7 @@ export class Corrections {
     const { compositor, job, preview, player } = this.editor, { active } = this, replaces = this.mode === 'replace';
     const clicks = this.#clicks.filter(({ time }) => time === this.#time), asked = clicks.length > 0 && Boolean(this.#request());
     const tint = !replaces || Boolean(this.mask);
-    compositor.override = active ? { ...LOOK, tint, outline: tint, dim: tint, ...(replaces ? { removed: new Set() } : {}) } : {};
+    compositor.override = active ? { ...LOOK, tint, outline: tint ? '#ffffff' : undefined, dim: tint, ...(replaces ? { removed: new Set() } : {}) } : {};
     const applied = (this.mode === 'correct' && job ? job.corrections : []).filter(({ time }) => preview.indexAt(time) === player.index)
       .flatMap(({ hint, exclude }) => [...hint, ...exclude].map(([x, y], i) => ({ x: x / job.width, y: y / job.height, adds: i < hint.length })));
     $('clicks').classList.toggle('active', active);

@@ -65,10 +65,10 @@ export class Downloads {
 
   /** Asks the server for the crops of the chosen kind of file, one request at a time. */
   async #loadCrops() {
-    const { job, player, compositor: { look } } = this.editor, { format, aspect, social, crop, grow, feather, start, end, objects } = this.#options();
+    const { job, player, compositor: { look } } = this.editor, { format, aspect, social, crop, grow, feather, outline, outline_width, start, end, objects } = this.#options();
     const background = look.background === 'file' ? 'file' : undefined; // the subject stands at its bottom
     const isCropped = job.state === 'done' && (aspect || social || crop);
-    const options = isCropped ? { format, aspect, social, crop, grow, feather, background, start, end, objects } : null;
+    const options = isCropped ? { format, aspect, social, crop, grow, feather, outline, outline_width, background, start, end, objects } : null;
     const request = JSON.stringify([job.id, options]);
     if (request === this.request || this.loading) return;
     this.loading = true;
@@ -88,13 +88,13 @@ export class Downloads {
     return {
       ...kind,
       ...(this.#isCutout ? this.editor.edits.options : {}),
+      ...(background === 'blur' ? {} : { blur: undefined }),
       per_object: this.#canSplit && $('per-object').checked,
       threshold: look.threshold,
       start: preview.time(start),
       end: end < preview.length ? preview.time(end) : undefined,
       background: background === 'file' ? undefined : background,
       tint: look.tint ? look.tintColor : undefined,
-      outline: look.outline ? WHITE : undefined,
       objects: objects.kept,
     };
   }

@@ -9,6 +9,7 @@ import { Look } from './look.js';
 import { showMaps } from './maps.js';
 import { Objects } from './objects.js';
 import { $, element, notice, progressText } from './page.js';
+import { Placement } from './placement.js';
 import { Player } from './player.js';
 import { Preview } from './preview.js';
 import { Things } from './things.js';
@@ -30,8 +31,12 @@ export class Editor {
     this.things = new Things(this);
     this.objects = new Objects(this);
     this.edits = new Edits(this);
+    this.placement = new Placement(this);
     this.downloads = new Downloads(this);
-    this.look = new Look(this.compositor, () => this.downloads.draw());
+    this.look = new Look(this.compositor, () => {
+      this.downloads.draw();
+      this.placement.draw();
+    });
     this.corrections = new Corrections(this);
     $('edge').addEventListener('input', () => this.history.keep({ edge: $('edge').value }));
     $('maps-update').onclick = () => showMaps(this.id, this.preview.time(this.player.index));
@@ -52,10 +57,9 @@ export class Editor {
   /** Opens the clip with a key, or a file that is uploaded, without one. `file` is the clip, if it comes from this page. */
   open(key, file) {
     this.history.key = key;
-    const { part, edits, edge = $('edge').defaultValue } = this.history.clip;
+    const { part, edge = $('edge').defaultValue } = this.history.clip;
     this.#load();
     this.player.setPart(part);
-    this.edits.show(edits);
     this.look.setEdge(edge);
     this.#showOriginal(file);
     this.showStep();
@@ -65,6 +69,7 @@ export class Editor {
   showStep() {
     if (this.history.step.id !== this.id) this.reload();
     this.objects.showStep();
+    this.edits.showStep();
     this.corrections.showStep();
     this.draw();
   }
@@ -101,7 +106,7 @@ export class Editor {
     if (click) this.player.seek(preview.indexAt(click.time));
     if (!preview.length && !this.replaces) $('editor').style.setProperty('--aspect', job.width / job.height);
     if (job.state === 'failed') notice('job', `${job.name}: ${job.error}`);
-    if (job.state === 'done') notice('job', this.objects.ids.length ? job.warnings.join(' ') : 'No object was found. Choose "Cut out something else", and click what you want.');
+    if (job.state === 'done') notice('job', this.objects.ids.length ? job.warnings.map(line => `${line}.`).join(' ') : 'No object was found. Choose "Cut out something else", and click what you want.');
     this.draw();
   }
 
@@ -131,6 +136,7 @@ export class Editor {
     this.history.draw();
     this.corrections.draw();
     this.things.draw();
+    this.placement.draw();
     this.downloads.draw();
   }
 
@@ -151,5 +157,6 @@ export class Editor {
     const crop = this.corrections.active ? undefined : this.downloads.cropAt(this.player.index);
     this.compositor.show({ ...frame, mask: this.corrections.mask ?? frame.mask, crop }, this.preview.pixel_aspect);
     $('editor').style.setProperty('--aspect', this.compositor.canvas.width / this.compositor.canvas.height);
+    this.placement.draw();
   }
 }

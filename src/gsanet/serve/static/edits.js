@@ -1,72 +1,89 @@
-// Edits of the open clip: grow, feather, invert, crop, and the size and place of the subject. A drag on the image moves it.
+// Edits of the open clip, with the names of an export. Each finished change is a step of the history.
 
 import { $ } from './page.js';
 
-const SLIDERS = ['grow', 'feather', 'scale', 'move-x', 'move-y'], BOXES = ['invert', 'crop'];
-const DRAG = 5; // pixels from which a movement is no click
+const VALUES = ['grow', 'feather', 'scale', 'move-x', 'move-y', 'outline-width', 'outline-color', 'blur'];
+const BOXES = ['invert', 'crop', 'outline'];
 
+const aspects = () => [...document.querySelectorAll('[name=aspect]')];
 const number = id => Number($(id).value);
 
 export class Edits {
   constructor(editor) {
     this.editor = editor;
-    for (const id of [...SLIDERS, ...BOXES]) $(id).addEventListener('input', () => this.#change());
+    for (const input of [...VALUES.map($), ...BOXES.map($), ...aspects()]) {
+      input.addEventListener('input', () => this.#draw());
+      input.addEventListener('change', () => this.commit());
+    }
     $('reset').onclick = () => {
-      this.show();
-      this.#change();
+      const { aspect, blur } = this.#values; // they belong to the background
+      this.show({ aspect, blur });
+      this.commit();
     };
-    $('canvas').addEventListener('pointerdown', event => this.#press(event));
-    $('canvas').addEventListener('pointermove', event => this.#drag(event));
-    $('frame').addEventListener('click', event => { // the end of a drag
-      if (this.drag?.moved && event.target === $('canvas')) event.stopPropagation();
-    }, true);
   }
 
   /** The edits as options of an export. */
   get options() {
+    const outlined = $('outline').checked;
     return {
       grow: number('grow'),
       feather: number('feather'),
       invert: $('invert').checked,
       crop: $('crop').checked,
+      aspect: this.#values.aspect || undefined,
+      outline: outlined ? $('outline-color').value : undefined,
+      outline_width: outlined ? number('outline-width') : undefined,
+      blur: number('blur'),
       scale: number('scale') / 100,
       move: [number('move-x') / 100, number('move-y') / 100],
     };
   }
 
-  /** Sets the tools to the stored values of a clip, or to their defaults. */
-  show(values = {}) {
-    for (const id of SLIDERS) $(id).value = values[id] ?? $(id).defaultValue;
-    for (const id of BOXES) $(id).checked = values[id] ?? false;
-    for (const id of ['grow', 'feather', 'scale']) $(`${id}-value`).textContent = $(id).value;
-    $('reset').disabled = SLIDERS.every(id => $(id).value === $(id).defaultValue) && !BOXES.some(id => $(id).checked);
-    this.editor.compositor.edits = this.options;
+  /** The values of the tools, as a step stores them. */
+  get #values() {
+    return Object.fromEntries([
+      ...VALUES.map(id => [id, $(id).value]),
+      ...BOXES.map(id => [id, $(id).checked]),
+      ['aspect', aspects().find(input => input.checked).value],
+    ]);
   }
 
-  #change() {
-    const { compositor, downloads, history, things } = this.editor;
-    const edits = Object.fromEntries([...SLIDERS.map(id => [id, $(id).value]), ...BOXES.map(id => [id, $(id).checked])]);
-    history.keep({ edits });
-    this.show(edits);
+  /** Sets the tools to the values of a step, or to their defaults. */
+  show(values = {}) {
+    for (const id of VALUES) $(id).value = values[id] ?? $(id).defaultValue;
+    for (const id of BOXES) $(id).checked = values[id] ?? false;
+    for (const input of aspects()) input.checked = input.value === (values.aspect ?? '');
+    this.#draw();
+  }
+
+  /** Shows the edits of the current step. Earlier releases stored them with the clip. */
+  showStep() {
+    const { clip, step } = this.editor.history;
+    this.show(step.edits ?? clip.edits);
+    this.stored = JSON.stringify(this.#values);
+  }
+
+  /** Sets the size of the subject, and then its place, which `moveFor(scale)` returns. `commit` ends the change. */
+  place(scale, moveFor) {
+    $('scale').value = 100 * scale; // the slider limits and rounds it
+    [$('move-x').value, $('move-y').value] = moveFor(number('scale') / 100).map(part => 100 * part);
+    this.#draw();
+  }
+
+  /** Adds a step if the tools differ from the current one. */
+  commit() {
+    if (JSON.stringify(this.#values) !== this.stored) this.editor.history.add({ edits: this.#values });
+  }
+
+  #draw() {
+    const { compositor, downloads, placement, things } = this.editor;
+    for (const id of ['grow', 'feather', 'scale', 'outline-width', 'blur']) $(`${id}-value`).textContent = $(id).value;
+    $('outline-style').hidden = !$('outline').checked;
+    $('reset').disabled = VALUES.every(id => id === 'blur' || $(id).value === $(id).defaultValue) && !BOXES.some(id => $(id).checked);
+    compositor.edits = this.options;
     things.point();
     compositor.draw();
+    placement.draw();
     downloads.draw();
-  }
-
-  #press({ isPrimary, button, pointerId, clientX, clientY }) {
-    if (!isPrimary || button) return;
-    this.drag = { from: [clientX, clientY], move: [number('move-x'), number('move-y')], moved: false };
-    $('canvas').setPointerCapture(pointerId);
-  }
-
-  #drag({ isPrimary, pointerId, clientX, clientY, target }) {
-    const { drag } = this;
-    if (!isPrimary || !target.hasPointerCapture(pointerId)) return;
-    const [right, down] = [clientX - drag.from[0], clientY - drag.from[1]];
-    drag.moved ||= Math.hypot(right, down) > DRAG;
-    if (!drag.moved) return;
-    $('move-x').value = drag.move[0] + 100 * right / target.clientWidth;
-    $('move-y').value = drag.move[1] + 100 * down / target.clientHeight;
-    this.#change();
   }
 }

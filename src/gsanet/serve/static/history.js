@@ -1,4 +1,4 @@
-// History of the open clip. Each click, removed object and run is a step. Undo and Redo delete nothing.
+// History of the open clip. Each click, removed object, edit and run is a step. Undo and Redo delete nothing.
 
 import { deleteJob } from './api.js';
 import { $ } from './page.js';

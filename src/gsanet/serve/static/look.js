@@ -3,7 +3,7 @@
 import { $, element, notice } from './page.js';
 import { settings, store } from './store.js';
 
-const KEPT = ['color', 'tint', 'tint-color', 'outline', 'quality']; // settings that the next visit begins with, with the background
+const KEPT = ['color', 'tint', 'tint-color', 'quality']; // settings that the next visit begins with, with the background
 
 export class Look {
   /** `onChange()` is called after each change. */
@@ -12,7 +12,7 @@ export class Look {
     this.onChange = onChange;
     this.own = null; // background that the person has chosen: {source, file}
     this.#restore();
-    for (const input of document.querySelectorAll('#backgrounds input:not([type=file]), #edge, #tint, #tint-color, #outline, #compare, #compare-slider, #quality')) {
+    for (const input of document.querySelectorAll('[name=background], #color, #edge, #tint, #tint-color, #compare, #compare-slider, #quality')) {
       input.addEventListener('input', () => this.#update());
     }
     $('background-choose').onclick = () => $('background-file').click();
@@ -55,10 +55,10 @@ export class Look {
     look.color = $('color').value;
     look.tint = $('tint').checked;
     look.tintColor = $('tint-color').value;
-    look.outline = $('outline').checked;
     look.threshold = (100 - $('edge').value) / 100;
     look.split = $('compare').checked ? $('compare-slider').value / 1000 : 0;
     $('color').hidden = look.background !== 'color';
+    $('blur-strength').hidden = look.background !== 'blur';
     $('tint-color').hidden = !look.tint;
     $('compare-slider').hidden = !$('compare').checked;
     $('color-swatch').style.background = look.color;

@@ -1,4 +1,4 @@
-// Objects of the clip: a click on a small image removes one or brings it back. So does a click on one in a paused frame.
+// Objects of the clip: a click on the small image of the best view removes one or brings it back. So does a click on one in a paused frame.
 
 import { $, element, placeOf } from './page.js';
 import { decodeMask } from './preview.js';
@@ -51,22 +51,30 @@ export class Objects {
   /** Finds the objects in the frames of a preview. */
   update(preview) {
     const ids = [...new Set(preview.frames.flatMap(frame => frame[4]))].sort((a, b) => a - b);
-    const key = `${ids} ${preview.correcting}`; // a finished correction has other images
-    if (preview === this.preview && key === this.key) return this.#press(); // new buttons would lose the keyboard focus
-    Object.assign(this, { ids, key, preview });
-    this.#draw();
+    if (`${ids}` !== `${this.ids}`) { // new buttons would lose the keyboard focus
+      $('objects').replaceChildren(...ids.map(id => element('button', {
+        ariaLabel: `Object ${id}`,
+        onclick: () => this.#toggle(id),
+        onpointerenter: () => this.#point(id),
+        onpointerleave: () => this.#point(0),
+      })));
+    }
+    Object.assign(this, { ids, preview });
+    ids.forEach((id, i) => this.#drawBestView($('objects').children[i], id));
+    this.#press();
   }
 
-  #draw() {
-    $('objects').replaceChildren(...this.ids.map(id => {
-      const canvas = element('canvas', { width: SIDE, height: SIDE }), button = element('button', { ariaLabel: `Object ${id}` }, canvas);
-      button.onclick = () => this.#toggle(id);
-      button.onpointerenter = () => this.#point(id);
-      button.onpointerleave = () => this.#point(0);
-      drawObject(canvas, this.preview, id).catch(() => {}); // the button works without its image
-      return button;
-    }));
-    this.#press();
+  /** Replaces the image of a button if its object has a better view by now. */
+  async #drawBestView(button, id) {
+    const { preview } = this, index = preview.bestView(id), view = `${preview.url} ${preview.frames[index]}`;
+    if (button.view === view) return;
+    button.view = view;
+    try {
+      const canvas = await objectImage(preview, index, id);
+      if (button.view === view) button.replaceChildren(canvas);
+    } catch {
+      button.view = null; // it works without its image
+    }
   }
 
   #press() {
@@ -93,10 +101,9 @@ export class Objects {
   }
 }
 
-/** Draws an object cut out of the middle one of its frames. In the first one, it may only just appear. */
-async function drawObject(canvas, preview, id) {
-  const indices = [...preview.frames.keys()].filter(index => preview.frames[index][4].includes(id));
-  const [imageFile, maskFile] = await preview.file(indices[indices.length >> 1]);
+/** A small canvas with an object, cut out of a frame. */
+async function objectImage(preview, index, id) {
+  const [imageFile, maskFile] = await preview.file(index), canvas = element('canvas', { width: SIDE, height: SIDE });
   const [image, mask] = [await createImageBitmap(imageFile), await decodeMask(maskFile)], { width, height } = mask;
   const context = element('canvas', { width, height }).getContext('2d');
   context.drawImage(mask, 0, 0);
@@ -116,4 +123,5 @@ async function drawObject(canvas, preview, id) {
   const side = 1.15 * Math.max(right - left, bottom - top), small = canvas.getContext('2d');
   small.scale(SIDE / side, SIDE / side);
   small.drawImage(context.canvas, (side - left - right) / 2, (side - top - bottom) / 2);
+  return canvas;
 }

@@ -22,6 +22,9 @@ export class Preview {
   constructor(id) {
     this.id = id;
     this.frames = []; // [time, position, image bytes, mask bytes, object IDs]
+    this.boxes = []; // for each finished frame: x, y, width and height of each of its objects
+    this.areas = []; // the same for their pixels
+    this.shots = []; // for each finished frame: the number of its shot
     this.unsure = []; // indices of the frames whose masks the network is unsure of
     this.draft = null; // the first frame, which stands for all until they are ready
     this.correcting = false; // whether the frames are those of a running correction, which replaces them one by one
@@ -32,7 +35,7 @@ export class Preview {
 
   /** Fetches the positions of new frames. Returns whether known frames have changed. */
   async update() {
-    const { frames, draft: first, drafts, ...info } = await getPreview(this.id, this.draft || this.correcting ? 0 : this.length);
+    const { frames, boxes, areas, shots, draft: first, drafts, ...info } = await getPreview(this.id, this.draft || this.correcting ? 0 : this.length);
     Object.assign(this, info); // url, fps, pixel_aspect, sound, unsure
     if (drafts.length) return this.#takeDrafts(drafts);
     const draft = frames.length || (this.length && !this.draft) ? null : first;
@@ -44,6 +47,9 @@ export class Preview {
       this.decoded = new Map();
     }
     if (changed || !draft) this.frames.push(...(draft ? [draft] : frames));
+    this.boxes.push(...boxes);
+    this.areas.push(...areas);
+    this.shots.push(...shots);
     this.draft = draft;
     return changed;
   }
@@ -73,6 +79,13 @@ export class Preview {
 
   get length() { return this.frames.length; }
   time(index) { return this.frames[index]?.[0] ?? 0; }
+
+  /** Index of the frame in which an object is largest. Unsure masks count less. Without areas, it is its middle frame. */
+  bestView(id) {
+    const indices = [...this.frames.keys()].filter(index => this.frames[index][4].includes(id)), unsure = new Set(this.unsure);
+    const score = index => (this.areas[index]?.[this.frames[index][4].indexOf(id)] ?? 0) / (unsure.has(index) ? 2 : 1);
+    return indices.reduce((best, index) => (score(index) > score(best) ? index : best), indices[indices.length >> 1]);
+  }
 
   /** First and last index of each run of unsure frames. Gaps of less than half a second do not end a run. */
   get unsureRuns() {

@@ -1,4 +1,4 @@
-// GLSL in three steps: the opacity of the object, its edits, and the object on its background.
+// GLSL in four steps: the opacity of the object, its edits, the blurred frame, and the object on its background.
 
 const vertex = (top, place) => `#version 300 es
 uniform vec4 crop; // x, y, width and height, as fractions of the image
@@ -15,7 +15,7 @@ const COMMON = `#version 300 es
 precision highp float;
 in vec2 spot, place;
 out vec4 result;
-uniform sampler2D frame, mask, kept, backdrop;
+uniform sampler2D frame, mask, kept, backdrop, blurred;
 uniform sampler2D stored, matte, edited; // the opacity: from the server, of the kept objects, and after the edits
 uniform vec2 size;         // of the image, in pixels
 uniform float threshold;
@@ -73,23 +73,50 @@ void main() {
   result = vec4(alpha);
 }`;
 
-const feather = `${COMMON}
-uniform vec2 sigma; // of a Gaussian blur along one axis, in pixels
+const gaussian = `${COMMON}
+uniform vec2 sigma; // along one axis, in pixels of the texture
 
 void main() {
-  vec2 sum = vec2(0.0);
+  vec4 sum = vec4(0.0);
   float deviation = length(sigma), reach = ceil(3.0 * deviation);
+  vec2 pixel = sigma / deviation / vec2(textureSize(edited, 0));
   for (float i = -reach; i <= reach; i++) {
-    sum += exp(-0.5 * i * i / (deviation * deviation)) * vec2(texture(edited, place + i * sigma / deviation / size).r, 1.0);
+    sum += exp(-0.5 * i * i / (deviation * deviation)) * vec4(texture(edited, place + i * pixel).rgb, 1.0);
   }
-  result = vec4(sum.x / sum.y);
+  result = sum / sum.a;
+}`;
+
+// The reduced frame, multiplied by the weight of each pixel. The object has none, or it would glow around its edges.
+const withoutObject = `${COMMON}
+uniform float reduction, inverted;
+
+void main() {
+  float alpha = 0.0;
+  for (int i = 0; i < 9; i++) {
+    alpha = max(alpha, abs(inverted - texture(edited, place + vec2(i % 3 - 1, i / 3 - 1) * reduction / size).r));
+  }
+  result = vec4(textureLod(frame, place, log2(reduction)).rgb, 1.0) * (1.0 - alpha);
+}`;
+
+// Pixels without a weight get the colors around them, from ever smaller versions of the image.
+const fillHoles = `${COMMON}
+void main() {
+  vec4 sum = vec4(0.0);
+  for (float level = 0.0; level < 12.0; level++) {
+    vec4 near = textureLod(edited, place, level);
+    sum += (1.0 - sum.a) * near * min(exp2(min(level, 3.0)), 1.0 / max(near.a, 1e-4));
+  }
+  result = vec4((sum.rgb + 1e-3 * textureLod(frame, place, 12.0).rgb) / (sum.a + 1e-3), 1.0);
 }`;
 
 const composite = `${COMMON}
 uniform vec2 backdropSize; // part of the backdrop that is shown
 uniform int background;    // 0 transparent, 1 original, 2 blur, 3 color, 4 image or video, 5 grayscale
-uniform vec3 color, tint;
-uniform float tinted, outlined, dimmed, inverted, split;
+uniform vec4 steady;       // part of the blurred frame that fills the result
+uniform sampler2D grown;   // the opacity, grown by the width of the outline
+uniform vec3 color, tint, outline;
+uniform float lineWidth;   // of the outline in pixels; 0 without one
+uniform float tinted, dimmed, inverted, split;
 uniform ivec2 pointed;     // ID of the object under the pointer
 
 float inside(vec2 at) { return at == clamp(at, 0.0, 1.0) ? 1.0 : 0.0; } // a crop may reach beyond the image
@@ -115,30 +142,12 @@ vec3 objectColor(vec3 original, float editedAlpha) {
   return mix(own, original, max(0.0, editedAlpha - alpha) / ((1.0 - alpha) * editedAlpha)); // added opacity shows the old background
 }
 
-float nearby(vec2 at, float radius) {
-  float most = 0.0;
-  for (int i = 0; i < 16; i++) {
-    float angle = float(i) * 0.3927;
-    vec2 near = at + radius * vec2(cos(angle), sin(angle)) / size;
-    most = max(most, alphaAt(near) * inside(near));
-  }
-  return most;
-}
-
-vec3 blurred(vec2 at) { // without the object, which would glow around its edges
-  vec4 sum = vec4(textureLod(frame, at, 5.0).rgb, 1.0) * 0.01;
-  for (int i = 0; i < 40; i++) {
-    vec2 near = at + spiral(i, 40.0) * 0.05 * max(size.x, size.y) / size;
-    sum += vec4(textureLod(frame, near, 3.0).rgb, 1.0) * (1.0 - 0.98 * alphaAt(near));
-  }
-  return sum.rgb / sum.a;
-}
-
 vec3 behind(vec3 original) {
-  if (background == 1) return original * (1.0 - 0.45 * dimmed); // then the tint also shows on things of its own color
-  if (background == 2) return blurred(clamp(place, 0.0, 1.0));
+  vec3 fill = texture(blurred, steady.xy + spot * steady.zw).rgb, scene = mix(fill, original, inside(place));
+  if (background == 1) return scene * (1.0 - 0.45 * dimmed); // then the tint also shows on things of its own color
+  if (background == 2) return mix(fill, texture(blurred, place).rgb, inverted * inside(place));
   if (background == 3) return color;
-  if (background == 5) return vec3(dot(original, vec3(0.299, 0.587, 0.114))); // as in OpenCV
+  if (background == 5) return vec3(dot(scene, vec3(0.299, 0.587, 0.114))); // as in OpenCV
   if (background == 4) return texture(backdrop, 0.5 + (spot - 0.5) * backdropSize).rgb;
   ivec2 square = ivec2(gl_FragCoord.xy / max(size.x, size.y) * 60.0);
   return vec3(((square.x + square.y) & 1) == 0 ? 0.93 : 0.80);
@@ -150,9 +159,9 @@ void main() {
   if (spot.x < split) { result = vec4(original, 1.0); return; }
   float alpha = alphaAt(place) * inside(place);
   vec3 shown = mix(objectColor(original, alpha), tint, 0.45 * tinted);
-  if (alpha < 1.0) shown = mix(behind(original), shown, alpha);
-  float line = max(size.x, size.y) / 300.0;
-  if (outlined > 0.0) shown = mix(shown, vec3(1.0), nearby(place, line) * (1.0 - alpha));
+  float beyond = length((place - clamp(place, 0.0, 1.0)) * size); // the border of the image may cut the object
+  float line = beyond < lineWidth ? clamp(2.0 * abs(inverted - texture(grown, place).r) - 0.5, 0.0, 1.0) : 0.0;
+  if (alpha < 1.0) shown = mix(mix(behind(original), outline, line), shown, alpha);
   if (pointed != ivec2(0) && objectOf(nearest(place)) == pointed && inside(place) > 0.0) {
     shown = mix(shown, mix(original, vec3(1.0, 0.75, 0.3), 0.45), opacity(texture(mask, place).r));
   }
@@ -161,5 +170,7 @@ void main() {
 
 export const MATTE = [vertex('corner.y', 'spot'), matte]; // into a texture, which has the rows of the image
 export const GROW = [MATTE[0], grow];
-export const FEATHER = [MATTE[0], feather];
+export const GAUSSIAN = [MATTE[0], gaussian];
+export const WITHOUT_OBJECT = [MATTE[0], withoutObject];
+export const FILL_HOLES = [MATTE[0], fillHoles];
 export const COMPOSITE = [vertex('1.0 - corner.y', 'crop.xy + spot * crop.zw'), composite]; // onto the canvas, which begins at the bottom

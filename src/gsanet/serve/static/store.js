@@ -16,9 +16,9 @@ function read(key, otherwise) {
 }
 
 /**
- * A clip is {key, name, steps, at, part, edge, edits}. `steps[at]` is what the editor shows; Undo and Redo change `at`.
- * A step is {id, removed, clicks, replaces}: a job, the IDs of its removed objects, the clicks that are not applied yet,
- * and whether these show another object. A click is {time, x, y, adds}, with x and y from 0 to 1.
+ * A clip is {key, name, steps, at, part, edge}. `steps[at]` is what the editor shows; Undo and Redo change `at`.
+ * A step is {id, removed, clicks, replaces, edits}: a job, the IDs of its removed objects, the clicks that are not applied yet,
+ * whether these show another object, and the values of edits.js. A click is {time, x, y, adds}, with x and y from 0 to 1.
  */
 export const clip = key => read(CLIP + key);
 

@@ -1,41 +1,62 @@
-// Whole things of the paused frame that are no object of their own. A click adds or removes one, in a new job.
+// Whole things that are no object of their own. Those of the shot have a small image each, and those of the paused frame
+// can be clicked in it. A click adds or removes one, in a new job.
 
-import { getThings, wait } from './api.js';
+import { getShotThings, getThings, wait } from './api.js';
 import { SIDE } from './objects.js';
 import { $, element } from './page.js';
 
 const NAMES = { person: 'Person', animal: 'Animal', other: 'Thing' };
 const DELAY = 0.25; // seconds for which a frame must stay before its request
+const NONE = [];
+const KEPT = 12; // lists of frames and shots, with their images
+
+/** Adds the path of a thing, and the image of its frame. */
+const withImage = (thing, image) => ({ ...thing, image, path: new Path2D(thing.outline.map(polygon => `M${polygon.join(' ')}Z`).join('')) });
+
+const frameImage = async (preview, index) => createImageBitmap((await preview.file(index))[0]);
 
 export class Things {
   constructor(editor) {
     this.editor = editor;
-    this.key = null; // job and frame of the list
-    this.list = [];
+    this.lists = new Map(); // key of a frame or a shot -> its things
+    this.listed = NONE; // things of the shot whose buttons are shown
+  }
+
+  get #shotKey() {
+    const { id, player, preview } = this.editor;
+    return `${id}/shot ${preview.shots[player.index]}`;
   }
 
   /** The job and the frame that is shown, if things can be chosen there. */
-  get #wanted() {
+  get #frameKey() {
     const { id, job, player, corrections } = this.editor;
     return job?.state === 'done' && !corrections.active && (!player.playing || job.media === 'image') ? `${id}/${player.index}` : null;
   }
 
   /** Shows which things are chosen, and asks for those of another frame. */
   draw() {
-    if (this.key !== this.#wanted) {
-      this.#show(null, []);
-      this.#ask();
-    }
+    if (this.key !== this.#frameKey) this.point();
+    this.key = this.#frameKey;
+    this.#ask();
+    const listed = this.lists.get(this.#shotKey) ?? NONE;
+    if (listed !== this.listed) $('things').replaceChildren(...listed.map(({ button }) => button));
+    this.listed = listed;
     $('things').inert = Boolean(this.editor.corrections.sending);
-    for (const thing of this.list) thing.button.ariaPressed = String(this.#isChosen(thing));
+    for (const thing of listed) thing.button.ariaPressed = String(this.#isChosen(thing));
   }
 
   /** The thing at a place of the canvas, from 0 to 1 in both directions. */
   at(x, y) {
-    if (!this.list.length) return undefined;
-    const [left, top, width, height] = this.#crop, context = $('pointed').getContext('2d');
+    if (!this.lists.has(this.key)) return undefined;
+    const [left, top, width, height] = this.#crop;
+    return this.#thingAt([left + x * width, top + y * height]);
+  }
+
+  /** The thing of the paused frame at a point, in its pixels. */
+  #thingAt(point) {
+    const context = $('pointed').getContext('2d');
     context.resetTransform();
-    return this.list.find(({ path }) => context.isPointInPath(path, left + x * width, top + y * height, 'evenodd'));
+    return this.lists.get(this.key)?.find(({ path }) => context.isPointInPath(path, ...point, 'evenodd'));
   }
 
   /** Outlines a thing, or none. It shows above the background, which may hide it. */
@@ -58,7 +79,7 @@ export class Things {
   toggle(thing) {
     const { corrections } = this.editor;
     this.point();
-    if (!corrections.sending) corrections.setThing(thing.point, !this.#isChosen(thing));
+    if (!corrections.sending) corrections.setThing(thing, !this.#isChosen(thing));
   }
 
   #isChosen({ object }) { return object > 0 && !this.editor.compositor.removed.has(object); }
@@ -69,38 +90,39 @@ export class Things {
     return compositor.crop.map((part, i) => part * (i % 2 ? job.height : job.width));
   }
 
-  /** Asks for one frame at a time, so that moving through the clip does not delay clicks. */
+  /** Asks for one list at a time, so that moving through the clip does not delay clicks. */
   async #ask() {
-    const key = this.#wanted, { id, preview, player: { index } } = this.editor;
-    if (!key || this.asking) return;
+    const { key, lists, editor: { id, preview, player: { index } } } = this;
+    const missing = key && [key, this.#shotKey].find(other => !lists.has(other));
+    if (!missing || this.asking) return;
     this.asking = true;
     await wait(DELAY);
-    try {
-      if (key === this.#wanted) {
-        const things = await getThings(id, preview.time(index)), image = await createImageBitmap((await preview.file(index))[0]);
-        if (key === this.#wanted) this.#show(key, things, image);
-      }
-    } catch {
-      this.#show(key, []); // "Correct" still works, and reports the error
+    if (key === this.#frameKey) {
+      const things = missing === key ? this.#ofFrame(id, preview, index) : this.#ofShot(id, preview, preview.time(index));
+      lists.set(missing, await things.catch(() => [])); // "Correct" still works, and reports the error
+      const unused = [...lists.keys()].filter(other => other !== this.#shotKey);
+      for (const old of unused.slice(0, -KEPT)) lists.delete(old);
     }
     this.asking = false;
     this.draw();
   }
 
-  #show(key, things, image) {
-    this.point();
-    this.image?.close();
-    Object.assign(this, { key, image, list: things });
-    for (const thing of things) {
-      thing.path = new Path2D(thing.outline.map(polygon => `M${polygon.join(' ')}Z`).join(''));
+  async #ofFrame(id, preview, index) {
+    const things = await getThings(id, preview.time(index)), image = await frameImage(preview, index);
+    return things.map(thing => withImage(thing, image));
+  }
+
+  async #ofShot(id, preview, time) {
+    return Promise.all((await getShotThings(id, time)).map(async found => {
+      const thing = withImage(found, await frameImage(preview, preview.indexAt(found.time)));
       thing.button = element('button', {
         ariaLabel: NAMES[thing.kind],
         onclick: () => this.toggle(thing),
-        onpointerenter: () => this.point(thing),
+        onpointerenter: () => this.point(this.#thingAt(thing.point) ?? thing), // the paused frame may lack it
         onpointerleave: () => this.point(),
       }, this.#thumbnail(thing));
-    }
-    $('things').replaceChildren(...things.map(({ button }) => button));
+      return thing;
+    }));
   }
 
   #thumbnail(thing) {
@@ -115,9 +137,9 @@ export class Things {
   }
 
   /** Draws the pixels of a thing into a context whose units are pixels of the frame. */
-  #fill(context, { path }) {
+  #fill(context, { path, image }) {
     const { width, height } = this.editor.job;
     context.clip(path, 'evenodd');
-    context.drawImage(this.image, 0, 0, width, height);
+    context.drawImage(image, 0, 0, width, height);
   }
 }
