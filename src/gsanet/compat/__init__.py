@@ -8,6 +8,8 @@ f62eafd    0.1.0       summaries with options but no request; ``last.pt`` in for
 ed6623d    0.2.0.dev0  summaries with the request; ``last.pt`` in format 2; a second network without a memory
 bc546ce0   0.2.0.dev0  summaries with hashes of the masks; a second network whose encoder is a file of its own
 2815c0c9   0.2.0.dev0  mattes; a second network with weights for clicks
+9f2fe005   0.2.0.dev0  jobs of the server, whose masks have their opacity as alpha
+235186f8   0.2.0.dev0  summaries with edits; folders of jobs with the file ``keep``
 =========  ==========  ============================================================================================
 
 The first word of a file's name is the package that uses it: ``segment_summaries.py`` may import what ``segment`` may.
