@@ -27,7 +27,7 @@ from gsanet.serve import social
 from gsanet.serve.framing import crops_around
 from gsanet.serve.job import RESULTS, STORED, ServedJob
 from gsanet.serve.look import styled
-from gsanet.serve.preview_options import ExportOptions
+from gsanet.serve.preview_options import NO_CUTOUT, ExportOptions
 from gsanet.serve.previews import SOUND, decode_mask, read_mask, write_sound
 from gsanet.serve.worker import Messages, pack, publish, run_jobs
 from gsanet.utils.errors import GsanetError
@@ -63,7 +63,8 @@ def run_exports(pipe: Connection, arguments: Mapping[str, Any]) -> None:
         span = job.request.span
         end = min((end for end in (job.export.end, span.end) if end is not None), default=None)
         clip = open_clip(job.clip, start=job.views[0].time, end=end, every=span.every)
-        write = _write_objects if job.export.per_object else _write
+        is_cutout = job.export.format not in NO_CUTOUT
+        write = _write_objects if job.export.per_object else _write_cutout if is_cutout else _write_masks
         write(job, job.export, clip, folder, lambda done: pipe.send(("frames", done, len(job.views))))
         return clip.warnings, clip.notes
 
@@ -101,20 +102,23 @@ def _write_objects(
 
     (files := folder / "clip" / "objects").mkdir(parents=True)
     for number, id in enumerate(ids):
-        _write(job, replace(export, objects=(id,)), clip, files, partial(report, number), f"object{id}")
+        _write_cutout(job, replace(export, objects=(id,)), clip, files, partial(report, number), f"object{id}")
     pack(job, files.parent)
 
 
-def _write(
+def _write_masks(
+    job: ServedJob, export: ExportOptions, clip: Clip, folder: Path, on_frame: Callable[[int], object]
+) -> None:
+    (folder / "clip").mkdir()
+    with ClipWriter(folder / "clip", clip, (export.format,)) as writer:
+        for result in with_warnings(_results(job, export, clip, on_frame), clip):
+            writer.add(result)
+    pack(job, folder / "clip")
+
+
+def _write_cutout(
     job: ServedJob, export: ExportOptions, clip: Clip, folder: Path, on_frame: Callable[[int], object], name: str = ""
 ) -> None:
-    if export.format in ("masks", "coco"):
-        (folder / "clip").mkdir()
-        with ClipWriter(folder / "clip", clip, (export.format,)) as writer:
-            for result in with_warnings(_results(job, export, clip, on_frame), clip):
-                writer.add(result)
-        pack(job, folder / "clip")
-        return
     name = name or ("cutout" if export.background == "transparent" else "composite")
     path = folder / f"{name}.{'mov' if export.format == 'prores' else export.format}"
     crops = crops_around(job.views, export, (clip.height, clip.width), float(clip.pixel_aspect), float(clip.fps))
@@ -130,8 +134,8 @@ def _write(
         open_file = partial(open_file, fps=fps, format=format, keep_aspect=False, min_seconds=social.MIN_SECONDS)
         with_sound = TrimmedClip(clip, TimeRange())  # a copy, whose file has the converted sound
         with_sound.path = Path(SOUND) if write_sound(job.clip, start, end) else None
-    step = 1.0
-    while True:
+
+    def write(long_side: float) -> int:
         text = job.background or export.background
         pixel_aspect = Fraction(1) if export.social else clip.pixel_aspect
         background = FrameBackground() if text == "original" else open_background(text, pixel_aspect, export.blur)
@@ -139,17 +143,32 @@ def _write(
         with open_file(with_sound) as file:
             results = with_warnings(_results(job, export, clip, on_frame), clip)
             for result, crop in zip(results, crops, strict=False):
-                image = styled(result, export, background, crop, limited_size(size, int(side)), source)
+                image = styled(result, export, background, crop, limited_size(size, int(long_side)), source)
                 file.write(image, result.time - start)
-        if (written := path.stat().st_size) <= max_bytes or side <= _MIN_SIDE:
-            break
-        lowest = social_side if side > social_side else _MIN_SIDE
-        side = max(lowest, side * min(0.95 * (max_bytes / written) ** 0.5, step))
-        step *= _STEP
+        return path.stat().st_size
+
+    side, written = _shrink_until_it_fits(write, side, social_side, max_bytes)
     if written > max_bytes:
         clip.add_warning(f"the smallest possible file has {written / 1e6:.3g} MB: choose a shorter part")
     elif export.social and side < social_side:
         clip.add_warning(f"to fit its megabytes, the file has fewer than the {social.SIDES[0]} pixels of social")
+
+
+def _shrink_until_it_fits(
+    write: Callable[[float], int], side: float, preferred: float, max_bytes: float
+) -> tuple[float, int]:
+    """Writes a file with ever smaller frames. Returns their last long side, and the bytes of the file.
+
+    Args:
+        write: writes the file with this long side, and returns its bytes.
+        preferred: a side that is tried before all smaller ones.
+    """
+    step = 1.0
+    while (written := write(side)) > max_bytes and side > _MIN_SIDE:
+        lowest = preferred if side > preferred else _MIN_SIDE
+        side = max(lowest, side * min(0.95 * (max_bytes / written) ** 0.5, step))
+        step *= _STEP
+    return side, written
 
 
 def _results(

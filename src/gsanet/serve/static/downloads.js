@@ -110,6 +110,7 @@ export class Downloads {
       const done = await finished(await submitExport(job.id, this.#options(), await editor.look.file()), ({ progress: { frames, total } }) => {
         if (total) show(`Preparing, ${Math.round(100 * frames / total)} %`);
       });
+      notice('download', done.warnings.filter(line => !job.warnings.includes(line)).map(line => `${line}.`).join(' '));
       element('a', { href: done.results[0].url, download: '' }).click();
     } catch (error) {
       notice('download', `The download failed: ${error.message}`);
