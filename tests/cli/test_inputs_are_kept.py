@@ -20,7 +20,7 @@ KEPT = "is an input of this command"
 DATASET = {"DATASET": "folder"}
 """Required values that are no files."""
 
-NUMBERS = "N X 0..1 TIME X,X,... LOW,HIGH N|auto HxW I/N FRAMES PIXELS X,Y[@TIME]"
+NUMBERS = "N X 0..1 1..100 W:H TIME X,X,... LOW,HIGH N|auto HxW I/N FRAMES PIXELS X,Y[@TIME]"
 NO_FILES = {*DATASET, *NUMBERS.split(), "N|A,B,...", "A,B,...", "NAME", "onnx"}
 """Values in the help that cannot be the name of a file. Choices (a|b) cannot either."""
 

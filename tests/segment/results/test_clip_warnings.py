@@ -38,6 +38,7 @@ def test_each_output_warns_once(
 
 def test_notes_are_printed_only_in_the_block(short_clip, monkeypatch, capsys):
     monkeypatch.setattr(logging.getLogger("gsanet"), "propagate", False)  # as without pytest's handlers
+    monkeypatch.setattr(logging.getLogger("gsanet"), "handlers", [])  # tests run workers of the server in threads
     clip = open_clip(short_clip)
     with printed_notes():
         clip.add_note("printed")
