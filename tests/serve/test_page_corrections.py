@@ -107,6 +107,16 @@ def test_cancel_during_a_correction_returns_to_the_clicks(page, address):
     page.unroute_all(behavior="ignoreErrors")
 
 
+def test_another_backdrop_runs_the_clip_again(page, rabbit):
+    drop(page, rabbit)
+    assert cut_out(page) == (True, False) and page.input_value("#backdrop") == "auto"
+    with page.expect_response("**/v1/jobs") as response:
+        page.select_option("#backdrop", "named")
+    assert response.value.json()["options"]["backdrop"] == "#ffffff"
+    page.locator("#notices", has_text="no backdrop of the color #ffffff").wait_for()
+    assert page.input_value("#backdrop") == "named" and page.is_visible("#backdrop-color")
+
+
 def test_another_object_stays_in_a_better_run_and_in_the_history(page, rabbit):
     drop(page, rabbit)
     assert cut_out(page) == (True, False)

@@ -32,9 +32,14 @@ export class Corrections {
     };
     $('separate').onclick = () => this.#submit(id => submitCorrection(id, this.#keptObjects()));
     $('again').onclick = () => {
-      const { job: { options: { start, end }, corrections }, objects: { kept } } = editor, quality = 'best';
+      const { job: { options: { start, end, backdrop }, corrections }, objects: { kept } } = editor, quality = 'best';
       if (kept || corrections.length) this.#submit(id => submitCorrection(id, { ...this.#keptObjects(), quality }));
-      else this.#submit(id => submitAgain(id, { quality, start, end }));
+      else this.#submit(id => submitAgain(id, { quality, start, end, backdrop }));
+    };
+    $('backdrop').onchange = $('backdrop-color').onchange = () => {
+      const { quality, start, end } = editor.job.options;
+      const backdrop = $('backdrop').value === 'named' ? $('backdrop-color').value : $('backdrop').value;
+      this.#submit(id => submitAgain(id, { quality, start, end, backdrop }));
     };
   }
 

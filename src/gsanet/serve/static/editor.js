@@ -129,6 +129,10 @@ export class Editor {
     $('corrections').inert = job?.state !== 'done' || Boolean(sending);
     for (const part of ['timeline', 'previous', 'play', 'next', 'clock']) $(part).hidden = isImage;
     $('again').hidden = job?.options.quality === 'best' || (isImage && job?.corrections.length > 0); // its only mask would stay
+    const backdrop = job?.options.backdrop ?? 'auto', isColor = backdrop.startsWith('#');
+    if (!sending) $('backdrop').value = isColor ? 'named' : backdrop;
+    if (isColor && !sending) $('backdrop-color').value = backdrop;
+    $('backdrop-color').hidden = !isColor;
     const { frames, total } = job?.progress ?? {}, done = shownUpload?.sent ?? (total && frames / total);
     if (done == null) $('bar').removeAttribute('value'); else $('bar').value = done;
     const uploading = done < 1 ? `Uploading ${original?.name}, ${Math.round(100 * done)} %` : `Checking ${original?.name}`;
