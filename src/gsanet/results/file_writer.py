@@ -17,6 +17,7 @@ from gsanet.results.planes import YuvRenderer
 from gsanet.results.render import FrameRenderer
 from gsanet.results.two_passes import Progress, Results, TwoPasses
 from gsanet.results.writer import CUTOUTS, VIDEOS
+from gsanet.segment.matting.tiles import TileCache
 from gsanet.segment.options import warn_no_effect
 from gsanet.segment.result import FrameResult
 from gsanet.segment.segmenter import Segmenter
@@ -135,14 +136,17 @@ class FileWriter:
         takes_more_bits = targets[0].output.path.suffix.lower() == ".mov" and content in ("cutout", "composite")
         source = SourceColors.of(clip) if takes_more_bits else None
         renderers = [YuvRenderer(content, target.output) for target in targets]
+        caches = [None if clip.length == 1 else TileCache() for _ in targets]
         depth = queue_depth("rendered", clip, bytes_per_pixel=8 if source else 4)
         with BackgroundWriter[Callable[[], None]](lambda encode: encode(), depth) as encoder:
 
             def write(result: FrameResult) -> None:
                 remainder = source.remainder(result.name, result.image) if source else None
-                for (output, id, crop, background), render in zip(targets, renderers, strict=True):
+                for (output, id, crop, background), render, tiles in zip(targets, renderers, caches, strict=True):
                     own = result if id is None else result.only(id)
-                    frame = FrameRenderer(own, background, edits=self._edits, box=box_at(crop, result.index))
+                    frame = FrameRenderer(
+                        own, background, edits=self._edits, box=box_at(crop, result.index), tiles=tiles
+                    )
                     encoder.put(partial(output.write, render(frame, remainder), result.time))
 
             write_results(results, clip, write, progress, segmenter=segmenter)

@@ -9,7 +9,6 @@ from numpy.typing import NDArray
 
 from gsanet.results.render import FrameRenderer
 from gsanet.segment.matting.colors import cutout_planes
-from gsanet.segment.matting.tiles import TileCache
 from gsanet.utils.masks import bounding_box
 from gsanet.utils.types import ImageArray
 from gsanet.video.color.tags import default_matrix, rgb_to_yuv
@@ -26,7 +25,7 @@ class YuvRenderer:
 
     def __init__(self, content: str, file: OutputFile) -> None:
         self._content, self._file = content, file
-        self._tiles, self._converter = TileCache(), VideoReformatter()
+        self._converter = VideoReformatter()
         self._background: tuple[ImageArray, YuvImage] | None = None
 
     def __call__(self, frame: FrameRenderer, remainder: NDArray[np.int16] | None = None) -> Pixels:
@@ -35,7 +34,7 @@ class YuvRenderer:
         is_plain = self._content in ("cutout", "composite") and not frame.is_edited
         if not (is_plain and isinstance(source, YuvImage) and self._file.takes(source)):
             return frame.render(self._content, remainder)
-        cutout = cutout_planes(source, result.estimate_alpha(self._tiles))
+        cutout = cutout_planes(source, frame.region)
         if self._content == "cutout" or frame.background is None:
             return cutout
         assert cutout.alpha is not None

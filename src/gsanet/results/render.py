@@ -15,6 +15,7 @@ from gsanet.results.ground_truth import Truth
 from gsanet.segment.matting.alpha import AnyRegion, matte
 from gsanet.segment.matting.colors import cutout
 from gsanet.segment.matting.overlay import TINT
+from gsanet.segment.matting.tiles import TileCache
 from gsanet.segment.result import FrameResult
 from gsanet.utils.types import ImageArray
 from gsanet.video.readers.source_colors import add_remainder
@@ -100,6 +101,7 @@ class FrameRenderer:
         truth: ground truth for :attr:`panel`.
         edits: of the cut-out, the matte and the composite.
         box: their crop (:mod:`gsanet.results.framing`); None for the whole frame.
+        tiles: of the earlier frames of a video. Without them, alpha depends only on this frame, and takes longer.
     """
 
     def __init__(
@@ -109,15 +111,17 @@ class FrameRenderer:
         truth: Truth | None = None,
         edits: Edits = NO_EDITS,
         box: Box | None = None,
+        tiles: TileCache | None = None,
     ) -> None:
         self.result = result
         self.background, self._truth = background, truth
-        self._edits, self._box = edits, box
+        self._edits, self._box, self._tiles = edits, box, tiles
         self.is_edited = edits.changes_alpha or edits.outline is not None or box is not None
 
     @cached_property
-    def _region(self) -> AnyRegion | None:
-        return self.result.estimate_alpha()
+    def region(self) -> AnyRegion | None:
+        """Alpha of the object, which all images share."""
+        return self.result.estimate_alpha(self._tiles)
 
     @property
     def masks(self) -> ImageArray:
@@ -136,17 +140,17 @@ class FrameRenderer:
 
     @cached_property
     def _whole_alpha(self) -> NDArray[np.uint16]:
-        return edit_matte(matte(self.result.image, self._region), self._edits)
+        return edit_matte(matte(self.result.image, self.region), self._edits)
 
     @cached_property
     def whole_cutout(self) -> ImageArray:
         """:attr:`cutout` of the whole frame, without the outline."""
         image = self.result.image
         if not self._edits.changes_alpha:
-            return cutout(image, self._region)
+            return cutout(image, self.region)
         alpha = cv2.convertScaleAbs(self._whole_alpha, alpha=1 / 257)
         return (
-            masked_image(image, alpha) if self._edits.invert else with_alpha(cutout(image, self._region), image, alpha)
+            masked_image(image, alpha) if self._edits.invert else with_alpha(cutout(image, self.region), image, alpha)
         )
 
     @cached_property

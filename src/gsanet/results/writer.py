@@ -22,6 +22,7 @@ from gsanet.results.planes import YuvRenderer
 from gsanet.results.render import FrameRenderer, to_uint8_gray
 from gsanet.results.stored_masks import FROM_OBJECTS
 from gsanet.results.summary import ClipSummary
+from gsanet.segment.matting.tiles import TileCache
 from gsanet.segment.result import FrameResult
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import make_folder
@@ -177,6 +178,8 @@ class ClipWriter(AbstractContextManager["ClipWriter"]):
                 path = folder / f"{kind}{'.png' if is_photo else suffix}"
                 file = OutputFile(path, clip, fps=fps, keep_aspect=content != "panel")
                 self._videos.append((self._unfinished.enter_context(file), YuvRenderer(content, file)))
+        has_only_videos = clip.length != 1 and CUTOUTS.intersection(kinds).isdisjoint(IMAGES)
+        self._tiles = TileCache() if has_only_videos else None  # `gsanet correct` rewrites single images
         self._records = [RECORDS[kind](folder, clip.files) for kind in kinds if kind in RECORDS]
 
     def add(self, result: FrameResult) -> None:
@@ -185,7 +188,9 @@ class ClipWriter(AbstractContextManager["ClipWriter"]):
         Raises:
             GsanetError: a file cannot be written.
         """
-        frame = FrameRenderer(result, self._background, self._truth, self._edits, box_at(self._box, result.index))
+        frame = FrameRenderer(
+            result, self._background, self._truth, self._edits, box_at(self._box, result.index), self._tiles
+        )
         for images_of in self._images:
             for folder, image in images_of(frame).items():
                 make_folder(self.folder / folder)

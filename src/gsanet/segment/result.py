@@ -200,10 +200,9 @@ class FrameResult:
         """The common part of :attr:`cutout` and :attr:`matte`.
 
         Args:
-            tiles: of the earlier frames of a video. With them, the region has the planes of :attr:`pixels`.
+            tiles: of the earlier frames of a video. Without them, alpha depends only on this frame.
         """
-        image = self.image if tiles is None else self.pixels
-        probability, backdrop = self.low_res_probability, self.backdrop
+        image, probability, backdrop = self.pixels, self.low_res_probability, self.backdrop
         if backdrop is None:
             finder = BackdropFinder(self.backdrop_choice, self.threshold, adds_things=False)
             probability, backdrop, _ = finder.key(image, probability, self.source_alpha)

@@ -13,6 +13,7 @@ from gsanet.results.edits import Edits
 from gsanet.results.planes import YuvRenderer
 from gsanet.results.render import FrameRenderer
 from gsanet.segment.matting import tiles
+from gsanet.segment.matting.alpha import estimate_alpha
 from gsanet.segment.result import result_from_masks
 from gsanet.video import VideoWriter
 from gsanet.video.color.yuv import YuvImage, resized_rgb
@@ -71,6 +72,15 @@ def test_a_composite_equals_that_in_rgb(clip, background, visible):
 @pytest.mark.parametrize(("name", "edits"), [("a.mov", Edits()), ("a.gif", Edits()), ("a.webm", Edits(grow=3))])
 def test_other_formats_and_edits_take_rgb(clip, name, edits):
     np.testing.assert_array_equal(*render(clip, name, "cutout", disc(), edits=edits))
+
+
+def test_a_close_up_in_a_small_video_is_not_enlarged():
+    image, close_up = (
+        np.zeros((480, 480, 3), np.uint8),
+        cv2.circle(np.zeros((480, 480), np.float32), (240, 240), 220, 1, -1),
+    )
+    video, photo = (estimate_alpha(image, close_up, 0.5, tiles=cache) for cache in (tiles.TileCache(), None))
+    assert len(video.small.pixels) == 480 and len(photo.small.pixels) == 960
 
 
 def test_only_changed_tiles_get_new_alpha(monkeypatch):

@@ -111,7 +111,8 @@ def estimate_alpha(
 
     Args:
         free_weights: whether the guided filter replaces the packaged network.
-        tiles: of the earlier frames of a video. Without them, alpha depends only on this frame.
+        tiles: of the earlier frames of a video. Large frames in planes reuse them, and small frames get larger cells.
+            Without them, alpha depends only on this frame.
     """
     if (box := bounding_box(object_mask(probability, threshold))) is None:
         return None
@@ -119,8 +120,12 @@ def estimate_alpha(
     top, bottom = (row * height / probability.shape[0] for row in (box[0].start, box[0].stop))
     left, right = (column * width / probability.shape[1] for column in (box[1].start, box[1].stop))
     scale = max(0.5, long_side / LONG_SIDE)  # pixels of the frame for each pixel of the network's input
-    if scale >= 1:  # in steps of a pixel, so that cells rarely change
-        scale = max(scale, math.ceil(math.sqrt((bottom - top) * (right - left) / _MOST_CELLS)) / CELL)
+    # In steps of a pixel, so that cells rarely change.
+    affordable = math.ceil(math.sqrt((bottom - top) * (right - left) / _MOST_CELLS)) / CELL
+    if scale >= 1:
+        scale = max(scale, affordable)
+    elif tiles:  # in a small video, only small objects are enlarged
+        scale = max(scale, min(1, affordable))
     (rows, rows_in), (columns, columns_in) = _tiles(top, bottom, height, scale), _tiles(left, right, width, scale)
     place, size = (rows, columns), (rows_in, columns_in)
     image = padded_crop(image, place)
@@ -130,7 +135,7 @@ def estimate_alpha(
         probability = np.interp(probability, (0, threshold, 1), (0, 0.5, 1)).astype(np.float32)
     inside = resize(probability, (size[0] // CELL, size[1] // CELL)) > 0.5
     if inside.any():
-        run = partial(tiles.estimate, place) if tiles else estimate
+        run = partial(tiles.estimate, place) if tiles and isinstance(image, YuvImage) else estimate
         alpha, slopes = run(pixels, probability, free_weights)
         _limit_to_band(alpha, inside, max(2.0, BAND * long_side / (CELL * scale) - 1))
     else:  # the object is smaller than a cell
