@@ -126,7 +126,7 @@ export class Editor {
     $('downloads').hidden = active || !over;
     $('settings').inert = active || !hasImage;
     $('timeline').inert = $('transport').inert = !hasImage;
-    $('corrections').inert = job?.state !== 'done' || Boolean(sending);
+    $('corrections').inert = $('backdrop-choice').inert = job?.state !== 'done' || Boolean(sending);
     for (const part of ['timeline', 'previous', 'play', 'next', 'clock']) $(part).hidden = isImage;
     $('again').hidden = job?.options.quality === 'best' || (isImage && job?.corrections.length > 0); // its only mask would stay
     const backdrop = job?.options.backdrop ?? 'auto', isColor = backdrop.startsWith('#');
