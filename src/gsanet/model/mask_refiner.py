@@ -16,11 +16,12 @@ from gsanet.model.config import GSANetConfig
 from gsanet.model.input_size import REFINER_MULTIPLE
 from gsanet.model.layers import conv_bn
 from gsanet.model.network import normalize
+from gsanet.model.refiner_task import Task
 
 PATCH = REFINER_MULTIPLE // 2
 """Side of DINOv2's patches in pixels."""
 
-ADDED = ("key.", "sharpness", "recall.", "clicks.", "blocks.2.", "around_clicks.", "neighbors.", "scores.")
+ADDED = ("key.", "sharpness", "recall.", "clicks.", "blocks.2.", "around_clicks.", "neighbors.", "scores.", "tasks")
 """Beginnings of the names of all tensors that networks of earlier releases lack. Initial values change no mask."""
 
 _SHARPNESS = (10.0, 20.0, 40.0)
@@ -88,6 +89,7 @@ class MaskRefiner(nn.Module):
         self.merge2 = nn.Sequential(conv_bn(2 * fine, fine), nn.ReLU(inplace=True))
         self.last = nn.Conv2d(fine, 1, 3, padding=1)
         self.scores = nn.Sequential(nn.Linear(2 * width + 3, 64), nn.GELU(), nn.Linear(64, 2))
+        self.tasks = nn.Parameter(torch.zeros(len(Task) - 1, width))  # differences from the first task
         nn.init.eye_(self.key.weight)  # features of DINOv2 can be compared as they are
         # Without training, these layers change nothing, so networks without them can be loaded (:data:`ADDED`).
         of_last_block = map(self.blocks[-1].get_submodule, ("attn.proj", "mlp.fc2"))
@@ -139,6 +141,7 @@ class MaskRefiner(nn.Module):
         clicks: Tensor | None = None,
         memory: Memory | None = None,
         embedding: Tensor | None = None,
+        task: Tensor | None = None,
     ) -> RefinerOutput:
         """Segments the object that a mask, clicks or the memory show.
 
@@ -148,10 +151,12 @@ class MaskRefiner(nn.Module):
             clicks: (B,1,H,W): 1 at clicks on the object, -1 at clicks beside it, and 0 elsewhere.
             memory: earlier frames with the object.
             embedding: of further inputs, (B,h*w,channels). It is added to the patches.
+            task: a :class:`Task` for each image, (B,). None: the first one.
         """
         mask = self.mask(inputs[:, 3:])
         size = (mask.shape[-2], mask.shape[-1])
-        tokens = self.project(features) + _tokens(mask)
+        tasks = F.pad(self.tasks, (0, 0, 1, 0))[:, None]
+        tokens = self.project(features) + _tokens(mask) + (tasks[0] if task is None else tasks[task])
         if embedding is not None:
             tokens = tokens + embedding
         if clicks is not None:

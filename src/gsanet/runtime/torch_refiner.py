@@ -35,17 +35,24 @@ class ImageEncoder(nn.Module):
 
 
 class MaskDecoder(nn.Module):
-    """Image, mask, clicks, features and memory as in :data:`REFINER_INPUTS` -> mask (1,H,W), scores (1,2)."""
+    """Image, mask, clicks, features and memory as in :data:`REFINER_INPUTS`, and task -> mask (1,H,W), scores (1,2)."""
 
     def __init__(self, model: MaskRefiner) -> None:
         super().__init__()
         self.model = model
 
     def forward(
-        self, rgb: Tensor, mask: Tensor, clicks: Tensor, features: Tensor, memory: Tensor, masks: Tensor
+        self,
+        rgb: Tensor,
+        mask: Tensor,
+        clicks: Tensor,
+        features: Tensor,
+        memory: Tensor,
+        masks: Tensor,
+        task: Tensor | None = None,
     ) -> tuple[Tensor, Tensor]:
         inputs = self.model.normalize(torch.cat([rgb.permute(0, 3, 1, 2).float(), 255 * mask[:, None]], dim=1))
-        output = self.model.segment(inputs, features.flatten(1, 2), clicks[:, None], Memory(memory, masks))
+        output = self.model.segment(inputs, features.flatten(1, 2), clicks[:, None], Memory(memory, masks), task=task)
         return output.logits.sigmoid()[:, 0], output.scores.sigmoid()
 
 

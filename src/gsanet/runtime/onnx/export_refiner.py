@@ -9,6 +9,7 @@ import torch
 
 from gsanet.model.input_size import REFINER_MULTIPLE
 from gsanet.model.mask_refiner import PATCH, MaskRefiner
+from gsanet.model.refiner_task import TASK_INPUT, Task
 from gsanet.runtime.onnx.metadata import (
     ENCODER_INPUTS,
     PROBABILITY,
@@ -17,11 +18,16 @@ from gsanet.runtime.onnx.metadata import (
     REFINER_WEIGHTS_KEY,
     part_file,
 )
+from gsanet.runtime.onnx.protobuf import read_metadata
 from gsanet.runtime.onnx.trace import MOST, export_module, require_exporter
 from gsanet.runtime.onnx.weights import match_weights
 from gsanet.runtime.torch_refiner import ImageEncoder, MaskDecoder, fold_refiner
 from gsanet.utils.files import atomic_write
 from gsanet.weights.checkpoint import load_any
+from gsanet.weights.packaged import REFINER, find_refiner
+
+_ENCODER = "backbone."
+"""Beginning of the names of the encoder's tensors."""
 
 
 def export_refiner(weights: Path, file: Path) -> Path:
@@ -31,34 +37,64 @@ def export_refiner(weights: Path, file: Path) -> Path:
     encoder: they use that of the other weights.
     """
     require_exporter()
-    import onnx_ir as ir
-
     model = load_any(weights)
     assert isinstance(model, MaskRefiner)
     fold_refiner(model)
-    example, sizes = decoder_inputs(model)
-    rgb = example[0]
+    (rgb, *_), (size, *_) = decoder_inputs(model)
     merged = torch.arange(rgb.shape[1] * rgb.shape[2] // PATCH**2).reshape(-1, 4)
     tokens = {0: torch.export.Dim("tokens", min=2, max=2**20)}
-    encoder = export_module(ImageEncoder(model), (rgb, merged), (sizes[0], tokens), ENCODER_INPUTS, ["features"])
-    decoder = export_module(MaskDecoder(model), example, sizes, REFINER_INPUTS, [PROBABILITY, "scores"])
-    tensors = {name: tensor.numpy() for name, tensor in model.state_dict().items()}
-    names: dict[str, str] = {}
-    for graph, in_encoder in ((encoder.graph, True), (decoder.graph, False)):
-        constants = {value.name: value.const_value.numpy() for value in graph.initializers.values()}
-        own = {name: array for name, array in tensors.items() if name.startswith("backbone.") == in_encoder}
-        names |= match_weights(own, constants)
-        store_in_8_bits(graph)
-        for name in own.keys() - names.keys():  # the exporter has split it, or removed it because only training uses it
-            graph.register_initializer(ir.val(name, const_value=ir.tensor(own[name])))
-            names[name] = name
+    encoder = export_module(ImageEncoder(model), (rgb, merged), (size, tokens), ENCODER_INPUTS, ["features"])
+    decoder = _trace_decoder(model, _store_weights(encoder.graph, model, of_encoder=True))
+    if file != part_file(file.with_suffix(""), "clicks"):
+        save_graph(encoder, part_file(file, "encoder"))
+    save_graph(decoder, file)
+    return file
+
+
+def export_decoder(model: MaskRefiner, file: Path) -> None:
+    """Like :func:`export_refiner`, for a *model* that was trained on the packaged encoder. It writes no encoder."""
+    require_exporter()
+    fold_refiner(model)
+    packaged = json.loads(read_metadata(find_refiner(REFINER).read_bytes())[REFINER_WEIGHTS_KEY])
+    save_graph(_trace_decoder(model, {name: own for name, own in packaged.items() if name.startswith(_ENCODER)}), file)
+
+
+def save_graph(traced: Any, file: Path) -> None:
+    """Writes a model of ``onnx_ir``."""
+    import onnx_ir as ir
+
+    with atomic_write(file, parents=True) as temp_path:
+        ir.save(traced, temp_path)
+
+
+def _trace_decoder(model: MaskRefiner, encoder_names: dict[str, str]) -> Any:
+    """The decoder as a model of ``onnx_ir``. Its metadata also names the constants of its encoder."""
+    import onnx_ir as ir
+
+    example, sizes = decoder_inputs(model)
+    task, inputs = torch.tensor([Task.OBJECT]), (*REFINER_INPUTS, TASK_INPUT)
+    decoder = export_module(MaskDecoder(model), (*example, task), (*sizes, {}), inputs, [PROBABILITY, "scores"])
+    names = encoder_names | _store_weights(decoder.graph, model, of_encoder=False)
+    # An input with an initializer is optional, so callers that know no tasks can run the file.
+    decoder.graph.inputs[-1].const_value = ir.tensor(task.numpy())
+    decoder.graph.register_initializer(decoder.graph.inputs[-1])
     decoder.metadata_props[REFINER_KEY] = json.dumps(model.config.to_dict())
     decoder.metadata_props[REFINER_WEIGHTS_KEY] = json.dumps(names)
-    for_clicks = file == part_file(file.with_suffix(""), "clicks")
-    for traced, path in [(decoder, file)] if for_clicks else [(encoder, part_file(file, "encoder")), (decoder, file)]:
-        with atomic_write(path, parents=True) as temp_path:
-            ir.save(traced, temp_path)
-    return file
+    return decoder
+
+
+def _store_weights(graph: Any, model: MaskRefiner, *, of_encoder: bool) -> dict[str, str]:
+    """Stores all weights of one part of the *model* in its *graph*. Returns the name of the constant of each."""
+    import onnx_ir as ir
+
+    constants = {value.name: value.const_value.numpy() for value in graph.initializers.values()}
+    own = {name: value.numpy() for name, value in model.state_dict().items() if name.startswith(_ENCODER) == of_encoder}
+    names = match_weights(own, constants)
+    store_in_8_bits(graph)
+    for name in sorted(own.keys() - names.keys()):  # the exporter has split it, or only training uses it
+        graph.register_initializer(ir.val(name, const_value=ir.tensor(own[name])))
+        names[name] = name
+    return names
 
 
 def decoder_inputs(model: MaskRefiner) -> tuple[tuple[torch.Tensor, ...], tuple[dict[int, Any], ...]]:
