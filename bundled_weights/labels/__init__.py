@@ -1,0 +1,1 @@
+"""Labels of whole things in photographs, each with its kind and its owner."""
