@@ -1,38 +1,18 @@
 """The loss of the network for edges."""
 
-from typing import NamedTuple
-
 import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from bundled_weights.matting.samples import CROP
-from gsanet.utils.config import config_dataclass
+from bundled_weights.matting.samples import Batch
+from bundled_weights.stage import warp
 
 SQUARE = 8
 """Side of the squares in which the amount of detail is compared, in pixels."""
 
-
-@config_dataclass
-class LossWeights:
-    """Weights of the terms, relative to the error of alpha."""
-
-    grains: float
-    """Of errors that differ between neighboring pixels."""
-    detail: float
-    """Of the error in the amount of detail. Without it, hairs melt together."""
-    flicker: float
-    """Of errors that differ between the two frames."""
-
-
-class Batch(NamedTuple):
-    """The fields of N samples (:class:`bundled_weights.matting.samples.Pair`)."""
-
-    images: Tensor
-    probabilities: Tensor
-    alphas: Tensor
-    weights: Tensor
-    motion: Tensor
+GRAINS, DETAIL, FLICKER = 0.3, 0.8, 0.7
+"""Weights relative to the error of alpha: of errors that differ between neighboring pixels, of the error in the amount
+of detail, and of errors that differ between the two frames. Without the second one, hairs melt together."""
 
 
 def predict(network: nn.Module, batch: Batch) -> Tensor:
@@ -41,7 +21,7 @@ def predict(network: nn.Module, batch: Batch) -> Tensor:
     return alpha.reshape(batch.alphas.shape)
 
 
-def loss_of(network: nn.Module, batch: Batch, weights: LossWeights) -> tuple[Tensor, dict[str, Tensor]]:
+def loss_of(network: nn.Module, batch: Batch) -> tuple[Tensor, dict[str, Tensor]]:
     """The loss, and two means near the outline: the error of alpha, and its change between the frames."""
     unclipped = predict(network, batch)
     alpha = unclipped.clamp(0, 1)
@@ -50,9 +30,9 @@ def loss_of(network: nn.Module, batch: Batch, weights: LossWeights) -> tuple[Ten
     flicker = _flicker(difference, batch)
     total = (
         ((difference.abs() + 0.05 * overshoot) * batch.weights).sum()
-        + weights.grains * _grains(difference, batch)
-        + weights.detail * _detail_error(alpha, batch)
-        + weights.flicker * 2 * flicker.sum()
+        + GRAINS * _grains(difference, batch)
+        + DETAIL * _detail_error(alpha, batch)
+        + FLICKER * 2 * flicker.sum()
     )
     near = batch.weights > 1
     means = {"error": _mean(difference.abs(), near), "flicker": _mean(flicker, near[:, 1:])}
@@ -77,18 +57,11 @@ def _detail_error(alpha: Tensor, batch: Batch) -> Tensor:
 
 
 def _flicker(difference: Tensor, batch: Batch) -> Tensor:
-    """Weighted change (N,1,H,W) of the error (N,2,H,W) along the true motion."""
-    flow = batch.motion[:, None, None]
-    change = (difference[:, 1:] - _warp(difference[:, :1], flow)).abs()
-    in_both = _warp(torch.ones_like(change), flow, "zeros")
+    """Weighted change (N,1,H,W) of the error (N,2,H,W) along the flow."""
+    change = (difference[:, 1:] - warp(difference[:, :1], batch.flow)).abs()
+    in_both = warp(torch.ones_like(change), batch.flow, "zeros")
     return change * batch.weights[:, 1:] * in_both
 
 
 def _mean(values: Tensor, where: Tensor) -> Tensor:
     return (values.detach() * where).sum() / where.sum().clamp(min=1)
-
-
-def _warp(values: Tensor, flow: Tensor, padding: str = "border") -> Tensor:
-    """Warps *values* (N,1,H,W) along a *flow* (N,H,W,2) in pixels."""
-    pixels = torch.stack(torch.meshgrid(torch.arange(CROP), torch.arange(CROP), indexing="xy"), -1)
-    return F.grid_sample(values, (pixels + flow) * (2 / (CROP - 1)) - 1, padding_mode=padding, align_corners=True)

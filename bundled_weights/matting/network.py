@@ -1,16 +1,12 @@
 """The network for the edges of cut-outs. :mod:`gsanet.segment.matting.network` runs its ONNX file."""
 
-from pathlib import Path
-
 import numpy as np
-import onnx
 import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
 from bundled_weights.matting.estimates import FEATURES, estimate
-from gsanet.segment.matting.network import CELL, INPUTS, MULTIPLE, OUTPUTS
-from gsanet.utils.files import atomic_write
+from gsanet.segment.matting.network import CELL
 
 
 class MattingNetwork(nn.Module):
@@ -107,37 +103,3 @@ def _pixel_shuffle(values: Tensor, factor: int) -> Tensor:
 def _block(inputs: int, outputs: int, side: int = 3, stride: int = 1) -> nn.Module:
     convolution = nn.Conv2d(inputs, outputs, side, stride, side // 2, bias=False)
     return nn.Sequential(convolution, nn.BatchNorm2d(outputs), nn.ReLU())
-
-
-def load_weights(network: nn.Module, weights: dict[str, Tensor]) -> None:
-    """Copies *weights* into the network. Those of earlier releases end with channels for the frame before: they go."""
-    own = network.state_dict()
-    kept = {name: tensor[tuple(map(slice, own[name].shape))] for name, tensor in weights.items()}
-    network.load_state_dict(kept, strict=False)
-
-
-def load_exported(network: nn.Module, file: Path) -> None:
-    """Copies the weights that an ONNX file has into the network. Biases replace its batch norms, as in the file."""
-    for block in network.modules():
-        if isinstance(block, nn.Sequential) and isinstance(block[1], nn.BatchNorm2d):
-            block[0].bias, block[1] = block[1].bias, nn.Identity()
-    constants = {t.name.replace("weight_bias", "bias"): t for t in onnx.load(file).graph.initializer}
-    names = network.state_dict().keys() & constants.keys()
-    load_weights(network, {name: torch.tensor(onnx.numpy_helper.to_array(constants[name])) for name in names})
-
-
-def export(network: nn.Module, file: Path) -> None:
-    """Writes the ONNX file."""
-    height, width = torch.export.Dim("height", min=1), torch.export.Dim("width", min=1)
-    tile = CELL * MULTIPLE
-    example = (torch.zeros(1, 2 * tile, 3 * tile, 3, dtype=torch.uint8), torch.zeros(1, 1, 2 * tile, 3 * tile))
-    sizes = tuple({axis: tile * height, axis + 1: tile * width} for axis in (1, 2))
-    program = torch.onnx.export(
-        network.eval(), example, dynamo=True, dynamic_shapes=sizes, input_names=list(INPUTS[:2]),
-        output_names=list(OUTPUTS), external_data=False, verbose=False,
-    )  # fmt: skip
-    assert program is not None  # only the old exporter returns None
-    for node in program.model.graph.all_nodes():
-        node.metadata_props.clear()  # source locations
-    with atomic_write(file, parents=True) as temporary:
-        temporary.write_bytes(program.model_proto.SerializeToString())

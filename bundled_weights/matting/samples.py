@@ -1,135 +1,113 @@
-"""Training samples of the network for edges: crops of two consecutive frames of a scene (scenes.py)."""
+"""Training samples of the network for edges: two consecutive frames, with the maps of the propagation network."""
 
-from collections.abc import Sequence
 from typing import NamedTuple
 
 import cv2
 import numpy as np
+import torch
+from numpy.random import Generator
 from numpy.typing import NDArray
+from torch import Tensor
 
-from bundled_weights.matting.rendered_edges import Layer
-from bundled_weights.matting.scenes import EDGES, SEGMENTED, composite
-from gsanet.flow.warping import warp
-from gsanet.segment.matting.network import CELL
-from gsanet.utils.types import ImageArray, ProbMap
+from bundled_weights.clips.cutouts import NATURAL, PLAIN
+from bundled_weights.clips.library import Library
+from bundled_weights.clips.shots import Style, draw_clip
+from bundled_weights.keyframes import is_same_object, render_target, segment_keyframe
+from gsanet.flow.dis import DISFlow
+from gsanet.segment.networks.mask_network import SecondNetwork
+from gsanet.segment.propagation.propagator import Propagator
+from gsanet.utils.types import ImageArray
 from gsanet.video.resize import resize
 
-CROP, MOVE = 128, 8
-"""Side of the training images, and the largest motion between two frames, in pixels."""
+SIZE = (448, 448)
+"""Of a clip. It stands for a part of a frame of 1280x720 pixels."""
 
-WINDOW = CROP + 2 * MOVE
+EDGES = ("down", "down", NATURAL, NATURAL, "wisps", "thin", "thin", "hard", "fur", "blur", "hair", PLAIN)
+
+STYLE = Style(0.15, 0, (0.55, 1.2), exact_outlines=True, edges=EDGES, arms=0.4, still=0.5)
+
+PROPAGATION_SIDES = (160, 224, 288)
+"""A subject that fills the frame gets the fewest pixels for this part of it."""
 
 BAND = np.ones((25, 25), np.uint8)
 """Shape of the neighborhood of a pixel that has the outline."""
 
 ANNOTATION_ERROR = np.ones((5, 5), np.uint8)
-"""Neighborhood of the annotated outline of a photo in which alpha is unknown."""
+"""Neighborhood of the drawn outline of a photograph in which alpha is unknown."""
 
 EXACT, STORED = 0.2, 0.1
 """Share of the masks that a user has drawn exactly, and of those of gsanet without their soft border."""
 
+_flow = DISFlow("link")
 
-class Pair(NamedTuple):
-    """Two frames. The first four fields have an entry for each."""
+
+class FramePair(NamedTuple):
+    """Two consecutive frames. Maps are from 0 to 255."""
 
     images: ImageArray
     """(2,H,W,3)"""
-    probabilities: ProbMap
-    alphas: ProbMap
-    weights: ProbMap
+    probabilities: ImageArray
+    alphas: ImageArray
+    is_composite: NDArray[np.bool_]
+    """Otherwise, alpha is the mask of a photograph."""
+
+
+class Batch(NamedTuple):
+    """Crops of N pairs."""
+
+    images: Tensor
+    """(N,2,H,W,3)"""
+    probabilities: Tensor
+    """(N,2,H,W)"""
+    alphas: Tensor
+    weights: Tensor
     """Of the pixels in the loss: highest near the outline, and 0 where alpha is unknown."""
-    motion: ProbMap
-    """The true flow of the object, (2,)."""
+    flow: Tensor
+    """Of alpha, from the second frame to the first, (N,2,H,W)."""
 
 
-def draw_pair(rng: np.random.Generator, scenes: Sequence[ImageArray], number: int | None = None) -> Pair:
-    """Crops at the outline of an object. Object and background move, and the masks have different errors.
+def draw_pair(library: Library, network: SecondNetwork, rng: Generator) -> FramePair:
+    """Frames 1 and 2 of a new clip. Frame 0 is a key frame, and the next one is frame 2 or a later one."""
+    assert network.propagation is not None
+    clip, key_time = draw_clip(rng, library, SIZE, STYLE), int(rng.choice([2, 4, 8]))
+    truths = render_target(rng, clip, {0, 1, 2, key_time})
+    first, keyframe = (segment_keyframe(rng, network, truths[time]) for time in (0, key_time))
+    propagator = Propagator(network.propagation, first, int(rng.choice(PROPAGATION_SIDES)))
+    propagator.set_keyframe(*keyframe)
+    rows = []
+    for time in (1, 2):
+        image, alpha = truths[time]
+        found = resize(propagator.finish_keyframe() if time == key_time else propagator.step(image), SIZE)
+        if not is_same_object(found, alpha):  # edges do not mend a wrong object
+            found = np.asarray(cv2.GaussianBlur(alpha, (0, 0), 2), np.float32)
+        rows.append((image, cv2.convertScaleAbs(found, alpha=255), cv2.convertScaleAbs(alpha, alpha=255)))
+    images, probabilities, alphas = map(np.stack, zip(*rows, strict=True))
+    return FramePair(images, probabilities, alphas, np.array(clip.is_composite))
 
-    Args:
-        number: of the object's scene. None: a random one.
-    """
-    drawn, other = rng.integers(0, len(scenes), 2).tolist()
-    if rng.random() < 0.4:
-        drawn -= drawn % SEGMENTED  # has a mask of gsanet
-    number = drawn if number is None else number
-    window = _draw_window(rng, scenes[number])
-    color, alpha, background, found = (window[..., c].copy() for c in (slice(3), 3, slice(4, 7), 7))
-    is_photo, kind = EDGES[number % len(EDGES)] == "photo", rng.random()
-    is_exact, is_found = kind < EXACT and not is_photo, found.any() and rng.random() < 0.85
-    if not is_photo and (is_exact or not is_found or rng.random() < 0.3):  # errors of a mask fit its own background
-        y, x = rng.integers(0, len(scenes[other]) - WINDOW, 2)
-        background = scenes[other][y : y + WINDOW, x : x + WINDOW, 4:7].copy()
-        if rng.random() < 0.4:  # similar colors on both sides
-            shift = rng.uniform(0.5, 1) * np.subtract(cv2.mean(color), cv2.mean(background)) + rng.normal(0, 15, 4)
-            background = cv2.add(background, shift)
-    truth = np.divide(alpha, 255, dtype=np.float32)
-    weights = _near_outline(alpha, BAND) + np.float32(0.1)
-    if is_photo:
-        truth = np.rint(truth)
-        weights[_near_outline(cv2.convertScaleAbs(truth, alpha=255), ANNOTATION_ERROR)] = 0
-    probability = np.divide(found, 255, dtype=np.float32) if is_found else _imitate_mask(rng, truth)
-    masks = [np.rint(truth)] * 2 if is_exact else [_displace(rng, probability), probability]
-    if is_exact or kind > 1 - STORED:
+
+def random_crop(rng: Generator, pair: FramePair, size: tuple[int, int]) -> Batch:
+    """A batch of one crop at the outline. It may be mirrored, and have other colors."""
+    outline = np.argwhere(_near_outline(pair.alphas[1, ::4, ::4].copy(), np.ones((3, 3), np.uint8)))
+    middle = 4 * outline[rng.integers(len(outline))] if len(outline) else np.zeros(2)
+    top, left = (middle - rng.uniform(0.2, 0.8, 2) * size).clip(0, np.subtract(pair.alphas.shape[1:], size)).astype(int)
+    down, across = rng.choice([-1, 1], 2)
+    images, probabilities, alphas = (
+        values[:, top : top + size[0], left : left + size[1]][:, ::down, ::across].copy() for values in pair[:3]
+    )
+    if rng.random() < 0.5:
+        images = (images[..., rng.permutation(3)] * rng.uniform(0.6, 1, 3)).astype(np.uint8)
+    weights = np.stack([_near_outline(alpha, BAND) + np.float32(0.1) for alpha in alphas])
+    if not pair.is_composite:
+        weights[np.stack([_near_outline(alpha, ANNOTATION_ERROR) for alpha in alphas])] = 0
+    kind = rng.random()
+    if kind < STORED + EXACT * pair.is_composite:
         blur = rng.uniform(0.1, 0.9)  # small frames are enlarged
-        masks = [cv2.GaussianBlur(np.rint(mask), (0, 0), blur) for mask in masks]
-    motions = np.rint(rng.normal(0, rng.choice([0, 1, 3, 5], 2), (2, 2)).T).clip(-MOVE, MOVE).astype(int)
-    behind = np.roll(background, motions[1] - motions[0], (1, 0))
-    frames = [color if is_photo else composite(Layer(color, alpha), own) for own in (behind, background)]
-    x, y = MOVE - motions[0]
-    places = np.s_[y : y + CROP, x : x + CROP], np.s_[MOVE:-MOVE, MOVE:-MOVE]
-    images = _photograph(rng, [frame[place] for frame, place in zip(frames, places, strict=True)])
-    maps = (np.stack([own[0][places[0]], own[1][places[1]]]) for own in (masks, [truth] * 2, [weights] * 2))
-    return Pair(np.stack(images), next(maps), next(maps), next(maps), motions[0].astype(np.float32))
-
-
-def _draw_window(rng: np.random.Generator, scene: ImageArray) -> ImageArray:
-    """A part of a scene at the outline of its object, turned and mirrored."""
-    outline = np.argwhere(cv2.morphologyEx(scene[::8, ::8, 3].copy(), cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8)))
-    middle = 8 * outline[rng.integers(len(outline))] if len(outline) else np.zeros(2)
-    y, x = (middle - WINDOW * rng.uniform(0.2, 0.8, 2)).clip(0, len(scene) - WINDOW).astype(int)
-    return np.rot90(scene[y : y + WINDOW, x : x + WINDOW][:: rng.choice([-1, 1])], int(rng.integers(4)))
+        masks = ((probabilities if kind < STORED else alphas) > 127) * np.uint8(255)
+        probabilities = np.stack([cv2.GaussianBlur(mask, (0, 0), blur) for mask in masks])
+    flow = _flow(*(cv2.cvtColor(alpha, cv2.COLOR_GRAY2RGB) for alpha in alphas[::-1])).transpose(2, 0, 1)
+    arrays = (images, probabilities / np.float32(255), alphas / np.float32(255), weights, flow)
+    return Batch._make(torch.from_numpy(np.ascontiguousarray(array))[None] for array in arrays)
 
 
 def _near_outline(alpha: ImageArray, neighborhood: ImageArray) -> NDArray[np.bool_]:
     return (cv2.dilate(alpha, neighborhood) > 50) & (cv2.erode(alpha, neighborhood) < 128)
-
-
-def _photograph(rng: np.random.Generator, frames: Sequence[ImageArray]) -> list[ImageArray]:
-    """The frames with another exposure and resolution, with noise and compression."""
-    gain, gamma = (rng.uniform(0.4, 1.1), rng.uniform(0.6, 1.7)) if rng.random() < 0.4 else (1, 1)
-    exposure = np.clip(gain * 255 * np.linspace(0, 1, 256) ** gamma, 0, 255).astype(np.uint8)
-    side = int(CROP * rng.uniform(0.4, 0.9)) if rng.random() < 0.25 else CROP
-    deviation, quality = rng.uniform(0, 5), int(rng.integers(50, 110))
-    photographs = []
-    for frame in frames:
-        noise = cv2.randn(np.empty((side, side), np.int16), 0, deviation)
-        noisy = cv2.add(resize(cv2.LUT(frame, exposure), (side, side)), cv2.merge([noise] * 3), dtype=cv2.CV_8U)
-        if quality < 98:
-            noisy = cv2.imdecode(cv2.imencode(".jpg", noisy, (cv2.IMWRITE_JPEG_QUALITY, quality))[1], cv2.IMREAD_COLOR)
-        photographs.append(resize(noisy, (CROP, CROP)))
-    return photographs
-
-
-def _imitate_mask(rng: np.random.Generator, alpha: ProbMap) -> ProbMap:
-    """gsanet's probability for an object with a given *alpha* (H,W): soft, displaced, without thin parts."""
-    cells = resize(alpha, (WINDOW // CELL, WINDOW // CELL))
-    moved = _move(rng, cv2.GaussianBlur(cells, (0, 0), rng.uniform(0.5, 2.2)), rng.uniform(0, 1.1), 12)
-    logits = np.exp(rng.uniform(1.9, 3.5)) * (_move(rng, moved, rng.uniform(0, 0.5), 4) - rng.uniform(0.33, 0.62))
-    if rng.random() < 0.3:
-        logits += rng.uniform(0, 1.2) * _smooth_noise(rng, cells.shape, 5) - rng.uniform(0, 1) * (logits > 1)
-    return resize(np.asarray(1 / (1 + np.exp(-logits)), np.float32), (WINDOW, WINDOW))
-
-
-def _displace(rng: np.random.Generator, probability: ProbMap) -> ProbMap:
-    """The map in another frame: its outline differs by a few pixels. Now and then, a whole part differs."""
-    distance = rng.uniform(4, 16) if rng.random() < 0.08 else rng.uniform(0, 2)
-    return _move(rng, probability, distance, 32) ** np.float32(np.exp(rng.normal(0, 0.15)))
-
-
-def _move(rng: np.random.Generator, values: ProbMap, distance: float, grain: int) -> ProbMap:
-    return warp(values, np.float32(distance) * _smooth_noise(rng, (*values.shape, 2), grain))
-
-
-def _smooth_noise(rng: np.random.Generator, size: tuple[int, ...], grain: int) -> NDArray[np.float32]:
-    values = rng.standard_normal((size[0] // grain + 2, size[1] // grain + 2, *size[2:]), np.float32)
-    return np.asarray(cv2.resize(values, (size[1], size[0]), interpolation=cv2.INTER_CUBIC))

@@ -1,21 +1,16 @@
 """The propagation network. :mod:`gsanet.segment.propagation.network` runs its ONNX files."""
 
-import warnings
 from collections.abc import Sequence
 from itertools import pairwise
 from pathlib import Path
-from typing import Any
 
 import timm
 import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from gsanet.runtime.onnx.metadata import part_file
 from gsanet.segment.propagation.inputs import CHANNELS, KEY_MASK
 from gsanet.segment.propagation.memory import CELLS, STRIDE
-from gsanet.segment.propagation.network import FEATURES, INPUTS
-from gsanet.utils.files import atomic_write
 from gsanet.weights.checkpoint import load_model
 
 FEATURE_CHANNELS = (24, 48, 120)
@@ -151,39 +146,3 @@ def _enlarge(values: Tensor, factor: float) -> Tensor:
 
 def _logit(probability: Tensor) -> Tensor:
     return ((probability + 0.02) / (1.02 - probability)).log()
-
-
-def export_encoder(weights: Path, file: Path) -> None:
-    """Writes the encoder of the first network in *weights* beside the network's *file*."""
-    example = {"image": torch.zeros(1, 64, 96, 3, dtype=torch.uint8)}
-    _export(FrozenEncoder(weights), example, FEATURES, {"image": [1, 2]}, part_file(file, "encoder"))
-
-
-def export_network(network: PropagationUNet, file: Path) -> None:
-    """Writes the ONNX file."""
-    example = (
-        torch.zeros(1, CHANNELS, 64, 96, dtype=torch.uint8),
-        torch.zeros(1, 1, 64, 96),
-        *(torch.zeros(1, channels, 16 >> level, 24 >> level) for level, channels in enumerate(FEATURE_CHANNELS)),
-        torch.zeros(1, 2, 2, CELLS, sum(FEATURE_CHANNELS) + 3),
-        torch.zeros(1, 2, 2, CELLS, 2),
-    )
-    axes = {name: [2, 3] for name in INPUTS[:-2]}
-    _export(network, dict(zip(INPUTS, example, strict=True)), ("logits", "matches"), axes, file)
-
-
-def _export(
-    module: nn.Module, example: dict[str, Tensor], outputs: Sequence[str], axes: dict[str, Any], file: Path
-) -> None:
-    with atomic_write(file, parents=True) as temporary, warnings.catch_warnings():
-        warnings.simplefilter("ignore")  # the tracing exporter is deprecated
-        torch.onnx.export(
-            module.eval(),
-            tuple(example.values()),
-            temporary,
-            input_names=list(example),
-            output_names=list(outputs),
-            dynamic_axes=axes | {name: [2, 3] for name in outputs},
-            opset_version=17,
-            dynamo=False,
-        )

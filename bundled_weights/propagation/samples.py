@@ -1,34 +1,32 @@
-"""Training samples: consecutive frames with the inputs that the engine would compute. They are stored on disk."""
+"""Training samples: consecutive frames with the inputs that the engine would compute."""
 
-from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import cv2
 import numpy as np
 import torch
-from torch import Tensor
 
-from bundled_weights.propagation.clips import ClipSource
-from bundled_weights.propagation.puppets import SIDE
+from bundled_weights.clips.cutouts import PLAIN
+from bundled_weights.clips.library import Library
+from bundled_weights.clips.shots import Style, draw_clip
+from bundled_weights.keyframes import render_target, segment_keyframe
 from gsanet.data.mask_errors import random_ellipse, random_pixel
-from gsanet.data.prompts import less_certain
-from gsanet.data.sample import SampleSpec
 from gsanet.flow.warping import warp
-from gsanet.segment.motion.inputs import CropBox
-from gsanet.segment.networks.load import load_mask_network
+from gsanet.segment.networks.mask_network import SecondNetwork
 from gsanet.segment.propagation.background import MaskedImage, update_plate
 from gsanet.segment.propagation.inputs import PLATE_MASK, Context
 from gsanet.segment.propagation.memory import centroid, remember
 from gsanet.segment.propagation.network import MULTIPLE, Encoder
-from gsanet.utils.files import atomic_write
 from gsanet.utils.types import Place
 from gsanet.video.resize import resize
 
 FRAMES = 4
 """Consecutive frames of a sample."""
 
-KINDS = ("scene", "video", "pan", "photograph", "scene", "video", "pan", "scene")
-"""Methods of :class:`ClipSource`, in turn."""
+SIZE, SIDE = (256, 320), 224
+"""Of the frames, and of the crop around the object."""
+
+STYLE = Style(0.15, 0.25, (0.38, 0.9), exact_outlines=True, edges=(*[PLAIN] * 21, "hair", "fur", "thin"), arms=1.5)
 
 FEATURE_STEPS = 24
 """Features are stored as int8, with this many steps for 1."""
@@ -36,46 +34,29 @@ FEATURE_STEPS = 24
 _CHANGES = 0.15
 """Share of the samples whose subject changes."""
 
-_FOUND = 0.8
-"""Minimum intersection over union of a key frame's mask with the true one. Others show another object."""
-
 
 class ClipSample(NamedTuple):
-    """N clips of T frames. Maps are uint8."""
+    """N clips of T frames. Maps are uint8. The fields are arrays on disk, and tensors in a batch."""
 
-    planes: Tensor
+    planes: Any
     """(N,T,H,W,C)"""
-    flow: Tensor
+    flow: Any
     """(N,T,H/2,W/2,2), in pixels of the frame"""
-    fine: Tensor
+    fine: Any
     """(N,T,H/4,W/4,C)"""
-    middle: Tensor
-    coarse: Tensor
-    start: Tensor
+    middle: Any
+    coarse: Any
+    start: Any
     """The map of the frame before the clip, with errors, (N,1,H,W,1)."""
-    truth: Tensor
+    truth: Any
     """Of that frame and of the clip, (N,T+1,H,W,1)."""
-    memory: Tensor
+    memory: Any
     """(N,2,2,CELLS,C)"""
-    positions: Tensor
+    positions: Any
     """(N,T,2,2,CELLS,2)"""
 
 
-def sample_file(folder: Path, number: int) -> Path:
-    """The file of a sample."""
-    return folder / f"{number:05d}.pt"
-
-
-def write_samples(source: ClipSource, encode: Encoder, folder: Path, numbers: range) -> None:
-    """Writes the samples that the *folder* lacks. Each depends only on its number."""
-    for number in numbers:
-        if not (file := sample_file(folder, number)).is_file():
-            sample = _draw_sample(np.random.default_rng(number), source, KINDS[number % len(KINDS)], encode)
-            with atomic_write(file, parents=True) as temporary:
-                torch.save(tuple(sample), temporary)
-
-
-def _draw_sample(rng: np.random.Generator, source: ClipSource, kind: str, encode: Encoder) -> ClipSample:
+def draw_sample(library: Library, decoder: SecondNetwork, encode: Encoder, rng: np.random.Generator) -> ClipSample:
     """Frames 1 to 4 of a clip. Their key frame is the last of them, a later one, or (as online) an earlier one."""
     earlier_time = -int(rng.choice([0, 1, 2, 4]))
     key_time = FRAMES + int(rng.choice([0, 0, 0, 1, 2, 4]))
@@ -83,21 +64,21 @@ def _draw_sample(rng: np.random.Generator, source: ClipSource, kind: str, encode
         earlier_time, key_time = earlier_time - 8, earlier_time
     plate_time = earlier_time - int(rng.choice([0, 8, 8, 16]))
     times = sorted({plate_time, earlier_time, key_time, *range(FRAMES + 1)})
-    truths: dict[int, MaskedImage] = dict(zip(times, getattr(source, kind)(rng, times), strict=True))
+    truths = render_target(rng, draw_clip(rng, library, SIZE, STYLE), times)
     place = _place_around(truths[FRAMES // 2])
     known = {
         time: _imitate_errors(rng, truths[time]) for time in dict.fromkeys((plate_time, earlier_time, 0, key_time))
     }
     for time, chance in ((key_time, 0.7), (0, 0.25)):
         if rng.random() < chance:
-            known[time] = _segment(rng, known[time])
+            known[time] = segment_keyframe(rng, decoder, known[time])
     plate = update_plate(Context(known[earlier_time], known[plate_time], ()).plate, known[earlier_time])
     remembered = ((known[time], _place_around(known[time])) for time in (earlier_time, key_time))
     memories = [remember(frame, own, encode(frame.image[own])) for frame, own in remembered]
     context = Context(known[key_time], plate, memories)
     inputs = [context.inputs(truths[time + 1].image, truths[time], place) for time in range(FRAMES)]
     features = zip(*(encode(truths[time + 1].image[place]) for time in range(FRAMES)), strict=True)
-    arrays = (
+    arrays: tuple[np.ndarray, ...] = (
         np.stack([own.planes for own in inputs]).transpose(0, 2, 3, 1),
         np.stack([resize(own.flow, (SIDE // 2, SIDE // 2)) for own in inputs]).astype(np.float16),
         *(_to_int8(np.stack(level)).transpose(0, 2, 3, 1) for level in features),
@@ -106,7 +87,7 @@ def _draw_sample(rng: np.random.Generator, source: ClipSource, kind: str, encode
         np.stack([memory.features for memory in memories]).astype(np.float16),
         np.stack([own.positions for own in inputs]),
     )
-    return ClipSample(*(torch.from_numpy(np.ascontiguousarray(array))[None] for array in arrays))
+    return ClipSample(*(array[None] for array in arrays))
 
 
 def _to_int8(features: np.ndarray) -> np.ndarray:
@@ -121,19 +102,6 @@ def _place_around(frame: MaskedImage) -> Place:
     corner = centroid(frame.probability)[::-1] - SIDE / 2
     top, left = corner.clip(0, np.subtract(frame.probability.shape, SIDE)).astype(int).tolist()
     return np.s_[top : top + SIDE, left : left + SIDE]
-
-
-def _segment(rng: np.random.Generator, frame: MaskedImage) -> MaskedImage:
-    """The frame with the map of the second network, which has its real errors."""
-    network, place, (height, width) = load_mask_network(device="cpu"), _place_around(frame), frame.probability.shape
-    box = CropBox(place[0].start / height, place[0].stop / height, place[1].start / width, place[1].stop / width)
-    crop = network.encode(frame.image, box, int(rng.choice([196, 252, 308])), frame.probability[None])
-    expected = np.asarray(cv2.GaussianBlur(crop.take(frame.probability), (0, 0), rng.uniform(1, 5)), np.float32)
-    found = frame.probability.copy()
-    in_crop = network.segment(crop, less_certain(expected), memory=[network.remember(crop, expected)])
-    found[place] = resize(in_crop, (SIDE, SIDE))
-    is_same = np.minimum(found, frame.probability).sum() > _FOUND * np.maximum(found, frame.probability).sum()
-    return MaskedImage(frame.image, found) if is_same else frame
 
 
 def _imitate_errors(rng: np.random.Generator, frame: MaskedImage) -> MaskedImage:
@@ -151,18 +119,17 @@ def _imitate_errors(rng: np.random.Generator, frame: MaskedImage) -> MaskedImage
     return MaskedImage(frame.image, np.asarray(blurred, np.float32).clip(0, 1))
 
 
-def read_sample(folder: Path, spec: SampleSpec) -> ClipSample:
-    """A random window at the outline of a stored sample."""
-    rng = np.random.default_rng(spec.seed)
-    *maps, memory, positions = sample = ClipSample(*torch.load(sample_file(folder, spec.items[0]), mmap=True))
+def random_window(rng: np.random.Generator, stored: ClipSample, size: tuple[int, int]) -> ClipSample:
+    """Tensors of a window at the outline of a *stored* sample."""
+    *maps, memory, positions = sample = ClipSample(*map(torch.from_numpy, stored))
     changes = (sample.truth[0, -1, ..., 0] > 127) != (sample.start[0, 0, ..., 0] > 127)
     center = random_pixel(rng, changes.numpy()) if changes.any() else (SIDE // 2, SIDE // 2)
-    corner = (center - rng.uniform(0.3, 0.7, 2) * spec.size).clip(0, np.subtract(SIDE, spec.size))
+    corner = (center - rng.uniform(0.3, 0.7, 2) * size).clip(0, np.subtract(SIDE, size))
     top, left = (MULTIPLE * np.rint(corner / MULTIPLE).astype(int)).tolist()
 
-    def window(values: Tensor) -> Tensor:
+    def window(values: torch.Tensor) -> torch.Tensor:
         stride = SIDE // values.shape[2]
-        return values.narrow(2, top // stride, spec.size[0] // stride).narrow(3, left // stride, spec.size[1] // stride)
+        return values.narrow(2, top // stride, size[0] // stride).narrow(3, left // stride, size[1] // stride)
 
     sample = ClipSample(*[*map(window, maps), memory, positions - torch.tensor([left, top])])
     return _change_subject(rng, sample) if rng.random() < _CHANGES else sample

@@ -1,7 +1,6 @@
 """Loss and validation of the propagation network. In each frame, it gets its own map of the frame before."""
 
 from collections.abc import Iterator
-from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
@@ -9,14 +8,11 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from bundled_weights.muon import Muon
 from bundled_weights.propagation.network import PropagationUNet
-from bundled_weights.propagation.puppets import SIDE
-from bundled_weights.propagation.samples import FEATURE_STEPS, FRAMES, KINDS, ClipSample, read_sample
-from bundled_weights.stage import ModuleStage
+from bundled_weights.propagation.samples import FEATURE_STEPS, FRAMES, SIDE, ClipSample, random_window
+from bundled_weights.stage import ModuleStage, warp
 from gsanet.data.sample import SampleSpec
 from gsanet.segment.propagation.inputs import KEY_MASK
-from gsanet.training.config import TrainingConfig
 from gsanet.utils.types import ImageArray
 
 _WEIGHTS = {"entropy": 1.0, "error": 1.0, "flicker": 0.5, "matches": 0.15}
@@ -33,28 +29,11 @@ class _Prediction(NamedTuple):
     """Of the frame before, warped to this one."""
 
 
-class PropagationStage(ModuleStage):
-    """Trains on the samples in a *folder*. The first ``validate_frames`` of its ``images`` samples are held out."""
-
-    optimizer = Muon
-
-    def __init__(self, recipe: TrainingConfig, folder: Path) -> None:
-        super().__init__(recipe)
-        self._folder = folder
-        self.validation_parts = self.config.validate_frames
-        self.sample_names = list(range(self.validation_parts, self.config.images))
-        self.data = [f"{len(self.sample_names)} clips from DUTS_train and DAVIS_train"]
-
-    def draw(self, rng: np.random.Generator, step: int, index: int, size: tuple[int, int]) -> SampleSpec:
-        return SampleSpec(
-            (self.recipe.seed, step, index), (self.sample_names[rng.integers(len(self.sample_names))],), size
-        )
+class PropagationStage(ModuleStage[ClipSample]):
+    """Trains on windows of the stored clips."""
 
     def __getitem__(self, spec: SampleSpec) -> ClipSample:
-        return read_sample(self._folder, spec)
-
-    def describe(self, spec: SampleSpec) -> str:
-        return f"clip {spec.items[0]}"
+        return random_window(np.random.default_rng(spec.seed), self.samples[spec.items[0]], spec.size)
 
     def loss(self, model: PropagationUNet, batch: ClipSample) -> tuple[Tensor, dict[str, Tensor]]:
         logits, matches, truth, last_error = (torch.cat(own) for own in zip(*_predict(model, batch), strict=True))
@@ -74,13 +53,12 @@ class PropagationStage(ModuleStage):
             torch.cat(own) for own in zip(*_predict(model, self._held_out(model, part)), strict=True)
         )
         mask, true_mask = logits > 0, truth > 0.5
-        iou = float(((mask & true_mask).sum() + 1) / ((mask | true_mask).sum() + 1))
-        return {"score": iou, KINDS[part % len(KINDS)]: iou}
+        return {"score": float(((mask & true_mask).sum() + 1) / ((mask | true_mask).sum() + 1))}
 
     def image_grid(self, model: PropagationUNet) -> ImageArray:
         """Rows: the frame, the warped map of the key frame, the result and the truth."""
         columns = []
-        for part in range(min(len(KINDS), self.config.images)):
+        for part in range(min(8, self.validation_parts)):
             sample = self._held_out(model, part)
             *_, last = _predict(model, sample)
             planes = sample.planes[0, -1]
@@ -98,17 +76,8 @@ def _predict(model: PropagationUNet, batch: ClipSample) -> Iterator[_Prediction]
     planes, flows, *features, start, truths = (values.permute(1, 0, 4, 2, 3) for values in batch[:-2])
     last, truths, memory = start[0] / 255, truths / 255, batch.memory.float()
     for time in range(FRAMES):
-        last, last_truth = _warp(torch.cat([last, truths[time]], 1), flows[time].float()).chunk(2, 1)
+        last, last_truth = warp(torch.cat([last, truths[time]], 1), flows[time].float()).chunk(2, 1)
         levels = (level[time] / FEATURE_STEPS for level in features)
         logits, matches = model(planes[time], last, *levels, memory, batch.positions[:, time])
         yield _Prediction(logits, matches, truths[time + 1], last - last_truth)
         last = logits.detach().sigmoid()
-
-
-def _warp(values: Tensor, flow: Tensor) -> Tensor:
-    """Warps *values* (N,C,H,W) along a *flow* (N,2,h,w) in their pixels."""
-    height, width = values.shape[2:]
-    pixels = torch.stack(torch.meshgrid(torch.arange(width), torch.arange(height), indexing="xy")).to(flow)
-    grid = (pixels + F.interpolate(flow.contiguous(), (height, width), mode="bilinear")).permute(0, 2, 3, 1)
-    scale = flow.new_tensor([2 / (width - 1), 2 / (height - 1)])
-    return F.grid_sample(values, grid * scale - 1, padding_mode="border", align_corners=True)

@@ -33,11 +33,13 @@ class Batch(NamedTuple):
     """(B,K)"""
     prominent: Tensor
     """(B,K): 1, 0, or NaN if it is unknown."""
+    importance: Tensor
+    """(B,K): factor of a thing's share of the seeds."""
 
 
 def loss_of(head: ThingsHead, batch: Batch) -> Tensor:
     """The loss of a batch."""
-    features, masks, valid, kinds, prominent = batch
+    features, masks, valid, kinds, prominent, importance = batch
     noise = NOISE * (torch.randn(len(features), 1, 1, FEATURES) + torch.randn(features.shape[1:])) / 2**0.5
     with torch.autocast("cpu", enabled=choose_precision("auto", features.device) == "bfloat16"):
         patches = Patches(*(tensor.float() for tensor in head.embed(features + noise)))
@@ -50,7 +52,7 @@ def loss_of(head: ThingsHead, batch: Batch) -> Tensor:
     errors = (patches.centers[:, None] - centers[..., None, None]).abs().sum(2)
     loss += 2 * (errors * masks).sum() / masks.sum().clip(1)
 
-    owners, seeds = draw_seeds(masks, background * valid, kinds)
+    owners, seeds = draw_seeds(masks, background * valid, importance)
     proposals = head.propose(patches, seeds)
     rows, on_thing = torch.arange(len(features))[:, None], (owners < masks.shape[1] - 1).float()
     truth = masks[rows, owners]
@@ -72,10 +74,10 @@ def loss_of(head: ThingsHead, batch: Batch) -> Tensor:
     return loss + 0.5 * _mean(entropy, target.isfinite().float())
 
 
-def draw_seeds(masks: Tensor, background: Tensor, kinds: Tensor) -> tuple[Tensor, Tensor]:
-    """Numbers (B,S) of things, and of a patch on each. Large things, people and animals get more seeds."""
+def draw_seeds(masks: Tensor, background: Tensor, importance: Tensor) -> tuple[Tensor, Tensor]:
+    """Numbers (B,S) of things, and of a patch on each. Large and important things get more seeds."""
     shares = F.avg_pool2d(torch.cat([masks[:, :-1], background], 1), 2).flatten(2)
-    weights = shares.sum(2).sqrt() * torch.where(kinds == Kind.OTHER, 0.5, 1)
+    weights = shares.sum(2).sqrt() * importance
     weights[:, -1] = BACKGROUND_SEEDS * weights[:, :-1].sum(1) + 1e-6
     owners = torch.multinomial(weights, SEEDS, replacement=True)
     inside = shares[torch.arange(len(masks))[:, None], owners] ** 4 + 1e-12

@@ -1,96 +1,102 @@
-"""Samples, loss and validation of the head for whole things."""
+"""Samples and validation of the head for whole things."""
 
 import math
 from collections import defaultdict
-from pathlib import Path
 from typing import Any
 
 import numpy as np
 import torch
 from torch import Tensor
 
-from bundled_weights.muon import Muon
-from bundled_weights.stage import ModuleStage
-from bundled_weights.things.features import MAX_THINGS, VALIDATION, Sample
+from bundled_weights.labels.photographs import UNKNOWN, UNLABELLED, Instance
+from bundled_weights.samples import Samples
 from bundled_weights.things.loss import Batch, loss_of
 from bundled_weights.things.network import ThingsHead
+from bundled_weights.things.validation import EncodedPhotograph, found_things
+from bundled_weights.views import StoredViews, View, ViewStage
 from gsanet.data.sample import SampleSpec
-from gsanet.segment.networks.things import Kind, Thing, suppress_overlaps
+from gsanet.segment.networks.things import MAX_THINGS, Kind, Thing, suppress_overlaps
 from gsanet.training.config import TrainingConfig
 from gsanet.training.log import image_grid
-from gsanet.utils.errors import GsanetError
-from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ImageArray
+from gsanet.video.resize import resize
 
-MIN_AREA = 0.02
-"""Share of a view that a thing must cover to count in the validation."""
+CELL = 7
+"""Side of a cell of the masks, in pixels: half a patch."""
+
+MIN_CELLS = 2
+"""Smaller things do not count."""
+
+HELD_IMPORTANCE = 2.0
+"""Held things are small, but a cut-out without them has a hole."""
 
 
-class ThingsStage(ModuleStage):
-    """Trains on a folder of encoded views (:func:`bundled_weights.things.features.write_views`)."""
+class ThingsStage(ViewStage):
+    """Trains on the *views*, and validates on other *photographs*."""
 
-    optimizer = Muon
-
-    def __init__(self, recipe: TrainingConfig, features: Path) -> None:
-        super().__init__(recipe)
-        files = sorted(features.glob("*-*.pt"))
-        if not files:
-            raise GsanetError(f"{features} has no views: run the stage features first")
-        self._views: list[Sample] = [view for file in files for view in torch.load(file, weights_only=True, mmap=True)]
-        self._held_out: list[Sample] = torch.load(features / VALIDATION, weights_only=True)
-        self._by_size: defaultdict[torch.Size, list[int]] = defaultdict(list)
-        for number, view in enumerate(self._views):
-            self._by_size[view["features"].shape].append(number)
-        self.data, self.sample_names = [f"{len(self._views)} views"], [file.name for file in files]
-        self.validation_parts = min(self.config.validate_frames, len(self._held_out))
-
-    def draw(self, rng: np.random.Generator, step: int, index: int, size: tuple[int, int]) -> SampleSpec:
-        """A random view. Views are already encoded, so one of them sets the size of a step."""
-        first = int(np.random.default_rng((self.recipe.seed, step, 1)).integers(len(self._views)))
-        same_size = self._by_size[self._views[first]["features"].shape]
-        return SampleSpec((), (same_size[int(rng.integers(len(same_size)))],), size)
-
-    def describe(self, spec: SampleSpec) -> str:
-        return f"view {spec.items[0]}"
+    def __init__(
+        self, recipe: TrainingConfig, views: Samples[StoredViews], photographs: Samples[EncodedPhotograph]
+    ) -> None:
+        super().__init__(recipe, views)
+        self._photographs, self.validation_parts = photographs, 1
+        self.sample_names = [number for number in self.sample_names if _has_labels(views[number])]
+        self.data = [f"{len(self.sample_names)} clips"]
 
     def __getitem__(self, spec: SampleSpec) -> Batch:
-        view = self._views[spec.items[0]]
-        return Batch(
-            features=view["features"].float()[None],
-            masks=_padded(view["masks"], 0) / 255,
-            valid=1 - view["ignored"][None, None] / 255,
-            kinds=_padded(view["kinds"], 0),
-            prominent=_padded(view["prominent"], math.nan),
-        )
+        stored = self.samples[spec.items[0]]
+        return make_sample(stored.view(int(np.random.default_rng(spec.seed).integers(2))), stored.things)
 
     def loss(self, model: Any, batch: Any) -> tuple[Tensor, dict[str, Tensor]]:
         return loss_of(model, batch), {}
 
     def validate_part(self, model: Any, part: int) -> dict[str, float]:
-        """The mean IoU of a view's things with the best found thing of the same kind, in all and by kind."""
-        view, scores = self._held_out[part], defaultdict(list)
-        things = _find(model, view)
-        for mask, kind in zip(view["masks"].numpy() > 127, view["kinds"].tolist(), strict=True):
-            if mask.mean() > MIN_AREA:
-                found = [object_mask(thing.probability) for thing in things if thing.kind == kind]
-                iou = max(((mask & other).sum() / (mask | other).sum() for other in found), default=0)
-                for name in ("score", Kind(kind).name.lower()):
-                    scores[name].append(iou)
-        return {name: float(np.mean(values)) for name, values in scores.items()}
+        """The shares of all people and of all held things that the head finds."""
+        found: defaultdict[str, list[bool]] = defaultdict(list)
+        for photograph in (self._photographs[number] for number in range(len(self._photographs))):
+            for name, values in found_things(photograph, _find(model, photograph)).items():
+                found[name] += values
+        shares = {name: sum(values) / max(1, len(values)) for name, values in found.items()}
+        return {"score": float(np.mean([*shares.values()])), **shares}
 
     def image_grid(self, model: Any) -> ImageArray:
-        """All true things of some views, beside all found ones."""
+        """The true things of some photographs, beside the found ones. Each has its own gray."""
         rows = []
-        for view in self._held_out[:6]:
-            truth = view["masks"].numpy().sum(0) / 255
-            rows.append([truth, sum((thing.probability for thing in _find(model, view)), np.zeros_like(truth))])
+        for photograph in (self._photographs[number] for number in range(min(8, len(self._photographs)))):
+            things = enumerate(_find(model, photograph), 1)
+            found = sum((_gray(id) * thing.probability for id, thing in things), np.zeros((1, 1)))
+            rows.append([_gray(photograph.ids) * (photograph.ids > 0), found])
         return image_grid(rows)
 
 
-def _find(head: ThingsHead, view: Sample) -> list[Thing]:
-    return suppress_overlaps(*(output[0].float().numpy() for output in head(view["features"].float()[None])))
+def make_sample(view: View, things: dict[int, Instance]) -> Batch:
+    """A batch of one *view*, with its largest things. The others do not count."""
+    cells = (view.ids.shape[0] // CELL, view.ids.shape[1] // CELL)
+    areas = np.bincount(view.ids.ravel(), minlength=UNLABELLED + 1)
+    large = [id for id, thing in things.items() if thing.kind != UNKNOWN and areas[id] >= MIN_CELLS * CELL**2]
+    chosen = sorted(large, key=lambda id: -areas[id])[:MAX_THINGS]
+    masks = np.zeros((MAX_THINGS + 1, *cells), np.float32)
+    for mask, id in zip(masks, chosen, strict=False):
+        mask[:] = resize((view.ids == id).astype(np.float32), cells)
+    valid = resize(np.isin(view.ids, [0, *chosen]).astype(np.float32), cells)
+    padded = [things[id] for id in chosen] + [Instance(Kind.OTHER, prominent=math.nan)] * (len(masks) - len(chosen))
+    return Batch(
+        features=torch.from_numpy(view.features)[None],
+        masks=torch.from_numpy(masks)[None],
+        valid=torch.from_numpy(valid)[None, None],
+        kinds=torch.tensor([[thing.kind for thing in padded]]),
+        prominent=torch.tensor([[float(thing.prominent) for thing in padded]]),
+        importance=torch.tensor([[HELD_IMPORTANCE if thing.owner else 1.0 for thing in padded]]),
+    )
 
 
-def _padded(values: Tensor, fill: float) -> Tensor:
-    """Values of the things of a view: (k,...) -> (1,K,...)."""
-    return torch.cat([values, values.new_full((MAX_THINGS + 1 - len(values), *values.shape[1:]), fill)])[None]
+def _has_labels(stored: StoredViews) -> bool:
+    return stored.things[int(stored.focus)].kind != UNKNOWN
+
+
+def _find(head: ThingsHead, photograph: EncodedPhotograph) -> list[Thing]:
+    outputs = head(torch.from_numpy(photograph.features).float()[None])
+    return suppress_overlaps(*(output[0].float().numpy() for output in outputs))
+
+
+def _gray(id: Any) -> Any:
+    return 1 - 0.37 * id % 0.8

@@ -172,9 +172,18 @@ _PROPS: dict[_Draw, float] = {
 }
 """How often each kind is drawn."""
 
+HELD_PROPS: dict[_Draw, float] = {_draw_pole: 0.65, _draw_box: 0.35}
+WORN_PROPS: dict[_Draw, float] = {_draw_print: 0.6, _draw_handle: 0.2, _draw_headphones: 0.2}
+"""The same for the props that are things of their own, and for those that are a part of the object."""
+
 
 def add_belonging(
-    rng: Generator, image: ImageArray, mask: Mask, texture: ImageArray, turn: float = 0
+    rng: Generator,
+    image: ImageArray,
+    mask: Mask,
+    texture: ImageArray,
+    turn: float = 0,
+    props: dict[_Draw, float] = _PROPS,
 ) -> tuple[ImageArray, Mask]:
     """Draws a prop that the object holds or wears. The same random numbers give the same prop.
 
@@ -183,6 +192,7 @@ def add_belonging(
         mask: of the object, (h,w)
         texture: any other image, (h',w',3)
         turn: rotates the prop, in radians.
+        props: the kinds to draw from, such as :data:`WORN_PROPS`.
 
     Returns:
         The image, and the mask of the prop.
@@ -190,7 +200,7 @@ def add_belonging(
     if not mask.any():
         return image, mask
     canvas = _Canvas(rng, mask, texture)
-    [*_PROPS][rng.choice(len(_PROPS), p=[*_PROPS.values()])](canvas, turn)
+    [*props][rng.choice(len(props), p=[*props.values()])](canvas, turn)
     return _composite(image, canvas, rng.uniform(0.3, 0.7)), object_mask(canvas.alpha)
 
 

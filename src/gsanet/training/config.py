@@ -226,7 +226,7 @@ def load_config(
         values = parse_toml(recipe_file.text, recipe_name)
     sources: dict[str, str] = {}
     for change in changes:
-        sources[_change(values, change)] = "--set"
+        sources[apply_change(values, change)] = "--set"
     for name, value in (options or {}).items():
         values[name] = value
         sources[name] = f"--{name}"
@@ -237,7 +237,7 @@ def load_config(
         raise ConfigError(_with_sources(error.problems, sources, recipe_name)) from None
 
 
-def _change(values: dict[str, Any], change: str) -> str:
+def apply_change(values: dict[str, Any], change: str) -> str:
     """Apply a ``key=value`` to *values* and return the key."""
     name, equals, text = change.partition("=")
     name = name.strip()

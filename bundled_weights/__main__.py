@@ -1,0 +1,49 @@
+"""Trains the second network, the propagation network and the network for edges, from DINOv2 alone.
+
+    python -m bundled_weights DATA -o runs/lite
+
+docs/training.md lists the data sets in DATA. The folder `weights` of the run then has the files for src/gsanet/weights.
+Ctrl-C or SIGTERM stops the run, and the same command continues it.
+"""
+
+import argparse
+import sys
+from pathlib import Path
+
+import cv2
+import torch
+
+from bundled_weights.labels.records import COMMITTED
+from bundled_weights.recipe import RECIPE, Recipe
+from bundled_weights.run import STAGES, Run
+from gsanet.runtime.allocator import keep_freed_memory
+from gsanet.utils.errors import GsanetError
+
+
+def main() -> None:
+    """Runs the stages in order."""
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("data", type=Path)
+    parser.add_argument("-o", "--out", type=Path, required=True)
+    parser.add_argument("--recipe", type=Path, default=RECIPE)
+    parser.add_argument("--set", action="append", default=[], metavar="TABLE.KEY=VALUE", help="change the recipe")
+    parser.add_argument("--scale", type=float, default=1, help="share of the clips and steps, for a trial")
+    parser.add_argument("--only", nargs="+", choices=STAGES, default=STAGES, metavar="STAGE", help=", ".join(STAGES))
+    parser.add_argument("--labels", type=Path, default=COMMITTED, help="a file of bundled_weights.labels")
+    arguments = parser.parse_args()
+    keep_freed_memory()
+    cv2.setNumThreads(0)
+    torch.set_flush_denormal(True)  # denormal numbers are ten times slower
+    recipe = Recipe(arguments.recipe, arguments.set, arguments.scale)
+    run = Run(arguments.data, arguments.out, recipe, arguments.labels)
+    for name in sorted(arguments.only, key=STAGES.index):
+        stage = getattr(run, name)
+        print(f"{name}: {stage.__doc__}", flush=True)
+        stage()
+
+
+if __name__ == "__main__":
+    try:
+        main()
+    except GsanetError as error:
+        sys.exit(f"error: {error}")

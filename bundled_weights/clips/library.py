@@ -1,0 +1,105 @@
+"""The photographs and videos from which clips are made."""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from functools import partial
+from pathlib import Path
+from typing import TypeVar
+
+import numpy as np
+from numpy.random import Generator
+
+from bundled_weights.labels.photographs import (
+    Photograph,
+    read_labelled,
+    read_prominent,
+    read_street,
+)
+from bundled_weights.labels.records import Record
+from bundled_weights.labels.sources import COCO, DAVIS, DUTS, HELD_OUT, ROOMS, image_file, room_names, street_labels
+from gsanet.data.layout import image_pairs, sequences
+from gsanet.segment.networks.things import Kind
+from gsanet.video.images.io import read_rgb
+
+MIN_SUBJECT = 0.02
+"""Area of a thing that a clip can be about, relative to its photograph."""
+
+_ATTEMPTS = 50
+
+Item = TypeVar("Item")
+
+Reader = Callable[[], Photograph]
+
+
+@dataclass(frozen=True)
+class Library:
+    """Images that are read when they are drawn."""
+
+    photographs: Sequence[tuple[float, Sequence[Reader]]]
+    """Data sets, each with its share of the draws."""
+    rooms: Sequence[Sequence[Reader]]
+    """Data sets of images without people."""
+    videos: Sequence[Sequence[Path]]
+
+    @classmethod
+    def open(cls, data: Path, records: Sequence[Record]) -> "Library":
+        """The training images in the folder *data*, without those that any test set uses."""
+
+        def labelled(*sources: str) -> list[Reader]:
+            return [partial(read_labelled, data, record) for record in records if record.source in sources]
+
+        names = {record.name for record in records}
+        others = [pair.rgb for pair in image_pairs(data / "DUTS_train", check_sizes=False)]
+        photographs: list[tuple[float, Sequence[Reader]]] = [
+            (0.43, labelled(COCO)),
+            (0.30, labelled(DUTS, DAVIS)),
+            (0.10, [partial(read_street, file) for file in street_labels(data)]),
+            (0.17, [partial(read_prominent, file) for file in others if file.stem not in names]),
+        ]
+        rooms: list[Reader] = [partial(_read_room, image_file(data, ROOMS, name)) for name in room_names(data)]
+        videos = [own for own in sequences(data / "DAVIS_train", check_sizes=False) if own.name not in HELD_OUT]
+        return cls(
+            [(share, readers) for share, readers in photographs if readers],
+            [readers for readers in (labelled(ROOMS), rooms) if readers],
+            [[frame.rgb for frame in video.frames] for video in videos],
+        )
+
+    def with_unseen_photographs(self, data: Path) -> "Library":
+        """The library with the photographs of ``DUTS_val``. The networks are too good on their own training images."""
+        files = [pair.rgb for pair in image_pairs(data / "DUTS_val", check_sizes=False)]
+        return replace(self, photographs=[(1, [partial(read_prominent, file) for file in files])])
+
+    def photograph(self, rng: Generator) -> Photograph:
+        """Any photograph."""
+        shares = np.array([share for share, _ in self.photographs])
+        return pick(rng, self.photographs[rng.choice(len(shares), p=shares / shares.sum())][1])()
+
+    def subject(self, rng: Generator, kind: Kind | None = None, *, is_exact: bool = False) -> tuple[Photograph, int]:
+        """A photograph, and the ID of a large thing in it. If the library lacks such a thing, it gives another one.
+
+        Args:
+            is_exact: whether the thing needs an exact outline.
+        """
+        for attempt in range(2 * _ATTEMPTS):
+            photograph = self.photograph(rng)
+            areas = np.bincount(photograph.ids.ravel(), minlength=256) / photograph.ids.size
+            large = {id: own for id, own in photograph.things.items() if areas[id] > MIN_SUBJECT and own.prominent != 0}
+            if attempt < _ATTEMPTS:
+                large = {id: own for id, own in large.items() if kind in (None, own.kind) and own.is_exact >= is_exact}
+            if large:
+                weights = np.array([areas[id] * (1 if own.kind == Kind.OTHER else 4) for id, own in large.items()])
+                return photograph, int(rng.choice([*large], p=weights / weights.sum()))
+        raise ValueError("the photographs have no large things")
+
+    def room(self, rng: Generator) -> Photograph:
+        """An image without people. It may have labels."""
+        return pick(rng, pick(rng, self.rooms))()
+
+
+def _read_room(file: Path) -> Photograph:
+    return Photograph.without_things(read_rgb(file))
+
+
+def pick(rng: Generator, items: Sequence[Item]) -> Item:
+    """A random item."""
+    return items[int(rng.integers(len(items)))]

@@ -1,0 +1,228 @@
+"""Draws random clips. There are three kinds of shots: a photograph that bends, a composite and a real video."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+
+import cv2
+import numpy as np
+from numpy.random import Generator
+
+from bundled_weights.clips import backdrops
+from bundled_weights.clips.cutouts import NATURAL, PLAIN, as_drawing, cut_out, mirrored, with_prop
+from bundled_weights.clips.layers import Clip, Frame, Layer, Size, Sprite
+from bundled_weights.clips.library import Library, pick
+from bundled_weights.clips.motion import Bend, Motion, Vector
+from bundled_weights.clips.scene import Figure, Scene, center_of, part_of
+from bundled_weights.labels.photographs import Photograph, read_prominent, with_belongings
+from bundled_weights.matting.natural_edges import has_plain_background
+from gsanet.data.shadows import match_colors
+from gsanet.segment.networks.things import Kind
+from gsanet.utils.types import ImageArray
+
+_MAX_ZOOM, _MAX_VIDEO_ZOOM = 2.5, 1.6
+"""Of a photograph and of a video, unless it needs more to cover the frame."""
+
+
+@dataclass(frozen=True)
+class Style:
+    """The clips that a stage needs."""
+
+    photographs: float
+    videos: float
+    """Shares of these shots. The others are composites."""
+    sides: tuple[float, float]
+    """Range of the subject's long side, relative to the mean side of the frame."""
+    exact_outlines: bool = False
+    """Whether a subject that stays in its photograph needs an exact outline."""
+    edges: Sequence[str] = (PLAIN,)
+    """Of the subject of a composite, with equal shares."""
+    arms: float = 0
+    """Mean number of its rendered arms."""
+    still: float = 0.15
+    """Share of the subjects that hardly move."""
+
+
+def draw_clip(rng: Generator, library: Library, size: Size, style: Style) -> Clip:
+    """A random clip with frames of this *size*. It depends only on the state of *rng*."""
+    shot, kind = _Shot(rng, library, size, style), rng.random()
+    if kind < style.videos:
+        return shot.video()
+    return shot.photograph() if kind < style.videos + style.photographs else shot.composite()
+
+
+class _Shot:
+    def __init__(self, rng: Generator, library: Library, size: Size, style: Style) -> None:
+        self._rng, self._library, self._style, self._scene = rng, library, style, Scene(rng, size)
+        self._speed = rng.uniform(0.003, 0.06) if self._chance(style.still) else rng.uniform(0.12, 0.55)
+        self._side = float(np.sqrt(size[0] * size[1]) * np.exp(rng.uniform(*np.log(style.sides))))
+
+    def photograph(self) -> Clip:
+        """All outlines are real. The subject, or a part of it, moves by bending the photograph."""
+        rng, scene = self._rng, self._scene
+        photograph, id = self._vary(*self._library.subject(rng, is_exact=self._style.exact_outlines))
+        if self._chance(0.2):
+            photograph = photograph._replace(rgb=match_colors(rng, photograph.rgb, photograph.ids == id))
+        photograph, _ = scene.register(photograph)
+        left, top, width, height = cv2.boundingRect((photograph.ids == id).view(np.uint8))
+        scale = min(self._side / max(width, height), _MAX_ZOOM)
+        # A close-up mostly shows the head.
+        below_top = min(height / 2, 0.4 * scene.size[0] / scale) if self._chance(0.7) else height / 2
+        middle = np.array([left + width / 2, top + below_top]) + rng.normal(0, 0.08, 2) * scene.extent / scale
+        subject = Figure(id, *scene.set_backdrop(Sprite.of_photograph(photograph), scale, middle))
+        moving = Frame(*subject.sprite).alpha(with_belongings(scene.things, [id]))
+        if self._chance(0.25):
+            moving = part_of(rng, subject.sprite, id)
+        weights = np.asarray(cv2.dilate(moving, np.ones((21, 21), np.uint8)), np.float32)
+        bend = Bend(rng, min(14, subject.side / 20), self._speed, weights)
+        scene.layers[0] = replace(scene.layers[0], bend=bend)
+        if self._chance(0.15):
+            self._give_thing(subject)
+        self._add_obstacles(subject, photograph.rgb, 0.08)
+        return scene.film(id, self._speed)
+
+    def composite(self) -> Clip:
+        """Cut-outs before a backdrop. All alphas are exact."""
+        rng, scene = self._rng, self._scene
+        edge = pick(rng, self._style.edges)
+        photograph, id = self._subject_with_natural_edge() if edge == NATURAL else self._library.subject(rng)
+        backdrop = self._add_backdrop(photograph.rgb[photograph.ids == id].mean(0))
+        if edge != NATURAL:
+            photograph, id = self._vary(photograph, id)
+        sprite, id = self._cut_out(photograph, id, self._side, 1, edge)
+        position = scene.extent * rng.uniform(0.35, 0.65, 2)
+        position[1] = max(position[1], 0.45 * sprite.extent[1])
+        if sprite.rgba[-2:, :, 3].any():  # the photograph has cut it off
+            position[1] = max(position[1], scene.size[0] - 0.42 * sprite.extent[1])
+        if self._chance(0.5 if scene.things[id].kind == Kind.OTHER else 0.1):
+            subject = scene.add_resting(sprite, id, position, self._speed)
+        else:
+            subject = scene.add_figure(sprite, id, position, self._speed, arms=min(3, rng.poisson(self._style.arms)))
+        if self._chance(0.45):
+            self._give_thing(subject)
+        self._add_neighbors(subject)
+        if self._chance(0.3):
+            scene.add_shadow(subject)
+        if self._chance(0.15):
+            scene.add_reflection(subject)
+        self._add_obstacles(subject, backdrop, 0.15)
+        return scene.film(id, self._speed)
+
+    def video(self) -> Clip:
+        """Real motion, forwards or backwards. The mask of the data set is the only thing."""
+        rng, scene = self._rng, self._scene
+        files = pick(rng, self._library.videos)[:: rng.choice([-2, -1, -1, 1, 1, 2])]
+        start, is_mirrored = int(rng.integers(max(1, len(files) - 8))), self._chance(0.5)
+
+        def read(time: int) -> Photograph:
+            frame = read_prominent(files[min(abs(start + time), len(files) - 1)])
+            return mirrored(frame) if is_mirrored else frame
+
+        first, _ = scene.register(read(2))
+        sprite, length = Sprite.of_photograph(first), max(1, *cv2.boundingRect(first.ids)[2:])
+        scale = max(min(self._side / length, _MAX_VIDEO_ZOOM), *(scene.extent / sprite.extent))
+        anchor = scale * (center_of(sprite, 1) if sprite.alphas else sprite.extent / 2)
+
+        def window(time: int) -> Sprite:
+            """The window rests, unless the object would leave it."""
+            frame, reach = Sprite.of_photograph(read(time)).scaled(scale), 0.2 * scene.extent
+            center = center_of(frame, 1) if frame.alphas else anchor
+            corner = anchor.clip(center - reach, center + reach) - scene.extent / 2
+            left, top = corner.clip(0, frame.extent - scene.extent).astype(int).tolist()
+            return frame.map(lambda values: values[top : top + scene.size[0], left : left + scene.size[1]])
+
+        scene.layers.append(Layer(window, Motion(np.zeros(2), np.zeros(2)), fills_frame=True))
+        return scene.film(1, 0)
+
+    def _vary(self, photograph: Photograph, id: int) -> tuple[Photograph, int]:
+        rng = self._rng
+        if self._chance(0.5):
+            photograph = mirrored(photograph)
+        if self._chance(0.2):
+            photograph = with_prop(rng, photograph, id, self._library.photograph(rng).rgb)
+        return as_drawing(rng, photograph) if self._chance(0.04) else photograph, id
+
+    def _subject_with_natural_edge(self) -> tuple[Photograph, int]:
+        """Closed-form matting needs a plain background. After many draws, any subject will do."""
+        for _ in range(30):
+            photograph, id = self._library.subject(self._rng, is_exact=True)
+            if has_plain_background(photograph.rgb, photograph.ids == id):
+                break
+        return photograph, id
+
+    def _cut_out(
+        self, photograph: Photograph, id: int, side: float, prominent: float, edge: str = PLAIN
+    ) -> tuple[Sprite, int]:
+        """A cut-out whose things have new IDs, and the new ID of the thing *id*."""
+        members = with_belongings(photograph.things, [id])
+        things = {member: photograph.things[member]._replace(is_exact=True) for member in members}
+        photograph, offset = self._scene.register(photograph._replace(things=things), prominent)
+        return cut_out(self._rng, photograph, id + offset, side, edge), id + offset
+
+    def _add_backdrop(self, subject_color: Vector) -> ImageArray:
+        """A plain backdrop, a document, a room or another photograph. It may pass by, as if the camera panned."""
+        rng, scene, kind = self._rng, self._scene, self._rng.random()
+        velocity = np.zeros(2)
+        if kind < 0.17:
+            photograph = Photograph.without_things(backdrops.plain_backdrop(rng, scene.size))
+        elif kind < 0.2:
+            photograph, velocity[1] = Photograph.without_things(backdrops.document(rng, scene.size)), rng.normal(0, 4)
+        elif kind < 0.6:
+            photograph, _ = scene.register(self._library.room(rng), 0)
+            if not photograph.things and self._chance(0.7):  # mirrored copies would repeat its things
+                velocity[0] = rng.normal(0, 12)
+        else:
+            photograph, _ = scene.register(self._library.photograph(rng), np.nan)
+        rgb = backdrops.with_mean_color(rng, photograph.rgb, subject_color) if self._chance(0.25) else photograph.rgb
+        if self._chance(0.2):
+            rgb = np.asarray(cv2.GaussianBlur(rgb, (0, 0), rng.uniform(0.7, 4)))
+        sprite = Sprite.of_photograph(photograph._replace(rgb=rgb))
+        _, motion = scene.set_backdrop(sprite, rng.uniform(0.5, 1.3), rng.random(2) * sprite.extent)
+        parallax = Bend(rng, rng.uniform(1, 6), self._speed) if self._chance(0.3) else None
+        scene.layers[0] = replace(scene.layers[0], motion=replace(motion, velocity=velocity), bend=parallax)
+        return rgb
+
+    def _give_thing(self, holder: Figure) -> None:
+        """A person holds a cut-out."""
+        rng, things = self._rng, self._scene.things
+        if things[holder.id].kind == Kind.PERSON:
+            side = holder.side * rng.uniform(0.12, 0.4)
+            sprite, id = self._cut_out(*self._library.subject(rng, Kind.OTHER), side, things[holder.id].prominent)
+            things[id] = things[id]._replace(owner=holder.id)
+            self._scene.attach(sprite, holder, self._speed)
+
+    def _add_neighbors(self, subject: Figure) -> None:
+        """A second subject, bystanders, and a thing that rests beside the subject."""
+        rng, scene, library = self._rng, self._scene, self._library
+
+        def beside(reach: float) -> Vector:
+            return subject.center + subject.side * np.array([rng.choice([-1, 1]) * reach, rng.normal(0.1, 0.12)])
+
+        if self._chance(0.3):
+            kind = scene.things[subject.id].kind
+            other = library.subject(rng, Kind(kind) if kind in tuple(Kind) else None)
+            sprite, id = self._cut_out(*other, subject.side * rng.uniform(0.7, 1.1), 1)
+            speed = self._speed * self._chance(0.7)
+            scene.add_figure(sprite, id, beside(rng.uniform(0.3, 0.7)), speed, in_front=self._chance(0.3))
+        if self._chance(0.35):
+            sprite, id = self._cut_out(*library.subject(rng, Kind.OTHER), subject.side * rng.uniform(0.2, 0.6), 0)
+            scene.add_resting(sprite, id, beside(rng.uniform(0.2, 0.6)), 0, in_front=False)
+        for _ in range(rng.integers(1, 4) if self._chance(0.2) else 0):
+            sprite, id = self._cut_out(*library.subject(rng, Kind.PERSON), subject.side * rng.uniform(0.25, 0.55), 0)
+            scene.add_figure(sprite, id, rng.random(2) * scene.extent, rng.uniform(0, 0.3), in_front=False)
+
+    def _add_obstacles(self, subject: Figure, texture: ImageArray, probability: float) -> None:
+        """Posts before the subject, and a person who passes it. Each has this *probability*."""
+        rng, scene = self._rng, self._scene
+        if self._chance(probability):
+            velocity = 1.3 * scene.layers[0].motion.velocity
+            motion = Motion(np.zeros(2), np.zeros(2), velocity=velocity)
+            scene.layers.append(Layer(backdrops.posts(rng, scene.size, texture), motion, fills_frame=True))
+        if self._chance(probability):
+            sprite, _ = self._cut_out(*self._library.subject(rng, Kind.PERSON), subject.side * rng.uniform(0.6, 1.2), 0)
+            velocity = np.array([rng.choice([-1, 1]) * subject.side * rng.uniform(0.02, 0.08), 0])
+            motion = Motion(sprite.extent / 2, subject.center - rng.uniform(3, 14) * velocity, velocity=velocity)
+            layer = Layer(sprite, motion, Bend(rng, subject.side / 30, 0.4))
+            scene.insert([layer], in_front=self._chance(0.4))
+
+    def _chance(self, probability: float) -> bool:
+        return self._rng.random() < probability

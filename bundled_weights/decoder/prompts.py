@@ -1,0 +1,148 @@
+"""What the decoder is told about its object: a soft mask with errors, clicks or a box."""
+
+from collections.abc import Sequence
+from typing import Any, NamedTuple
+
+import numpy as np
+from numpy.random import Generator
+from numpy.typing import NDArray
+
+from bundled_weights.clips.library import pick
+from bundled_weights.labels.photographs import UNLABELLED, Instance, with_belongings
+from bundled_weights.views import StoredViews, View
+from gsanet.data.mask_errors import add_mask_errors, random_pixel
+from gsanet.data.prompts import add_click, click_on_errors, draw_box, less_certain, random_box
+from gsanet.model.refiner_task import Task
+from gsanet.segment.networks.things import find_things
+from gsanet.utils.masks import distance_to, iou_at_least, object_mask
+from gsanet.utils.types import ProbMap
+from gsanet.video.images.io import Mask
+from gsanet.video.resize import limit_size, resize
+
+TASKS = {Task.OBJECT: 0.27, Task.SUBJECT: 0.28, Task.CLICKS: 0.45}
+"""Their shares in the first key frame. After clicks, the object is followed like any other."""
+
+REAL_ERRORS = 0.6
+"""Share of the soft masks that come from the head and the first network, if these have found the object."""
+
+NEW_OBJECT, BOX = 0.6, 0.35
+"""Share of the clicks that show an object and correct no mask, and share of the boxes among these."""
+
+UNKNOWN, MOSTLY_LOST = 0.15, 0.12
+"""Shares of the later key frames without a soft mask, and with little of it. The memory shows the object."""
+
+MIN_PIXELS = 80
+"""Of an object in a view."""
+
+Clicks = NDArray[np.int8]
+
+
+class Proposals(NamedTuple):
+    """The things that the trained head finds in the two views of a clip, (K,h,w) each."""
+
+    first: NDArray[np.uint8]
+    second: NDArray[np.uint8]
+
+
+def propose(head: Any, stored: StoredViews) -> Proposals:
+    """Runs the session of a *head* on both views."""
+    maps = []
+    for features in (stored.view(number).features for number in range(2)):
+        things = [255 * thing.probability for thing in find_things(head, features)]
+        maps.append(np.reshape(things, (-1, 2 * features.shape[0], 2 * features.shape[1])).astype(np.uint8))
+    return Proposals(*maps)
+
+
+class Target(NamedTuple):
+    """The object of a sample."""
+
+    task: Task
+    ids: list[int]
+    """The things that it consists of."""
+    chosen: list[int]
+    """Those that the engine has chosen. A subject also includes their belongings."""
+    is_prominent: bool
+    """Whether it is all that the clip is about. The first network finds such an object."""
+
+
+def choose_target(rng: Generator, things: dict[int, Instance], view: View, focus: int) -> Target:
+    """A task, and an object that is visible in the *view*, unless nothing is."""
+    task = Task(rng.choice([*TASKS], p=[*TASKS.values()]))
+    areas = np.bincount(view.ids.ravel(), minlength=UNLABELLED + 1)
+    visible = [id for id in things if areas[id] >= MIN_PIXELS] or [focus]
+    prominent = [id for id in visible if things[id].prominent == 1]
+    if focus not in visible or rng.random() < (0.25 if task == Task.SUBJECT else 0.55):
+        weights = np.array([(areas[id] + 1) ** 0.25 * (2 if things[id].owner else 1) for id in visible])
+        focus = int(rng.choice(visible, p=weights / weights.sum()))
+    chosen = prominent if focus in prominent and task != Task.CLICKS and rng.random() < 0.3 else [focus]
+    if task == Task.OBJECT and len(visible) > 2 and rng.random() < 0.15:  # the distractors may be one object
+        chosen = [id for id in visible if id != focus]
+    if task == Task.CLICKS or (task == Task.OBJECT and rng.random() < 0.25):  # a user means all of a person
+        chosen = with_belongings(things, chosen)
+    ids = with_belongings(things, chosen) if task == Task.SUBJECT else chosen
+    return Target(task, ids, chosen, bool(prominent) and set(prominent) == set(ids) & set(visible))
+
+
+def first_prompt(rng: Generator, view: View, proposals: NDArray[np.uint8], target: Target) -> tuple[ProbMap, Clicks]:
+    """Soft mask and clicks (H,W) for a key frame without a memory."""
+    truth, no_clicks = np.isin(view.ids, target.ids), np.zeros(view.ids.shape, np.int8)
+    unknown = np.full(truth.shape, 0.5, np.float32)
+    if not truth.any():
+        return np.zeros_like(unknown), no_clicks
+    if target.task != Task.CLICKS:
+        is_guessed = target.is_prominent and rng.random() < 0.2
+        return unknown if is_guessed else expected_map(rng, view, proposals, target), no_clicks
+    if rng.random() > NEW_OBJECT:
+        mask = _with_other_thing(rng, view, truth, target.ids)
+        if np.array_equal(mask, truth) or rng.random() < 0.4:
+            mask = object_mask(add_mask_errors(rng, view.rgb, truth))
+        return mask.astype(np.float32), click_on_errors(rng, mask.astype(np.float32), truth)
+    if rng.random() < BOX:
+        return draw_box(random_box(rng, truth), truth.shape), no_clicks
+    main = max((view.ids == id for id in target.ids), key=np.count_nonzero)  # a click on a held thing means that thing
+    return unknown, _click_inside(rng, main)
+
+
+def later_prompt(rng: Generator, view: View, proposals: NDArray[np.uint8], target: Target) -> ProbMap:
+    """Soft mask (H,W) for a key frame with a memory. It is less certain, as in clips."""
+    if rng.random() < UNKNOWN:
+        return np.full(view.ids.shape, 0.5, np.float32)
+    mask = expected_map(rng, view, proposals, target)
+    if rng.random() < MOSTLY_LOST:
+        mask = mask * resize(rng.uniform(-2.5, 1.5, (5, 5)).astype(np.float32), mask.shape[:2]).clip(0, 1)
+    return less_certain(mask) if rng.random() < 0.8 else mask
+
+
+def expected_map(rng: Generator, view: View, proposals: NDArray[np.uint8], target: Target) -> ProbMap:
+    """The map (H,W) of the *target*, with the real errors of the head and the first network, or with imitated ones."""
+    size, truth = view.ids.shape[:2], np.isin(view.ids, target.ids)
+    if rng.random() < REAL_ERRORS:
+        chosen = resize(np.isin(view.ids, target.chosen).astype(np.float32), proposals.shape[1:3])
+        on_target = (proposals * chosen).sum((1, 2)) > 0.5 * proposals.sum((1, 2))
+        coarse = proposals[on_target].max(0, initial=0) / np.float32(255)
+        # In the engine, the head sees the whole frame. So the map of a small object has few cells.
+        real = resize(limit_size(coarse, int(rng.integers(12, 70))), size)
+        if target.is_prominent and view.found.any():
+            real = np.maximum(resize(view.found, size), real * (rng.random() < 0.7))
+        if iou_at_least(object_mask(real), truth, 0.35):
+            return real
+    soft = np.isin(view.ids, target.chosen if rng.random() < 0.5 else target.ids).astype(np.float32)
+    if rng.random() < 0.3:
+        wrong = _with_other_thing(rng, view, truth, target.ids)
+        soft = np.where(wrong != truth, np.float32(rng.uniform(0.25, 0.75)), soft)
+    return add_mask_errors(rng, view.rgb, soft)
+
+
+def _with_other_thing(rng: Generator, view: View, truth: Mask, ids: Sequence[int]) -> Mask:
+    """The *truth* (H,W) with one more thing, or without one of its own."""
+    shown = np.flatnonzero(np.bincount(view.ids.ravel())[1:UNLABELLED] >= MIN_PIXELS) + 1
+    others = [id for id in shown if id not in ids or (view.ids == id).sum() < 0.5 * truth.sum()]
+    return truth ^ (view.ids == pick(rng, others)) if others else truth
+
+
+def _click_inside(rng: Generator, mask: Mask) -> Clicks:
+    """Mostly one click, away from the outline of a *mask* (H,W)."""
+    depth, clicks = distance_to(~mask), np.zeros(mask.shape, np.int8)
+    for _ in range(rng.choice([1, 1, 1, 2])):
+        add_click(clicks, *random_pixel(rng, depth >= rng.uniform(0.2, 0.9) * depth.max()), on_object=True)
+    return clicks

@@ -1,0 +1,89 @@
+"""A sample of the decoder has two key frames, as in a clip: the first with a prompt, the second with a memory of it."""
+
+from typing import NamedTuple
+
+import cv2
+import numpy as np
+import torch
+from numpy.random import Generator
+from torch import Tensor
+
+from bundled_weights.decoder.prompts import Proposals, choose_target, first_prompt, later_prompt
+from bundled_weights.views import StoredViews
+from gsanet.data.mask_errors import add_mask_errors
+from gsanet.data.prompts import draw_clicks
+from gsanet.model.refiner_task import Task
+from gsanet.utils.masks import object_mask
+from gsanet.utils.types import ProbMap
+from gsanet.video.images.io import Mask
+from gsanet.video.resize import resize
+
+OWN_MEMORY = 0.6
+"""Share of the memories with the network's own mask, as in clips. The others have the true one or a wrong one."""
+
+SECOND_PASS = 0.35
+"""Share of the samples with clicks or a box in which the network corrects its own mask."""
+
+BELONGING_WEIGHT = 3.0
+"""Of a subject's belongings in the loss. They are small, but a hole in them spoils a cut-out."""
+
+ROUGH_OUTLINE_WEIGHT = 0.3
+"""Of the pixels beside an outline that may be off by some pixels."""
+
+
+class Batch(NamedTuple):
+    """B pairs of views."""
+
+    image: Tensor
+    """uint8 (B,2,4,H,W): RGB and the soft mask."""
+    features: Tensor
+    """(B,2,n,2C)"""
+    task: Tensor
+    """(B,2)"""
+    truth: Tensor
+    """(B,2,1,H/2,W/2)"""
+    weights: Tensor
+    """Of the pixels in the loss, likewise."""
+    clicks: Tensor
+    """In the first view, int8 (B,1,H,W)."""
+    remembered: Tensor
+    """(B,1,H,W): the mask of the first view in the memory."""
+    has_own_memory: Tensor
+    """(B,): whether the network's own mask replaces it."""
+    has_second_pass: Tensor
+    """(B,)"""
+
+
+def make_sample(rng: Generator, clip: tuple[StoredViews, Proposals], other: tuple[StoredViews, Proposals]) -> Batch:
+    """A batch of one pair. The second view is of the *other* clip. Unless that is the same, the object is hidden."""
+    (stored, proposals), start = clip, int(rng.integers(2))
+    first, second, things = stored.view(start), other[0].view(1 - start), stored.things
+    target = choose_target(rng, things, first, int(stored.focus))
+    mask, clicks = first_prompt(rng, first, proposals[start], target)
+    shown = target if other is clip else choose_target(rng, other[0].things, second, int(other[0].focus))
+    masks = (draw_clicks(mask, clicks), later_prompt(rng, second, other[1][1 - start], shown))
+    truths = (np.isin(first.ids, target.ids), np.isin(second.ids, target.ids) & (other is clip))
+    belongings = [id for id in target.ids if things[id].owner in target.ids]
+    is_exact = all(things[id].is_exact for id in target.ids)
+    rows = []
+    for view, mask, truth in zip((first, second), masks, truths, strict=True):
+        weights = np.where(truth & np.isin(view.ids, belongings), BELONGING_WEIGHT, 1)
+        if not is_exact:
+            weights = np.where(_near_outline(truth), ROUGH_OUTLINE_WEIGHT, weights)
+        image = np.dstack([view.rgb, np.rint(255 * mask).astype(np.uint8)]).transpose(2, 0, 1)
+        rows.append((image, view.features.reshape(-1, view.features.shape[-1]), _halved(truth), _halved(weights)))
+    image, features, truth, weights = map(np.stack, zip(*rows, strict=True))
+    tasks = np.array([target.task, Task.OBJECT if target.task == Task.CLICKS else target.task])
+    remembered = truths[0] if rng.random() < 0.7 else object_mask(add_mask_errors(rng, first.rgb, truths[0]))
+    flags = (rng.random() < OWN_MEMORY, target.task == Task.CLICKS and rng.random() < SECOND_PASS)
+    arrays = (image, features, tasks, truth, weights, clicks[None], remembered[None].astype(np.float32), *flags)
+    return Batch._make(torch.as_tensor(array)[None] for array in arrays)
+
+
+def _near_outline(mask: Mask) -> Mask:
+    return cv2.morphologyEx(mask.view(np.uint8), cv2.MORPH_GRADIENT, np.ones((5, 5), np.uint8)) > 0
+
+
+def _halved(values: np.ndarray) -> ProbMap:
+    """(H,W) -> (1,H/2,W/2)"""
+    return resize(values.astype(np.float32), (values.shape[0] // 2, values.shape[1] // 2))[None]

@@ -1,0 +1,122 @@
+"""Loss and validation of the decoder."""
+
+from typing import Any
+
+import numpy as np
+import torch
+import torch.nn.functional as F
+from torch import Tensor
+
+from bundled_weights.decoder.prompts import Proposals
+from bundled_weights.decoder.samples import Batch, make_sample
+from bundled_weights.samples import Samples
+from bundled_weights.views import StoredViews, ViewStage, size_of
+from gsanet.data.prompts import click_on_errors, draw_clicks
+from gsanet.data.sample import SampleSpec
+from gsanet.model.mask_refiner import MaskRefiner, Memory, RefinerOutput, last_block, patch_masks
+from gsanet.model.refiner_task import Task
+from gsanet.training.config import TrainingConfig
+from gsanet.training.log import image_grid
+from gsanet.training.losses import mask_loss, outline_importance, score_loss
+from gsanet.utils.types import ImageArray
+
+HIDDEN = 0.06
+"""Share of the pairs whose second view is of another clip."""
+
+NOISE = 0.2
+"""Standard deviation of the noise in the features, which have 1. The same views come again in each epoch."""
+
+REMEMBERED_IOU = 0.6
+"""The network's own mask joins the memory from this IoU on. The engine remembers only good masks, too."""
+
+
+class DecoderStage(ViewStage):
+    """Trains on the *views*, with the *proposals* of the trained head."""
+
+    def __init__(self, recipe: TrainingConfig, views: Samples[StoredViews], proposals: Samples[Proposals]) -> None:
+        super().__init__(recipe, views)
+        self._proposals = proposals
+
+    def __getitem__(self, spec: SampleSpec) -> Batch:
+        rng, (number, other) = np.random.default_rng(spec.seed), spec.items
+        clip = (self.samples[number], self._proposals[number])
+        is_hidden = other != number and rng.random() < HIDDEN
+        return make_sample(rng, clip, (self.samples[other], self._proposals[other]) if is_hidden else clip)
+
+    def loss(self, model: Any, batch: Any) -> tuple[Tensor, dict[str, Tensor]]:
+        """The mean loss of both views."""
+        if batch.has_second_pass.any():
+            _prepare_second_pass(model, batch)
+        noise = NOISE * torch.randn(batch.features.shape[1:], device=batch.features.device)
+        outputs = segment_pairs(model, batch._replace(features=batch.features + noise))
+        first, second = map(self._loss_of, outputs, batch.truth.unbind(1), batch.weights.unbind(1))
+        return (first + second) / 2, {"without_memory": first.detach(), "with_memory": second.detach()}
+
+    def _loss_of(self, output: RefinerOutput, truth: Tensor, weights: Tensor) -> Tensor:
+        mask = mask_loss(output.mask, truth, weights * outline_importance(truth, self.config.outline))
+        patches = mask_loss(output.patches, F.interpolate(truth, output.patches.shape[2:], mode="area"))
+        return mask + patches / 2 + score_loss(output.scores, output.mask > 0, truth > 0.5) / 4
+
+    def validate_part(self, model: Any, part: int) -> dict[str, float]:
+        """IoU by task without a memory, and with it. The photographs of these clips are also in others."""
+        batch = self._held_out(part)
+        first, second = (float(own) for own in map(_iou, segment_pairs(model, batch), batch.truth.unbind(1)))
+        return {"score": (first + second) / 2, Task(int(batch.task[0, 0])).name.lower(): first, "memory": second}
+
+    def image_grid(self, model: Any) -> ImageArray:
+        """Image, soft mask, true mask and result of both views."""
+        rows = []
+        for batch in map(self._held_out, range(min(8, self.validation_parts))):
+            row = []
+            for image, truth, output in zip(batch.image[0], batch.truth[0], segment_pairs(model, batch), strict=True):
+                row += [image[:3].permute(1, 2, 0), image[3], truth[0], output.mask[0, 0].sigmoid()]
+            rows.append([values.contiguous().numpy() for values in row])
+        return image_grid(rows)
+
+    def _held_out(self, part: int) -> Batch:
+        return self[SampleSpec((part,), (part, part), size_of(part))]
+
+
+def segment_pairs(model: MaskRefiner, batch: Batch) -> tuple[RefinerOutput, RefinerOutput]:
+    """Segments the first views from their prompts, and the second ones with the memory of the first."""
+    first = _segment(model, batch, 0, batch.clicks)
+    is_own = batch.has_own_memory & (_iou(first, batch.truth[:, 0]) > REMEMBERED_IOU)
+    remembered = torch.where(is_own[:, None, None, None], first.logits.detach().sigmoid(), batch.remembered)
+    memory = Memory(last_block(batch.features[:, 0]), patch_masks(remembered))
+    return first, _segment(model, batch, 1, None, memory)
+
+
+def _segment(
+    model: MaskRefiner, batch: Batch, view: int, clicks: Tensor | None, memory: Memory | None = None
+) -> RefinerOutput:
+    """Without clicks and without a memory, their layers add zeros. So they can be left out."""
+    inputs = model.normalize(batch.image[:, view]).contiguous(memory_format=torch.channels_last)
+    clicks = None if clicks is None else clicks.float()
+    return model.segment(inputs, batch.features[:, view], clicks, memory, task=batch.task[:, view])
+
+
+def _iou(output: RefinerOutput, truth: Tensor) -> Tensor:
+    """(B,). It is 1 for two empty masks."""
+    mask, true_mask = output.mask > 0, truth > 0.5
+    return ((mask & true_mask).sum((1, 2, 3)) + 1) / ((mask | true_mask).sum((1, 2, 3)) + 1)
+
+
+@torch.no_grad()
+def _prepare_second_pass(model: MaskRefiner, batch: Batch) -> None:
+    """Replaces soft masks by the model's predictions, and mostly adds clicks on their errors, in place.
+
+    Users click where the network is certain and wrong. Random errors do not teach it to give way there (Sofiiuk et al.,
+    "Reviving Iterative Training with Mask Guidance for Interactive Segmentation", 2021).
+    """
+    rng, rows = np.random.default_rng(int(torch.randint(2**31, ()))), batch.has_second_pass.nonzero()[:, 0]
+    chosen = Batch._make(tensor[rows] for tensor in batch)
+    maps = _segment(model, chosen, 0, chosen.clicks).logits.sigmoid()[:, 0].cpu().numpy()
+    truths = (F.interpolate(chosen.truth[:, 0], scale_factor=2.0, mode="bilinear")[:, 0] > 0.5).cpu().numpy()
+    for row, mask, truth in zip(rows, maps, truths, strict=True):
+        clicks = batch.clicks[row, 0].cpu().numpy()
+        if rng.random() < 0.6:
+            mask = np.rint(mask)
+            added = click_on_errors(rng, mask, truth)
+            clicks = np.where(added == 0, clicks, added)
+        batch.clicks[row, 0] = torch.from_numpy(clicks)
+        batch.image[row, 0, 3] = torch.from_numpy(255 * draw_clicks(mask, clicks))

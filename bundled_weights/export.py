@@ -1,0 +1,106 @@
+"""Writes the ONNX files of the trained networks, and the manifest of a run."""
+
+import json
+import warnings
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+import torch
+from torch import Tensor, nn
+
+from bundled_weights.matting.network import MattingNetwork
+from bundled_weights.propagation.network import FEATURE_CHANNELS, FrozenEncoder, PropagationUNet
+from bundled_weights.samples import sha256
+from bundled_weights.things.network import FEATURES, ThingsHead
+from gsanet.model.mask_refiner import MaskRefiner
+from gsanet.runtime.onnx import export_refiner
+from gsanet.runtime.onnx.export_refiner import save_graph
+from gsanet.runtime.onnx.trace import export_module
+from gsanet.segment.matting import network as matting
+from gsanet.segment.propagation import network as propagation
+from gsanet.segment.propagation.inputs import CHANNELS
+from gsanet.segment.propagation.memory import CELLS
+from gsanet.utils.errors import GsanetError
+from gsanet.utils.files import atomic_write, write_text
+
+
+def export_head(head: ThingsHead, file: Path) -> None:
+    """Writes the head for features of any size."""
+    sizes = {1: torch.export.Dim("height", min=2, max=256), 2: torch.export.Dim("width", min=2, max=256)}
+    example, outputs = (torch.zeros(1, 14, 26, FEATURES),), ["masks", "kinds", "scores", "prominence"]
+    save_graph(export_module(head, example, (sizes,), ["features"], outputs), file)
+
+
+def export_decoder(decoder: MaskRefiner, file: Path) -> None:
+    """Writes a *decoder* without a backbone. It uses the bundled encoder."""
+    whole = MaskRefiner(decoder.config)
+    whole.load_state_dict(whole.state_dict() | decoder.state_dict())
+    export_refiner.export_decoder(whole, file)
+
+
+def export_edges(network: MattingNetwork, file: Path) -> None:
+    """Writes the network for edges, for any number of tiles."""
+    height, width = torch.export.Dim("height", min=1), torch.export.Dim("width", min=1)
+    tile = matting.CELL * matting.MULTIPLE
+    example = (torch.zeros(1, 2 * tile, 3 * tile, 3, dtype=torch.uint8), torch.zeros(1, 1, 2 * tile, 3 * tile))
+    sizes = tuple({axis: tile * height, axis + 1: tile * width} for axis in (1, 2))
+    save_graph(export_module(network, example, sizes, matting.INPUTS, matting.OUTPUTS), file)
+
+
+def export_propagation_encoder(encoder: FrozenEncoder, file: Path) -> None:
+    """Writes the encoder of the propagation network."""
+    example = {"image": torch.zeros(1, 64, 96, 3, dtype=torch.uint8)}
+    _trace(encoder, example, propagation.FEATURES, {"image": [1, 2]}, file)
+
+
+def export_propagation(network: PropagationUNet, file: Path) -> None:
+    """Writes the propagation network."""
+    example = (
+        torch.zeros(1, CHANNELS, 64, 96, dtype=torch.uint8),
+        torch.zeros(1, 1, 64, 96),
+        *(torch.zeros(1, channels, 16 >> level, 24 >> level) for level, channels in enumerate(FEATURE_CHANNELS)),
+        torch.zeros(1, 2, 2, CELLS, sum(FEATURE_CHANNELS) + 3),
+        torch.zeros(1, 2, 2, CELLS, 2),
+    )
+    axes = {name: [2, 3] for name in propagation.INPUTS[:-2]}
+    _trace(network, dict(zip(propagation.INPUTS, example, strict=True)), ("logits", "matches"), axes, file)
+
+
+def _trace(
+    module: nn.Module, example: dict[str, Tensor], outputs: Sequence[str], axes: dict[str, Any], file: Path
+) -> None:
+    with atomic_write(file, parents=True) as temporary, warnings.catch_warnings():
+        warnings.simplefilter("ignore")  # the tracing exporter is deprecated
+        torch.onnx.export(
+            module.eval(),
+            tuple(example.values()),
+            temporary,
+            input_names=list(example),
+            output_names=list(outputs),
+            dynamic_axes=axes | {name: [2, 3] for name in outputs},
+            opset_version=17,
+            dynamo=False,
+        )
+
+
+def write_manifest(out: Path, files: Sequence[Path], inputs: Sequence[Path], recipe: Mapping[str, Any]) -> None:
+    """Writes ``manifest.json`` into the folder *out*: the *recipe*, and the SHA-256 of its *inputs* and *files*.
+
+    Raises:
+        GsanetError: a stage has not written its file.
+    """
+    if missing := [file for file in files if not file.is_file()]:
+        raise GsanetError(f"{missing[0]} does not exist: run all stages before the export")
+    manifest = {
+        "files": {file.relative_to(out).as_posix(): sha256(file) for file in files},
+        "inputs": {file.name: sha256(file) for file in inputs},
+        "recipe": recipe,
+    }
+    write_text(out / "manifest.json", json.dumps(manifest, indent=1) + "\n")
+
+
+def join_logs(folders: Sequence[Path], file: Path) -> None:
+    """Writes the ``metrics.csv`` of the *folders* of several stages into one *file*."""
+    rows = [f"{own.name},{row}" for own in folders for row in (own / "metrics.csv").read_text().splitlines()[1:]]
+    write_text(file, "\n".join(["stage,step,name,value", *rows, ""]))

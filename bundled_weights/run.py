@@ -1,0 +1,145 @@
+"""The stages of a run. Each learns from the exported files of those before it, and continues where it was stopped."""
+
+import json
+from dataclasses import dataclass
+from functools import cached_property, partial
+from pathlib import Path
+
+import numpy as np
+import torch
+
+from bundled_weights import export
+from bundled_weights.choice import Examples, draw_examples, fit_weights
+from bundled_weights.clips.library import Library
+from bundled_weights.decoder.prompts import Proposals, propose
+from bundled_weights.decoder.stage import DecoderStage
+from bundled_weights.labels.records import COMMITTED, Record, read_records
+from bundled_weights.labels.sources import COCO_VALIDATION, image_file
+from bundled_weights.matting.network import MattingNetwork
+from bundled_weights.matting.samples import FramePair, draw_pair
+from bundled_weights.matting.stage import MattingStage
+from bundled_weights.propagation.network import FrozenEncoder, PropagationUNet
+from bundled_weights.propagation.samples import ClipSample, draw_sample
+from bundled_weights.propagation.stage import PropagationStage
+from bundled_weights.recipe import Recipe
+from bundled_weights.samples import Samples
+from bundled_weights.stage import WEIGHTS
+from bundled_weights.things.network import ThingsHead
+from bundled_weights.things.stage import ThingsStage
+from bundled_weights.things.validation import EncodedPhotograph, encode_photograph
+from bundled_weights.views import StoredViews, draw_views, size_of
+from gsanet.model.mask_refiner import MaskRefiner
+from gsanet.runtime.onnx.metadata import part_file
+from gsanet.runtime.onnx.session import new_session
+from gsanet.runtime.onnx.weights import find_encoder
+from gsanet.segment.networks.load import load_mask_network
+from gsanet.segment.networks.mask_network import SecondNetwork
+from gsanet.segment.propagation.network import Encoder
+from gsanet.utils.files import write_text
+
+STAGES = ("labels", "views", "head", "decoder", "propagation", "edges", "choice", "export")
+
+PROPAGATION_ENCODER = Path(__file__).parents[1] / "benchmarks" / "lite-fold1.safetensors"
+"""A first network whose RGB encoder gives the features. Unlike the bundled one, it has not seen the scored videos."""
+
+
+@dataclass
+class Run:
+    """A run in the folder *out*, with a method for each of :data:`STAGES`."""
+
+    data: Path
+    out: Path
+    recipe: Recipe
+    labels_file: Path = COMMITTED
+
+    def __post_init__(self) -> None:
+        self.refiner = self.out / "weights" / "lite.refiner.onnx"
+        self._head, self._propagation = part_file(self.refiner, "things"), part_file(self.refiner, "propagation")
+        self._matting, self._choice = map(self.refiner.with_name, ("matting.onnx", "subject_weights.json"))
+        self._views = Samples(self.out / "views" / "clips", StoredViews, self.recipe.clips("views"))
+
+    def labels(self) -> None:
+        """Checks that the data has all labelled images."""
+        for record in self._records:
+            image_file(self.data, record.source, record.name)
+
+    def views(self) -> None:
+        """Renders and encodes the key frames for the head and the decoder."""
+
+        def draw(number: int) -> StoredViews:
+            return draw_views(np.random.default_rng((*self._seed("views"), number)), self._library, size_of(number))
+
+        self._views.write(draw, [self.labels_file])
+
+    def head(self) -> None:
+        """Trains the head for whole things."""
+        records = [record for record in self._records if record.source == COCO_VALIDATION]
+        photographs = Samples(self.out / "head" / "clips", EncodedPhotograph, len(records))
+        photographs.write(lambda number: encode_photograph(self.data, records[number]), [self.labels_file])
+        stage = ThingsStage(self.recipe.training("head"), self._views, photographs)
+        torch.manual_seed(stage.recipe.seed)
+        stage.fit(ThingsHead(), self.out / "head", export.export_head, self._head)
+
+    def decoder(self) -> None:
+        """Trains the decoder, on the proposals of the head."""
+        proposals = Samples(self.out / "decoder" / "clips", Proposals, len(self._views))
+        head, recipe = new_session(str(self._head), str(self._head), 1), self.recipe.training("decoder")
+        proposals.write(lambda number: propose(head, self._views[number]), [self._head])
+        torch.manual_seed(recipe.seed)
+        decoder = MaskRefiner(recipe.model)
+        del decoder.backbone  # the views are encoded, so the checkpoints can be small
+        DecoderStage(recipe, self._views, proposals).fit(
+            decoder, self.out / "decoder", export.export_decoder, self.refiner
+        )
+
+    def propagation(self) -> None:
+        """Trains the propagation network, on the key frames of the decoder."""
+        export.export_propagation_encoder(FrozenEncoder(PROPAGATION_ENCODER), part_file(self._propagation, "encoder"))
+        clips = Samples(self.out / "propagation" / "clips", ClipSample, self.recipe.clips("propagation"))
+        draw = partial(draw_sample, self._library, self._second_network, Encoder(self._propagation))
+        clips.draw(draw, self._seed("propagation"), [self.labels_file, self.refiner])
+        stage = PropagationStage(self.recipe.training("propagation"), clips)
+        torch.manual_seed(stage.recipe.seed)
+        stage.fit(PropagationUNet(), self.out / "propagation", export.export_propagation, self._propagation)
+
+    def edges(self) -> None:
+        """Trains the network for edges, on the maps of the propagation network."""
+        pairs = Samples(self.out / "edges" / "clips", FramePair, self.recipe.clips("edges"))
+        draw = partial(draw_pair, self._library, self._second_network)
+        pairs.draw(draw, self._seed("edges"), [self.labels_file, self.refiner, self._propagation])
+        stage = MattingStage(self.recipe.training("edges"), pairs)
+        torch.manual_seed(stage.recipe.seed)
+        stage.fit(MattingNetwork(), self.out / "edges", export.export_edges, self._matting)
+
+    def choice(self) -> None:
+        """Fits the weights that choose the subjects among the things of the head."""
+        examples = Samples(self.out / "choice" / "clips", Examples, self.recipe.clips("choice"))
+        draw = partial(draw_examples, self._library.with_unseen_photographs(self.data), self._second_network)
+        examples.draw(draw, self._seed("choice"), [self._head])
+        write_text(self._choice, json.dumps(fit_weights(examples), indent=1) + "\n")
+
+    def export(self) -> None:
+        """Writes the log of all stages, and the manifest."""
+        trained = [self.out / name for name in ("head", "decoder", "propagation", "edges")]
+        files = [self.refiner, self._head, self._propagation, part_file(self._propagation, "encoder")]
+        files += [self._matting, self._choice, *(folder / WEIGHTS for folder in trained)]
+        inputs = [self.labels_file, find_encoder(self.refiner), PROPAGATION_ENCODER]
+        export.write_manifest(self.out, files, inputs, self.recipe.tables)
+        export.join_logs(trained, self.out / "metrics.csv")
+
+    @cached_property
+    def _records(self) -> list[Record]:
+        return read_records(self.labels_file)
+
+    @cached_property
+    def _library(self) -> Library:
+        return Library.open(self.data, self._records)
+
+    @property
+    def _second_network(self) -> SecondNetwork:
+        """The exported files, as the engine opens them."""
+        return load_mask_network(str(self.refiner), "cpu")
+
+    def _seed(self, stage: str) -> tuple[int, int]:
+        """Each stage renders other clips."""
+        return self.recipe.tables["loop"]["seed"], STAGES.index(stage)

@@ -1,1 +1,0 @@
-"""Trains the weights with which the second network segments subjects and their belongings."""

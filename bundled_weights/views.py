@@ -1,0 +1,151 @@
+"""Two key frames of each clip, encoded once by the frozen DINOv2. The head and the decoder both train on them."""
+
+from typing import NamedTuple
+
+import cv2
+import numpy as np
+from numpy.random import Generator
+from numpy.typing import NDArray
+
+from bundled_weights.clips.layers import Size
+from bundled_weights.clips.library import Library, pick
+from bundled_weights.clips.shots import Style, draw_clip
+from bundled_weights.first_network import find_moving
+from bundled_weights.labels.photographs import Ids, Instance, with_belongings
+from bundled_weights.stage import ModuleStage
+from gsanet.data.augment import Augmentation, color_jitter
+from gsanet.data.sample import SampleSpec
+from gsanet.segment.networks.load import load_mask_network
+from gsanet.segment.networks.mask_network import MARGIN, WIDE_MARGIN, MaskNetwork
+from gsanet.segment.networks.merged_patches import single_patches
+from gsanet.utils.types import ImageArray, Maps, Place, ProbMap
+from gsanet.video.color.brightness import brighten_shadows
+from gsanet.video.images.io import Mask
+from gsanet.video.resize import limit_size, resize, resize_mask
+
+SIZES = ((196, 364), (280, 280), (224, 336), (336, 224), (224, 336), (280, 280), (364, 196))
+"""Of the views of consecutive clips. The engine gives the head about as many pixels."""
+
+STYLE = Style(photographs=0.55, videos=0.12, sides=(0.25, 1.5), arms=0.1)
+
+FRAME_SCALE = 1.75
+"""Sides of the frames relative to those of the views."""
+
+MIN_CROP = 0.25
+"""Side of a crop relative to that of the frame."""
+
+CHANGED, COLORS = 0.6, Augmentation(jitter=0.25, grey=0, blur=0.25)
+"""Share of the second views that are mirrored, with other colors. Real objects change more than bent photographs."""
+
+WITH_FIRST_NETWORK = 0.4
+"""Share of the clips on which it runs. It takes as long as the encoder."""
+
+
+class View(NamedTuple):
+    """A frame or its crop."""
+
+    rgb: ImageArray
+    """(H,W,3)"""
+    ids: Ids
+    features: Maps
+    """(H/14,W/14,2C)"""
+    found: ProbMap
+    """The map (h,w) of the first network. It is 0 if that has not run."""
+
+
+class StoredViews(NamedTuple):
+    """The views of a clip: a whole frame, and a crop of another one. Most fields have an entry for each."""
+
+    jpeg: NDArray[np.uint8]
+    """Both images, one above the other."""
+    ids: Ids
+    features: NDArray[np.int8]
+    feature_scales: Maps
+    """Factor of each channel."""
+    found: NDArray[np.uint8]
+    instances: Maps
+    """The fields of the :class:`Instance` of each ID from 1, (K,4)."""
+    focus: NDArray[np.int64]
+    """ID of the thing in the middle of the crop."""
+
+    @classmethod
+    def pack(cls, views: list[View], things: dict[int, Instance], focus: int) -> "StoredViews":
+        """Compresses two *views*."""
+        rgb, ids, features, found = map(np.stack, zip(*views, strict=True))
+        scales = np.abs(features).max((1, 2)) / 127 + np.float32(1e-6)
+        rows = [things.get(id, Instance(0)) for id in range(1, max(things) + 1)]
+        return cls(
+            np.asarray(cv2.imencode(".jpg", np.vstack([*rgb])[..., ::-1], (cv2.IMWRITE_JPEG_QUALITY, 95))[1]),
+            ids,
+            np.rint(features / scales[:, None, None]).astype(np.int8),
+            scales,
+            np.rint(255 * found).astype(np.uint8),
+            np.array(rows, np.float32),
+            np.array(focus),
+        )
+
+    @property
+    def things(self) -> dict[int, Instance]:
+        """By their ID."""
+        rows = enumerate(self.instances.tolist(), 1)
+        return {id: Instance(int(kind), int(owner), value, bool(exact)) for id, (kind, owner, value, exact) in rows}
+
+    def view(self, number: int) -> View:
+        """View 0 or 1."""
+        rgb = np.split(np.asarray(cv2.imdecode(self.jpeg, cv2.IMREAD_COLOR))[..., ::-1], 2)[number].copy()
+        features = self.features[number] * self.feature_scales[number]
+        return View(rgb, self.ids[number], features, self.found[number] / np.float32(255))
+
+
+def size_of(number: int) -> Size:
+    """Of the views of the clip with this *number*."""
+    return SIZES[number % len(SIZES)]
+
+
+def draw_views(rng: Generator, library: Library, size: Size) -> StoredViews:
+    """Renders and encodes two views of a new clip."""
+    clip = draw_clip(rng, library, (round(FRAME_SCALE * size[0]), round(FRAME_SCALE * size[1])), STYLE)
+    times = (0, int(rng.choice([4, 8, 8, 16, 24])))
+    frames = [clip.render(time) for time in times]
+    ids = [frame.ids() for frame in frames]
+    visible = [id for id in clip.things if min(np.mean(own == id) for own in ids) > 0.002]
+    focus = pick(rng, visible) if visible and rng.random() < 0.25 else clip.subject
+    places = (np.s_[:, :], _crop_around(rng, np.isin(ids[1], with_belongings(clip.things, [focus]))))
+    has_found, views = rng.random() < WITH_FIRST_NETWORK, []
+    for time, (image, _), own_ids, place in zip(times, frames, ids, places, strict=True):
+        rgb = brighten_shadows(resize(image[place], size), limit_size(image, max(size)))
+        found = find_moving(clip, time, image) if has_found else np.zeros((2, 2), np.float32)
+        found = resize(resize(found, clip.size)[place], (size[0] // 2, size[1] // 2))
+        own_ids = resize_mask(own_ids[place], size)
+        if time and rng.random() < CHANGED:
+            rgb, own_ids, found = color_jitter(rng, rgb[:, ::-1].copy(), COLORS), own_ids[:, ::-1], found[:, ::-1]
+        views.append(View(rgb, own_ids, encode(rgb), found))
+    return StoredViews.pack(views, clip.things, focus)
+
+
+def encode(rgb: ImageArray) -> Maps:
+    """Features (H/14,W/14,2C) of an image (H,W,3), by the bundled DINOv2 in 8 bits, as in clips."""
+    network = load_mask_network(device="cpu")
+    assert isinstance(network, MaskNetwork)
+    return network.features(rgb, single_patches((rgb.shape[0], rgb.shape[1])))
+
+
+def _crop_around(rng: Generator, mask: Mask) -> Place:
+    """A crop with the aspect ratio of the frame."""
+    left, top, width, height = cv2.boundingRect(mask.view(np.uint8) if mask.any() else np.ones_like(mask, np.uint8))
+    size = np.array(mask.shape)
+    share = np.clip(rng.uniform(0.9 * MARGIN, WIDE_MARGIN) * max((height, width) / size), MIN_CROP, 1)
+    sides = np.rint(share * size).astype(int)
+    corner = (top + height / 2, left + width / 2) + sides * (rng.normal(0, 0.03, 2) - 0.5)
+    top, left = corner.clip(0, size - sides).astype(int).tolist()
+    return np.s_[top : top + sides[0], left : left + sides[1]]
+
+
+class ViewStage(ModuleStage[StoredViews]):
+    """Trains on stored views. The views of a step have one size."""
+
+    def draw(self, rng: np.random.Generator, step: int, index: int, size: Size) -> SampleSpec:
+        """Two clips of the same size."""
+        size = size_of(pick(np.random.default_rng((self.recipe.seed, step)), self.sample_names))
+        numbers = [number for number in self.sample_names if size_of(number) == size]
+        return SampleSpec((self.recipe.seed, step, index), (pick(rng, numbers), pick(rng, numbers)), size)

@@ -1,0 +1,69 @@
+"""The generator of clips."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+
+from bundled_weights.clips.layers import Clip, Layer, Sprite
+from bundled_weights.clips.motion import Motion
+from bundled_weights.clips.shots import Style, draw_clip
+from bundled_weights.labels.photographs import Instance
+from gsanet.segment.networks.things import Kind
+
+SIZE, ORIGIN = (96, 128), np.zeros(2)
+
+SHOTS = {
+    "photograph": Style(1, 0, (0.4, 1)),
+    "video": Style(0, 1, (0.4, 1)),
+    "composite": Style(0, 0, (0.4, 1), arms=1),
+}
+
+
+def square(color, id=None, alpha=255):
+    return Sprite.of(np.full((20, 20, 3), color, np.uint8), np.full((20, 20), alpha, np.uint8), id)
+
+
+def clip_of(*layers):
+    backdrop = Layer(square((100, 100, 100)), Motion(ORIGIN, ORIGIN), fills_frame=True)
+    return Clip(SIZE, [backdrop, *layers], {1: Instance(Kind.PERSON), 2: Instance(Kind.OTHER, owner=1)}, 1)
+
+
+def test_a_held_thing_moves_with_its_owner_and_hides_it():
+    walk = Motion(ORIGIN, np.array([10.0, 30]), velocity=np.array([5.0, 0]))
+    grip = Motion(ORIGIN, np.array([15.0, 0]), parent=walk)
+    clip = clip_of(Layer(square((255, 0, 0), 1), walk), Layer(square((0, 0, 255), 2), grip))
+    frame, expected = clip.render(4), np.zeros(SIZE, np.uint8)
+    expected[30:50, 30:45], expected[30:50, 45:65] = 1, 2
+    np.testing.assert_array_equal(frame.ids(), expected)
+    np.testing.assert_array_equal(frame.image, np.array([(100, 100, 100), (255, 0, 0), (0, 0, 255)])[expected])
+    np.testing.assert_array_equal(frame.alpha(clip.subject_with_belongings), expected > 0)
+
+
+def test_alpha_explains_the_colors_of_a_blurred_thing():
+    motion = Motion(ORIGIN, np.array([30.3, 30.6]), velocity=np.array([9.0, 0]), angle=0.3)
+    frame = replace(clip_of(Layer(square((255, 255, 255), 1), motion)), shutter=0.8).render(1)
+    alpha = frame.alpha([1])
+    assert np.count_nonzero((alpha > 0.1) & (alpha < 0.9)) > 150
+    np.testing.assert_allclose(frame.image[..., 0], 100 + 155 * alpha, atol=2)
+
+
+def test_a_shadow_darkens_a_thing_and_does_not_hide_it():
+    place = Motion(ORIGIN, ORIGIN)
+    frame = clip_of(Layer(square(200, 1), place), Layer(square(0, alpha=128), place, is_light=True)).render(0)
+    assert frame.image[10, 10, 0] == 100 and frame.alpha([1])[10, 10] == 1
+
+
+@pytest.mark.parametrize("shot", SHOTS)
+def test_random_clips_show_a_moving_subject_and_depend_only_on_the_seed(library, shot):
+    shown = moved = 0
+    for seed in range(20):
+        clip, again = (draw_clip(np.random.default_rng(seed), library, SIZE, SHOTS[shot]) for _ in range(2))
+        first, later = clip.render(0), clip.render(3)
+        np.testing.assert_array_equal(later.image, again.render(3).image)
+        assert clip.is_composite == (shot == "composite")
+        assert all(thing.owner in (0, *clip.things) for thing in clip.things.values())
+        assert np.sum([*later.alphas.values()], axis=0).max() <= 255 + 8
+        shown += np.mean(first.ids() == clip.subject) > 0.01
+        moved += np.abs(first.alpha([clip.subject]) - later.alpha([clip.subject])).max() > 0.3
+    assert shown >= 18 and moved >= 12

@@ -1,0 +1,79 @@
+"""The labels of whole things."""
+
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+from bundled_weights.labels import sources
+from bundled_weights.labels.labeller import assign_owners, ignore_lost_people
+from bundled_weights.labels.photographs import Instance, Photograph, read_street, with_drawn_outline
+from bundled_weights.labels.records import COMMITTED, Record, decode_mask, encode_mask, read_records, write_records
+from gsanet.segment.networks.detr import mask_box
+from gsanet.segment.networks.things import Kind
+from gsanet.utils.errors import GsanetError
+
+SIZE = (60, 100)
+
+
+def rectangle(top, bottom, left, right):
+    mask = np.zeros(SIZE, bool)
+    mask[top:bottom, left:right] = True
+    return mask
+
+
+def test_worn_things_join_a_person_and_held_things_get_an_owner():
+    first, second, tie = rectangle(0, 60, 0, 30), rectangle(10, 60, 50, 70), rectangle(10, 30, 12, 18)
+    held, resting = rectangle(30, 40, 65, 75), rectangle(0, 10, 90, 100)
+    named = [("cup", held), ("tie", tie), ("person", second), ("person", first & ~tie), ("bottle", resting)]
+    labels = assign_owners(named)
+    assert [label.category for label in labels[:2]] == ["person", "person"]
+    assert {label.category: label.owner for label in labels[2:]} == {"cup": 1, "bottle": None}
+    np.testing.assert_array_equal(decode_mask(labels[0].mask, SIZE), first)
+    np.testing.assert_array_equal(decode_mask(labels[1].mask, SIZE), second & ~held)
+
+
+def test_a_rider_is_not_labelled_as_a_motorcycle():
+    rider = rectangle(0, 40, 20, 60)
+    boxes = [sources.NamedBox("person", mask_box(rider)), sources.NamedBox("motorcycle", np.array([15, 5, 65, 60]))]
+    labels = assign_owners([("motorcycle", rider), ("person", rider)])
+    record = ignore_lost_people(Record("coco", "1", SIZE, labels, encode_mask(np.zeros(SIZE, bool))), boxes)
+    assert not record.things and decode_mask(record.ignored, SIZE)[rider].all()
+
+
+def test_the_drawn_outline_replaces_that_of_the_model():
+    drawn, unexplained, bystander = rectangle(10, 50, 10, 40), rectangle(10, 30, 40, 60), rectangle(40, 60, 80, 100)
+    ids = (rectangle(8, 48, 10, 40) + 2 * bystander).astype(np.uint8)
+    photograph = Photograph(np.zeros((*SIZE, 3), np.uint8), ids, dict.fromkeys((1, 2), Instance(Kind.PERSON)))
+    _, ids, things = with_drawn_outline(photograph, drawn | unexplained, Kind.OTHER)
+    np.testing.assert_array_equal(ids, drawn + 2 * bystander + 3 * unexplained)
+    assert [(own.kind, own.prominent) for own in things.values()] == [(0, 1), (0, 0), (Kind.OTHER, 1)]
+    assert things[3].owner == 1
+
+
+def test_a_stopped_run_keeps_its_finished_records(data, tmp_path):
+    records = read_records(data / "labels.jsonl")
+    (tmp_path / "cut.jsonl").write_bytes((data / "labels.jsonl").read_bytes()[:-5])
+    assert read_records(tmp_path / "cut.jsonl") == records[:-1]
+    write_records(tmp_path / "all.jsonl.xz", records)
+    assert read_records(tmp_path / "all.jsonl.xz") == records
+
+
+def test_street_photographs_for_scores_are_left_out(data):
+    (file,) = sources.street_labels(data)
+    _, ids, things = read_street(file)
+    assert file.stem == "0900" and things[ids[60, 100]].owner == ids[60, 70] == 1
+
+
+def test_the_committed_labels_have_no_scored_image():
+    records = read_records(COMMITTED)
+    names = {record.name for record in records}
+    excluded = set(Path(sources.__file__).with_name("excluded_images.txt").read_text().splitlines())
+    assert len(names) == len(records) and "000000386912" in excluded and not names & excluded
+    assert not {name.rpartition("_")[0] for name in names} & set(sources.HELD_OUT)
+    assert sum(record.source == sources.COCO_VALIDATION for record in records) == sources.VALIDATION_IMAGES
+
+
+def test_a_missing_image_is_named(data):
+    with pytest.raises(GsanetError, match="val2017 lacks the image 3"):
+        sources.image_file(data, sources.COCO, "3")

@@ -1,0 +1,39 @@
+"""The propagation network in training and as an exported file."""
+
+import numpy as np
+import pytest
+import torch
+
+from bundled_weights.export import export_propagation, export_propagation_encoder
+from bundled_weights.propagation.network import FrozenEncoder, Matcher, PropagationUNet
+from bundled_weights.run import PROPAGATION_ENCODER
+from gsanet.runtime.onnx.metadata import part_file
+from gsanet.segment.propagation.background import MaskedImage
+from gsanet.segment.propagation.inputs import Context
+from gsanet.segment.propagation.memory import remember
+from gsanet.segment.propagation.network import PropagationNetwork
+
+
+@pytest.mark.process
+def test_the_exported_network_computes_what_was_trained(tiny_frames, tmp_path):
+    torch.manual_seed(0)
+    network, file = PropagationUNet().eval(), tmp_path / "propagation.onnx"
+    export_propagation_encoder(FrozenEncoder(PROPAGATION_ENCODER), part_file(file, "encoder"))
+    export_propagation(network, file)
+    exported = PropagationNetwork(file)
+
+    key, place = MaskedImage(tiny_frames[0], np.tri(64, 96, dtype=np.float32)), np.s_[16:64, 0:80]
+    features, last = exported.encode(key.image[place]), key.probability[place].copy()
+    memories = [remember(key, place, features)] * 2
+    inputs = Context(key, key, memories).inputs(tiny_frames[1], key, place)
+    arrays = (inputs.planes, last[None], *features, np.stack([own.features for own in memories]), inputs.positions)
+    expected, _ = network(*(torch.from_numpy(array)[None] for array in arrays))
+    assert expected.isfinite().all()
+    np.testing.assert_allclose(exported.logits(inputs, last, features, memories), expected.detach()[0, 0], atol=1e-3)
+
+
+def test_training_finds_the_same_matches_as_inference():
+    torch.manual_seed(0)
+    levels = [torch.randn(2, channels, side, side) for channels, side in ((24, 8), (48, 4), (120, 2), (3, 8))]
+    matcher, inputs = Matcher(), (levels, torch.randn(2, 2, 2, 192, 195), 32 * torch.rand(2, 2, 2, 192, 2))
+    torch.testing.assert_close(matcher.train()(*inputs), matcher.eval()(*inputs), atol=1e-3, rtol=0)

@@ -1,0 +1,116 @@
+"""The recipe of the bundled weights trains for a few steps on tiny data."""
+
+import json
+import math
+
+import numpy as np
+import pytest
+import torch
+from safetensors.torch import load_file
+
+from bundled_weights import run as stages
+from bundled_weights import views
+from bundled_weights.matting import samples as edges
+from bundled_weights.recipe import Recipe
+from bundled_weights.run import STAGES, Run
+from bundled_weights.samples import sha256
+from gsanet import Segmenter
+from gsanet.model.mask_refiner import MaskRefiner
+from gsanet.model.refiner_task import TASK_INPUT, Task
+from gsanet.runtime.onnx.export_refiner import decoder_inputs
+from gsanet.runtime.onnx.metadata import REFINER_INPUTS
+from gsanet.runtime.onnx.session import new_session
+from gsanet.runtime.torch_refiner import open_refiner
+from gsanet.segment.networks.things import Kind, Thing
+from gsanet.utils.files import write_text
+
+pytestmark = pytest.mark.process
+
+SHORT = [
+    *("loop.log_every=1", "views.clips=4", "propagation.clips=2", "edges.clips=2"),
+    *(f"{stage}.{change}" for stage in STAGES[2:6] for change in ("steps=2", "batch=2", "validate_frames=1")),
+]
+
+
+@pytest.fixture
+def make_run(data, monkeypatch):
+    monkeypatch.setattr(views, "SIZES", ((84, 112), (112, 84)))
+    monkeypatch.setattr("bundled_weights.first_network.SIDE", 96)
+    monkeypatch.setattr("bundled_weights.things.validation.SIDE", 84)
+    monkeypatch.setattr("bundled_weights.keyframes.INPUT_SIDES", (84,))
+    monkeypatch.setattr(edges, "STYLE", edges.Style(0.2, 0, (0.5, 1), edges=["fur"]))  # natural ones need pymatting
+    return lambda out, *changes: Run(data, out, Recipe(changes=[*SHORT, *changes]), data / "labels.jsonl")
+
+
+def assert_trained(folder):
+    rows = [line.split(",") for line in (folder / "metrics.csv").read_text().splitlines()]
+    losses = [float(value) for _, name, value in rows if name.endswith("loss")]
+    assert len(losses) == 2 and all(0 < loss < math.inf for loss in losses)
+
+
+def test_the_head_continues_bit_for_bit(make_run, tmp_path, monkeypatch):
+    exports = []
+
+    def export_head(_, file):  # the real one is slow
+        exports.append(file)
+        write_text(file, "", parents=True)
+
+    monkeypatch.setattr(stages.export, "export_head", export_head)
+
+    def weights_after(name, steps):
+        run = make_run(tmp_path / name, f"head.steps={steps}")
+        run.views()
+        run.head()
+        return load_file(run.out / "head" / "last.safetensors")
+
+    first, continued = weights_after("continued", 1), weights_after("continued", 2)
+    assert not torch.equal(first["project.weight"], continued["project.weight"])
+    torch.testing.assert_close(continued, weights_after("whole", 2), rtol=0, atol=0)
+    weights_after("whole", 2)
+    assert len(exports) == 3, "more steps give a new file, and a finished stage keeps its own"
+    assert "val/held" in (tmp_path / "whole" / "head" / "metrics.csv").read_text()
+
+
+@pytest.mark.parametrize("stage", ["decoder", "propagation", "edges"])
+def test_a_stage_learns_from_the_files_before_it(make_run, tmp_path, monkeypatch, stage):
+    """The bundled files stand for those of the earlier stages. The exports are slow."""
+    run, bundled = make_run(tmp_path), stages.find_encoder(tmp_path / "none.onnx").parent
+    run.refiner.parent.mkdir()
+    for part in ("", ".things", ".propagation", ".propagation.encoder"):
+        run.refiner.with_suffix(f"{part}.onnx").write_bytes((bundled / f"lite.refiner{part}.onnx").read_bytes())
+    for name in ("export_decoder", "export_propagation_encoder", "export_propagation", "export_edges"):
+        monkeypatch.setattr(stages.export, name, lambda *_: None)
+    if stage == "decoder":
+        run.views()
+    getattr(run, stage)()
+    assert_trained(tmp_path / stage)
+
+
+@pytest.mark.slow
+def test_the_files_of_a_whole_run_work_in_the_engine(make_run, tmp_path, tiny_frames, monkeypatch):
+    monkeypatch.setattr("bundled_weights.decoder.prompts.TASKS", {Task.SUBJECT: 1})  # four samples may lack this task
+    run = make_run(tmp_path, "choice.clips=6")
+    maps = np.zeros((2, 9, 9), np.float32)
+    maps[0, 4, 4] = maps[1, 0, 0] = 1
+    people = [Thing(own, Kind.PERSON, 0.9, 0) for own in maps]
+    for stage in STAGES:
+        with monkeypatch.context() as patch:
+            if stage == "choice":  # after two steps, the head finds nothing
+                patch.setattr(type(run._second_network), "find_things", lambda *_: people)
+            getattr(run, stage)()
+    manifest = json.loads((tmp_path / "manifest.json").read_text())["files"]
+    assert all(sha256(tmp_path / name) == value for name, value in manifest.items())
+    assert {f"weights/{file.name}" for file in run.refiner.parent.iterdir()} <= manifest.keys()
+    assert Segmenter.from_pretrained(refine=str(run.refiner)).segment(tiny_frames).shape == tiny_frames.shape[:3]
+
+    # One file has all tasks. PyTorch, which runs it on a GPU, computes the same.
+    example, _ = decoder_inputs(MaskRefiner(run.recipe.training("decoder").model))
+    inputs = {
+        name: torch.rand(own.shape).to(own.dtype).numpy() for name, own in zip(REFINER_INPUTS, example, strict=True)
+    }
+    session, (on_gpu, _) = new_session(str(run.refiner), "the decoder"), open_refiner(run.refiner, "cpu")
+    by_task = [inputs | {TASK_INPUT: np.array([task])} for task in Task]
+    masks = [session.run(None, own)[0] for own in by_task]
+    np.testing.assert_array_equal(session.run(None, inputs)[0], masks[Task.OBJECT])
+    assert not np.array_equal(masks[Task.OBJECT], masks[Task.SUBJECT])
+    np.testing.assert_allclose([on_gpu.run(None, own)[0] for own in by_task], masks, atol=1e-3)

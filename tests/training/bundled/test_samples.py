@@ -1,0 +1,120 @@
+"""The samples of each stage, and their folder."""
+
+from collections import Counter
+
+import numpy as np
+import pytest
+import torch
+
+from bundled_weights.decoder import samples as decoder
+from bundled_weights.decoder.prompts import Proposals, Target, expected_map
+from bundled_weights.labels.photographs import UNLABELLED, Instance
+from bundled_weights.matting.loss import loss_of
+from bundled_weights.matting.samples import FramePair, random_crop
+from bundled_weights.recipe import Recipe
+from bundled_weights.samples import Samples
+from bundled_weights.things import stage as head
+from bundled_weights.views import StoredViews, View
+from gsanet.model.refiner_task import Task
+from gsanet.segment.networks.things import Kind
+from gsanet.utils.errors import GsanetError
+
+THINGS = {1: Instance(Kind.PERSON, 0, 1, True), 2: Instance(Kind.OTHER, 1, 1, True), 3: Instance(Kind.ANIMAL, 0, 0)}
+
+
+@pytest.fixture
+def view():
+    """A person who holds a thing, beside an animal and an unlabelled corner."""
+    ids = np.zeros((84, 112), np.uint8)
+    ids[14:84, 42:70], ids[28:42, 70:84], ids[56:84, :28], ids[:14, :14] = 1, 2, 3, UNLABELLED
+    features = np.random.default_rng(0).normal(size=(6, 8, 768)).astype(np.float32)
+    return View(np.dstack([60 * ids] * 3), ids, features, np.zeros((42, 56), np.float32))
+
+
+@pytest.fixture
+def clip(view):
+    """The head has missed the held thing."""
+    proposals = np.stack([255 * (view.ids[::7, ::7] == id) for id in (1, 3)]).astype(np.uint8)
+    return StoredViews.pack([view, view], THINGS, 1), Proposals(proposals, proposals)
+
+
+def test_stored_views_keep_their_content(view, clip, tmp_path):
+    samples = Samples(tmp_path, StoredViews, 1)
+    samples.write(lambda _: clip[0], [])
+    assert samples[0].things == THINGS
+    np.testing.assert_allclose(samples[0].view(1).features, view.features, atol=0.03)
+    np.testing.assert_allclose(samples[0].view(1).rgb, view.rgb, atol=12)
+
+
+def test_a_folder_continues_and_rejects_other_weights(tmp_path):
+    made, weights = [], tmp_path / "head.onnx"
+
+    def write(count):
+        make = lambda number: made.append(number) or Proposals(np.zeros(1), np.zeros(1))  # noqa: E731
+        Samples(tmp_path / "samples", Proposals, count).write(make, [weights])
+
+    weights.write_text("first")
+    write(2)
+    write(3)
+    assert made == [0, 1, 2]
+    weights.write_text("second")
+    with pytest.raises(GsanetError, match="from other labels or weights"):
+        write(3)
+
+
+def test_the_head_learns_a_held_thing_on_its_own(view):
+    batch = head.make_sample(view, THINGS)
+    assert batch.masks[0, :4].sum((1, 2)).tolist() == pytest.approx([40, 16, 4, 0])
+    assert batch.kinds[0, :3].tolist() == [Kind.PERSON, Kind.ANIMAL, Kind.OTHER]
+    assert batch.importance[0, :3].tolist() == [1, 1, head.HELD_IMPORTANCE]
+    assert float(batch.valid.sum()) == pytest.approx(12 * 16 - 4)
+
+
+def test_each_task_of_the_decoder_has_its_object(view, clip):
+    seen = Counter()
+    for seed in range(150):
+        batch = decoder.make_sample(np.random.default_rng(seed), clip, clip)
+        clicks, mask = batch.clicks[0, 0], batch.image[0, 0, 3]
+        truth = batch.truth[0, 0, 0].repeat_interleave(2, 0).repeat_interleave(2, 1) > 0.5
+        task = Task(int(batch.task[0, 0]))
+        seen[(task, *np.unique(view.ids[truth]).tolist())] += 1
+        assert torch.equal(batch.truth[0, 0], batch.truth[0, 1])
+        assert task == Task.CLICKS or not clicks.any()
+        if (clicks > 0).any():
+            assert truth[clicks > 0].float().mean() > 0.5 and (mask[clicks > 0] == 255).all()
+    assert seen[Task.OBJECT, 1] and seen[Task.OBJECT, 1, 2] and seen[Task.OBJECT, 2] and seen[Task.CLICKS, 3]
+    assert seen[Task.SUBJECT, 1, 2] and seen[Task.CLICKS, 1, 2]
+    assert not seen[Task.SUBJECT, 1] and not seen[Task.CLICKS, 1]
+
+
+def test_the_object_is_hidden_in_another_clip(clip):
+    batch = decoder.make_sample(np.random.default_rng(0), clip, (clip[0], clip[1]))
+    assert batch.truth[0, 0].any() and not batch.truth[0, 1].any()
+
+
+def test_soft_masks_have_the_errors_of_the_head(view, clip, monkeypatch):
+    monkeypatch.setattr("bundled_weights.decoder.prompts.REAL_ERRORS", 1)
+    mask = expected_map(np.random.default_rng(0), view, clip[1].first, Target(Task.SUBJECT, [1, 2], [1], True))
+    assert mask[view.ids == 1].mean() > 0.8 and mask[view.ids > 1].mean() < 0.1
+
+
+def test_an_error_that_moves_with_the_object_is_no_flicker():
+    alphas = np.zeros((2, 96, 96), np.uint8)
+    alphas[0, 30:60, 30:60] = alphas[1, 30:60, 33:63] = 255
+    pair = FramePair(np.stack([alphas] * 3, -1), alphas, alphas, np.array(True))
+    batch = random_crop(np.random.default_rng(0), pair, (96, 96))
+
+    def flicker(*gains):
+        result = batch.alphas[0] * torch.tensor(gains)[:, None, None]
+        return loss_of(lambda *_: (result, None), batch)[1]["flicker"]
+
+    assert flicker(0.5, 0.5) < 0.1 * flicker(1, 0.5)
+
+
+def test_a_trial_scales_the_recipe():
+    full, trial = Recipe(), Recipe(changes=["edges.steps=7"], scale=0.1)
+    assert trial.clips("views") == full.clips("views") // 10
+    assert trial.training("decoder").train.steps == full.training("decoder").train.steps // 10
+    assert trial.training("edges").train.steps == 7
+    with pytest.raises(GsanetError, match="one of the tables"):
+        Recipe(changes=["steps=7"])
