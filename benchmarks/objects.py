@@ -8,9 +8,7 @@ masks. They stay beside the sequence's own object, pass in front of it or behind
 `twins`, objects walk through a still image: behind a wide post, past each other, and past their own mirror image. Only
 sequences whose object is a single connected component inside the frame are used.
 
-The masks of all objects of a frame are merged into one, like the mask of the network. The engine then assigns IDs as
-in `gsanet segment --object all`, with the same optical flow. Each clip is tracked twice: with complete masks, and with
-gaps, where one object at a time is missing for one to four frames.
+Each clip is segmented as by `gsanet segment --object all`.
 
 The table has means over the clips of a scene:
 
@@ -25,7 +23,6 @@ from __future__ import annotations
 import argparse
 from collections import Counter
 from collections.abc import Callable, Sequence
-from fractions import Fraction
 from pathlib import Path
 from typing import NamedTuple
 from zlib import crc32
@@ -34,14 +31,9 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet import Segmenter
 from gsanet.data.layout import Video, sequences
 from gsanet.data.mask_rules import read_mask_annotation
-from gsanet.segment.engine.ids import IdAssigner
-from gsanet.segment.engine.objects import ObjectManager
-from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
-from gsanet.segment.motion.links import FlowLinker
-from gsanet.segment.networks.load import load_mask_network
-from gsanet.segment.options import FlowKey, InputView, Options
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import read_rgb
 from gsanet.video.open_clip import open_clip
@@ -256,19 +248,6 @@ def render_scene(
     return render_clip(scene, base, others, rng)
 
 
-def masks_with_gaps(truths: list[Labels], rng: np.random.Generator) -> list[NDArray[np.bool_]]:
-    """Merges the objects of each frame into one mask. Now and then an object is missing, for one to four frames."""
-    masks = [truth > 0 for truth in truths]
-    start = int(rng.integers(3, 9))
-    while start < len(masks):
-        end = start + int(rng.integers(1, 5))
-        missing = rng.integers(1, max(2, truths[start].max() + 1))
-        for truth, mask in zip(truths[start:end], masks[start:end], strict=True):
-            mask[truth == missing] = False
-        start = end + int(rng.integers(4, 14))
-    return masks
-
-
 def score(truths: list[Labels], tracked: list[NDArray[np.uint16]]) -> tuple[float, float, float]:
     """Fraction of pixels with the correct ID, ID switches per object, and assigned IDs per object.
 
@@ -304,31 +283,21 @@ def main() -> None:
     parser.add_argument("data", type=Path)
     parser.add_argument("--clips", type=int, default=2, help="number of clips per scene")
     parser.add_argument("--only", default=",".join([*SCENES, *WALKERS]), help="scenes, separated by commas")
+    parser.add_argument("--model", default="lite")
     arguments = parser.parse_args()
-    options = Options()
+    segmenter = Segmenter.from_pretrained(arguments.model, object="all")
     usable = [
         load_sequence(video) for video in sequences(arguments.data, need_gt=True, check_sizes=False) if is_usable(video)
     ]
-    print("| scene | correct ID, % | ID switches | IDs | with gaps: correct ID, % | ID switches | IDs |")
-    print("|---" * 7 + "|")
+    print("| scene | correct ID, % | ID switches | IDs |\n|---|---|---|---|")
     for scene in arguments.only.split(","):
         scores = []
         for number in range(arguments.clips):
             rng = np.random.default_rng(crc32(f"{scene} {number}".encode()))
             frames, truths = render_scene(scene, rng, usable)
-            clip = open_clip(np.stack(frames), fps=Fraction(FPS))
-            # The network does not run, so its input can be small.
-            view = InputView((32, 32), FlowKey("forward", options.methods[0]), False)
-            flow_source = open_flow_source(options, clip)
-            states = [*compute_flow(clip, [view], flow_source, FlowLinker(lookahead=False), image_side=None)]
-            for masks in ([truth > 0 for truth in truths], masks_with_gaps(truths, rng)):
-                assign_ids, tracked = IdAssigner(ObjectManager(), load_mask_network(), flow_source.size), []
-                for state in states:
-                    tracked += [assign_ids(state, masks[state.info.index])] * (1 + len(state.duplicates))
-                scores.append(score(truths, tracked))
-        means = np.array(scores).reshape(arguments.clips, 2, 3).mean(0)
-        cells = [f"{100 * correct:.1f} | {switches:.1f} | {ids:.1f}" for correct, switches, ids in means]
-        print(f"| {scene} | {' | '.join(cells)} |", flush=True)
+            scores.append(score(truths, [result.ids for result in segmenter.stream(open_clip(frames, fps=FPS))]))
+        correct, switches, ids = np.mean(scores, axis=0)
+        print(f"| {scene} | {100 * correct:.1f} | {switches:.1f} | {ids:.1f} |", flush=True)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Synthetic clips of moving discs, and results with links and IDs."""
+"""Synthetic clips of moving discs, and results with IDs."""
 
 from __future__ import annotations
 
@@ -6,12 +6,9 @@ import cv2
 import numpy as np
 
 from gsanet import open_clip, sample_clip
-from gsanet.segment.engine.ids import IdAssigner
-from gsanet.segment.engine.objects import ObjectManager
-from gsanet.segment.motion.frames import FrameInfo, FrameState
+from gsanet.segment.motion.frames import FrameInfo
 from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.motion.neighbors import FrameNeighbors
-from gsanet.segment.networks.load import load_mask_network
 from gsanet.segment.result import FrameResult, list_objects
 from gsanet.video.resize import limit_size
 
@@ -58,27 +55,17 @@ def draw(count, centers, post=None, seed=0):
     return frames, label_maps
 
 
-def linked(frames, masks):
-    """Results with these masks, and the flow links between their frames."""
+def with_ids(frames, label_maps):
+    """Results with these labels as their IDs, and with the shots of the frames."""
     linker = FlowLinker(lookahead=False)
     results = []
     shot = -1
-    for t, (frame, mask) in enumerate(zip(frames, masks, strict=True)):
+    for t, (frame, labels) in enumerate(zip(frames, label_maps, strict=True)):
         small = limit_size(frame, 448)
         previous = limit_size(frames[t - 1], 448) if t else None
         link = linker(FrameNeighbors(FrameInfo(t, t / FPS, "", SIZE), small, previous, None))
         if link is None:
             shot += -1 if t in linker.after_flash else 1
-        probability = mask.astype(np.float32)
-        results.append((FrameResult(t, t / FPS, f"{t:05d}", frame, probability, frame, {}, SIZE, shot=shot), link))
+        result = FrameResult(t, t / FPS, f"{t:05d}", frame, (labels > 0).astype(np.float32), frame, {}, SIZE, shot=shot)
+        results.append(result.copy_with(ids=labels.astype(np.uint16), objects=list_objects(labels)))
     return results
-
-
-def with_ids(links):
-    """The results of `linked`, with the IDs of their objects."""
-    assign_ids, shot = IdAssigner(ObjectManager(), load_mask_network(), 448), -1
-    for result, link in links:
-        info = FrameInfo(result.index, result.time, result.name, SIZE, result.image)
-        ids = assign_ids(FrameState(info, None, link if result.shot == shot else None), result.mask)
-        shot = result.shot
-        yield result.copy_with(ids=ids, objects=list_objects(ids))

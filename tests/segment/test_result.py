@@ -11,6 +11,7 @@ from unittest.mock import create_autospec
 
 import numpy as np
 import pytest
+from movers import draw, with_ids
 from PIL import Image
 
 from gsanet import FrameResult, GsanetError, Segmenter
@@ -170,3 +171,12 @@ def test_missing_supervision_gives_an_install_hint(tracked, monkeypatch):
     monkeypatch.setitem(sys.modules, "supervision", None)
     with pytest.raises(GsanetError, match="pip install supervision"):
         tracked.to_supervision()
+
+
+def test_the_alphas_of_touching_objects_add_up_to_that_of_both():
+    frames, label_maps = draw(1, [lambda t: (80, 54), lambda t: (56, 54)])
+    (both,) = with_ids(frames, label_maps)
+    first, second = (both.only(id) for id in (1, 2))
+    np.testing.assert_array_equal(first.matte.astype(int) + second.matte, both.matte)
+    assert not (first.matte.astype(bool) & second.matte.astype(bool)).any()
+    assert not first.copy_with(probability=0 * first.probability).matte.any()

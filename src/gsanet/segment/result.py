@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Mapping
 from copy import copy
 from dataclasses import dataclass
 from importlib import import_module
@@ -78,6 +79,28 @@ def nearest_label(labels: NDArray[np.uint16]) -> NDArray[np.uint16]:
     labeled = labels > 0
     table[regions[labeled]] = labels[labeled]
     return table[regions]
+
+
+def label_pixels(mask: NDArray[np.bool_], maps: Mapping[int, ProbMap]) -> Ids:
+    """For each pixel of a *mask* (H,W), the ID of the highest of the *maps* (h,w). Outside them, the nearest one."""
+    if len(maps) < 2:
+        return mask * np.uint16(min(maps, default=1))
+    stacked = np.stack([resize(probability, (mask.shape[0], mask.shape[1])) for probability in maps.values()])
+    ids = np.array([*maps], np.uint16)[stacked.argmax(0)]
+    is_known = object_mask(stacked.sum(0))
+    if is_known.any() and not is_known[mask].all():
+        ids = nearest_label(ids * is_known)
+    return ids * mask
+
+
+class _Part(NamedTuple):
+    """One object of a frame. Its alpha is cut from that of all objects, so no seam shows where they touch."""
+
+    probability: ProbMap
+    pixels: NDArray[np.bool_]
+    """Those that are nearest to it, (H,W)."""
+    whole: ProbMap
+    """The map of all objects."""
 
 
 class _ResizedProbability(Lazy[ProbMap]):
@@ -203,6 +226,10 @@ class FrameResult:
             tiles: of the earlier frames of a video. Without them, alpha depends only on this frame.
         """
         image, probability, backdrop = self.pixels, self.low_res_probability, self.backdrop
+        part: _Part | None = vars(self).get("_part")
+        if part is not None and part.probability is not probability:  # a new map has replaced that of the part
+            part = None
+        probability = probability if part is None else part.whole
         if backdrop is None:
             finder = BackdropFinder(self.backdrop_choice, self.threshold, adds_things=False)
             probability, backdrop, _ = finder.key(image, probability, self.source_alpha)
@@ -211,6 +238,9 @@ class FrameResult:
             region = estimate_alpha(image, probability, self.threshold, free_weights=self.free_weights, tiles=tiles)
         else:
             region = key_alpha(image, probability, self.threshold, backdrop)
+        if region is not None and part is not None:
+            own = part.pixels[region.place]
+            region.alpha[: own.shape[0], : own.shape[1]] *= own
         return region and limit_alpha(region, image, self.source_alpha)
 
     def plot(self) -> ImageArray:
@@ -252,13 +282,19 @@ class FrameResult:
         return [(item, self.ids == item.id) for item in self.objects if item.picked]
 
     def only(self, id: int) -> FrameResult:
-        """This frame with one of its objects. It is empty if the frame lacks it. Without tracking, the ID is 1."""
+        """This frame with one of its objects. It is empty if the frame lacks it. Without tracking, the ID is 1.
+
+        The alphas of all objects add up to that of this frame.
+        """
         ids = self.mask.astype(np.uint16) if self.ids is None else self.ids
         own = ids == id
         # The soft border around a mask belongs to the nearest object.
         nearest = nearest_label(ids) == id if own.any() else own
         objects = tuple(item for item in self.objects if item.id == id)
-        return self.copy_with(probability=self.resize_probability() * nearest, ids=ids * own, objects=objects)
+        result = self.copy_with(probability=self.resize_probability() * nearest, ids=ids * own, objects=objects)
+        if own.any():
+            vars(result)["_part"] = _Part(result.low_res_probability, nearest, self.low_res_probability)
+        return result
 
     def to_supervision(self) -> Any:
         """The selected objects as ``supervision.Detections``, with masks, boxes and IDs.

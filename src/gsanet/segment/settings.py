@@ -53,35 +53,19 @@ class EngineSettings:
     crop_component: float = 0.1
     """Minimum area of a component that enlarges the crop, relative to the largest one."""
     missing: float = 0.1
-    """If a mask lacks larger parts of the subjects, the memory is erased."""
+    """The first network lacks a part of a thing if it misses this share of it, apart from the outline."""
     covered: float = 0.2
-    """A mask with less of what the first network finds shows something else."""
-    patience: float = 0.5
-    """Time for which it may do so. Then the memory is erased."""
-
-    # IDs
+    """A thing with a smaller share in a mask is no part of it."""
     searched: float = 1.5
     """Time for which the network searches for a missing object beside others. Then it is away."""
+
+    # IDs
     same_appearance: float = 0.7
     """Minimum similarity of two views of one object. ``benchmarks/recognition.py`` counts the errors."""
     recognized: int = 50
     """Objects that are away, at most. With more, a stranger would too often resemble one of them."""
     min_component: float = 0.05
-    """Minimum area of an object, relative to the largest component. Smaller ones belong to the nearest object."""
-    min_overlap: float = 0.2
-    """Of an object and a component, relative to the smaller one. The flow misplaces fewer pixels."""
-    max_gap: float = 1.5
-    """Maximum width of something that divides an object, in sides of a square with its area."""
-    max_part: float = 0.2
-    """Maximum area of a part, relative to its object. The network cannot recognize so little of it."""
-    warped_id: float = 0.75
-    """Probability that the flow has brought the right ID to a pixel."""
-    id_interval: int = 4
-    """Frames between two passes of the network while objects touch or are missing."""
-    view_interval: float = 0.5
-    """Minimum time between two frames in the memory of an object with an ID."""
-    measured_views: int = 3
-    """The last views of an object tell its area."""
+    """Minimum area of an unknown object, relative to the largest one. Smaller pieces go to the nearest object."""
 
     # Things
     min_score: float = 0.3

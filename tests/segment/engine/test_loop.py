@@ -29,17 +29,17 @@ class WholeSquare(Follower):
     def __init__(self):
         self.frames = []
 
-    def step(self, frame, last):
+    def step(self, frame):
         self.frames.append(frame.info.index)
-        return square(4 + SPEED * frame.info.index, self.size)[None]
+        return {1: square(4 + SPEED * frame.info.index, self.size)}
 
     def segment_between(self, frame, expected):
-        return self.step(frame, expected)
+        return self.step(frame)
 
 
-def run(frames, follower, given=(), overlap=0, online=False):
+def run(frames, follower, overlap=0, online=False):
     options = Options(keyframe_overlap=overlap, online=online)
-    return ((frame, maps[0]) for frame, maps in follow(frames, follower, options, dict(given)))
+    return ((frame, maps[1]) for frame, maps in follow(frames, follower, options))
 
 
 def test_frames_between_follow_from_key_frames():
@@ -52,14 +52,23 @@ def test_frames_between_follow_from_key_frames():
 
 def test_a_large_object_does_not_hide_that_a_small_one_has_jumped():
     class Two(WholeSquare):
-        def step(self, frame, last):
-            small = np.zeros((1, *SHAPE), np.float32)
-            small[0, 0, 10 * (frame.info.index > 1)] = 1
-            return np.concatenate([super().step(frame, last), small])
+        def step(self, frame):
+            small = np.zeros(SHAPE, np.float32)
+            small[0, 10 * (frame.info.index > 1)] = 1
+            return super().step(frame) | {2: small}
 
     follower = Two()
-    list(run(clip(5), follower, given={0: follower.step(frame_state(0), None)}, overlap=0.75))
+    list(run(clip(5), follower, overlap=0.75))
     assert 2 in follower.frames
+
+
+def test_objects_may_enter_and_leave():
+    class Changing(WholeSquare):
+        def step(self, frame):
+            return super().step(frame) if 2 < frame.info.index < 10 else {}
+
+    followed = follow(clip(17), Changing(), Options(keyframe_overlap=0.9))
+    assert [frame.info.index for frame, maps in followed if 1 in maps and maps[1].max() > 0.4] == [*range(3, 10)]
 
 
 def test_shots_of_one_frame():
@@ -128,9 +137,9 @@ def test_key_frames_stay_where_the_flow_fails():
 @pytest.mark.parametrize(("interval", "segmented"), [(4, [0, 4, 8]), (8, [0, 8])])
 def test_masks_of_a_longer_interval_have_to_agree_better(interval, segmented):
     class Growing(WholeSquare):
-        def step(self, frame, last):
-            maps = super().step(frame, last)
-            maps[0, 12, 12:18] = frame.info.index == 8
+        def step(self, frame):
+            maps = super().step(frame)
+            maps[1][12, 12:18] = frame.info.index == 8
             return maps
 
     follower = Growing()
@@ -141,9 +150,9 @@ def test_masks_of_a_longer_interval_have_to_agree_better(interval, segmented):
 @pytest.mark.parametrize(("online", "ious"), [(False, [0.5, 0.9, 0.9, 0.9, 0.9]), (True, [0.5, 0.5, 0.5, 0.5, 0.9])])
 def test_warped_frames_have_the_predicted_iou_of_a_segmented_one(online, ious):
     class Scoring(WholeSquare):
-        def step(self, frame, last):
+        def step(self, frame):
             frame.predicted_iou = 0.9 if frame.info.index else 0.5
-            return super().step(frame, last)
+            return super().step(frame)
 
     followed = follow(clip(5), Scoring(), Options(online=online, keyframe_overlap=0))
     assert [frame.predicted_iou for frame, _ in followed] == ious

@@ -2,37 +2,41 @@
 
 import numpy as np
 
-from gsanet.segment.engine.objects import ObjectManager, ObjectState
+from gsanet.segment.engine.objects import ClipObject, ObjectManager, Role
 from gsanet.segment.networks.recognition import Appearance
-from gsanet.segment.networks.things import Kind
 from gsanet.segment.settings import SETTINGS
 
-RED, GREEN = (Appearance(row, row) for row in np.eye(2))
+
+def enter(objects, look, time):
+    """Adds a person, whose *look* is a number."""
+    row, item = np.eye(SETTINGS.recognized + 2)[look], objects.add(ClipObject(Role.LIVING, last_seen=time))
+    objects.identify(item, Appearance(row, row), time)
+    return item
 
 
-def test_a_candidate_gets_the_id_after_those_of_a_user():
-    objects = ObjectManager()
-    objects.add(ObjectState.GIVEN, id=7)
-    person = objects.add(ObjectState.CANDIDATE, Kind.PERSON)
-    objects.add_detections(8, [])  # a later key frame has lost it
-    assert not objects.in_state(ObjectState.CANDIDATE)
-    assert objects.admit(0, person) is person and objects.in_state(ObjectState.PRESENT) == [person]
-    assert (person.id, objects.admit(0, person).id) == (8, 9)
+def test_new_ids_follow_those_of_a_user_and_of_stored_masks():
+    objects = ObjectManager(np.array([0, 4], np.uint16))
+    assert objects.new_id() == 5
+    objects.add(ClipObject(Role.GIVEN, 7))
+    assert enter(objects, 0, 0).id == 8
 
 
 def test_an_object_that_returns_uses_up_no_id():
     objects = ObjectManager()
-    first = objects.recognize(objects.admit(0), RED, 0)
-    first.memory.add(0, "frame")
-    objects.retire()
-    assert first.state is ObjectState.AWAY and not first.memory
-    assert objects.recognize(objects.admit(5), RED, 5) is first
-    assert [objects.recognize(objects.admit(5), view, 5).id for view in (GREEN, RED)] == [2, 3]
+    objects.retire(enter(objects, 0, 0))
+    assert [enter(objects, look, 5).id for look in (0, 1, 0)] == [1, 2, 3]
+
+
+def test_belongings_leave_with_their_owner():
+    objects = ObjectManager()
+    owner, other = enter(objects, 0, 0), enter(objects, 1, 0)
+    assert objects.add(ClipObject(Role.BELONGING, owner=owner)).subject.id == 1
+    objects.retire(owner)
+    assert [*objects] == [other]
 
 
 def test_the_oldest_absent_objects_are_forgotten():
-    objects = ObjectManager()
-    for time in range(SETTINGS.recognized + 3):
-        objects.admit(time)
-    objects.retire()
-    assert min(item.id for item in objects.in_state(ObjectState.AWAY)) == 4
+    objects, count = ObjectManager(), SETTINGS.recognized + 1
+    for number in range(count):
+        objects.retire(enter(objects, number, number))
+    assert [enter(objects, look, count).id for look in (0, 1)] == [count + 1, 2]

@@ -7,9 +7,8 @@ import pytest
 from movers import texture
 from states import SHAPE, moving, square
 
-from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.engine.subjects import choose_subjects
-from gsanet.segment.motion.frames import FrameInfo, FrameState
+from gsanet.segment.motion.frames import Choice, FrameInfo, FrameState
 from gsanet.segment.networks.recognition import Appearance
 from gsanet.segment.networks.things import Kind, Thing, find_things
 
@@ -32,8 +31,13 @@ def draw(things):
     return image
 
 
-def choose(things, found, lookahead=1.0, kind=None, cuts=(0,), samples=True, images=None):
-    """The final map of each key frame. They are a quarter of a second apart."""
+def choose(*arguments, **options):
+    """The final map of each key frame."""
+    return [frame.found for frame in decide(*arguments, **options)]
+
+
+def decide(things, found, lookahead=1.0, kind=None, cuts=(0,), samples=True, images=None):
+    """The key frames with their detections. They are a quarter of a second apart."""
     images = images or [*map(draw, things)]
     frames = [
         FrameState(FrameInfo(t, t / 4, "", SHAPE, image), None, None if t in cuts else moving(0), found=probability)
@@ -45,7 +49,7 @@ def choose(things, found, lookahead=1.0, kind=None, cuts=(0,), samples=True, ima
     def sample(after, seconds):
         return [frames[t] for time in seconds if (t := after.index + round(4 * time)) < len(frames) * samples]
 
-    return [frame.found for frame in choose_subjects(frames, ObjectManager(), network, lookahead, kind, sample)]
+    return [*choose_subjects(frames, network, lookahead, kind, sample)]
 
 
 def shows(found, probability):
@@ -110,7 +114,7 @@ def test_background_beside_a_subject_is_left_out_if_it_is_found_only_once():
 def test_few_frames_wait_in_slow_motion():
     read = []
     frames = (FrameState(FrameInfo(t, t / 240, "", SHAPE), None, moving(0) if t else None) for t in range(240))
-    next(choose_subjects((read.append(frame) or frame for frame in frames), ObjectManager(), None, 1.0))
+    next(choose_subjects((read.append(frame) or frame for frame in frames), None, 1.0))
     assert len(read) < 50
 
 
@@ -139,3 +143,35 @@ def test_a_part_of_a_subject_is_left_out_if_a_later_frame_shows_it_as_background
     things = [[with_cushion]] * 6 + [[MAN]] * 24
     first = choose(things, [MAN.probability] * 30, samples=samples, images=[draw([MAN]) for _ in things])[0]
     assert shows(first, MAN.probability) and shows(first, CUSHION) == is_in
+
+
+def choices(frames):
+    return [[thing.choice for thing in frame.detections] for frame in frames]
+
+
+def test_a_lid_gets_its_box():
+    box = MAN._replace(kind=Kind.OTHER)
+    frames = decide([[box]] * 3, [box.probability * (np.arange(SHAPE[0]) < 8)[:, None]] * 3)
+    assert choices(frames) == [[Choice.SUBJECT]] * 3
+    np.testing.assert_array_equal(frames[0].found, box.probability)
+
+
+@pytest.mark.parametrize(("moves", "choice"), [([0, 1, 1], Choice.BELONGING), ([0, 0, 0], Choice.NEIGHBOR)])
+def test_a_thing_beside_a_subject_gets_one_decision_from_all_frames(moves, choice):
+    cup = Thing(square(14), Kind.OTHER, 0.8, -5)
+    found = [MAN.probability + own * cup.probability for own in moves]
+    images = [draw([MAN, cup]) + np.uint8(60 * t) * (cup.probability[..., None] > 0) for t in range(3)]
+    assert choices(decide([[MAN, cup]] * 3, found, images=images)) == [[Choice.SUBJECT, choice]] * 3
+
+
+def test_a_thing_of_a_single_key_frame_is_no_detection():
+    cup = Thing(square(14), Kind.OTHER, 0.8, 5)
+    frames = decide([[MAN], [MAN, cup], [MAN]], [MAN.probability + cup.probability] * 3)
+    assert choices(frames) == [[Choice.SUBJECT]] * 3
+
+
+def test_a_held_thing_is_found_inside_its_holder():
+    masks, scores = np.stack([square(8) + square(14) + square(20), square(14)]), np.array([0.9, 0.6])
+    outputs = [array[None] for array in (masks, np.eye(3)[[0, 2]], scores, scores)]
+    _, cup = find_things(SimpleNamespace(run=lambda *_: outputs), NOTHING)
+    np.testing.assert_array_equal(cup.probability, square(14))

@@ -113,7 +113,7 @@ def fill_all(positions, cuts=(0,)):
 
     filled = list(follow(frames(), FrameByFrame(find), Options(keyframe_overlap=OVERLAP)))
     assert [frame.info.index for frame, _ in filled] == list(range(len(positions)))
-    return [maps[0] for _, maps in filled], sorted(asked)
+    return [maps[1] for _, maps in filled], sorted(asked)
 
 
 def test_only_uncertain_frames_are_predicted():

@@ -133,7 +133,7 @@ def test_frames_between_key_frames_are_segmented_from_reduced_images(tiny_runtim
 
     def extrapolate(self, frame):
         sizes.append(frame.image.shape[:2])
-        return np.zeros((1, 32, 48), np.float32)
+        return {1: np.zeros((32, 48), np.float32)}
 
     monkeypatch.setattr("gsanet.segment.engine.pipeline.NETWORK_SIDE", 48)
     monkeypatch.setattr("gsanet.segment.engine.every_frame.NetworkInterpolator.extrapolate", extrapolate)

@@ -6,6 +6,7 @@ import pytest
 from follow_network import SIZE, ClickNetwork, Network, moving_square
 
 from gsanet.segment.networks.mask_network import Click
+from gsanet.segment.networks.things import Kind, Thing
 from gsanet.segment.prompts.clicks import apply_clicks, correct_mask, segment_at_clicks
 
 
@@ -122,3 +123,17 @@ def test_a_clicked_object_leaves_out_another_one_that_it_only_touches(left, is_k
     found[30:60, 20:80], other[30:60, left : left + 40] = 1, True
     mask = segment_at_clicks(Spilling(), np.zeros((*SIZE, 3), np.uint8), [Click(30, 45)], other) > 0.5
     assert mask[45, 30] and mask[45, 75] == is_kept
+
+
+def test_a_point_takes_the_whole_person_beside_a_point_on_another_thing():
+    person, cup = np.s_[10:80, 20:50], np.s_[35:55, 100:120]
+    image, whole = np.zeros((*SIZE, 3), np.uint8), np.zeros(SIZE, np.float32)
+    image[30:50, 20:50] = image[cup] = 255  # only the sweater is bright
+    whole[person] = 1
+
+    class Seeing(BrightNetwork):
+        def find_things(self, image):
+            return [Thing(whole, Kind.PERSON, 0.9, 0)]
+
+    ids = apply_clicks(Seeing(), image, np.zeros(SIZE, np.uint16), [Click(35, 40), Click(110, 45)])
+    assert ids[person].mean() > 0.95 and ids[cup].mean() > 0.9

@@ -48,17 +48,18 @@ class Oracle(Follower):
     def __init__(self, masks):
         self.masks, self.asked, self.propagation = masks, [], load_mask_network(device="cpu").propagation
 
-    def step(self, frame, last):
+    def step(self, frame):
         self.asked.append(frame.info.index)
-        return self.masks[frame.info.index].astype(np.float32)
+        return dict(enumerate(self.masks[frame.info.index].astype(np.float32)))
 
-    segment_between = step
+    def segment_between(self, frame, expected):
+        return self.step(frame)
 
 
 def segment(frames, oracle, online=False, overlap=0):
     options = Options(keyframe_interval=8, keyframe_overlap=overlap, online=online)
     states = plan_frames(link_frames(open_clip(frames), options), 8, online=online)
-    return np.stack([maps > 0.5 for _, maps in follow(states, oracle, options)])
+    return np.array([[maps[id] > 0.5 for id in sorted(maps)] for _, maps in follow(states, oracle, options)])
 
 
 @pytest.mark.parametrize(("online", "keyframes"), [(False, [0, 8]), (True, [0, 1, 8])])
@@ -102,6 +103,20 @@ def test_the_key_frame_says_what_the_subject_is(objects):
     subjects = truth[:, :1].copy()
     subjects[-1] = truth[-1, objects].any(0)
     assert region_similarity(segment(frames, Oracle(subjects))[-1, 0], subjects[-1, 0] > 0) > 0.9
+
+
+def test_an_object_gets_its_map_in_the_frames_before_its_first_key_frame():
+    class Replacing(Oracle):
+        def step(self, frame):
+            id = int(frame.info.index > 0)
+            return {id: super().step(frame)[id]}
+
+    frames, truth, _ = waving()
+    options = Options(keyframe_interval=8, keyframe_overlap=0)
+    states = plan_frames(link_frames(open_clip(frames), options), 8)
+    first, *_, before, last = (maps for _, maps in follow(states, Replacing(truth), options))
+    assert ([*first], [*last]) == ([0], [1])
+    assert region_similarity(before[1] > 0.5, truth[-2, 1] > 0) > 0.9
 
 
 def test_with_full_overlap_the_second_network_sees_every_frame():

@@ -8,7 +8,7 @@ from functools import cache
 
 import numpy as np
 import pytest
-from movers import FPS, SIZE, draw, linked, with_ids
+from movers import FPS, SIZE, draw, with_ids
 
 from gsanet.segment.object_choice import PointOrBox, parse_object_choice
 from gsanet.segment.options import Options
@@ -29,10 +29,10 @@ def test_flash_ends_no_track(choice):
         masks[t][:] = False
     for mask, labels in zip(masks, label_maps, strict=True):
         mask[(labels == 2) & (np.arange(SIZE[0])[:, None] > 70)] = False
-    links = linked(frames, masks)
-    assert [item.shot for item, _ in links] == [0] * 5 + [1] * 2 + [0] * 5
+    tracked = with_ids(frames, [labels * mask for labels, mask in zip(label_maps, masks, strict=True)])
+    assert [item.shot for item in tracked] == [0] * 5 + [1] * 2 + [0] * 5
     chosen_ids = (1, 2) if choice == {"object": "all"} else (1,)
-    for result, mask, labels in zip(choose(links, **choice), masks, label_maps, strict=True):
+    for result, mask, labels in zip(choose(tracked, **choice), masks, label_maps, strict=True):
         np.testing.assert_array_equal(result.mask, mask & np.isin(labels, chosen_ids))
         assert {item.id for item in result.objects} <= {1, 2}
 
@@ -40,25 +40,25 @@ def test_flash_ends_no_track(choice):
 @cache
 def full_scene():
     frames, label_maps = draw(30, [RIGHT, LEFT])
-    return linked(frames, [labels > 0 for labels in label_maps]), label_maps
+    return with_ids(frames, label_maps), label_maps
 
 
 def scene(count):
     """Results and true masks of the first frames. The results are copies: choosing an object changes them."""
-    links, label_maps = full_scene()
-    return [(replace(result), link) for result, link in links[:count]], label_maps[:count]
+    tracked, label_maps = full_scene()
+    return [replace(result) for result in tracked[:count]], label_maps[:count]
 
 
-def choose(links, online=False, **options):
+def choose(tracked, online=False, **options):
     object_choice = parse_object_choice(options.get("object"), options.get("hint"))
     assert object_choice is not None
-    clip = open_clip(np.stack([item.image for item, _ in links]), fps=Fraction(FPS))
-    return list(select_objects(with_ids(links), object_choice, clip, online=online))
+    clip = open_clip(np.stack([item.image for item in tracked]), fps=Fraction(FPS))
+    return list(select_objects(tracked, object_choice, clip, online=online))
 
 
 def test_all_objects_cover_the_whole_mask():
-    links, _ = scene(24)
-    for result, (before, _) in zip(choose(links, object="all"), links, strict=True):
+    tracked, _ = scene(24)
+    for result, before in zip(choose(tracked, object="all"), tracked, strict=True):
         assert (result.mask == before.mask).all() and result.ids is not None
         assert ((result.ids > 0) == before.mask).all()
         assert [item.area for item in result.objects] == [int((result.ids == item.id).sum()) for item in result.objects]
@@ -76,8 +76,8 @@ def test_all_objects_cover_the_whole_mask():
     ],
 )
 def test_chosen_object_is_kept_in_the_whole_clip(choice, disc):
-    links, label_maps = scene(14)
-    for result, labels in zip(choose(links, **choice), label_maps, strict=True):
+    tracked, label_maps = scene(14)
+    for result, labels in zip(choose(tracked, **choice), label_maps, strict=True):
         np.testing.assert_array_equal(result.mask, labels == disc)
         assert [item.id for item in result.objects if item.picked] == [disc] and len(result.objects) == 2
         assert not result.probability[labels == 3 - disc].any()
@@ -85,25 +85,25 @@ def test_chosen_object_is_kept_in_the_whole_clip(choice, disc):
 
 def test_hint_between_distant_frames():
     """With --every, the next frame may be more than a second after the hint."""
-    links, label_maps = scene(12)
-    slow = [(replace(item, time=30 * item.time), link) for item, link in links]
+    tracked, label_maps = scene(12)
+    slow = [replace(item, time=30 * item.time) for item in tracked]
     for result, labels in zip(choose(slow, hint="51,40@7.6"), label_maps, strict=True):
         np.testing.assert_array_equal(result.mask, labels == 1)
 
 
 def test_a_hint_does_not_choose_an_object_that_only_comes_near_it():
     frames, label_maps = draw(20, [RIGHT])
-    links = list(linked(frames, [labels > 0 for labels in label_maps]))
+    tracked = with_ids(frames, label_maps)
     top = np.nonzero(label_maps[0])[0].min()
-    assert choose(links, hint=f"30,{top - 4}")[0].mask.any()
-    assert choose(links, hint="80,40")[0].mask.any()
+    assert choose(tracked, hint=f"30,{top - 4}")[0].mask.any()
+    assert choose(tracked, hint="80,40")[0].mask.any()
     with pytest.raises(GsanetError, match="no object found at the hint"):
-        choose(links, hint=f"80,{top - 4}")
+        choose(tracked, hint=f"80,{top - 4}")
 
 
 def test_several_hints_choose_several_objects():
-    links, label_maps = scene(6)
-    for result, labels in zip(choose(links, hint="30,40 165,70@0.1"), label_maps, strict=True):
+    tracked, label_maps = scene(6)
+    for result, labels in zip(choose(tracked, hint="30,40 165,70@0.1"), label_maps, strict=True):
         np.testing.assert_array_equal(result.mask, labels > 0)
 
 
@@ -114,17 +114,17 @@ def test_largest_object_of_the_whole_shot():
         mask[(labels == 2) & (np.arange(SIZE[0])[:, None] > 70)] = False  # half of the second disc is missing at first
     for mask, labels in zip(masks[4:], label_maps[4:], strict=True):
         mask[(labels == 1) & (np.arange(SIZE[0])[:, None] > 36)] = False
-    links = linked(frames, masks)
-    for result, mask, labels in zip(choose(links, object="largest"), masks, label_maps, strict=True):
+    tracked = with_ids(frames, [labels * mask for labels, mask in zip(label_maps, masks, strict=True)])
+    for result, mask, labels in zip(choose(tracked, object="largest"), masks, label_maps, strict=True):
         np.testing.assert_array_equal(result.mask, mask & (labels == 2))
-    online = [result.mask for result in choose(links, online=True, object="largest")]
+    online = [result.mask for result in choose(tracked, online=True, object="largest")]
     np.testing.assert_array_equal(online[0], masks[0] & (label_maps[0] == 1))  # the largest so far
     np.testing.assert_array_equal(online[-1], masks[-1] & (label_maps[-1] == 2))
 
 
 def test_online_hint_starts_at_its_time():
-    links, label_maps = scene(12)
-    results = choose(links, online=True, hint="51,40@0.3")
+    tracked, label_maps = scene(12)
+    results = choose(tracked, online=True, hint="51,40@0.3")
     assert not any(result.mask.any() for result in results[:6])
     for result, labels in zip(results[6:], label_maps[6:], strict=True):
         np.testing.assert_array_equal(result.mask, labels == 1)
@@ -186,8 +186,10 @@ def test_a_box_with_a_small_part_of_an_object_does_not_choose_it():
 
 def test_shots_without_a_hint_are_named(caplog):
     (first, first_labels), (second, second_labels) = draw(4, [RIGHT]), draw(4, [RIGHT], seed=7)
-    links = linked(first + [255 - frame for frame in second], [labels > 0 for labels in first_labels + second_labels])
-    assert [result.mask.any() for result in choose(links, hint="30,40")] == [True] * 4 + [False] * 4
+    tracked = with_ids(
+        first + [255 - frame for frame in second], first_labels + [2 * labels for labels in second_labels]
+    )
+    assert [result.mask.any() for result in choose(tracked, hint="30,40")] == [True] * 4 + [False] * 4
     assert f"the shots from {4 / FPS:.2f} s have no hint" in caplog.text
 
 
@@ -200,11 +202,7 @@ def three_shots():
     for frame, own in zip(frames[4:8], labels[4:8], strict=True):
         frame[own == 0] = 255 - frame[own == 0] // 4
     frames[8:] = [np.where(own[..., None] > 0, f, f // 4) for f, own in zip(frames[8:], labels[8:], strict=True)]
-    return [(replace(item, shot=item.index // 4), link) for item, link in linked(frames, [own > 0 for own in labels])]
-
-
-def test_object_keeps_its_id_in_another_shot():
-    assert [item.objects[0].id for item in choose(three_shots(), object="all")] == [1] * 4 + [2] * 4 + [1] * 4
+    return [replace(item, shot=item.index // 4) for item in with_ids(frames, labels)]
 
 
 def test_hint_holds_in_later_shots_that_show_its_object(caplog):

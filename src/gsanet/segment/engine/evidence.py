@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import cached_property, reduce
+from itertools import compress
 
 import cv2
 import numpy as np
@@ -63,7 +64,7 @@ def touching_or_moving(found: ProbMap, subjects: ProbMap, changed: ProbMap) -> M
 
 
 class Evidence:
-    """The people and animals of a key frame. Each has a vote, which is positive for a subject."""
+    """The things of a key frame. Each has a vote, which is positive for a subject."""
 
     def __init__(self, frame: FrameState, network: SecondNetwork) -> None:
         assert frame.found is not None
@@ -74,9 +75,10 @@ class Evidence:
         if things:
             for name, values in subject_features(things, self.found, self.image).items():
                 logits += np.multiply(SUBJECT_WEIGHTS[name], values)
-        living = [number for number, thing in enumerate(things) if thing.kind != Kind.OTHER]
-        self.things, self.votes = [things[number] for number in living], logits[living] - SETTINGS.sure
-        self.strength = float(self.votes.clip(0).sum())
+        is_kept = [thing.kind != Kind.OTHER or thing.score >= SETTINGS.reliable_other for thing in things]
+        self.things, self.votes = [*compress(things, is_kept)], logits[is_kept] - SETTINGS.sure
+        self._is_living = np.array([thing.kind != Kind.OTHER for thing in self.things], bool)
+        self.strength = float(self.votes[self._is_living].clip(0).sum())
 
     @cached_property
     def appearances(self) -> list[Appearance]:
@@ -86,13 +88,18 @@ class Evidence:
     @cached_property
     def foreground(self) -> ProbMap:
         """What was found, with all that may be a part of a subject, (h,w)."""
-        subjects = (thing.probability for thing, vote in zip(self.things, self.votes, strict=True) if vote > 0)
+        subjects = (thing.probability for thing in compress(self.things, self._is_living & (self.votes > 0)))
         return reduce(np.maximum, (resize(own, self.found.shape[:2]) > CERTAIN for own in subjects), self.found)
 
     def votes_for(self, other: "Evidence", number: int, minimum: float) -> list[float]:
         """Votes of the things that resemble thing *number* of an *other* frame most, with this *minimum* similarity."""
         rows = ([own.similarity(view) for view in other.appearances] for own in self.appearances)
         return [vote for vote, row in zip(self.votes, rows, strict=True) if row[number] == max(*row, minimum)]
+
+    def share_with(self, thing: Thing, owners: Sequence[ProbMap]) -> float:
+        """The share of a *thing* that the head gives to its *owners*, or that the first network finds."""
+        covered = np.max([*owners, resize(self.found, thing.probability.shape[:2])], axis=0)
+        return weighted_mean(covered, thing.probability * object_mask(thing.probability))
 
     def overlap(self, other: "Evidence") -> float:
         """The share of this frame that the optical flow finds in an *other* one."""

@@ -1,23 +1,23 @@
 """Finds the same objects in frame after frame, with the second network and a memory of earlier frames."""
 
-from collections.abc import Sequence
-from typing import Any, NamedTuple, Protocol
+from collections.abc import Callable, Mapping, Sequence
+from functools import reduce
+from typing import NamedTuple, Protocol, TypeAlias
 
 import cv2
 import numpy as np
-from numpy.typing import NDArray
 
 from gsanet.data.prompts import less_certain
-from gsanet.segment.engine.objects import ClipObject, ObjectManager, ObjectState
+from gsanet.segment.engine.objects import ClipObject, ObjectManager, Role
 from gsanet.segment.motion.evidence_maps import EvidenceMaps
-from gsanet.segment.motion.frames import FrameState
+from gsanet.segment.motion.frames import FrameState, ObjectMaps
 from gsanet.segment.networks.crops import on_grid, touches_crop_edge
 from gsanet.segment.networks.mask_network import (
-    FULL_FRAME,
     INPUT_SIDE,
     MARGIN,
     WIDE_MARGIN,
     EncodedCrop,
+    ScoredMap,
     SecondNetwork,
     box_around,
 )
@@ -26,6 +26,7 @@ from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import object_mask
 from gsanet.utils.timing import timed
 from gsanet.utils.types import Maps, ProbMap
+from gsanet.video.images.io import Mask
 from gsanet.video.resize import limited_size
 
 _MAP_SIDES = (640, 1024)
@@ -33,10 +34,8 @@ _MAP_SIDES = (640, 1024)
 
 
 class Follower(Protocol):
-    """Gives the maps (K,h,w) of the frames of a clip. :func:`gsanet.segment.engine.loop.follow` calls it."""
+    """Gives the maps of the frames of a clip. :func:`gsanet.segment.engine.loop.follow` calls it."""
 
-    objects: slice = slice(None)
-    """The maps without that of the distractors."""
     input_side: int = INPUT_SIDE
     """Of the second network's input (:meth:`SecondNetwork.encode`)."""
 
@@ -45,124 +44,189 @@ class Follower(Protocol):
         """Segments every frame. Without it, the maps of key frames are warped."""
         return None
 
-    def start_shot(self) -> None:
-        """Forgets all frames that were not given."""
-        return
+    def start_shot(self, frame: FrameState) -> ObjectMaps:
+        """Maps of the first frame of a shot."""
+        return self.step(frame)
 
-    def step(self, frame: FrameState, last: Maps) -> Maps:
-        """Maps of a key frame. *last* are those of the last one, warped to it; zeros at the start of a shot."""
+    def step(self, frame: FrameState) -> ObjectMaps:
+        """Maps of the next key frame, which has the flow to the last one."""
 
-    def segment_between(self, frame: FrameState, expected: Maps) -> Maps:
+    def segment_between(self, frame: FrameState, expected: ObjectMaps) -> ObjectMaps:
         """Maps of another frame, which is not remembered. The *expected* ones follow from the frames around it."""
 
 
+class Hint(NamedTuple):
+    """What the second network is told about one object in one frame, beside its memory."""
+
+    mask: ProbMap
+    """Soft mask (h,w) of the full frame."""
+    evidence: EvidenceMaps | None = None
+    """With it, the object includes what it holds or wears."""
+    reach: Mask | None = None
+    """The pixels (h,w) that the object may have. None: all."""
+
+    @property
+    def is_lost(self) -> bool:
+        """Whether nothing shows where the object is."""
+        return bool(object_mask(self.mask).mean() < SETTINGS.lost)
+
+
+Hints: TypeAlias = Mapping[ClipObject, Hint]
+
+MapsByObject: TypeAlias = dict[ClipObject, ProbMap]
+"""A map (h,w) for each object."""
+
+Predictions: TypeAlias = dict[ClipObject, ScoredMap]
+"""Maps of a crop, which may overlap. A hidden object has an empty one."""
+
+
 class CropPrediction(NamedTuple):
-    """The K objects of a frame, in a crop."""
+    """The objects of a frame in their shared crop."""
 
     crop: EncodedCrop
-    maps: Maps
-    ious: NDArray[np.float32]
-    """As the network predicts them, (K,). 0 for a hidden object."""
-    visibilities: NDArray[np.float32]
+    objects: Predictions
 
 
 class ObjectFollower(Follower):
-    """Segments each followed one of the *objects* with its own memory. They share one crop.
+    """Segments each of the *objects* with its own memory. They share one crop, and one pass of the encoder.
 
-    Subclasses say what to expect in a key frame, with prompts and without them.
+    Subclasses give the hints for a key frame, with prompts and without them.
     """
 
     def __init__(self, objects: ObjectManager, network: SecondNetwork, input_side: int = INPUT_SIDE) -> None:
-        self._network, self.input_side = network, input_side
-        self._followed = objects.in_state(ObjectState.FOREGROUND, ObjectState.GIVEN, ObjectState.DISTRACTOR)
-        """The object of each map."""
-        self.objects = slice(len(objects.in_state(ObjectState.FOREGROUND, ObjectState.GIVEN)))
-        self.start_shot()
+        self._objects, self._network, self.input_side = objects, network, input_side
 
     @property
     def propagation(self) -> PropagationNetwork | None:
         return self._network.propagation
 
-    def start_shot(self) -> None:
-        for item in self._followed:
-            item.memory.clear()
-        self._last_maps: Sequence[ProbMap] = ()
-
     @timed("refine")
-    def segment_between(self, frame: FrameState, expected: Maps) -> Maps:
-        if not (any(item.memory for item in self._followed) or object_mask(expected).any()):
+    def segment_between(self, frame: FrameState, expected: ObjectMaps) -> ObjectMaps:
+        hints = {}
+        for item in self._objects:
+            if (probability := expected.get(self._result_id(item))) is not None:
+                hints[item] = self._hint_between(item, probability)
+        if not hints:
             frame.predicted_iou = 1.0  # the shot has no object yet
             return expected
-        return self._finish(frame, self._segment(frame, less_certain(expected), certain=expected))
+        segmented = self._segment(frame, hints, certain=np.stack([*expected.values()]))
+        return self._by_id(self._finish(frame, segmented))
 
-    def _read_memory(self, item: ClipObject, index: int) -> list[Any]:
-        return item.memory.read(index)
+    def _hint_between(self, item: ClipObject, expected: ProbMap) -> Hint:
+        """For a frame between key frames."""
+        return Hint(less_certain(expected))
 
-    def _evidence(self, frame: FrameState) -> EvidenceMaps | None:
-        """None for the objects of a user: their memory alone says what belongs to them."""
-        return None
+    def _result_id(self, item: ClipObject) -> int:
+        """The ID of an object in the results. 0 if they leave it out."""
+        return item.subject.id
 
-    def _segment_keyframe(self, frame: FrameState, expected: Maps, certain: Maps | None = None) -> Maps:
-        return self._finish_keyframe(frame, self._segment(frame, expected, certain))
-
-    def _finish_keyframe(self, frame: FrameState, segmented: CropPrediction) -> Maps:
-        """Maps (K,h,w) of a frame, which joins the memory of each object that is certain in it."""
-        for item, probability, iou in zip(self._followed, segmented.maps, segmented.ious, strict=True):
-            if frame.shows_motion and iou >= SETTINGS.certain:
-                item.memory.add(frame.info.index, self._network.remember(segmented.crop, probability))
-        maps = self._finish(frame, segmented)
-        self._last_maps = tuple(maps)
-        return maps
-
-    def _finish(self, frame: FrameState, segmented: CropPrediction) -> Maps:
-        """Sets the predicted IoU of a frame, and returns its maps (K,h,w)."""
-        crop, maps, ious, visibilities = segmented
-        scores = ious * [1 - undecided_share(probability) for probability in maps]
-        # An empty mask is right if the object is hidden.
-        frame.predicted_iou = float(np.where(ious > 0, scores, 1 - visibilities)[self.objects].min())
-        side = max(crop.frame_size) * len(crop.rgb) / (crop.frame_size[0] * (crop.box.bottom - crop.box.top))
-        size = limited_size(crop.frame_size, int(np.clip(side, *_MAP_SIDES)))
-        return np.stack([crop.paste(probability, size) for probability in maps])
-
-    def _segment(self, frame: FrameState, expected: Maps, certain: Maps | None = None) -> CropPrediction:
-        """Segments a crop around the *expected* maps (K,h,w).
+    def _segment(self, frame: FrameState, hints: Hints, certain: Maps | None = None) -> CropPrediction:
+        """Segments a crop around the *hints*, or the full frame if an object is lost.
 
         Args:
-            certain: maps that are nearly final. The network sees less detail where they are certain.
+            certain: as for :meth:`_segment_around`.
+        """
+        wanted = [item for item in hints if item.role is not Role.DISTRACTOR]
+        known = [hints[item].mask for item in wanted]
+        if certain is None:  # a part may be missing since the last frame
+            known += [item.probability for item in wanted]
+        if any(hints[item].is_lost for item in wanted):
+            known = []
+        is_wide = frame.link is None
+        return self._segment_around(
+            frame, known, lambda crop: self._predict(frame, crop, hints), certain, is_wide=is_wide
+        )
+
+    def _segment_around(
+        self,
+        frame: FrameState,
+        known: Sequence[ProbMap],
+        predict: Callable[[EncodedCrop], Predictions],
+        certain: Maps | None,
+        *,
+        is_wide: bool,
+    ) -> CropPrediction:
+        """Calls *predict* for a crop, and again for a wider one if an object continues outside it.
+
+        Args:
+            known: maps (h,w) that the crop covers. If they are empty, it is the full frame.
+            certain: maps (K,h,w) that are nearly final. The network sees less detail where they are certain.
+            is_wide: whether the first crop leaves room for missing parts.
         """
         frame_size = (frame.image.shape[0], frame.image.shape[1])
-        lost = [float(object_mask(probability).mean()) < SETTINGS.lost for probability in expected]
-        # A part may be missing since the last frame.
-        known = [*expected[self.objects], *(self._last_maps[self.objects] if certain is None else ())]
-        is_search = any(lost[self.objects])
-        for margin in (MARGIN if self._last_maps else WIDE_MARGIN, WIDE_MARGIN):
-            box = FULL_FRAME if is_search else on_grid(box_around(known, (), frame_size, margin))
-            crop = self._network.encode(frame.image, box, self.input_side, None if is_search else certain)
-            if not is_search:  # only the memory can bring an object back
-                crop = crop._replace(evidence=self._evidence(frame))
-            in_crop = []
-            for number, (probability, is_lost) in enumerate(zip(expected, lost, strict=True)):
-                memory = self._read_memory(self._followed[number], frame.info.index)
-                # A lost object may be anywhere, but hardly in the place of another one.
-                mask = crop.take(np.minimum(0.5, 1 - other_maps(expected, number)) if is_lost else probability)
-                in_crop.append(self._network.predict(crop, mask, memory=memory))
-            if not any(touches_crop_edge(own.probability, crop.box) for own in in_crop[self.objects]):
+        if not any(object_mask(own).any() for own in known):
+            certain = None
+        for margin in (WIDE_MARGIN if is_wide else MARGIN, WIDE_MARGIN):
+            box = on_grid(box_around(known, (), frame_size, margin))
+            crop = self._network.encode(frame.image, box, self.input_side, certain)
+            objects = predict(crop)
+            maps = [own.probability for item, own in objects.items() if item.role is not Role.DISTRACTOR]
+            if not any(touches_crop_edge(probability, crop.box) for probability in maps):
                 break
             if margin == WIDE_MARGIN:  # the second crop has the same margin, but around a larger object
-                known += [crop.paste(own.probability, expected.shape[1:3]) for own in in_crop[self.objects]]
-        probabilities, ious, visibilities = (np.array(values, np.float32) for values in zip(*in_crop, strict=True))
-        maps = separate_objects(probabilities)
-        for number, is_lost in enumerate(lost):
-            if visibilities[number] < _min_visibility(self._followed[number], is_lost):
-                maps[number] = ious[number] = 0
-        return CropPrediction(crop, maps, ious, visibilities)
+                known = [*known, *(crop.paste(probability, known[0].shape[:2]) for probability in maps)]
+        return CropPrediction(crop, objects)
+
+    def _predict(self, frame: FrameState, crop: EncodedCrop, hints: Hints) -> Predictions:
+        """Segments each object with a hint in the *crop* of a frame."""
+        objects = {}
+        for item, hint in hints.items():
+            memory = item.memory.read(frame.info.index)
+            if hint.is_lost:  # it may be anywhere, but hardly in the place of another one
+                others = (1 - crop.take(own.mask) for other, own in hints.items() if other is not item)
+                mask = reduce(np.minimum, others, np.full(crop.rgb.shape[:2], 0.5, np.float32))
+                found, minimum = self._network.predict(crop, mask, memory=memory), SETTINGS.returned
+            else:
+                found = self._network.predict(crop._replace(evidence=hint.evidence), crop.take(hint.mask), (), memory)
+                minimum = SETTINGS.visible if item.memory else 0  # a new object is always visible
+            if hint.reach is not None:
+                found = found._replace(probability=found.probability * crop.take(hint.reach.astype(np.float32)))
+            objects[item] = found if found.visibility >= minimum else found.hidden()
+        return objects
+
+    def _finish(self, frame: FrameState, segmented: CropPrediction) -> MapsByObject:
+        """Sets the predicted IoU of a frame, and returns the map (h,w) of each object."""
+        crop, objects = segmented
+        side = max(crop.frame_size) * len(crop.rgb) / (crop.frame_size[0] * (crop.box.bottom - crop.box.top))
+        size = limited_size(crop.frame_size, int(np.clip(side, *_MAP_SIDES)))
+        maps = compete({item: found.probability for item, found in objects.items()})
+        whole = {
+            item: objects[item]._replace(probability=own)
+            for item, own in with_belongings(maps).items()
+            if item in objects
+        }
+        frame.predicted_iou = _predicted_iou(whole)
+        return {item: crop.paste(probability, size) for item, probability in maps.items()}
+
+    def _finish_keyframe(self, frame: FrameState, segmented: CropPrediction) -> MapsByObject:
+        """Like :meth:`_finish`. The frame joins the memory of each object that is certain in it."""
+        crop, maps = segmented.crop, self._finish(frame, segmented)
+        for item, probability in maps.items():
+            item.probability = probability
+            if frame.shows_motion and segmented.objects[item].iou >= SETTINGS.certain:
+                item.memory.add(frame.info.index, self._network.remember(crop, crop.take(probability)))
+        return maps
+
+    def _by_id(self, maps: MapsByObject) -> ObjectMaps:
+        """The *maps* of the objects as those of the results."""
+        by_id: ObjectMaps = {}
+        for subject, probability in with_belongings(maps).items():
+            if id := self._result_id(subject):
+                by_id[id] = add_maps(by_id[id], probability) if id in by_id else probability
+        return by_id
 
 
-def _min_visibility(item: ClipObject, is_lost: bool) -> float:
-    """Predicted visibility below which an object is hidden. A new object is always visible."""
-    if is_lost:
-        return SETTINGS.returned
-    return SETTINGS.visible if item.memory else 0
+def _predicted_iou(objects: Predictions) -> float:
+    """That of the least sure object of a user. That of subjects is their mean, weighted by area."""
+    scores, areas = {}, {}
+    for item, (probability, iou, visibility) in objects.items():
+        if item.role is Role.GIVEN or item.is_subject:
+            # An empty mask is right if the object is hidden.
+            scores[item] = iou * (1 - undecided_share(probability)) if iou else 1 - visibility
+            areas[item] = 1 + float(probability.sum())
+    if any(item.is_subject for item in scores):
+        return float(np.average([*scores.values()], weights=[*areas.values()]))
+    return min(scores.values(), default=1.0)
 
 
 def undecided_share(probability: ProbMap) -> float:
@@ -177,9 +241,25 @@ def undecided_share(probability: ProbMap) -> float:
     return float(parts.sum() / max(1, (mask | parts).sum()))
 
 
-def other_maps(maps: Maps, number: int) -> ProbMap:
-    """Maximum of the *maps* (K,h,w) without one of them, (h,w)."""
-    return np.delete(maps, number, 0).max(0, initial=0)
+def add_maps(first: ProbMap, second: ProbMap) -> ProbMap:
+    """The map (h,w) of two objects together, which have competed for their pixels."""
+    return np.minimum(first + second, 1)
+
+
+def with_belongings(maps: MapsByObject) -> MapsByObject:
+    """The *maps* (h,w) of all objects but belongings, each joined with those of its belongings."""
+    joined: MapsByObject = {}
+    for item, probability in maps.items():
+        joined[item.subject] = np.maximum(joined.get(item.subject, 0), probability)
+    return joined
+
+
+def compete(maps: MapsByObject) -> MapsByObject:
+    """The *maps* (h,w) after :func:`separate_objects`. An object does not compete with its belongings."""
+    if not (joined := with_belongings(maps)):
+        return {}
+    separate = dict(zip(joined, separate_objects(np.stack([*joined.values()])), strict=True))
+    return {item: np.minimum(probability, separate[item.subject]) for item, probability in maps.items()}
 
 
 def separate_objects(maps: Maps) -> Maps:

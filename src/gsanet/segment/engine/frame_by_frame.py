@@ -3,9 +3,9 @@
 from collections.abc import Callable
 
 from gsanet.segment.engine.follower import Follower
-from gsanet.segment.motion.frames import FrameState
+from gsanet.segment.motion.frames import FrameState, ObjectMaps
 from gsanet.segment.networks.load import ImageRefiner
-from gsanet.utils.types import Maps, ProbMap
+from gsanet.utils.types import ProbMap
 from gsanet.video.resize import resize
 
 
@@ -20,11 +20,11 @@ class FrameByFrame(Follower):
     def __init__(self, find: Callable[[FrameState], ProbMap], correct: ImageRefiner | None = None) -> None:
         self._find, self._correct = find, correct
 
-    def step(self, frame: FrameState, last: Maps) -> Maps:
+    def step(self, frame: FrameState) -> ObjectMaps:
         found = self._find(frame)
         if self._correct is not None:
             found = self._correct(frame.image, resize(found, (frame.image.shape[0], frame.image.shape[1])))
-        return found[None]
+        return {1: found}
 
-    def segment_between(self, frame: FrameState, expected: Maps) -> Maps:
-        return self.step(frame, expected)
+    def segment_between(self, frame: FrameState, expected: ObjectMaps) -> ObjectMaps:
+        return self.step(frame)

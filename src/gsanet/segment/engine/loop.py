@@ -4,71 +4,66 @@ The large networks run on key frames, and say what the objects are. A small one 
 (:mod:`gsanet.segment.engine.every_frame`). Models without it warp their maps (:mod:`gsanet.segment.engine.warping`).
 """
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from types import MappingProxyType
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Protocol
 
-import numpy as np
-
+from gsanet.flow.warping import AccumulatedFlow
 from gsanet.segment.engine.every_frame import NetworkInterpolator
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.warping import FlowInterpolator
-from gsanet.segment.motion.frames import FrameState
-from gsanet.segment.motion.keyframes import split_at_keyframes, total_backward_flow
+from gsanet.segment.motion.frames import FrameState, ObjectMaps
+from gsanet.segment.motion.keyframes import split_at_keyframes
 from gsanet.segment.options import Options
-from gsanet.utils.types import Maps
 
 
 class Interpolator(Protocol):
-    """Gives each frame its maps (K,h,w), from those of the key frames."""
+    """Gives each frame its maps, from those of the key frames."""
 
-    def start(self, frame: FrameState, maps: Maps) -> Maps:
-        """Begins anew, at the first *frame* of a shot or at one whose *maps* are given."""
+    def start(self, frame: FrameState, maps: ObjectMaps) -> ObjectMaps:
+        """Begins anew, at the first *frame* of a shot."""
 
-    def interpolate(self, frames: Sequence[FrameState], maps: Maps) -> Iterator[Maps]:
+    def interpolate(self, frames: Sequence[FrameState], maps: ObjectMaps) -> Iterator[ObjectMaps]:
         """Maps of the next *frames*. The last of them is a key frame with these *maps*."""
 
-    def extrapolate(self, frame: FrameState) -> Maps:
+    def extrapolate(self, frame: FrameState) -> ObjectMaps:
         """Maps of the next *frame*, from past frames only."""
 
 
 def follow(
-    frames: Iterable[FrameState], follower: Follower, options: Options, given: Mapping[int, Maps] = MappingProxyType({})
-) -> Iterator[tuple[FrameState, Maps]]:
-    """Yields all *frames* with the maps (K,h,w) of their objects. Online, no frame waits for a later one.
+    frames: Iterable[FrameState], follower: Follower, options: Options
+) -> Iterator[tuple[FrameState, ObjectMaps]]:
+    """Yields all *frames* with the maps of their objects. Online, no frame waits for a later one.
 
     Args:
         frames: in order. Offline and without a propagation network, their links have forward flow.
-        given: maps (K,H,W) of the first frame of a shot, by its index. They hold exactly.
     """
     interpolator: Interpolator = (NetworkInterpolator if follower.propagation else FlowInterpolator)(follower, options)
-    last = np.zeros((1, 1, 1), np.float32)  # maps of the last key frame; online, of the last frame
+    last: ObjectMaps = {}  # of the last key frame
     iou: float | None = None  # its predicted IoU
+    flow: AccumulatedFlow | None = None  # to it
     for interval in split_at_keyframes(frames, lambda own: options.online or own.is_keyframe or own.link is None):
-        frame, links = interval[-1], [own.link for own in interval if own.link]
-        if not links:
-            last = _start_shot(follower, frame, last, given)
+        frame = interval[-1]
+        frame.to_keyframe, flow = frame.to_keyframe or _continue_flow(flow, interval), None
+        if frame.link is None:
+            last = follower.start_shot(frame)
             maps = iter([interpolator.start(frame, last)])
-        elif options.online and not frame.is_keyframe:
-            frame.predicted_iou = iou
-            last = interpolator.extrapolate(frame)
-            maps = iter([last])
-        else:
-            segment = follower.step if frame.is_keyframe else follower.segment_between
-            flow = frame.to_keyframe or total_backward_flow(links)
-            last = segment(frame, np.stack([flow.warp(probability)[0] for probability in last]))
+        elif frame.is_keyframe:
+            last = follower.step(frame)
             maps = interpolator.interpolate([*interval], last)
+        elif options.online:
+            frame.predicted_iou, flow = iou, frame.to_keyframe
+            maps = iter([interpolator.extrapolate(frame)])
+        else:  # the shot ends between two key frames
+            expected = {id: frame.from_keyframe(probability) for id, probability in last.items()}
+            maps = interpolator.interpolate([*interval], follower.segment_between(frame, expected))
         iou = frame.predicted_iou
-        links.clear()
         for _, own in zip(range(len(interval)), maps, strict=True):
             yield interval.pop(0), own  # releases the frame
 
 
-def _start_shot(follower: Follower, frame: FrameState, last: Maps, given: Mapping[int, Maps]) -> Maps:
-    """Maps of the first frame of a shot. It has the same objects as the *last* maps."""
-    follower.start_shot()
-    if frame.info.index in given:
-        frame.predicted_iou = 1.0
-        return given[frame.info.index]
-    size = last.shape[1:] if frame.found is None else frame.found.shape
-    return follower.step(frame, np.zeros((len(last), *size), np.float32))
+def _continue_flow(flow: AccumulatedFlow | None, frames: Iterable[FrameState]) -> AccumulatedFlow | None:
+    """Flow from the last of the *frames* to where the *flow* of the frame before them leads. None at a cut."""
+    for frame in frames:
+        link = frame.link
+        flow = AccumulatedFlow(link.backward_flow, link.backward_confidence).then(flow) if link else None
+    return flow

@@ -6,17 +6,18 @@ it and fills in its own fields.
 
 from collections.abc import Generator, Iterable, Iterator, Sequence
 from contextlib import ExitStack, closing, nullcontext, suppress
-from functools import cached_property
+from dataclasses import replace
+from functools import cached_property, reduce
+
+import numpy as np
 
 from gsanet.flow.dis import DIS_METHODS
 from gsanet.runtime.interface import Runtime
 from gsanet.segment.backdrop.finder import BackdropFinder, Keyed
 from gsanet.segment.engine.cleaning import remove_specks
-from gsanet.segment.engine.follower import Follower
+from gsanet.segment.engine.follower import Follower, add_maps
 from gsanet.segment.engine.frame_by_frame import FrameByFrame
-from gsanet.segment.engine.ids import IdAssigner
 from gsanet.segment.engine.loop import follow
-from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.engine.smoothing import LOOKAHEAD, smooth_over_time
 from gsanet.segment.engine.subject_follower import SubjectFollower
 from gsanet.segment.engine.subjects import choose_subjects, with_mask_of
@@ -37,14 +38,14 @@ from gsanet.segment.networks.references import (
     sample_frames,
 )
 from gsanet.segment.options import NO_BACKDROP, Options
-from gsanet.segment.result import FrameResult, Ids, list_objects, no_image
+from gsanet.segment.result import FrameResult, Ids, label_pixels, list_objects, no_image
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.limits import MAX_REFINE_SIDE
 from gsanet.utils.threads import prefetch
 from gsanet.video.clip import Clip, Frame
 from gsanet.video.queues import queue_depth
-from gsanet.video.resize import limited_size
+from gsanet.video.resize import limited_size, resize
 from gsanet.video.writers.formats import LARGE
 
 CLOSE_TIMEOUT = 1.0
@@ -86,7 +87,7 @@ class Pipeline:
         exact = runtime.precision == "float32"
         self.flow_source = open_flow_source(options, clip, runtime.device, "float32" if exact else "auto")
         self._runtime, self._threads = runtime, threads
-        self._objects = ObjectManager()
+        self._lookahead = 0 if options.online else SETTINGS.lookahead
         pixels = clip.height * clip.width
         self.device = runtime.device
         self._refiner = options.refine and load_refinement_network(options.refine, self.device, options.refine_size)
@@ -122,11 +123,7 @@ class Pipeline:
         if self._threads and self._refiner and not self.clip.live:
             states = prefetch(states, queue_depth("found", self.clip))
         with closing(states) as found:
-            frames = self._follow(found)
-            if self.options.smooth and not self._refiner:
-                size = limited_size((self.clip.height, self.clip.width), self.flow_source.size)
-                frames = smooth_over_time(frames, size, 0 if self.options.online else LOOKAHEAD)
-            yield from self._results(frames, linker)
+            yield from self._results(self._follow(found), linker)
 
     def find(self, frames: Iterable[Frame]) -> Generator[FrameState, None, None]:
         """What the first network finds in the key frames of consecutive *frames*. Frames have images."""
@@ -179,7 +176,7 @@ class Pipeline:
 
     def _results(self, frames: Iterable[FrameState], linker: FlowLinker) -> Iterator[FrameResult]:
         """One result for each frame and for each of its duplicates."""
-        shot, assign_ids = -1, self._id_assigner()
+        shot = -1
         finder = BackdropFinder(self.options.backdrop, self.options.threshold, is_photo=self.clip.length == 1)
         with reread_images(self.clip) if self._reread_images else nullcontext() as reread:
             for frame in frames:
@@ -193,7 +190,6 @@ class Pipeline:
                 keyed = Keyed(probability)
                 if frame.info.image is not None:
                     keyed = finder.key(frame.info.image, probability, frame.info.alpha)
-                detections = self._objects.pop_detections(frame.info.index)
                 ids: Ids | None = None
                 for info in (frame.info, *frame.duplicates):
                     kept = info.image if self._image_side is None else None
@@ -214,39 +210,47 @@ class Pipeline:
                         backdrop_choice=NO_BACKDROP,
                         source_alpha=info.alpha,
                     )
-                    if assign_ids:
-                        ids = assign_ids(frame, result.mask, detections) if ids is None else ids
+                    if self.options.choice:
+                        ids = label_pixels(result.mask, frame.maps) if ids is None else ids
                         result.ids, result.objects = ids.copy(), list_objects(ids)
                     yield result
 
-    def _id_assigner(self) -> IdAssigner | None:
-        """None unless the options choose objects."""
-        if self.options.choice is None:
-            return None
-        network = load_mask_network(self.options.refine, self.device, self.options.refine_size)
-        return IdAssigner(self._objects, network, self.flow_source.size)
-
     def _follow(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
-        """Sets the final map of each frame."""
+        """Sets the final map of each frame, and those of its objects if the options ask for IDs."""
         options, refiner, is_photo = self.options, self._refiner, self.clip.length == 1
-        kind = options.choice.kind if options.choice else None
-        follower: Follower
         if not refiner:
-            follower = FrameByFrame(self._predictor.find)
-        elif isinstance(refiner, ImageRefiner) and (is_photo or not isinstance(refiner, ImageNetwork)):
-            follower = FrameByFrame(self._predictor.find, refiner)
+            frames = self._finish(frames, FrameByFrame(self._predictor.find))
+            if options.smooth:
+                size = limited_size((self.clip.height, self.clip.width), self.flow_source.size)
+                frames = smooth_over_time(frames, size, 0 if options.online else LOOKAHEAD)
+            return self._with_objects(frames) if options.choice else frames
+        if isinstance(refiner, ImageRefiner) and (is_photo or not isinstance(refiner, ImageNetwork)):
+            frames = self._finish(frames, FrameByFrame(self._predictor.find, refiner))
+            return self._with_objects(frames) if options.choice else frames
+        network = load_mask_network(device=self.device) if isinstance(refiner, ImageNetwork) else refiner
+        kind = options.choice.kind if options.choice else None
+        if isinstance(refiner, ImageNetwork):
+            frames = (with_mask_of(frame, refiner) for frame in frames)
+        elif options.free_weights and kind is None:
+            frames = with_prominent_subjects(frames, network)
         else:
-            network = load_mask_network(device=self.device) if isinstance(refiner, ImageNetwork) else refiner
-            follower = SubjectFollower(self._objects, network, self.refiner_side)
-            if isinstance(refiner, ImageNetwork):
-                frames = (with_mask_of(frame, refiner) for frame in frames)
-            elif options.free_weights and kind is None:
-                frames = with_prominent_subjects(frames, network)
-            elif is_photo and kind is None:
+            if is_photo and kind is None:
                 frames = (with_mask_of(frame, network.find_prominent) for frame in frames)
-            else:
-                lookahead = 0 if options.online else SETTINGS.lookahead
-                frames = choose_subjects(frames, self._objects, network, lookahead, kind, self._sample)
-        for frame, maps in follow(frames, follower, options):
-            frame.finish(maps[0])
+            frames = choose_subjects(frames, network, self._lookahead, kind, self._sample)
+        return self._finish(frames, SubjectFollower(network, self.refiner_side, with_ids=options.choice is not None))
+
+    def _finish(self, frames: Iterable[FrameState], follower: Follower) -> Iterator[FrameState]:
+        """Gives each frame the maps of a *follower*."""
+        for frame, maps in follow(frames, follower, self.options):
+            frame.maps = maps if self.options.choice else {}
+            frame.finish(reduce(add_maps, maps.values()) if maps else np.zeros(self.views[0].size, np.float32))
             yield frame
+
+    def _with_objects(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
+        """Follows the objects in the final maps of a model that cannot follow any. These maps stay as they are."""
+        network, size = load_mask_network(device=self.device), self.views[0].size
+        frames = (replace(frame, found=resize(frame.get_probability(), size)) for frame in frames)
+        frames = plan_frames(frames, self.options.keyframe_interval)
+        follower = SubjectFollower(network, self.refiner_side, with_ids=True)
+        for frame, maps in follow(choose_subjects(frames, network, self._lookahead), follower, self.options):
+            yield replace(frame, maps=maps, predicted_iou=None)

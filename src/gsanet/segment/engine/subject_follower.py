@@ -1,111 +1,220 @@
-"""Follows the subjects of a clip without prompts."""
+"""Follows the subjects of a clip without prompts, each as an object of its own (docs/engine.md)."""
 
 from collections.abc import Sequence
-from typing import Any
 
 import numpy as np
 
 from gsanet.data.prompts import less_certain
+from gsanet.flow.warping import AccumulatedFlow
+from gsanet.segment.engine.association import Masks, associate, divide_frame, share_in, unknown_objects
 from gsanet.segment.engine.evidence import touching_or_moving
-from gsanet.segment.engine.follower import CropPrediction, ObjectFollower
-from gsanet.segment.engine.objects import ClipObject, ObjectManager, ObjectState
-from gsanet.segment.engine.subjects import lacks_parts
+from gsanet.segment.engine.follower import Hint, MapsByObject, ObjectFollower, Predictions, compete, with_belongings
+from gsanet.segment.engine.hints import belonging_hints, distractor_hints, subject_hint
+from gsanet.segment.engine.objects import ClipObject, ObjectManager, Role
 from gsanet.segment.motion.evidence_maps import NO_EVIDENCE, EvidenceMaps
-from gsanet.segment.motion.frames import FrameState
-from gsanet.segment.networks.mask_network import INPUT_SIDE, SecondNetwork
+from gsanet.segment.motion.frames import Choice, FrameState, ObjectMaps
+from gsanet.segment.networks.mask_network import INPUT_SIDE, EncodedCrop, ScoredMap, SecondNetwork
+from gsanet.segment.networks.recognition import Appearance
 from gsanet.segment.settings import SETTINGS
-from gsanet.utils.masks import distance_to, iou_at_least, object_mask
+from gsanet.utils.masks import THRESHOLD, distance_to, iou_at_least, object_mask
 from gsanet.utils.timing import timed
 from gsanet.utils.types import Maps, ProbMap
+from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize
 
 
 class SubjectFollower(ObjectFollower):
-    """Adds the foreground to the *objects*, and follows it. When the subjects change, its memory starts anew."""
+    """Adds what is chosen in the key frames to the objects, and follows each one while it is visible.
 
-    def __init__(self, objects: ObjectManager, network: SecondNetwork, input_side: int = INPUT_SIDE) -> None:
-        self._foreground = objects.add(ObjectState.FOREGROUND)
-        super().__init__(objects, network, input_side)
+    Args:
+        with_ids: whether each subject has its own map in the results. Otherwise, all share ID 1.
+    """
 
-    def start_shot(self) -> None:
-        super().start_shot()
-        self._erased: Sequence[Any] = ()
-        """The memory that the last key frame has erased. The frames before this one still show its object."""
-        self._missed_since: float | None = None
-        """Time of the first of the key frames in a row whose mask shows something else than what was found."""
+    def __init__(self, network: SecondNetwork, input_side: int = INPUT_SIDE, *, with_ids: bool = False) -> None:
+        super().__init__(ObjectManager(), network, input_side)
+        self._with_ids = with_ids
+        self._last_found = 0.0
+        """Time of the last key frame in which a subject was found."""
 
     @timed("refine")
-    def step(self, frame: FrameState, last: Maps) -> Maps:
-        if frame.found is None:
-            return self._segment_keyframe(frame, last)
-        self._erased = ()
-        found = resize(frame.found, (last.shape[1], last.shape[2]))
-        self._remember_previews(frame)
-        if self._foreground.memory:
-            maps = self._segment_with_memory(frame, last, found)
-            if self._has_missed(frame, maps[0]):
-                return self._restart(frame, found)
-            if len(frame.previews) == 1:  # it had no memory, and its errors would pass on to this frame
-                self._remember_previews(frame)
-            return maps
-        if object_mask(found).any():
-            return self._restart(frame, found)
-        frame.predicted_iou = 1.0  # the shot has no object yet
-        return np.zeros_like(last)
+    def start_shot(self, frame: FrameState) -> ObjectMaps:
+        """Segments the next key frames first, last to first, so that this one has a memory, too."""
+        for item in self._objects:
+            self._objects.retire(item)
+        previews, flow = frame.previews[: SETTINGS.previews], None
+        later_maps: MapsByObject = {}
+        for later in reversed(previews):
+            later_maps = self._segment_keyframe(later, flow, is_start=True)
+            if later.to_keyframe is not None:  # where the flow is smooth, its negative leads back
+                flow = later.to_keyframe._replace(flow=np.negative(later.to_keyframe.flow))
+        maps = self._segment_keyframe(frame, flow, is_start=True)
+        self._identify(frame, maps)
+        if len(previews) == 1:  # it had no memory, and the propagation network would pass its errors on to this frame
+            later_maps = self._segment_keyframe(previews[0], previews[0].to_keyframe, is_start=True)
+            for item in self._objects:
+                item.probability = maps.get(item, np.zeros_like(item.probability))
+        if previews:
+            previews[0].maps = self._by_id(later_maps)
+        return self._by_id(maps)
 
-    def _remember_previews(self, frame: FrameState) -> None:
-        """Segments the next key frames of a shot's first frame, so that this one has a memory, too."""
-        last_maps = self._last_maps
-        for later in reversed(frame.previews[: SETTINGS.previews]):
-            if later.found is not None and object_mask(later.found).any():
-                shown = less_certain(later.found) if self._foreground.memory else later.found
-                later.probability = self._segment_keyframe(later, shown[None], certain=later.found[None])[0]
-                self._last_maps = last_maps
+    @timed("refine")
+    def step(self, frame: FrameState) -> ObjectMaps:
+        maps = self._segment_keyframe(frame, frame.to_keyframe, is_start=False)
+        self._identify(frame, maps)
+        return self._by_id(maps)
 
-    def _segment_with_memory(self, frame: FrameState, last: Maps, found: ProbMap) -> Maps:
-        """Segments a key frame with the memory. After the subject has left, only the memory can bring it back."""
-        is_same = iou_at_least(object_mask(last[0]), object_mask(found), SETTINGS.same_object)
-        is_stranger = frame.link is not None and not is_same and not frame.has_subjects
-        if is_stranger:  # the weights for subjects would trust what was found more than the memory
-            frame.evidence = None
-        has_left = is_stranger and not object_mask(last).any()
-        certain = np.float32(0.5) * (last + found) if is_same else None
-        return self._segment_keyframe(frame, last if has_left else less_certain(found)[None], certain)
+    def _segment_keyframe(self, frame: FrameState, flow: AccumulatedFlow | None, *, is_start: bool) -> MapsByObject:
+        """The map of each object in a key frame.
 
-    def _finish_keyframe(self, frame: FrameState, segmented: CropPrediction) -> Maps:
-        """Drops the pieces of the room that only the second network has separated from the subjects."""
-        crop, (probability,) = segmented.crop, segmented.maps
-        if frame.shows_room and crop.evidence is not None:
-            kept = touching_or_moving(probability, crop.take(crop.evidence.subjects), crop.take(crop.evidence.changed))
-            if (loose := object_mask(probability) & ~kept).any():
-                probability[distance_to(loose) < distance_to(kept)] = 0
-        return super()._finish_keyframe(frame, segmented)
+        Args:
+            flow: to the frame that was segmented last.
+            is_start: whether it is the first frame of a shot, or one of its previews.
+        """
+        found = frame.get_found()
+        last = {item: resize(item.probability, found.shape[:2]) for item in self._objects}
+        if is_start and not object_mask(found).any():  # the objects of later frames may not have entered yet
+            last = {item: np.zeros_like(found) for item in last}
+        expected = {item: own if flow is None else flow.warp(own)[0] for item, own in last.items()}
+        if not (expected or object_mask(found).any()):
+            frame.predicted_iou = 1.0  # the shot has no object yet
+            return {}
+        regions: Masks = {}
 
-    def _restart(self, frame: FrameState, found: ProbMap) -> Maps:
-        """Erases the memory, and segments what was *found* (h,w)."""
-        erased = self._foreground.memory.before(frame.info.index)
-        self.start_shot()
-        for later in frame.previews:  # their masks were the memory, and would mislead the propagation network
-            later.probability = None
-        maps = self._segment_keyframe(frame, found[None])
-        self._erased = erased
-        return maps
+        def predict(crop: EncodedCrop) -> Predictions:
+            nonlocal regions
+            objects, regions = self._predict_keyframe(frame, crop, expected)
+            return objects
 
-    def _has_missed(self, frame: FrameState, probability: ProbMap) -> bool:
-        """Whether the memory leads away from the subjects: it shows something else, or lacks a part of them."""
-        assert frame.found is not None
-        mask = object_mask(resize(probability, (frame.found.shape[0], frame.found.shape[1])))
-        if frame.subjects is not None and lacks_parts(mask, frame.subjects):
-            return True
-        found = object_mask(frame.found)
-        if (mask & found).sum() >= SETTINGS.covered * found.sum():
-            self._missed_since = None
-        elif self._missed_since is None:
-            self._missed_since = frame.info.time
-        return self._missed_since is not None and frame.info.time - self._missed_since >= SETTINGS.patience
+        known, certain = _plan_crop(frame, expected, is_start=is_start)
+        is_wide = is_start or not any(item.memory for item in expected)
+        segmented = self._segment_around(frame, known, predict, certain, is_wide=is_wide)
+        new = [item for item in segmented.objects if item not in expected]
+        self._end_objects(frame.info.time, segmented.objects, regions)
+        self._add_objects(frame.info.time, segmented.objects, new)
+        followed = {item: segmented.objects[item] for item in self._objects if item in segmented.objects}
+        return self._finish_keyframe(frame, segmented._replace(objects=followed))
 
-    def _evidence(self, frame: FrameState) -> EvidenceMaps | None:
-        return frame.evidence if frame.is_keyframe else NO_EVIDENCE
+    def _predict_keyframe(
+        self, frame: FrameState, crop: EncodedCrop, expected: MapsByObject
+    ) -> tuple[Predictions, Masks]:
+        """Segments the followed objects and the new ones. Also returns the region of each subject that was found."""
+        foreground, detections = object_mask(frame.get_found()), frame.detected(Choice.SUBJECT)
+        subjects = {item: object_mask(own) for item, own in expected.items() if item.is_subject}
+        recalled: Predictions = {}
+        if len(detections) > 1 or not _follows_flow([*subjects.values()], foreground):  # the memory says who is where
+            known = {item: Hint(less_certain(expected[item])) for item in subjects if item.memory}
+            recalled = self._predict(frame, crop, known)
+            maps = compete({item: own.probability for item, own in recalled.items()})
+            subjects |= {item: object_mask(crop.paste(own, foreground.shape[:2])) for item, own in maps.items()}
+        seeds = associate(subjects, detections, foreground)
+        if not any(item.memory for item in subjects) or (not seeds and self._are_gone(recalled, frame.info.time)):
+            seeds |= unknown_objects(seeds, foreground)
+        regions = divide_frame(seeds)
+        hints = {
+            item: subject_hint(frame, item, region)
+            for item, region in regions.items()
+            if frame.evidence is not None or item not in recalled
+        }
+        hints |= belonging_hints(frame, expected, regions)
+        hints |= distractor_hints(frame, expected, [own for item, own in subjects.items() if item not in regions])
+        hints |= {item: Hint(expected[item]) for item in subjects if item not in regions and item not in recalled}
+        objects = recalled | self._predict(frame, crop, hints)
+        for item, hint in hints.items():
+            if item.role is Role.LIVING and hint.evidence is not None:
+                objects[item] = _without_room(objects[item], crop, hint.evidence)
+        for item, own in recalled.items():
+            if objects[item].iou:  # the weights for subjects score a mask low if it leaves out other subjects
+                objects[item] = objects[item]._replace(iou=max(own.iou, objects[item].iou))
+        return objects, regions
 
-    def _read_memory(self, item: ClipObject, index: int) -> list[Any]:
-        return [*self._erased, *item.memory.read(index)]
+    def _are_gone(self, recalled: Predictions, time: float) -> bool:
+        """Whether an unknown object may follow the *recalled* subjects. A person or an animal may only be hidden."""
+        may_stay = any(own.iou >= SETTINGS.certain or item.role is Role.LIVING for item, own in recalled.items())
+        return not may_stay or time - self._last_found >= SETTINGS.searched
+
+    def _end_objects(self, time: float, objects: Predictions, regions: Masks) -> None:
+        """Hides the *objects* that were not found, if they are unsure or copies. Stops following those that are gone.
+
+        While no subject is found, the search for all objects goes on.
+        """
+        found = {item: object_mask(objects[item].probability) for item in regions}
+        self._last_found = time if regions else self._last_found
+        for item in self._objects:
+            if item in objects and item not in regions:
+                others = np.any([mask for other, mask in found.items() if other is not item.owner], axis=0)
+                share = share_in(object_mask(objects[item].probability), others)
+                is_copy = item.role is not Role.DISTRACTOR and share > THRESHOLD
+                if is_copy or objects[item].iou < (SETTINGS.min_score if item.is_subject else SETTINGS.certain):
+                    objects[item] = objects[item].hidden()
+            if regions and item.role is Role.UNKNOWN and item not in regions:
+                self._objects.retire(item)  # only the first network has spoken for it
+            elif not regions or (item in objects and object_mask(objects[item].probability).any()):
+                item.last_seen = time
+            elif time - item.last_seen >= SETTINGS.searched:
+                self._objects.retire(item)
+
+    def _add_objects(self, time: float, objects: Predictions, new: Sequence[ClipObject]) -> None:
+        """Follows the *new* ones of the *objects* from now on. A belonging needs it if its owner has a part of it."""
+        masks = {item: object_mask(own.probability) for item, own in objects.items()}
+        for item in new:
+            is_added = bool(masks[item].any())
+            if item.owner is not None:
+                owned = np.any([masks[other] for other in self._objects if other.subject is item.owner], axis=0)
+                is_broken = SETTINGS.covered < share_in(masks[item], owned) < SETTINGS.whole_object
+                is_added = is_broken and objects[item].iou >= SETTINGS.certain
+            if is_added:
+                self._objects.add(item).last_seen = time
+
+    def _identify(self, frame: FrameState, maps: MapsByObject) -> None:
+        """Gives IDs to the new subjects in the *maps* of a key frame, the largest one first."""
+        if not self._with_ids:
+            return
+        time, masks = frame.info.time, {item: object_mask(own) for item, own in with_belongings(maps).items()}
+        for item in sorted(masks, key=lambda own: -np.count_nonzero(masks[own])):
+            if item.is_subject and masks[item].any() and (not item.id or time - item.arrived <= SETTINGS.searched):
+                view = Appearance.of(frame.image, _without_belongings(frame, masks[item]), self._network)
+                self._objects.identify(item, view, time)
+
+    def _result_id(self, item: ClipObject) -> int:
+        return item.subject.id if self._with_ids else int(item.role is not Role.DISTRACTOR)
+
+    def _hint_between(self, item: ClipObject, expected: ProbMap) -> Hint:
+        return Hint(less_certain(expected), NO_EVIDENCE if item.is_subject else None)
+
+
+def _without_room(found: ScoredMap, crop: EncodedCrop, evidence: EvidenceMaps) -> ScoredMap:
+    """Drops the loose pieces of a person or an animal that rest with the room, if the *evidence* shows both."""
+    if not (evidence.changed.any() and object_mask(evidence.subjects).any()):
+        return found
+    kept = touching_or_moving(found.probability, crop.take(evidence.subjects), crop.take(evidence.changed))
+    if not (loose := object_mask(found.probability) & ~kept).any():
+        return found
+    return found._replace(probability=found.probability * (distance_to(loose) >= distance_to(kept)))
+
+
+def _without_belongings(frame: FrameState, mask: Mask) -> Mask:
+    """The part of a subject's *mask* (h,w) that its detection shows, if it has one. Belongings change between shots."""
+    things = [resize(thing.probability, mask.shape[:2]) for thing in frame.detected(Choice.SUBJECT)]
+    detected = mask & np.any([object_mask(own) for own in things], axis=0)
+    return detected if share_in(mask, detected) >= SETTINGS.same_object else mask
+
+
+def _follows_flow(expected: Sequence[Mask], foreground: Mask) -> bool:
+    """Whether a single subject is *expected*, and is the *foreground*. All masks are (h,w)."""
+    return len(expected) == 1 and bool(foreground.any()) and iou_at_least(expected[0], foreground, SETTINGS.same_object)
+
+
+def _plan_crop(frame: FrameState, expected: MapsByObject, *, is_start: bool) -> tuple[list[ProbMap], Maps | None]:
+    """The maps that the crop of a key frame covers, and those that are nearly final. The frame may have none."""
+    found, foreground = frame.get_found(), object_mask(frame.get_found())
+    wanted = {item: own for item, own in expected.items() if item.role is not Role.DISTRACTOR}
+    known = [found, *(thing.probability for thing in frame.detected(Choice.SUBJECT))]
+    # At the start of a shot, the flow leads from later frames, and is too rough to place a subject.
+    placed = (own for item, own in wanted.items() if item.owner or not is_start)
+    known += [own for own in placed if share_in(object_mask(own), foreground) < THRESHOLD]
+    if is_start and frame.link is not None:
+        return known, found[None]
+    together = np.max([0 * found, *wanted.values()], axis=0)
+    if iou_at_least(object_mask(together), foreground, SETTINGS.same_object):
+        return known, np.stack([np.float32(0.5) * (together + found), *[*wanted.values()][1:]])
+    return known + [item.probability for item in wanted if not is_start], None  # a part may be missing

@@ -1,28 +1,28 @@
-"""Chooses the subjects of a shot among its whole things (docs/engine.md).
+"""Decides which whole things of a shot are in the masks (docs/engine.md).
 
-The first network finds what moves or stands out, often only a head or an arm. The second one sees whole people and
-animals. Each of them is linked from key frame to key frame, and gets one decision from all frames that show it. If its
-first second leaves a doubt, samples from the rest of the shot vote, too.
+The first network finds what moves or stands out, often only a head or a lid. The second one sees whole things. Each of
+them is linked from key frame to key frame, and gets one decision from all frames that show it. If its first second
+leaves a doubt, samples from the rest of the shot vote, too.
 """
 
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from itertools import islice, takewhile
 from typing import NamedTuple, TypeAlias
 
 import numpy as np
 
+from gsanet.segment.engine.association import around, lacks_parts, match_masks, share_in
 from gsanet.segment.engine.evidence import Evidence, touching_or_moving
-from gsanet.segment.engine.objects import ClipObject, ObjectManager, ObjectState, Votes
 from gsanet.segment.motion.evidence_maps import EvidenceMaps
-from gsanet.segment.motion.frames import FlowLink, FrameInfo, FrameState
+from gsanet.segment.motion.frames import Choice, DetectedThing, FlowLink, FrameInfo, FrameState
 from gsanet.segment.motion.keyframes import total_backward_flow
 from gsanet.segment.motion.links import CUT
 from gsanet.segment.networks.mask_network import SecondNetwork
-from gsanet.segment.networks.things import Thing
+from gsanet.segment.networks.things import Kind, Thing
 from gsanet.segment.settings import SETTINGS
-from gsanet.utils.masks import CERTAIN, distance_to, iou_at_least, object_mask, wide_parts
+from gsanet.utils.masks import CERTAIN, THRESHOLD, object_mask, weighted_mean
 from gsanet.utils.threads import DeferredErrors
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import Mask
@@ -35,18 +35,43 @@ Sampler: TypeAlias = Callable[[FrameInfo, Sequence[float]], Iterable[FrameState]
 """Returns the frames that are these seconds after a frame, with what the first network finds in them."""
 
 
+@dataclass(eq=False)
+class Votes:
+    """What the frames of a shot say about a thing."""
+
+    since: float = 0
+    """Time of the first vote."""
+    is_newcomer: bool = False
+    """It appeared beside a subject."""
+    total: float = 0
+    """Sum of the votes for a subject."""
+    held: float = 0
+    """Sum of the votes for a belonging."""
+    count: int = 0
+    is_reviewed: bool = False
+    later: float = 0
+    """Sum of the votes in samples."""
+    passes_until: float = -np.inf
+    """Time at which it has left, if it is a passer-by."""
+
+    @property
+    def score(self) -> float:
+        """Positive for a subject."""
+        return self.total / self.count + self.later
+
+
 class _KeyFrame(NamedTuple):
-    """A key frame, and the object of each of its things."""
+    """A key frame, and the votes for each of its things."""
 
     evidence: Evidence
-    objects: list[ClipObject]
+    votes: list[Votes]
 
 
 class _Shot:
-    """Links the people and animals of a shot from key frame to key frame. Arguments: see :func:`choose_subjects`."""
+    """Links the things of a shot from key frame to key frame. Arguments: see :func:`choose_subjects`."""
 
-    def __init__(self, objects: ObjectManager, network: SecondNetwork, kind: int | None, sample: Sampler) -> None:
-        self._objects, self._network, self._kind, self._sample = objects, network, kind, sample
+    def __init__(self, network: SecondNetwork, kind: int | None, sample: Sampler) -> None:
+        self._network, self._kind, self._sample = network, kind, sample
         self._recent: deque[_KeyFrame] = deque(maxlen=2)
         self._links: list[FlowLink] = []
         """Of the frames since the last key frame."""
@@ -61,90 +86,127 @@ class _Shot:
         if not frame.is_keyframe or frame.found is None:
             return None
         evidence = Evidence(frame, self._network)
-        objects = self._link_things(frame, evidence.things)
-        for item, thing, vote in zip(objects, evidence.things, evidence.votes, strict=True):
-            item.votes.total += vote if self._kind is None else (thing.kind == self._kind) - 0.5
-            item.votes.count += 1
-        self._objects.add_detections(frame.info.index, [*zip(objects, evidence.things, strict=True)])
+        if self._links and frame.to_keyframe is None:
+            frame = replace(frame, to_keyframe=total_backward_flow(self._links))
+        linked = self._link_things(frame, evidence.things)
+        for votes, thing, vote in zip(linked, evidence.things, evidence.votes, strict=True):
+            votes.total += vote if self._kind is None else (thing.kind == self._kind) - 0.5
+            votes.count += 1
+        owners = [
+            thing.probability for thing, votes in zip(evidence.things, linked, strict=True) if _is_owner(thing, votes)
+        ]
+        for votes, thing in zip(linked, evidence.things, strict=True) if owners else ():
+            votes.held += evidence.share_with(thing, owners) - THRESHOLD
         self._clearest = [max([*self._clearest, evidence], key=lambda own: own.strength)]
-        self._recent.append(_KeyFrame(evidence, objects))
+        self._recent.append(_KeyFrame(evidence, linked))
         self._links = []
         return self._recent[-1]
 
-    def _link_things(self, frame: FrameState, things: Sequence[Thing]) -> list[ClipObject]:
-        """For each of the *things* in the next key frame, the object that the flow leads to it, or a new candidate."""
-        before = []
-        if self._recent and (last := self._recent[-1]).objects:
-            flow = frame.to_keyframe or total_backward_flow(self._links)
-            masks = (object_mask(flow.warp(thing.probability)[0]) for thing in last.evidence.things)
-            before = [*zip(last.objects, masks, strict=True)]
-        known = [
-            next((item for item, other in before if iou_at_least(mask, other, SETTINGS.same_object)), None)
-            for mask in (object_mask(thing.probability) for thing in things)
-        ]
-        has_subject = any(item and item.votes.score > 0 for item in known)
-        objects: list[ClipObject] = []
-        for item, thing in zip(known, things, strict=True):
-            if item is None or item in objects:  # two things that come from one keep its votes
-                votes = item.votes if item else Votes(frame.info.time, has_subject)
-                item = self._objects.add(ObjectState.CANDIDATE, thing.kind)
-                item.votes = votes
-            objects.append(item)
-        return objects
+    def _link_things(self, frame: FrameState, things: Sequence[Thing]) -> list[Votes]:
+        """For each of the *things* in the next key frame, the votes of the thing that the flow leads to it."""
+        known: dict[int, Votes] = {}
+        before = [*zip(self._recent[-1].evidence.things, self._recent[-1].votes, strict=True)] if self._recent else []
+        before.sort(key=lambda pair: pair[1].since)
+        for is_other in (False, True):  # the map of a person includes held things
+            earlier = [(thing, votes) for thing, votes in before if (thing.kind == Kind.OTHER) == is_other]
+            numbers = [number for number, thing in enumerate(things) if (thing.kind == Kind.OTHER) == is_other]
+            matches = match_masks(
+                [object_mask(frame.from_keyframe(thing.probability)) for thing, _ in earlier],
+                [object_mask(things[number].probability) for number in numbers],
+            )
+            known |= {numbers[new]: earlier[old][1] for new, old in matches.items()}
+        has_subject = any(_is_owner(things[number], votes) for number, votes in known.items())
+        return [known.get(number) or Votes(frame.info.time, has_subject) for number in range(len(things))]
 
     def with_subjects(self, frame: FrameState, key: _KeyFrame | None) -> FrameState:
-        """The frame with its subjects, and without what other frames show to be a passer-by or background."""
+        """The frame with its detections, and without what other frames show to be a passer-by or background."""
         if key is None:
             return frame
-        evidence, is_reliable = key.evidence, False
+        evidence, neighbor = key.evidence, self._neighbor(key.evidence)
         found, subjects = evidence.found, np.zeros_like(evidence.found)
-        for thing, item in zip(evidence.things, key.objects, strict=True):
-            if self._kind is None and not item.votes.is_reviewed:
-                self._review(item)
-            probability = resize(thing.probability, found.shape[:2])
-            if evidence.time < item.votes.passes_until:
-                found = found * (probability < CERTAIN)
-            elif item.votes.score > 0:
-                subjects = np.minimum(subjects + probability, 1)
-                is_reliable |= thing.score >= SETTINGS.reliable
-        neighbor, background = self._neighbor(evidence), np.zeros_like(found)
+        things = [
+            (thing._replace(probability=resize(thing.probability, found.shape[:2])), votes)
+            for thing, votes in zip(evidence.things, key.votes, strict=True)
+        ]
+        has_owner = False
+        for thing, votes in things:
+            if self._kind is None and thing.kind != Kind.OTHER and not votes.is_reviewed:
+                self._review(votes)
+            if evidence.time < votes.passes_until:
+                found = found * (thing.probability < CERTAIN)
+            elif _is_owner(thing, votes):
+                subjects = np.minimum(subjects + thing.probability, 1)
+                has_owner |= thing.is_living
         changed, moved = evidence.motion(neighbor)
-        shows_room = is_reliable and neighbor is not None
-        if self._kind is not None:
-            found = subjects
-        elif not is_reliable and self._is_furniture(evidence, object_mask(subjects if subjects.any() else found)):
-            found = subjects = np.zeros_like(found)  # an empty room
-        elif subjects.any():
-            # A part of a subject that the first network does not find may rest, or belong to the room.
-            samples = self._current_samples() if lacks_parts(object_mask(found), subjects) else self._samples
-            background = evidence.background([*self._clearest, *samples])
-            found, subjects = found * (1 - background), subjects * (1 - background)
-            if shows_room:
-                kept = touching_or_moving(found, subjects, changed)
-                found *= distance_to(kept) < SETTINGS.part_width * found.shape[1]
-        maps = EvidenceMaps(found, subjects, background, changed, moved)
-        return replace(
-            frame, found=np.maximum(subjects, found), subjects=subjects, evidence=maps, shows_room=shows_room
-        )
+        maps = EvidenceMaps(found, subjects, np.zeros_like(found), changed, moved)
+        detections = [
+            DetectedThing(thing.probability, choice, thing.is_living)
+            for thing, votes in things
+            # A thing that only one of several key frames shows may be an error of the head.
+            if (votes.count > 1 or neighbor is None) and (choice := self._choose(thing, votes, evidence.time, maps))
+        ]
+        for own in detections:
+            if own.choice is Choice.SUBJECT:
+                maps = maps._replace(subjects=np.maximum(maps.subjects, own.probability))
+        maps = self._without_room(evidence, maps, has_owner=has_owner)
+        found = np.maximum(maps.subjects, maps.found)
+        detections = [own for own in detections if _remains(own, found, maps.background)]
+        return replace(frame, found=found, detections=detections, evidence=maps)
 
-    def _review(self, item: ClipObject) -> None:
+    def _choose(self, thing: Thing, votes: Votes, time: float, maps: EvidenceMaps) -> Choice | None:
+        """The decision about a thing. None leaves its pixels to the second network.
+
+        Args:
+            maps: their subjects are the chosen people and animals.
+        """
+        mask, owners = object_mask(thing.probability), object_mask(maps.subjects)
+        is_chosen = votes.score > 0 and time >= votes.passes_until
+        touches = bool((around(owners) & mask).any())
+        if thing.kind == Kind.OTHER and touches and (is_chosen or votes.held > 0):
+            return Choice.BELONGING
+        if thing.score < SETTINGS.reliable:
+            return None
+        if is_chosen:
+            is_room = not thing.is_living and owners.any() and 1 - maps.changed[mask].mean() >= SETTINGS.still
+            return None if is_room else Choice.SUBJECT
+        is_found = weighted_mean(maps.found, thing.probability) > SETTINGS.covered
+        return Choice.NEIGHBOR if touches and not is_found else None
+
+    def _without_room(self, evidence: Evidence, maps: EvidenceMaps, *, has_owner: bool) -> EvidenceMaps:
+        """The *maps* of a key frame without what other frames show to be its background."""
+        found, subjects = maps.found, maps.subjects
+        if self._kind is not None:
+            return maps._replace(found=subjects)
+        if not has_owner and self._is_furniture(evidence, object_mask(subjects if subjects.any() else found)):
+            return maps._replace(found=0 * found, subjects=0 * found)
+        if not subjects.any():
+            return maps
+        # A part of a subject that the first network does not find may rest, or belong to the room.
+        samples = self._current_samples() if lacks_parts(object_mask(found), subjects) else self._samples
+        background = evidence.background([*self._clearest, *samples])
+        found, subjects = found * (1 - background), subjects * (1 - background)
+        if has_owner and self._neighbor(evidence) is not None:
+            found *= around(touching_or_moving(found, subjects, maps.changed))
+        return maps._replace(found=found, subjects=subjects, background=background)
+
+    def _review(self, votes: Votes) -> None:
         """Lets later frames vote: a newcomer may only pass by, and somebody who rests may act later."""
         now, visible = self._recent[-1]
-        if item.votes.is_newcomer and item.votes.score > 0:
-            item.votes.is_reviewed = True
-            if item not in visible:
-                item.votes.passes_until = now.time
+        if votes.is_newcomer and votes.score > 0:
+            votes.is_reviewed = True
+            if votes not in visible:
+                votes.passes_until = now.time
                 return
             for later in self._sample_shot(SETTINGS.samples[:1]):
-                if later.strength and not later.votes_for(now, visible.index(item), 0):
-                    item.votes.passes_until = later.time
-        elif -SETTINGS.doubt < item.votes.score <= 0 and item in visible:
-            number = visible.index(item)
+                if later.strength and not later.votes_for(now, visible.index(votes), 0):
+                    votes.passes_until = later.time
+        elif -SETTINGS.doubt < votes.score <= 0 and votes in visible:
+            number = visible.index(votes)
             if now.things[number].score >= SETTINGS.reliable:
-                votes = sum(
+                later_votes = sum(
                     vote for later in self._later() for vote in later.votes_for(now, number, SETTINGS.same_appearance)
                 )
-                item.votes.is_reviewed, item.votes.later = True, max(0, votes)
+                votes.is_reviewed, votes.later = True, max(0, later_votes)
 
     def _neighbor(self, evidence: Evidence) -> Evidence | None:
         """The newest key frame beside this one."""
@@ -177,7 +239,6 @@ class _Shot:
 
 def choose_subjects(
     frames: Iterable[FrameState],
-    objects: ObjectManager,
     network: SecondNetwork,
     lookahead: float,
     kind: int | None = None,
@@ -186,7 +247,6 @@ def choose_subjects(
     """Adds the whole subjects to what the first network has found in each key frame.
 
     Args:
-        objects: each person and animal joins them.
         lookahead: seconds for which a new thing is watched, while its frames wait. Online, it is 0.
         kind: all things of this :class:`Kind` are the subjects, and nothing else is.
         sample: reads later frames of the clip. Without it, the frames that wait decide alone.
@@ -204,7 +264,7 @@ def choose_subjects(
         if frame.link is None:
             while waiting:
                 yield pop()
-            shot = _Shot(objects, network, kind, sample)
+            shot = _Shot(network, kind, sample)
         waiting.append((frame, shot.add(frame)))
         while waiting and _has_waited(waiting, lookahead):
             yield pop()
@@ -213,10 +273,16 @@ def choose_subjects(
     source.raise_deferred()
 
 
-def lacks_parts(mask: Mask, subjects: ProbMap) -> bool:
-    """Whether a *mask* (h,w) lacks larger parts of the *subjects* (h,w)."""
-    whole = object_mask(subjects)
-    return bool(wide_parts(whole & ~mask, SETTINGS.part_width).sum() > SETTINGS.missing * whole.sum())
+def _is_owner(thing: Thing, votes: Votes) -> bool:
+    """Whether it is a chosen person or animal."""
+    return thing.kind != Kind.OTHER and votes.score > 0
+
+
+def _remains(thing: DetectedThing, found: ProbMap, background: ProbMap) -> bool:
+    """Whether a detection still counts after the *background* has been taken from what was *found*, both (h,w)."""
+    if thing.choice is Choice.SUBJECT:
+        return share_in(object_mask(thing.probability), object_mask(found)) > THRESHOLD
+    return thing.choice is Choice.NEIGHBOR or weighted_mean(background, thing.probability) < THRESHOLD
 
 
 def with_mask_of(frame: FrameState, find: Callable[[ImageArray], ProbMap]) -> FrameState:
@@ -235,4 +301,4 @@ def _has_waited(waiting: Sequence[tuple[FrameState, _KeyFrame | None]], lookahea
     if oldest.link is None:  # at the start of a shot, all is new, and the memory needs a later key frame
         has_preview = any(later for _, later in islice(waiting, 1, None))
         return has_preview and newest.info.time - oldest.info.time >= lookahead
-    return key is None or all(newest.info.time - item.votes.since >= lookahead for item in key.objects)
+    return key is None or all(newest.info.time - votes.since >= lookahead for votes in key.votes)

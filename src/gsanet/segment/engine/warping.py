@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 import numpy as np
 
 from gsanet.segment.engine.follower import Follower
-from gsanet.segment.motion.frames import FlowLink, FrameState
+from gsanet.segment.motion.frames import FlowLink, FrameState, ObjectMaps
 from gsanet.segment.motion.keyframes import (
     flows_to_keyframes,
     interpolate_maps,
@@ -28,41 +28,51 @@ class FlowInterpolator:
     def __init__(self, follower: Follower, options: Options) -> None:
         self._follower, self._options = follower, options
 
-    def start(self, frame: FrameState, maps: Maps) -> Maps:
+    def start(self, frame: FrameState, maps: ObjectMaps) -> ObjectMaps:
         """Keeps the *maps* as they are."""
         self._last = maps
         self._links: list[FlowLink] = []
         """Of the frames since the last segmented one."""
         return maps
 
-    def interpolate(self, frames: Sequence[FrameState], maps: Maps) -> Iterator[Maps]:
+    def interpolate(self, frames: Sequence[FrameState], maps: ObjectMaps) -> Iterator[ObjectMaps]:
         """Warps the maps from both ends, or halves the interval."""
-        options, objects = self._options, self._follower.objects
-        if len(frames) > 1:
+        options, ids = self._options, sorted({*self._last, *maps})
+        for frame in frames[:-1]:
+            frame.predicted_iou = frames[-1].predicted_iou
+        if not ids:
+            yield from ({} for _ in frames[:-1])
+        elif len(frames) > 1:
             middle = (len(frames) - 1) // 2
             # An error in a long interval spoils more frames.
             overlap = 1 - (1 - options.keyframe_overlap) * min(1, options.keyframe_interval / len(frames))
             with timed("smooth"):
                 flows = flows_to_keyframes([frame.link for frame in frames if frame.link])
-                pairs = zip(self._last[objects], maps[objects], strict=True)
+                first, last = _stack(self._last, ids), _stack(maps, ids)
+                pairs = zip(first, last, strict=True)
                 agree = all(masks_agree(*pair, flows, overlap, options.threshold) for pair in pairs)
-                warped = list(interpolate_maps(self._last, maps, flows if agree else flows[middle : middle + 1]))
+                between = interpolate_maps(first, last, flows if agree else flows[middle : middle + 1])
+                warped = [dict(zip(ids, own, strict=True)) for own in between]
             if not agree:
                 in_middle = self._follower.segment_between(frames[middle], warped[0])
                 yield from self.interpolate(frames[: middle + 1], in_middle)
                 yield from self.interpolate(frames[middle + 1 :], maps)
                 return
-            for frame in frames[:-1]:
-                frame.predicted_iou = frames[-1].predicted_iou
             yield from warped
         yield self.start(frames[-1], maps)
 
-    def extrapolate(self, frame: FrameState) -> Maps:
+    def extrapolate(self, frame: FrameState) -> ObjectMaps:
         """Warps the last segmented maps. Where their flow is unreliable, the model segments the *frame*."""
         assert frame.link is not None
         self._links.append(frame.link)
         flow = total_backward_flow(self._links)
-        warped = np.stack([flow.warp(probability)[0] for probability in self._last])
-        if reliable_part(warped[0], flow) >= self._options.keyframe_overlap:
+        warped = {id: flow.warp(probability)[0] for id, probability in self._last.items()}
+        if all(reliable_part(probability, flow) >= self._options.keyframe_overlap for probability in warped.values()):
             return warped
         return self.start(frame, self._follower.segment_between(frame, warped))
+
+
+def _stack(maps: ObjectMaps, ids: Sequence[int]) -> Maps:
+    """The *maps* of these *ids*, (K,h,w). That of an absent object is empty."""
+    nothing = np.zeros_like(next(iter(maps.values()), np.zeros((1, 1), np.float32)))
+    return np.stack([maps.get(id, nothing) for id in ids])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
+from enum import Enum, auto
 from typing import NamedTuple, TypeAlias
 
 from gsanet.flow.color_wheel import Flow
@@ -11,7 +12,6 @@ from gsanet.flow.warping import AccumulatedFlow
 from gsanet.runtime.interface import Reference
 from gsanet.segment.motion.evidence_maps import EvidenceMaps
 from gsanet.segment.motion.inputs import FrameInputs
-from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.clip import Frame
 from gsanet.video.color.yuv import Pixels, YuvImage, as_rgb
@@ -19,6 +19,9 @@ from gsanet.video.resize import limited_size, resize
 
 References: TypeAlias = Sequence[Sequence[Reference]]
 """The encoded reference frames, for each view."""
+
+ObjectMaps: TypeAlias = dict[int, ProbMap]
+"""The map (h,w) of each object in a frame, by its ID. All have one size. An absent object may have none."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,6 +64,26 @@ class FlowLink(NamedTuple):
     """For each pixel of the frame before, 0 to 1, (h,w)."""
 
 
+class Choice(Enum):
+    """The decision about a thing in a shot."""
+
+    SUBJECT = auto()
+    """The shot is about it."""
+    BELONGING = auto()
+    """A subject holds, wears, rides or moves it."""
+    NEIGHBOR = auto()
+    """It stays out."""
+
+
+class DetectedThing(NamedTuple):
+    """A whole thing in a key frame."""
+
+    probability: ProbMap
+    """Coarse map, with the size of :attr:`FrameState.found`."""
+    choice: Choice
+    is_living: bool
+
+
 @dataclass(slots=True)
 class FrameState:
     """One frame on its way through the pipeline. Each stage fills in its fields.
@@ -78,22 +101,21 @@ class FrameState:
     is_keyframe: bool = True
     """The large networks run on this frame."""
     to_keyframe: AccumulatedFlow | None = None
-    """Of a key frame: the flow to the one before it, if a stage has composed it."""
+    """The flow to the last key frame before this frame, if a stage has composed it."""
     shows_motion: bool = True
     """False for the first frame of a shot, online. Its object is a guess, and is not remembered."""
     references: References = ()
     found: ProbMap | None = None
-    """What the first network finds, if it was asked, with the :attr:`subjects`."""
-    subjects: ProbMap | None = None
-    """The whole people and animals that were chosen."""
+    """What the first network finds, if it was asked, with the chosen subjects."""
+    detections: Sequence[DetectedThing] = ()
     evidence: EvidenceMaps | None = None
     """What tells the belongings of the subjects from the room."""
-    shows_room: bool = False
-    """Whether this evidence is complete: a subject is reliable, and another key frame shows what rests."""
     previews: Sequence[FrameState] = ()
     """Of the first frame of a shot: the next key frames."""
+    maps: ObjectMaps = field(default_factory=dict)
+    """Of its objects, if the results have IDs. A preview has those of the second network."""
     probability: ProbMap | None = None
-    """The final map."""
+    """The final map of all objects together."""
     predicted_iou: float | None = None
     """By the second network. A frame that it has skipped has that of a key frame."""
     slots: dict[str, ProbMap] = field(default_factory=dict)
@@ -115,10 +137,18 @@ class FrameState:
         assert self.info.image is not None, "the pipeline keeps no images"
         return self.info.image
 
-    @property
-    def has_subjects(self) -> bool:
-        """Whether a person or an animal was chosen in this frame."""
-        return self.subjects is not None and bool(object_mask(self.subjects).any())
+    def detected(self, choice: Choice) -> list[DetectedThing]:
+        """The detections with this *choice*."""
+        return [thing for thing in self.detections if thing.choice is choice]
+
+    def from_keyframe(self, probability: ProbMap) -> ProbMap:
+        """Warps a map (h,w) of the last key frame to this frame. At the start of a shot, it stays as it is."""
+        return probability if self.to_keyframe is None else self.to_keyframe.warp(probability)[0]
+
+    def get_found(self) -> ProbMap:
+        """:attr:`found` of a key frame. Only valid before :meth:`finish`."""
+        assert self.found is not None, "the first network has not seen this frame"
+        return self.found
 
     def get_inputs(self) -> FrameInputs:
         """The network inputs. Only valid before :meth:`finish`."""
@@ -133,5 +163,5 @@ class FrameState:
     def finish(self, probability: ProbMap) -> None:
         """Stores the map and frees what only further predictions would need."""
         self.probability = probability
-        self.inputs = self.found = self.subjects = self.evidence = self.to_keyframe = None
-        self.references = self.previews = ()
+        self.inputs = self.found = self.evidence = self.to_keyframe = None
+        self.references = self.detections = self.previews = ()

@@ -144,6 +144,10 @@ class ScoredMap(NamedTuple):
         mean = cv2.mean(probability, object_mask(probability).view(np.uint8))[0]
         return cls(probability, mean, mean)
 
+    def hidden(self) -> "ScoredMap":
+        """The same for an object that does not show: an empty map, and an IoU of 0."""
+        return self._replace(probability=np.zeros_like(self.probability), iou=0)
+
 
 class SecondNetwork(Protocol):
     """Segments the object that a soft mask, clicks or earlier frames show. It decides nothing."""

@@ -2,16 +2,16 @@
 
 import math
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import replace
 
 import numpy as np
 
-from gsanet.segment.motion.frames import FrameState
+from gsanet.segment.motion.frames import Choice, DetectedThing, FrameState
 from gsanet.segment.networks.mask_network import SecondNetwork
 from gsanet.segment.networks.things import Kind, Thing
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ProbMap
+from gsanet.video.resize import resize
 
 
 def prominence(probability: ProbMap, kind: Kind) -> float:
@@ -31,9 +31,12 @@ def choose_prominent(things: Sequence[Thing]) -> list[Thing]:
 
 
 def with_prominent_subjects(frames: Iterable[FrameState], network: SecondNetwork) -> Iterator[FrameState]:
-    """Marks what was found in a key frame as its subjects, if it is people or animals."""
+    """Adds the most prominent things of each key frame as its subjects."""
     for frame in frames:
-        is_searched = frame.is_keyframe and frame.found is not None
-        things = choose_prominent(network.find_things(frame.image)) if is_searched else []
-        is_living = any(thing.is_living for thing in things)
-        yield replace(frame, subjects=frame.found) if is_living else frame
+        if frame.is_keyframe and frame.found is not None:
+            size = (frame.found.shape[0], frame.found.shape[1])
+            frame.detections = [
+                DetectedThing(resize(thing.probability, size), Choice.SUBJECT, thing.kind != Kind.OTHER)
+                for thing in choose_prominent(network.find_things(frame.image))
+            ]
+        yield frame

@@ -56,7 +56,10 @@ class Thing(NamedTuple):
 
 
 def find_things(session: Any, features: NDArray[np.float32]) -> list[Thing]:
-    """The things in an image with these *features* (h,w,2C), the best first. They do not overlap."""
+    """The things in an image with these *features* (h,w,2C), the best first.
+
+    People and animals do not overlap each other, nor do other things. The map of a person may include a held thing.
+    """
     return suppress_overlaps(*(output[0] for output in session.run(None, {"features": features[None]})))
 
 
@@ -65,16 +68,20 @@ def suppress_overlaps(
 ) -> list[Thing]:
     """The best of the n proposals of the head: *masks* (n,h,w), logits of *kinds* (n,3), and two values (n,)."""
     things: list[Thing] = []
-    taken = np.zeros(masks.shape[1:], np.float32)
     inside = object_mask(masks).reshape(len(masks), -1).astype(np.float32)
-    while len(things) < MAX_THINGS:  # non-maximum suppression
-        is_free = inside @ object_mask(taken).ravel().astype(np.float32) < THRESHOLD * inside.sum(1)
+    areas, is_free = inside.sum(1), scores >= SETTINGS.min_score
+    layers = (kinds.argmax(1) == Kind.OTHER).astype(np.intp)
+    taken = np.zeros((2, *masks.shape[1:]), np.float32)
+    is_free &= areas > 0
+    while len(things) < MAX_THINGS and is_free.any():  # non-maximum suppression
         best = int((scores * is_free).argmax())
-        if not is_free[best] or scores[best] < SETTINGS.min_score:
-            break
-        probability = np.minimum(masks[best], 1 - taken)
+        layer, common = layers[best], inside @ inside[best]
+        probability = np.minimum(masks[best], 1 - taken[layer])
         things.append(Thing(probability, Kind(kinds[best].argmax()), float(scores[best]), float(prominence[best])))
-        taken = np.maximum(taken, masks[best])
+        taken[layer] = np.maximum(taken[layer], masks[best])
+        is_covered = inside @ object_mask(taken[layer]).ravel().astype(np.float32) >= THRESHOLD * areas
+        is_same = common >= THRESHOLD * (areas + areas[best] - common)
+        is_free &= ~is_same & ~(is_covered & (layers == layer))
     return things
 
 

@@ -46,22 +46,16 @@ def _object_at(network: SecondNetwork, image: ImageArray, ids: Ids, clicks: Sequ
     """Mask (H,W) of the object at *clicks*, without the other objects in *ids* (H,W)."""
     shown = [click for click in clicks if click.on_object]
     other = (ids > 0) & ~np.isin(ids, [ids[click.pixel(ids.shape)] for click in shown])
-    thing = _thing_at(network, image, shown)
-    mask = object_mask(
-        segment_at_clicks(network, image, clicks, other) if thing is None else network(image, thing, clicks)
-    )
-    pixels = [click.pixel(ids.shape) for click in shown if not click.width]
-    return mask & (not pixels or any(mask[pixel] for pixel in pixels))
-
-
-def _thing_at(network: SecondNetwork, image: ImageArray, clicks: Sequence[Click]) -> ProbMap | None:
-    """Map (H,W) of the whole people and animals at the *clicks*. None unless each one is a point on such a thing."""
-    if not clicks or any(click.width for click in clicks):
-        return None
-    size = (image.shape[0], image.shape[1])
-    maps = find_living(network.find_things(image), size)
-    clicked = [[own for own in maps if own[click.pixel(size)] > THRESHOLD] for click in clicks]
-    return np.max([own for at_click in clicked for own in at_click], axis=0) if all(clicked) else None
+    size, beside = (image.shape[0], image.shape[1]), [click for click in clicks if not click.on_object]
+    points = [click for click in shown if not click.width]
+    living = find_living(network.find_things(image), size) if points else []
+    on_living = {click: own for click in points for own in living if own[click.pixel(size)] > THRESHOLD}
+    mask = np.zeros(size, bool)
+    if on_living:  # a point on a person or an animal means all of it
+        mask = object_mask(network(image, np.max([*on_living.values()], axis=0), [*on_living, *beside]))
+    if not on_living or len(on_living) < len(set(shown)):
+        mask |= object_mask(segment_at_clicks(network, image, [own for own in clicks if own not in on_living], other))
+    return mask & (not points or any(mask[click.pixel(size)] for click in points))
 
 
 def correct_mask(network: SecondNetwork, image: ImageArray, mask: Mask, clicks: Sequence[Click]) -> Mask:

@@ -13,7 +13,6 @@ from numpy.typing import NDArray
 
 from gsanet.segment.engine.cleaning import remove_specks
 from gsanet.segment.engine.loop import follow
-from gsanet.segment.engine.objects import ObjectManager, ObjectState
 from gsanet.segment.engine.prompt_follower import KnownFrame, PromptFollower
 from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.motion.links import FlowLinker
@@ -213,16 +212,10 @@ class _MaskPropagator:
         states = self.link(frames)
         start = next(states)
         given = [self._known_frame(frame, ids, start.found if frame is known[0] else None) for frame in known]
-        first = given[0].maps
-        if any(frame.distractors is not None for frame in given):
-            distractors = given[0].distractors
-            first = np.stack([*first, np.zeros_like(first[0]) if distractors is None else distractors])
-        objects = ObjectManager()
-        for id in _kept_ids(ids):
-            objects.add(ObjectState.GIVEN, id=id)
-        follower = PromptFollower(objects, self.network, given, self.options.refine_size or INPUT_SIDE)
-        offline = self.options.change({"online": False})
-        for state, maps in follow(chain([start], states), follower, offline, {start.info.index: first}):
+        kept = _kept_ids(ids)
+        follower = PromptFollower(kept, self.network, given, self.options.refine_size or INPUT_SIDE)
+        for state, by_id in follow(chain([start], states), follower, self.options.change({"online": False})):
+            maps = np.stack([by_id[id] for id in kept])
             for info in (state.info, *state.duplicates):
                 assert info.image is not None
                 yield Frame(info.index, info.time, info.name, info.image, info.alpha), maps, state.predicted_iou

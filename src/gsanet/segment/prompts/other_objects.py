@@ -6,6 +6,7 @@ from itertools import pairwise
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.networks.mask_network import FULL_FRAME, SecondNetwork
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import iou_at_least, object_mask, overlapping_components
@@ -46,8 +47,8 @@ def with_earlier_objects(
             if in_crop.visibility >= SETTINGS.returned:
                 found[object_mask(crop.paste(in_crop.probability, crop.frame_size))] = id
         if found.any() and not iou_at_least(found > 0, mask > 0, SETTINGS.apart):
-            unused = np.setdiff1d(np.arange(1, 2**16), np.union1d(ids, mask))
-            for id, new_id in zip(np.intersect1d(ids, mask), unused, strict=False):
-                found[mask == id] = new_id
+            objects = ObjectManager(np.union1d(ids, mask))
+            for id in np.intersect1d(ids, mask):
+                found[mask == id] = objects.new_id()
             completed[index] = np.where((mask > 0) & ~np.isin(mask, ids), mask, found).astype(np.uint16)
     return completed

@@ -1,6 +1,6 @@
 """Keeps the objects that the user chose (``--object``, ``--hint``).
 
-:mod:`gsanet.segment.engine.ids` gives each object an ID. A choice only removes objects: it never adds a pixel to
+:mod:`gsanet.segment.engine.objects` gives each object an ID. A choice only removes objects: it never adds a pixel to
 the mask.
 
 Some choices depend on later frames of the shot: ``largest``, and a hint at a later time. The results of the shot then
