@@ -82,7 +82,7 @@ def correct_results(
     summary, files = read_summary(out), find_masks(out)
     if summary is None or not files:
         raise GsanetError(f"{out} has no masks of gsanet segment: save them with `--save masks`")
-    spec = _find_clip(summary, out, clip)
+    spec = find_clip(summary, out, clip)
     time_range = TimeRange(**summary.get("part", {}))
     fps = Fraction(summary["fps"] * time_range.every).limit_denominator(1001)  # for images, which have none
     opened = open_clip(spec, fps=fps, **time_range.to_dict())
@@ -102,15 +102,13 @@ def correct_results(
     if unchanged:
         opened.add_warning(f"{', '.join(sorted(unchanged))} cannot be corrected: still with the masks of the first run")
     outputs = sorted(saved - unchanged - {"flow", "slots"})  # neither flow nor slot maps depend on the masks
-    if CUTOUTS & {*outputs} and matting_name(_has_free_weights(summary)) == PACKAGED != summary.get(
-        "matting", PACKAGED
-    ):
+    if CUTOUTS & {*outputs} and matting_name(has_free_weights(summary)) == PACKAGED != summary.get("matting", PACKAGED):
         raise GsanetError(f"the cut-outs of {out} were made with another --matting: give it again")
     if background is not None:
         if "composite" not in outputs:
             raise GsanetError(f"{out} has no composite: `gsanet segment --resume --save composite` adds it")
         summary |= background_hash(check_background(background))
-    background = _find_background(summary, out, spec) if "composite" in outputs else DEFAULT_BACKGROUND
+    background = find_background(summary, out, spec) if "composite" in outputs else DEFAULT_BACKGROUND
 
     with protect_inputs(input_files([spec], background)), lock_folders([out]), atomic_folder(out) as new:
         edits = parse_config(Edits, summary.get("edits") or {})
@@ -147,7 +145,7 @@ def find_results(folder: Path) -> Path:
     return found[0] if found else out
 
 
-def _find_clip(summary: Mapping[str, Any], out: Path, moved: str | os.PathLike[str] | None) -> ClipSpec:
+def find_clip(summary: Mapping[str, Any], out: Path, moved: str | os.PathLike[str] | None) -> ClipSpec:
     """The clip of the results in *out*, with the settings of the first run."""
     stored = summary.get("source_facts") or {}
     names: list[Any] = [moved] if moved is not None else [summary["source"], stored.get("path", summary["source"])]
@@ -166,7 +164,7 @@ def _find_clip(summary: Mapping[str, Any], out: Path, moved: str | os.PathLike[s
     raise GsanetError(f"{names[0]}, the clip of {out}, is not there or has changed: --clip says where it is now")
 
 
-def _find_background(summary: Mapping[str, Any], out: Path, clip: ClipSpec) -> str:
+def find_background(summary: Mapping[str, Any], out: Path, clip: ClipSpec) -> str:
     """The background of the last run. A relative path may begin in any folder around the clip or the results.
 
     Raises:
@@ -267,13 +265,13 @@ def _follow_shots(
                     "`gsanet segment` with --hint or --exclude"
                 )
         for result in results:
-            result.free_weights = _has_free_weights(summary)
+            result.free_weights = has_free_weights(summary)
             result.backdrop_choice = (summary.get("options") or {}).get("backdrop", AUTO)
             yield result.copy_with(index=first + result.index, shot=number, **without_ids)
         first += shot.length or 0
 
 
-def _has_free_weights(summary: Mapping[str, Any]) -> bool:
+def has_free_weights(summary: Mapping[str, Any]) -> bool:
     """Whether the results come from the model for commercial use."""
     return bool((summary.get("options") or {}).get("refine") == FREE)
 

@@ -10,7 +10,7 @@ from typing import Any
 from gsanet.results.background import background_hash, check_background
 from gsanet.results.clip_file import is_output_file
 from gsanet.results.clip_folder import write_results, write_summary
-from gsanet.results.correct import _find_background, _find_clip, _has_free_weights, find_results
+from gsanet.results.correct import find_background, find_clip, find_results, has_free_weights
 from gsanet.results.edits import Edits
 from gsanet.results.file_names import ID
 from gsanet.results.file_writer import FileWriter
@@ -50,13 +50,13 @@ class _Stored:
         summary = read_summary(folder)
         if summary is None or not find_masks(folder):
             raise GsanetError(f"{folder} has no masks of gsanet segment: save them with `--save masks`")
-        source, time_range = _find_clip(summary, folder, moved_clip), TimeRange(**summary.get("part", {}))
+        source, time_range = find_clip(summary, folder, moved_clip), TimeRange(**summary.get("part", {}))
         fps = Fraction(summary["fps"] * time_range.every).limit_denominator(1001)  # for images, which have none
         return cls(folder, summary, source, open_clip(source, fps=fps, **time_range.to_dict()))
 
     def results(self) -> Results:
         options = self.summary.get("options") or {}
-        edges = {"free_weights": _has_free_weights(self.summary), "backdrop_choice": options.get("backdrop", AUTO)}
+        edges = {"free_weights": has_free_weights(self.summary), "backdrop_choice": options.get("backdrop", AUTO)}
         for result in read_results(self.clip, self.folder, options.get("threshold", THRESHOLD)):
             yield result.copy_with(**edges)
 
@@ -132,7 +132,7 @@ def _write_folder(
         advice = "--overwrite replaces it" if read_summary(target) else "choose another --out"
         raise GsanetError(f"{target} exists already: {advice}")
     if background is None and "composite" in kinds:
-        background = _find_background(stored.summary, stored.folder, stored.source)
+        background = find_background(stored.summary, stored.folder, stored.source)
     background, clip = check_background(background), stored.clip
     with (
         protect_inputs(input_files([stored.source], background)),
@@ -147,7 +147,7 @@ def _write_folder(
         summary = {key: value for key, value in stored.summary.items() if keeps_cutouts or key not in _OF_CUTOUTS}
         summary |= {"saved": sorted({*kinds, *kept})} | (background_hash(background) if "composite" in kinds else {})
         if not CUTOUTS.isdisjoint(kinds):
-            summary |= {"matting": matting_hash(_has_free_weights(summary)), "edits": edits.given()}
+            summary |= {"matting": matting_hash(has_free_weights(summary)), "edits": edits.given()}
         write_summary(new, summary | ({"crop_box": list(box)} if box else {}))
 
 

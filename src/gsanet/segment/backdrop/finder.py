@@ -182,7 +182,7 @@ class BackdropFinder:
         return _Fit(color, surface, at_border, at_subject, is_key, bool(is_flat and is_pure), distance.max() < FAINT)
 
     def _is_plain(self, fit: _Fit) -> bool:
-        """Whether a frame may have a backdrop. Once a shot has one, or the user has named it, things may cover much of it."""
+        """Whether a frame may have a backdrop. Things may cover much of one that is known."""
         if self._keep is not None or self._color is not None:
             return max(fit.at_border, fit.at_subject) > 0.4
         is_screen = fit.is_key and fit.at_subject > 0.75
