@@ -53,7 +53,7 @@ def quantize(
         from onnxruntime import quantization
     except ImportError as error:
         raise GsanetError(
-            f"quantizing needs onnx and onnxruntime ({error}): run `pip install 'gsanet[export]'`"
+            f'quantizing needs onnx and onnxruntime ({error}): run `pip install "gsanet[export]"`'
         ) from None
     info = OnnxMetadata.from_json(read_metadata(graph)[KEY])
     assert info.plan is not None

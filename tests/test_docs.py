@@ -141,3 +141,12 @@ def test_extras_exist():
     for page in (page for page in PAGES if page.name not in CHANGELOGS):
         for extra in re.findall(r"gsanet\[([a-z]+)\]", page.read_text()):
             assert extra in extras, f"{name_of(page)}: gsanet has no extra {extra}"
+
+
+def test_commands_of_pip_have_no_single_quotes():
+    """cmd.exe keeps them."""
+    root = Path(__file__).parents[1]
+    folders = (root / name for name in ("src", "docs", "examples", "integrations", "bundled_weights"))
+    files = [root / "README.md", *(file for folder in folders for file in folder.rglob("*"))]
+    texts = (file for file in files if file.suffix in (".py", ".md", ".ipynb"))
+    assert not [file.name for file in texts if re.search(r"pip install [^`\"\n]*'[\w.-]+\[", file.read_text())]

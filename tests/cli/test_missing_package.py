@@ -75,7 +75,7 @@ for options in sys.stdin.read().splitlines():
     command = [sys.executable, "-c", program, "segment", str(short_clip), "-o", str(tmp_path)]
     process = subprocess.run(command, input="\n".join(options), capture_output=True, text=True, check=False)
     assert process.stdout.split() == ["1"] * len(options), process.stderr
-    lines = [line for line in process.stderr.splitlines() if "pip install 'gsanet[torch]'" in line]
+    lines = [line for line in process.stderr.splitlines() if 'pip install "gsanet[torch]"' in line]
     assert len(lines) == len(options), process.stderr
     assert "Traceback" not in process.stderr
 

@@ -26,7 +26,7 @@ def saliency_measures() -> tuple[Any, Any, Any, Any]:
 
             return Fmeasure(), Emeasure(), Smeasure(), MAE()
     except ImportError:
-        raise GsanetError("--protocol vsod needs pysodmetrics: pip install 'gsanet[eval]'") from None
+        raise GsanetError('--protocol vsod needs pysodmetrics: pip install "gsanet[eval]"') from None
 
 
 def curve_scores(curves: Mapping[str, Sequence[float] | NDArray[np.float64]]) -> Scores:

@@ -92,7 +92,7 @@ def _mit(name: str) -> Backbone:
     try:
         from segmentation_models_pytorch.encoders import get_encoder
     except ImportError:
-        raise GsanetError(f"{name} needs segmentation-models-pytorch: run `pip install 'gsanet[mit]'`") from None
+        raise GsanetError(f'{name} needs segmentation-models-pytorch: run `pip install "gsanet[mit]"`') from None
 
     try:
         encoder = get_encoder(name, weights=None)

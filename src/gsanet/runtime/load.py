@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 
 RUNTIMES: tuple[RuntimeName, ...] = get_args(RuntimeName)
 
-INSTALL_TORCH = "run `pip install 'gsanet[torch]'`"
+INSTALL_TORCH = 'run `pip install "gsanet[torch]"`'
 
 _INT8_DEVICES = ("auto", "cpu", "directml")
 """Devices that can convolve in 8 bits. ONNX Runtime would move the data of each such layer from others to the CPU."""
@@ -150,7 +150,7 @@ def _open_free(runtime: RuntimeName, device: str, precision: str) -> Runtime:
     if runtime == "onnx" or precision not in ("auto", "float32"):
         raise GsanetError(f"the model {FREE} runs in PyTorch and in float32: leave out runtime and precision")
     if not (has_torch() and _find_module("transformers")):
-        raise GsanetError(f"the model {FREE} needs more packages: run `pip install 'gsanet[sam2]'`")
+        raise GsanetError(f'the model {FREE} needs more packages: run `pip install "gsanet[sam2]"`')
     from gsanet.utils.device import choose_device
 
     return FreeRuntime(str(choose_device(device)))

@@ -109,7 +109,7 @@ def _download(repository: str) -> Path:
         from huggingface_hub.errors import HfHubHTTPError, HFValidationError, LocalEntryNotFoundError
     except ImportError:
         raise GsanetError(
-            f"no weights {repository!r}: no such file. To search the hub, run `pip install 'gsanet[hub]'`"
+            f'no weights {repository!r}: no such file. To search the hub, run `pip install "gsanet[hub]"`'
         ) from None
 
     try:

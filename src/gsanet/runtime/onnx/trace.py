@@ -262,7 +262,7 @@ def require_exporter() -> None:
     """
     missing = [name for name in ("onnx", "onnxscript") if not util.find_spec(name)]
     if missing:
-        raise GsanetError(f"exporting needs {' and '.join(missing)}: run `pip install 'gsanet[export]'`")
+        raise GsanetError(f'exporting needs {" and ".join(missing)}: run `pip install "gsanet[export]"`')
 
 
 @contextmanager

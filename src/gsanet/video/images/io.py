@@ -197,7 +197,7 @@ def _open(path: Path) -> Image.Image:
         import pillow_heif
     except ImportError:
         raise GsanetError(
-            f"{path} is a HEIC photograph, and these need pillow-heif: pip install 'gsanet[heif]', or save it as JPEG"
+            f'{path} is a HEIC photograph, and these need pillow-heif: pip install "gsanet[heif]", or save it as JPEG'
         ) from None
     pillow_heif.register_heif_opener()
     return Image.open(path)
