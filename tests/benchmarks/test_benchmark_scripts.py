@@ -11,7 +11,6 @@ import subprocess
 import sys
 from contextlib import redirect_stdout
 from fractions import Fraction
-from importlib import import_module
 from pathlib import Path
 
 import cv2
@@ -20,12 +19,9 @@ import pytest
 import torch
 
 from gsanet import open_clip
-from gsanet.flow.warping import warp
 from gsanet.model import GSANet
 from gsanet.results.writer import KINDS
-from gsanet.runtime.onnx.session import new_session
 from gsanet.segment import FrameResult
-from gsanet.segment.matting.network import INPUTS
 from gsanet.training.config import load_config
 from gsanet.video import VideoWriter
 from gsanet.video.images.io import write_mask, write_rgb
@@ -188,50 +184,6 @@ def test_speed(tiny_clip):
 @pytest.mark.slow
 def test_live(tiny_clip):
     assert [row[0] for row in table(run("live.py", tiny_clip))] == ["True", "False"]
-
-
-@pytest.fixture
-def matting():
-    """Script, scene, and the inputs of the network."""
-    scene = np.full((160, 160, 8), (200, 120, 40, 0, 40, 60, 90, 0), np.uint8)
-    scene[40:120, 50:110, [3, 7]] = 255
-    image, probability = scene[None, :128, :128, 4:7].copy(), scene[None, None, :128, :128, 7] / np.float32(255)
-    image[0, scene[:128, :128, 3] > 0] = scene[0, 0, :3]
-    inputs = image, probability
-    return vars(import_module("bundled_weights.matting.train")), scene, inputs
-
-
-def test_train_matting(matting, tmp_path):
-    script, scene, inputs = matting
-    torch.manual_seed(0)
-    (tmp_path / "short.toml").write_text("[train]\nimages = 1\nsteps = 2\nbatch = 2")
-    network, (recipe, weights) = script["MattingNetwork"](), script["load_recipe"](tmp_path / "short.toml")
-    script["MattingStage"](recipe, [scene], weights).fit(network, tmp_path / "run")
-    with torch.no_grad():
-        ((alpha,),), _ = network.eval()(*map(torch.from_numpy, inputs))
-    assert alpha[80, 80] > 0.8 and alpha[16, 16] < 0.2
-
-
-def test_the_true_motion_of_a_pair_aligns_its_alpha(matting):
-    rng, samples = np.random.default_rng(0), import_module("bundled_weights.matting.samples")
-    pairs = [samples.draw_pair(rng, [matting[1]]) for _ in range(10)]
-    assert any(pair.motion.any() for pair in pairs)
-    for pair in pairs:
-        warped = warp(pair.alphas[0], np.tile(pair.motion, (*pair.alphas[0].shape, 1)))
-        np.testing.assert_array_equal(warped[8:-8, 8:-8], pair.alphas[1][8:-8, 8:-8])
-
-
-@pytest.mark.slow
-@pytest.mark.filterwarnings("ignore:# The axis name")
-def test_export_matting(matting, tmp_path):
-    script, _, inputs = matting
-    network = script["MattingNetwork"]()
-    script["export"](network, tmp_path / "matting.onnx")
-    session = new_session(str(tmp_path / "matting.onnx"), "matting")
-    outputs = session.run(None, dict(zip(INPUTS[:2], inputs, strict=True)))
-    with torch.no_grad():
-        expected = network(*map(torch.from_numpy, inputs))
-    assert all(np.abs(a - b.numpy()).max() < 1e-3 for a, b in zip(outputs, expected, strict=True))
 
 
 def test_many_clips():

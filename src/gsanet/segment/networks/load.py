@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from gsanet.compat.segment_refiner import CorrectionNetwork
+from gsanet.model.refiner_task import TASK_INPUT
 from gsanet.runtime.allocator import give_back_freed_memory
 from gsanet.runtime.load import has_torch, resolve_device
 from gsanet.runtime.onnx.int8_encoder import multiply_in_int8
@@ -64,7 +65,7 @@ def load_free_network(device: str, side: int | None) -> "FreeNetwork":
     try:
         from gsanet.segment.networks.free import FreeNetwork
     except ImportError as error:
-        raise GsanetError(f"the model {FREE} needs more packages ({error}): run `pip install 'gsanet[sam2]'`") from None
+        raise GsanetError(f'the model {FREE} needs more packages ({error}): run `pip install "gsanet[sam2]"`') from None
     return FreeNetwork(DETR_REPOSITORY, SAM2_REPOSITORY, device, side)
 
 
@@ -73,7 +74,7 @@ def _open_sam2(name: str, device: str, side: int | None) -> SecondNetwork:
     try:
         from gsanet.segment.networks.sam2 import Sam2Network
     except ImportError as error:
-        raise GsanetError(f"SAM 2 needs more packages ({error}): run `pip install 'gsanet[sam2]'`") from None
+        raise GsanetError(f'SAM 2 needs more packages ({error}): run `pip install "gsanet[sam2]"`') from None
     return Sam2Network(name, device, side, load_mask_network(REFINER, device))
 
 
@@ -90,7 +91,7 @@ def _open_network(name_or_file: str, device: str) -> MaskNetwork | ImageRefiner:
             from gsanet.runtime.torch_refiner import open_refiner
 
             try:
-                return MaskNetwork(*open_refiner(file, device), file=file)
+                return MaskNetwork(*open_refiner(file, device), has_tasks=True, file=file)
             except GsanetError as error:
                 log.warning("%s: running the second network on the CPU", error)
         encoder, content = find_encoder(file), None
@@ -100,7 +101,8 @@ def _open_network(name_or_file: str, device: str) -> MaskNetwork | ImageRefiner:
         del content
         give_back_freed_memory()  # opening has left several copies of the weights
         can_merge = len(opened.get_inputs()) == len(ENCODER_INPUTS)
-        return MaskNetwork(session, opened, can_merge=can_merge, file=file)
+        has_tasks = any(value.name == TASK_INPUT for value in session.get_overridable_initializers())
+        return MaskNetwork(session, opened, can_merge=can_merge, has_tasks=has_tasks, file=file)
     if inputs == REFINER_INPUTS[:2]:
         return CorrectionNetwork(session)
     return ImageNetwork(file, session)

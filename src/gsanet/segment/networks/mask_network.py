@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 
 from gsanet.data.prompts import add_click, draw_clicks
 from gsanet.model.input_size import REFINER_MULTIPLE
+from gsanet.model.refiner_task import TASK_INPUT, Task
 from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, EVIDENCE_INPUT, REFINER_INPUTS, part_file
 from gsanet.runtime.onnx.providers import device_of
 from gsanet.runtime.onnx.session import new_session
@@ -231,11 +232,15 @@ class MaskNetwork(SecondNetwork):
         session: of ONNX Runtime.
         encoder: session of the encoder.
         can_merge: whether patches can share a token. In files of earlier releases, they cannot.
+        has_tasks: whether the *session* takes a :class:`Task`. Earlier releases have a file for each task instead.
         file: of the *session*. Files beside it may have weights for clicks, subjects, things and propagation. They
             run on the CPU.
     """
 
-    def __init__(self, session: Any, encoder: Any, *, can_merge: bool = True, file: Path | None = None) -> None:
+    def __init__(
+        self, session: Any, encoder: Any, *, can_merge: bool = True, has_tasks: bool = False, file: Path | None = None
+    ) -> None:
+        self._has_tasks = has_tasks
         self._session, self._encoder, self._can_merge, self._file = session, encoder, can_merge, file
         self.device = device_of(session)
         self.on_encoded: Callable[[ImageArray, EncodedCrop], None] = lambda image, crop: None
@@ -300,6 +305,9 @@ class MaskNetwork(SecondNetwork):
         if crop.evidence is not None and self._subjects_session is not None:
             session = self._subjects_session
             named[EVIDENCE_INPUT] = np.stack([*map(crop.take, crop.evidence)])[None]
+        if self._has_tasks and session is self._session:
+            task = Task.CLICKS if clicks else Task.OBJECT if crop.evidence is None else Task.SUBJECT
+            named[TASK_INPUT] = np.array([task], np.int64)
         (probability,), *scores = session.run(None, named)
         return ScoredMap(probability, *scores[0][0].tolist()) if scores else ScoredMap.of(probability)
 
