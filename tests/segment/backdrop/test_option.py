@@ -69,6 +69,11 @@ def test_a_color_that_is_missing_gives_a_warning(folder):
 
 
 @pytest.mark.process
+def test_things_are_no_people(bundled):
+    assert not bundled.segment(FRAMES[:1], object="people").any()
+
+
+@pytest.mark.process
 def test_each_thing_has_one_id_and_a_hint_chooses(bundled):
     results = [*bundled.stream(FRAMES, object="all")]
     assert len({(result.ids[110, 120], result.ids[130, 310]) for result in results}) == 1

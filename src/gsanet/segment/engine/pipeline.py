@@ -18,6 +18,8 @@ from gsanet.segment.engine.cleaning import remove_specks
 from gsanet.segment.engine.follower import Follower, add_maps
 from gsanet.segment.engine.frame_by_frame import FrameByFrame
 from gsanet.segment.engine.loop import follow
+from gsanet.segment.engine.objects import ObjectManager
+from gsanet.segment.engine.separate_things import SeparateThings
 from gsanet.segment.engine.smoothing import LOOKAHEAD, smooth_over_time
 from gsanet.segment.engine.subject_follower import SubjectFollower
 from gsanet.segment.engine.subjects import choose_subjects, with_mask_of
@@ -42,6 +44,7 @@ from gsanet.segment.result import FrameResult, Ids, label_pixels, list_objects, 
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.limits import MAX_REFINE_SIDE
+from gsanet.utils.masks import object_mask
 from gsanet.utils.threads import prefetch
 from gsanet.video.clip import Clip, Frame
 from gsanet.video.queues import queue_depth
@@ -87,6 +90,7 @@ class Pipeline:
         exact = runtime.precision == "float32"
         self.flow_source = open_flow_source(options, clip, runtime.device, "float32" if exact else "auto")
         self._runtime, self._threads = runtime, threads
+        self._objects = ObjectManager()
         self._lookahead = 0 if options.online else SETTINGS.lookahead
         pixels = clip.height * clip.width
         self.device = runtime.device
@@ -177,12 +181,17 @@ class Pipeline:
     def _results(self, frames: Iterable[FrameState], linker: FlowLinker) -> Iterator[FrameResult]:
         """One result for each frame and for each of its duplicates."""
         shot = -1
-        finder = BackdropFinder(self.options.backdrop, self.options.threshold, is_photo=self.clip.length == 1)
+        options, separate = self.options, SeparateThings(self._objects)
+        takes_any_kind = options.choice is None or options.choice.kind is None
+        finder = BackdropFinder(
+            options.backdrop, options.threshold, is_photo=self.clip.length == 1, adds_things=takes_any_kind
+        )
         with reread_images(self.clip) if self._reread_images else nullcontext() as reread:
             for frame in frames:
                 if frame.link is None:
                     shot += -1 if frame.info.index in linker.after_flash else 1
                     finder.start_shot()
+                    separate.start_shot()
                 assert frame.render_flow is not None
                 probability = frame.get_probability()
                 if self.options.clean:
@@ -190,6 +199,9 @@ class Pipeline:
                 keyed = Keyed(probability)
                 if frame.info.image is not None:
                     keyed = finder.key(frame.info.image, probability, frame.info.alpha)
+                maps = frame.maps
+                if options.choice and keyed.backdrop:
+                    maps = separate.add_to(maps, object_mask(keyed.probability))
                 ids: Ids | None = None
                 for info in (frame.info, *frame.duplicates):
                     kept = info.image if self._image_side is None else None
@@ -211,7 +223,7 @@ class Pipeline:
                         source_alpha=info.alpha,
                     )
                     if self.options.choice:
-                        ids = label_pixels(result.mask, frame.maps) if ids is None else ids
+                        ids = label_pixels(result.mask, maps) if ids is None else ids
                         result.ids, result.objects = ids.copy(), list_objects(ids)
                     yield result
 
@@ -237,7 +249,10 @@ class Pipeline:
             if is_photo and kind is None:
                 frames = (with_mask_of(frame, network.find_prominent) for frame in frames)
             frames = choose_subjects(frames, network, self._lookahead, kind, self._sample)
-        return self._finish(frames, SubjectFollower(network, self.refiner_side, with_ids=options.choice is not None))
+        return self._finish(
+            frames,
+            SubjectFollower(network, self.refiner_side, with_ids=options.choice is not None, objects=self._objects),
+        )
 
     def _finish(self, frames: Iterable[FrameState], follower: Follower) -> Iterator[FrameState]:
         """Gives each frame the maps of a *follower*."""
@@ -251,6 +266,6 @@ class Pipeline:
         network, size = load_mask_network(device=self.device), self.views[0].size
         frames = (replace(frame, found=resize(frame.get_probability(), size)) for frame in frames)
         frames = plan_frames(frames, self.options.keyframe_interval)
-        follower = SubjectFollower(network, self.refiner_side, with_ids=True)
+        follower = SubjectFollower(network, self.refiner_side, with_ids=True, objects=self._objects)
         for frame, maps in follow(choose_subjects(frames, network, self._lookahead), follower, self.options):
             yield replace(frame, maps=maps, predicted_iou=None)

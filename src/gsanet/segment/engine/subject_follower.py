@@ -28,10 +28,18 @@ class SubjectFollower(ObjectFollower):
 
     Args:
         with_ids: whether each subject has its own map in the results. Otherwise, all share ID 1.
+        objects: the list of the clip, if another stage takes IDs from it, too.
     """
 
-    def __init__(self, network: SecondNetwork, input_side: int = INPUT_SIDE, *, with_ids: bool = False) -> None:
-        super().__init__(ObjectManager(), network, input_side)
+    def __init__(
+        self,
+        network: SecondNetwork,
+        input_side: int = INPUT_SIDE,
+        *,
+        with_ids: bool = False,
+        objects: ObjectManager | None = None,
+    ) -> None:
+        super().__init__(objects or ObjectManager(), network, input_side)
         self._with_ids = with_ids
         self._last_found = 0.0
         """Time of the last key frame in which a subject was found."""

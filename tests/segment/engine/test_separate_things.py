@@ -1,0 +1,37 @@
+"""IDs of things before a backdrop that the networks do not follow."""
+
+import numpy as np
+
+from gsanet.segment.engine.objects import ObjectManager
+from gsanet.segment.engine.separate_things import SeparateThings
+from gsanet.segment.result import label_pixels
+
+
+def box(left, right):
+    mask = np.zeros((100, 200), bool)
+    mask[40:60, left:right] = True
+    return mask
+
+
+def ids_of(frames, used=(1,)):
+    """The IDs along the middle row. Each frame is the masks of the followed objects by ID, and the other pixels."""
+    separate = SeparateThings(ObjectManager(used))
+    for followed, others in frames:
+        mask = np.any([others, *followed.values()], axis=0)
+        maps = separate.add_to({id: own.astype(np.float32) for id, own in followed.items()}, mask)
+        yield label_pixels(mask, maps)[50]
+
+
+def test_letters_are_one_thing_and_a_missed_part_joins_its_object():
+    (ids,) = ids_of([({1: box(10, 30)}, box(30, 50) | box(100, 106) | box(109, 115) | box(180, 184))])
+    assert ids[[20, 40, 103, 112, 182]].tolist() == [1, 1, 2, 2, 3]
+
+
+def test_a_thing_keeps_its_id_while_an_object_passes():
+    frames = [({1: box(left, left + 30)}, box(100, 140)) for left in (20, 50, 70, 75, 50)]
+    assert [(ids[120], ids.max()) for ids in ids_of(frames)] == [(2, 2)] * 5
+
+
+def test_a_thing_keeps_its_id_when_the_networks_take_it_up():
+    frames = [({}, box(100, 140)), ({7: box(102, 142)}, box(0, 0)), ({7: box(104, 144)}, box(0, 0))]
+    assert [ids[120] for ids in ids_of(frames, used=())] == [1, 1, 1]
