@@ -153,6 +153,11 @@ def test_a_framed_photograph_is_no_thing(scene):
     assert keyed(image, DISC).backdrop is None
 
 
+def test_shoulders_as_wide_as_the_frame_are_no_stripe():
+    person = np.maximum(BUST, shape("rectangle", (0, 200, WIDTH, HEIGHT)))
+    assert alpha_error(keyed(compose(flat(GREEN), (person, (50, 45, 55))), person), person) < 0.01
+
+
 def test_a_named_color_makes_a_wall_a_backdrop():
     image = compose(lit(WALL), (PICTURE, textured((40, 90, 160))), (BUST, textured(BROWN)))
     assert alpha_error(keyed(image, BUST, BackdropFinder("#d0d0c0")), BUST + PICTURE) < 0.02

@@ -141,9 +141,10 @@ class BackdropFinder:
             assert alpha is not None
             backdrop = Backdrop(_WHITE, np.full_like(view.image, 255), alpha=view.crop(alpha))
         else:
-            surface = fit_stripes(view.image)
+            visible = ~dilated(view.mask, 2)
+            surface = fit_stripes(view.image, visible)
             surface = resize(fit.surface, view.size) if surface is None else surface
-            backdrop = with_shading(view.image, surface, ~dilated(view.mask, 2), fit.color)
+            backdrop = with_shading(view.image, surface, visible, fit.color)
             backdrop = replace(backdrop, is_drawn=fit.is_drawn, is_key=fit.is_key)
         things = separate(view.image, backdrop, view.mask)
         # Lettering that slides in looks like clutter until it has left the border.
@@ -170,7 +171,7 @@ class BackdropFinder:
         if np.count_nonzero(samples) < min(view.size):
             return None
         color = _median_color(image[samples])
-        stripes = fit_stripes(image)
+        stripes = fit_stripes(image, visible)
         surface = fit_surface(image, visible, color) if stripes is None else stripes
         distance = difference(image, surface)
         is_rough = cv2.morphologyEx(image, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8)).max(2) > TOLERANCE

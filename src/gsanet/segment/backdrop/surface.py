@@ -110,13 +110,13 @@ def fit_surface(image: ImageArray, visible: Mask, color: Color) -> ImageArray:
     return resize(_to_image((fitted + color).reshape(*size, 3)), (image.shape[0], image.shape[1]))
 
 
-def fit_stripes(image: ImageArray) -> ImageArray | None:
+def fit_stripes(image: ImageArray, visible: Mask) -> ImageArray | None:
     """The horizontal stripes (h,w,3) of a drawn backdrop, such as sky and ground. None if the *image* has none.
 
-    Each row has the color of both its ends. Rows with a thing at one end take that of their neighbors.
+    Each row has the color of both its ends. Rows in which one is not *visible* (h,w) take that of their neighbors.
     """
     ends = image[:, [0, 1, -2, -1]]
-    is_clear = np.ptp(ends, axis=1).max(1) <= 2 * TOLERANCE
+    is_clear = (np.ptp(ends, axis=1).max(1) <= 2 * TOLERANCE) & visible[:, 0] & visible[:, -1]
     colors = ends[is_clear, 1]
     steps = np.abs(np.diff(colors.astype(int), axis=0)).max(1)
     if is_clear.mean() < 0.8 or steps.max(initial=0) <= 2 * TOLERANCE or np.mean(steps <= 1) < 0.9:

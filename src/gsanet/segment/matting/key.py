@@ -12,6 +12,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet.segment.backdrop.bars import area_between_bars
 from gsanet.segment.backdrop.surface import (
     NEUTRAL,
     TOLERANCE,
@@ -26,7 +27,7 @@ from gsanet.segment.matting.colors import COLORED
 from gsanet.segment.matting.spill import remove_spill
 from gsanet.utils.masks import bounding_box, dilated, object_mask, overlapping_components
 from gsanet.utils.types import ImageArray, Maps, ProbMap
-from gsanet.video.color.yuv import Pixels, as_rgb, padded_crop
+from gsanet.video.color.yuv import Pixels, YuvImage, as_rgb, padded_crop
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize
 
@@ -42,10 +43,13 @@ def key_alpha(pixels: Pixels, probability: ProbMap, threshold: float, backdrop: 
     size, band = (pixels.shape[0], pixels.shape[1]), band_width(pixels.shape)
     if (box := bounding_box(object_mask(probability, threshold))) is None:
         return None
+    step = 2 if isinstance(pixels, YuvImage) else 1  # for the chroma planes
     rows, columns = (
-        _with_margin(own, side / small, band + 2, side)
-        for own, side, small in zip(box, pixels.shape, probability.shape, strict=False)
+        _with_margin(own, side / small, band + 2, limits, step)
+        for own, side, small, limits in zip(box, size, probability.shape, area_between_bars(pixels), strict=True)
     )
+    if rows.start >= rows.stop or columns.start >= columns.stop:
+        return None
     place = (rows, columns)
     source = padded_crop(pixels, place)
     mask = object_mask(resize(probability, size)[place], threshold)
@@ -58,10 +62,11 @@ def key_alpha(pixels: Pixels, probability: ProbMap, threshold: float, backdrop: 
     return KeyedRegion(place, source, alpha, colors)
 
 
-def _with_margin(span: slice, scale: float, margin: int, side: int) -> slice:
-    """A *span* of a map in pixels of the frame. Its limits are even, as those of chroma planes are."""
-    start, stop = max(0, int(span.start * scale) - margin), math.ceil(span.stop * scale) + margin
-    return slice(start // 2 * 2, min(side, (stop + 1) // 2 * 2))
+def _with_margin(span: slice, scale: float, margin: int, limits: slice, step: int) -> slice:
+    """A *span* of a map in pixels of the frame, within *limits*. Its ends are multiples of *step*."""
+    start = max(limits.start, int(span.start * scale) - margin)
+    stop = min(limits.stop, math.ceil(span.stop * scale) + margin)
+    return slice(-(-start // step) * step, stop // step * step)
 
 
 @dataclass(frozen=True)
