@@ -11,6 +11,7 @@ import cv2
 import numpy as np
 
 from gsanet.segment import FrameResult, Segmenter
+from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.motion.frames import FrameInfo
 from gsanet.segment.networks.feature_store import FeatureStore
 from gsanet.segment.networks.load import load_mask_network
@@ -138,7 +139,8 @@ class Corrector:
         used = [id for view in self._drafts.views.values() for id, _ in view.boxes]
         added = [id for id in visible_ids(after) if not (before[after == id] == id).any()]
         table = np.arange(OTHER + 1, dtype=np.uint16)
-        table[added] = max([int(before.max()), *used]) + 1 + np.arange(len(added))
+        objects = ObjectManager([int(before.max()), *used])
+        table[added] = [objects.new_id() for _ in added]
         return table[after]
 
 
