@@ -13,7 +13,6 @@ from bundled_weights.first_network import find_moving
 from bundled_weights.samples import Samples
 from gsanet.segment.engine.evidence import subject_features
 from gsanet.segment.networks.mask_network import SecondNetwork
-from gsanet.segment.networks.things import Kind
 from gsanet.utils.masks import weighted_mean
 from gsanet.utils.types import Maps
 from gsanet.video.resize import resize
@@ -41,11 +40,10 @@ def draw_examples(library: Library, network: SecondNetwork, rng: Generator) -> E
     things = network.find_things(frame.image)
     features = subject_features(things, find_moving(clip, 0, frame.image), frame.image) if things else {}
     truth = frame.alpha(id for id, thing in clip.things.items() if thing.prominent == 1)
-    candidates = [number for number, thing in enumerate(things) if thing.kind != Kind.OTHER]
-    maps = [things[number].probability for number in candidates]
+    maps = [thing.probability for thing in things]
     return Examples(
         np.array([*features], str),
-        np.array([*features.values()], np.float32).T[candidates],
+        np.array([*features.values()], np.float32).T,
         np.array([weighted_mean(resize(truth, own.shape[:2]), own) > 0.5 for own in maps], bool),
         np.array([own.mean() for own in maps], np.float32),
     )
