@@ -74,6 +74,7 @@ def test_options_reach_the_segmenter(gsanet, short_clip, tiny_weights, tmp_path)
         "scales": [0.75, 1.0],
         "smooth": True,
         "clean": True,
+        "backdrop": "auto",
         "flow_directions": "forward",
         "fovea": "instead",
         "keyframes": True,

@@ -372,7 +372,7 @@ QUALITY: dict[Quality, OptionChanges] = {
     "best": {**_SUBJECTS, "keyframe_overlap": 0.87, "refine_size": 476},
     "plain": {"fovea": "off", "keyframes": False, "smooth": False, "clean": False, "backdrop": NO_BACKDROP},
 }
-"""Options of each preset. The README has the speed and the accuracy of the first three.
+"""Options of each preset. docs/results.md has the accuracy of the first three.
 
 From ``fast`` to ``best``, the second network and the propagation network see more pixels, and the second one corrects
 more frames. Other sizes of the first one's input, mirrored frames and flow in both directions gain nothing.
