@@ -164,6 +164,10 @@ def test_a_named_color_makes_a_wall_a_backdrop():
     assert keyed(image, BUST, BackdropFinder("#0000ff")).backdrop is None
 
 
+def test_a_meadow_without_a_subject_is_no_screen():
+    assert keyed(compose(textured((110, 170, 60))), NOTHING).backdrop is None
+
+
 def test_none_ignores_a_backdrop():
     result = keyed(compose(flat(WHITE), (DISC + letters(190, 60), BROWN)), DISC, BackdropFinder("none"))
     assert result.backdrop is None and np.array_equal(result.mask, DISC > 0.5)

@@ -80,7 +80,7 @@ class _Fit(NamedTuple):
     at_border: float
     """Share of the border of the frame that shows the surface."""
     at_subject: float
-    """The same for the surroundings of the subject."""
+    """The same for the surroundings of the subject, or for the whole frame without one."""
     is_key: bool
     is_drawn: bool
     """Both as in :class:`Backdrop`."""
@@ -178,7 +178,7 @@ class BackdropFinder:
         shows = (distance <= TOLERANCE // 2) | (~is_rough & ((distance <= TOLERANCE) | is_shade(image, surface)))
         is_flat = stripes is not None or np.ptp(surface, axis=(0, 1)).max() <= TOLERANCE // 2
         is_pure = is_key_color(color) or min(color) >= 255 - TOLERANCE or max(color) <= TOLERANCE // 2
-        at_border, at_subject = _share(shows, border), _share(shows, around)
+        at_border, at_subject = _share(shows, border), _share(shows, around if around.any() else visible)
         is_key = is_key_for(image, view.mask, color)
         return _Fit(color, surface, at_border, at_subject, is_key, bool(is_flat and is_pure), distance.max() < FAINT)
 

@@ -1,6 +1,6 @@
 """The colors of a plain backdrop, also behind the things before it."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 import cv2
@@ -36,7 +36,7 @@ class Backdrop:
 
     color: Color
     """Its typical color."""
-    plate: ImageArray
+    plate: ImageArray = field(repr=False)
     """The frame without its things, but with their soft shadows, (h,w,3)."""
     tolerance: int = TOLERANCE
     """Largest difference of a channel from the plate that is noise."""
@@ -44,7 +44,7 @@ class Backdrop:
     """Whether its colors are exact ones that no wall has: white, black or saturated, and without a gradient."""
     is_key: bool = False
     """Whether its hue alone tells it from the subject (:func:`is_key_for`)."""
-    alpha: ImageArray | None = None
+    alpha: ImageArray | None = field(default=None, repr=False)
     """(h,w), if the source is a cut-out already. Its transparent pixels are the backdrop then."""
 
     @property
