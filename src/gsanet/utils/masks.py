@@ -69,3 +69,8 @@ def wide_parts(mask: NDArray[np.bool_], width: float) -> NDArray[np.bool_]:
 def dilated(mask: NDArray[np.bool_], radius: int) -> NDArray[np.bool_]:
     """A *mask* (h,w) with all pixels that are at most *radius* rows and columns from it."""
     return cv2.dilate(mask.view(np.uint8), np.ones((2 * radius + 1,) * 2, np.uint8)).view(np.bool_)
+
+
+def eroded(mask: NDArray[np.bool_], radius: int) -> NDArray[np.bool_]:
+    """A *mask* (h,w) without the pixels within *radius* of its outline. The border of the image is no outline."""
+    return ~dilated(~mask, radius)

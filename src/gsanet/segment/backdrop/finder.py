@@ -47,7 +47,7 @@ _NAMED_COLOR = 100
 _WHITE: Color = (255, 255, 255)
 
 
-class Keyed(NamedTuple):
+class KeyedFrame(NamedTuple):
     """A frame after :meth:`BackdropFinder.key`."""
 
     probability: ProbMap
@@ -110,7 +110,7 @@ class BackdropFinder:
         self._keep = _Keep.UNCHANGED if self._choice == NO_BACKDROP else None
         self._last: Mask | None = None
 
-    def key(self, pixels: Pixels, probability: ProbMap, alpha: ImageArray | None = None) -> Keyed:
+    def key(self, pixels: Pixels, probability: ProbMap, alpha: ImageArray | None = None) -> KeyedFrame:
         """The map of the next frame (H,W,3). It is 0 in black bars, and where the source is transparent.
 
         Args:
@@ -122,15 +122,16 @@ class BackdropFinder:
             probability = probability * (resize(alpha, (probability.shape[0], probability.shape[1])) > 0)
         probability = without_bars(probability, area, pixels.shape)
         keyed = None if self._keep is _Keep.UNCHANGED else self._key(pixels, area, probability, alpha)
-        return keyed or Keyed(probability)
+        return keyed or KeyedFrame(probability)
 
     @timed("smooth")
-    def _key(self, pixels: Pixels, area: Place, probability: ProbMap, alpha: ImageArray | None) -> Keyed | None:
+    def _key(self, pixels: Pixels, area: Place, probability: ProbMap, alpha: ImageArray | None) -> KeyedFrame | None:
         thumbnail = _View(pixels, area, probability, self._threshold, _THUMBNAIL)
         if min(thumbnail.size) < _SMALLEST:
             return None
         is_cutout = alpha is not None and _share(thumbnail.crop(alpha) < 128, _surroundings(thumbnail.mask)) > 0.4
-        fit = _Fit(_WHITE, thumbnail.image, 1, 1, False, True, False) if is_cutout else self._fit(thumbnail)
+        transparent = _Fit(_WHITE, thumbnail.image, 1, 1, is_key=False, is_drawn=True, is_empty=False)
+        fit = transparent if is_cutout else self._fit(thumbnail)
         if fit is None or not self._is_plain(fit):
             self._keep = _Keep.UNCHANGED
             return None
@@ -156,7 +157,7 @@ class BackdropFinder:
         by_color = 1 if is_cutout else _share(difference(view.image, backdrop.plate) >= FAINT, mask)
         plate = cv2.copyTo(view.image, (dilated(things.shadows, 2) & ~mask).view(np.uint8), backdrop.plate.copy())
         whole = replace(backdrop, plate=view.pad(plate), alpha=alpha if is_cutout else None)
-        return Keyed(view.pad(mask.astype(np.float32)), whole, by_color)
+        return KeyedFrame(view.pad(mask.astype(np.float32)), whole, by_color)
 
     def _fit(self, view: "_View") -> _Fit | None:
         """None if the color that the user names is missing, or if the subject fills the frame."""

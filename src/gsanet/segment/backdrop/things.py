@@ -15,7 +15,7 @@ from gsanet.segment.backdrop.surface import (
     key_distance,
     largest_channel,
 )
-from gsanet.utils.masks import dilated, overlapping_components
+from gsanet.utils.masks import dilated, eroded, overlapping_components
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask
 
@@ -140,24 +140,24 @@ def _neutral_gaps(distance: ImageArray, differs: Mask, mask: Mask) -> Mask:
     Only things without pale parts have gaps: inlets of their outline, and narrow places beside these, as among leaves.
     """
     band = band_width(mask.shape)
-    pale = dilated(~dilated(~(mask & differs & (distance < STRONG)), 1), 1)
+    pale = dilated(eroded(mask & differs & (distance < STRONG), 1), 1)
     window = (6 * band + 1,) * 2
     pale_area, area = (cv2.boxFilter(own.view(np.uint8), cv2.CV_32F, window) for own in (pale, mask))
     is_plain = mask & (pale_area <= area / 200)
     inlets = is_plain & overlapping_components(~differs, border_of(mask.shape)) & dilated(~mask, band)
     narrow = is_plain & (distance < np.minimum(0.4 * _closed(distance), 1.5 * FAINT))
-    return inlets | _chained(narrow, inlets & ~dilated(~mask, 3))
+    return inlets | _chained(narrow, inlets & eroded(mask, 3))
 
 
 def _around_one_color(image: ImageArray, distance: ImageArray, differs: Mask, mask: Mask) -> Mask:
     """The backdrop's color in and beside letters and other shapes of one color, unless these are mere outlines."""
-    differs = overlapping_components(differs, (distance >= STRONG) | ~dilated(~differs, 2))  # without ringing
+    differs = overlapping_components(differs, (distance >= STRONG) | eroded(differs, 2))  # without ringing
     clear = mask & ~differs
     if not (clear.any() and differs.any()):
         return clear
     _, nearest = cv2.distanceTransformWithLabels((~differs).view(np.uint8), cv2.DIST_L2, cv2.DIST_MASK_3)
     count = int(nearest.max()) + 1
-    inner = np.flatnonzero(~dilated(~differs, 1))[:: 1 + np.count_nonzero(differs) // 20000]
+    inner = np.flatnonzero(eroded(differs, 1))[:: 1 + np.count_nonzero(differs) // 20000]
     shapes, colors = nearest.take(inner), image.reshape(-1, 3).take(inner, 0).astype(np.float64)
     areas = np.bincount(shapes, minlength=count).clip(1)
     means = np.stack([np.bincount(shapes, channel, count) / areas for channel in colors.T], axis=1)

@@ -13,7 +13,7 @@ import numpy as np
 
 from gsanet.flow.dis import DIS_METHODS
 from gsanet.runtime.interface import Runtime
-from gsanet.segment.backdrop.finder import BackdropFinder, Keyed
+from gsanet.segment.backdrop.finder import BackdropFinder, KeyedFrame
 from gsanet.segment.engine.cleaning import remove_specks
 from gsanet.segment.engine.follower import Follower, add_maps
 from gsanet.segment.engine.frame_by_frame import FrameByFrame
@@ -196,7 +196,7 @@ class Pipeline:
                 probability = frame.get_probability()
                 if self.options.clean:
                     probability = remove_specks(probability, self.options.threshold)
-                keyed = Keyed(probability)
+                keyed = KeyedFrame(probability)
                 if frame.info.image is not None:
                     keyed = finder.key(frame.info.image, probability, frame.info.alpha)
                 maps = frame.maps

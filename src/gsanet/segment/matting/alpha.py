@@ -67,7 +67,6 @@ class KeyedRegion(NamedTuple):
     """Part of a frame around an object before a known backdrop (:mod:`gsanet.segment.matting.key`)."""
 
     place: Place
-    image: Pixels
     alpha: ProbMap
     """(H,W)"""
     colors: ImageArray

@@ -25,7 +25,7 @@ from gsanet.segment.backdrop.things import FAINT, band_width
 from gsanet.segment.matting.alpha import KeyedRegion, sample
 from gsanet.segment.matting.colors import COLORED
 from gsanet.segment.matting.spill import remove_spill
-from gsanet.utils.masks import bounding_box, dilated, object_mask, overlapping_components
+from gsanet.utils.masks import bounding_box, dilated, eroded, object_mask, overlapping_components
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.color.yuv import Pixels, YuvImage, as_rgb, padded_crop
 from gsanet.video.images.io import Mask
@@ -51,15 +51,14 @@ def key_alpha(pixels: Pixels, probability: ProbMap, threshold: float, backdrop: 
     if rows.start >= rows.stop or columns.start >= columns.stop:
         return None
     place = (rows, columns)
-    source = padded_crop(pixels, place)
     mask = object_mask(resize(probability, size)[place], threshold)
-    crop = _Crop(as_rgb(source), mask, band, math.ceil(max(size) / max(backdrop.plate.shape)))
+    crop = _Crop(as_rgb(padded_crop(pixels, place)), mask, band, math.ceil(max(size) / max(backdrop.plate.shape)))
     if backdrop.alpha is not None:
-        return KeyedRegion(place, source, *crop.of_cutout(backdrop.alpha[place]))
+        return KeyedRegion(place, *crop.of_cutout(backdrop.alpha[place]))
     alpha, colors = crop.unmix(resize(backdrop.plate, size)[place], backdrop)
     if backdrop.is_key:
         remove_spill(colors, alpha, backdrop.color, max(size))
-    return KeyedRegion(place, source, alpha, colors)
+    return KeyedRegion(place, alpha, colors)
 
 
 def _with_margin(span: slice, scale: float, margin: int, limits: slice, step: int) -> slice:
@@ -92,7 +91,7 @@ class _Crop:
         opaque = self._opaque(distance, backdrop)
         means, covariance = self._object_colors(opaque)
 
-        inner = [~dilated(~self.mask, steps * self.unit) for steps in (1, 2, 3)]
+        inner = [eroded(self.mask, steps * self.unit) for steps in (1, 2, 3)]
         beside = ~self.mask & (distance > backdrop.tolerance // 2)
         beside &= ~self._of_other_things(distance >= FAINT, distance >= FAINT)
         soft = np.flatnonzero(beside | (self.mask & ~(inner[2] & opaque if is_key else inner[2])))
@@ -118,18 +117,18 @@ class _Crop:
     def _opaque(self, distance: ImageArray, backdrop: Backdrop) -> Mask:
         """The pixels of the mask that have the pure color of the object, by their *distance* (H,W) from the plate."""
         is_peak = distance >= cv2.convertScaleAbs(cv2.dilate(distance, self._square(2)), alpha=0.8)  # of thin lines
-        opaque = self.mask & (is_peak | ~dilated(~self.mask, 2 * self.unit))
+        opaque = self.mask & (is_peak | eroded(self.mask, 2 * self.unit))
         if backdrop.is_key:  # it also shows through hair and motion blur, deep in the mask
-            own, window = key_distance(self.image, backdrop.color), (4 * self.band + 1,) * 2
+            own, window = key_distance(self.image, backdrop.color), (self.band // 2 | 1,) * 2
             coarse = (max(1, len(own) // 8), max(1, own.shape[1] // 8))
             total, weight = (
-                cv2.blur(resize(values, coarse).astype(np.float32), (window[0] // 8 | 1,) * 2)
+                cv2.blur(resize(values, coarse).astype(np.float32), window)
                 for values in (own * opaque, opaque.view(np.uint8) * np.uint8(255))
             )
             usual = cv2.convertScaleAbs(total / (weight + 1e-3), alpha=0.9 * 255).clip(0, 1.2 * NEUTRAL)
             is_pure = own >= resize(usual.astype(np.uint8), (len(own), own.shape[1]))
             is_surface = (cv2.morphologyEx(own, cv2.MORPH_GRADIENT, self._square(2)) < 20) & (distance >= FAINT)
-            opaque &= is_pure | is_surface | ~dilated(~self.mask, self.band)
+            opaque &= is_pure | is_surface | eroded(self.mask, self.band)
         return np.asarray(opaque if opaque.any() else self.mask)
 
     def _object_colors(self, opaque: Mask) -> tuple[Maps, NDArray[np.float64]]:

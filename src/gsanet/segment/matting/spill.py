@@ -6,7 +6,7 @@ import cv2
 import numpy as np
 
 from gsanet.segment.backdrop.surface import fill_in, is_even, largest_channel
-from gsanet.utils.masks import dilated, distance_to, overlapping_components
+from gsanet.utils.masks import dilated, distance_to, eroded, overlapping_components
 from gsanet.utils.types import Color, ImageArray, ProbMap
 from gsanet.video.color.yuv import reduce_quickly
 from gsanet.video.images.io import Mask
@@ -31,7 +31,7 @@ def remove_spill(colors: ImageArray, alpha: ProbMap, key: Color, long_side: int)
     depth = distance_to(small_alpha < 0.5)
     chroma = largest_channel(small_colors) - ~largest_channel(~small_colors)
     has_key_hue = small * ((max(key) - min(key)) / 255) > 0.6 * chroma  # dark hair before the backdrop
-    is_surface = (is_even(small_colors) & ~dilated(small_alpha < 1, 1)) | (depth > _CELLS / 2)
+    is_surface = (is_even(small_colors) & eroded(small_alpha >= 1, 1)) | (depth > _CELLS / 2)
     is_surface &= ~has_key_hue | (depth >= min(_CELLS, depth.max() / 2))
     allowed = np.minimum(_of_nearest_surface(small, is_surface, small_alpha > 0), _without_light(small, depth))
     spill = cv2.subtract(_excess(colors, key), resize(allowed.clip(0, 255).astype(np.uint8), size))
