@@ -1,5 +1,8 @@
 """The transparency of a source stays in its cut-outs."""
 
+import subprocess
+import sys
+
 import av
 import numpy as np
 import pytest
@@ -37,6 +40,14 @@ def test_cutouts_are_never_more_opaque_than_the_source(suffix, segmenter, tmp_pa
         for frame, result in zip(frames, segmenter.stream(file, **changes), strict=True):
             result.probability = np.ones((HEIGHT, WIDTH), np.float32)
             assert (result.cutout[..., 3] <= frame.alpha).all() and result.cutout[110, 110, 3] > 250
+
+
+@pytest.mark.process
+def test_frames_from_a_pipe_have_alpha(tmp_path):
+    write(tmp_path / "logo.webm", [LOGO, LOGO])
+    program = "import gsanet; print(sum(f.alpha[0, 0] < 10 < f.alpha[110, 110] for f in gsanet.open_clip('-')))"
+    piped = (tmp_path / "logo.webm").read_bytes()
+    assert subprocess.run([sys.executable, "-c", program], input=piped, capture_output=True).stdout.strip() == b"2"
 
 
 def test_a_cutout_stays_as_it_is():

@@ -87,7 +87,7 @@ class StreamClip(StreamedClip):
         try:
             with closing(frames):
                 for index, (stamp, image) in enumerate(chain((self._first,), frames)):
-                    yield Frame(index, clock(stamp), f"{index:05d}", self.resize_to_first(image, index))
+                    yield self.make_frame(index, clock(stamp), f"{index:05d}", image)
                     if self.stopped:
                         break
                 if self.stopped:
@@ -182,7 +182,7 @@ def _frames(decoder: VideoDecoder, source: Any, clip: StreamClip) -> Frames:
                         clip.add_warning(warning)
                 if is_timed:
                     clip.frame_duration = float((frame.duration or 0) * (frame.time_base or 0))
-                yield frame.time if is_timed and frame.pts is not None else None, converter(frame)
+                yield frame.time if is_timed and frame.pts is not None else None, converter.to_displayed(frame)
     finally:
         if hasattr(source, "close"):
             source.close()
