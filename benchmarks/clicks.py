@@ -25,7 +25,8 @@ from gsanet.data.mask_file import list_masks, read_raw
 from gsanet.data.mask_rules import read_mask_annotation, to_object_ids
 from gsanet.evaluation import region_similarity
 from gsanet.segment.networks.load import load_mask_network
-from gsanet.segment.networks.mask_network import Click, MaskNetwork
+from gsanet.segment.networks.mask_network import MaskNetwork
+from gsanet.segment.networks.second_network import Click, FrameFeatures
 from gsanet.segment.prompts.clicks import apply_clicks
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask, read_rgb
@@ -88,7 +89,7 @@ def add_object(network: MaskNetwork, pair: FrameFiles) -> list[float]:
 
 def click_once(network: MaskNetwork, image: ImageArray, mask: Mask, truth: Mask) -> list[float]:
     """J before and after a click."""
-    corrected = apply_clicks(network, image, mask.astype(np.uint16), [click_on_error(mask, truth)]) > 0
+    corrected = apply_clicks(FrameFeatures(network, image), mask.astype(np.uint16), [click_on_error(mask, truth)]) > 0
     return [region_similarity(mask, truth), region_similarity(corrected, truth)]
 
 
@@ -99,20 +100,22 @@ def show_thing(network: MaskNetwork, image: ImageArray, prominent: Mask, truth: 
         click_on_error(np.zeros_like(truth), truth),
         Click(left + width / 2, top + height / 2, True, width, height),
     )
-    masks = (apply_clicks(network, image, prominent.astype(np.uint16), [click], replace=True) for click in clicks)
+    masks = (
+        apply_clicks(FrameFeatures(network, image), prominent.astype(np.uint16), [click], replace=True)
+        for click in clicks
+    )
     return [region_similarity(mask > 0, truth) for mask in masks]
 
 
 def correct_errors(network: MaskNetwork, pair: FrameFiles) -> list[float]:
     """J after each of four clicks."""
     image, truth = read_rgb(pair.rgb), read_mask_annotation(pair.gt)
-    first = apply_clicks(
-        network, image, np.zeros(truth.shape, np.uint16), [click_on_error(np.zeros_like(truth), truth)]
-    )
+    frame = FrameFeatures(network, image)
+    first = apply_clicks(frame, np.zeros(truth.shape, np.uint16), [click_on_error(np.zeros_like(truth), truth)])
     masks, clicks = [first > 0], []
     while len(masks) < 4:
         clicks.append(click_on_error(masks[-1], truth))
-        masks.append(apply_clicks(network, image, first, clicks) > 0)
+        masks.append(apply_clicks(frame, first, clicks) > 0)
     return [region_similarity(mask, truth) for mask in masks]
 
 

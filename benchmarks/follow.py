@@ -24,7 +24,8 @@ from gsanet.evaluation import boundary_accuracy, region_similarity
 from gsanet.runtime.load import load_runtime
 from gsanet.segment.engine.pipeline import Pipeline
 from gsanet.segment.networks.load import load_mask_network
-from gsanet.segment.networks.mask_network import Click, MaskNetwork
+from gsanet.segment.networks.mask_network import MaskNetwork
+from gsanet.segment.networks.second_network import Click, FrameFeatures
 from gsanet.segment.options import preset
 from gsanet.segment.prompts.clicks import segment_at_clicks
 from gsanet.segment.prompts.follow import follow_objects
@@ -91,7 +92,7 @@ def _from_clicks(
     clicks = {0: [click_on_error(np.zeros_like(truth[0]), truth[0])]}
     results = []
     while True:
-        masks = follow(clip, object_mask(segment_at_clicks(network, clip[0], clicks[0])), clicks)
+        masks = follow(clip, object_mask(segment_at_clicks(FrameFeatures(network, clip[0]), clicks[0])), clicks)
         results.append(_score(masks, truth))
         if len(results) == count:
             return results

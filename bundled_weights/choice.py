@@ -12,7 +12,7 @@ from bundled_weights.clips.shots import Style, draw_clip
 from bundled_weights.first_network import find_moving
 from bundled_weights.samples import Samples
 from gsanet.segment.engine.evidence import subject_features
-from gsanet.segment.networks.mask_network import SecondNetwork
+from gsanet.segment.networks.second_network import FrameFeatures, SecondNetwork
 from gsanet.utils.masks import weighted_mean
 from gsanet.utils.types import Maps
 from gsanet.video.resize import resize
@@ -37,7 +37,7 @@ def draw_examples(library: Library, network: SecondNetwork, rng: Generator) -> E
     """The things that the head finds in a new clip. A subject lies mostly on what the clip is about."""
     clip = draw_clip(rng, library, SIZES[rng.integers(len(SIZES))], STYLE)
     frame = clip.render(0)
-    things = network.find_things(frame.image)
+    things = FrameFeatures(network, frame.image).things
     features = subject_features(things, find_moving(clip, 0, frame.image), frame.image) if things else {}
     truth = frame.alpha(id for id, thing in clip.things.items() if thing.prominent == 1)
     maps = [thing.probability for thing in things]

@@ -8,7 +8,7 @@ from numpy.random import Generator
 
 from bundled_weights.clips.layers import Clip
 from gsanet.data.prompts import less_certain
-from gsanet.segment.networks.mask_network import MARGIN, SecondNetwork, box_around
+from gsanet.segment.networks.second_network import MARGIN, SecondNetwork, box_around
 from gsanet.segment.propagation.background import MaskedImage
 from gsanet.utils.types import ProbMap
 

@@ -33,8 +33,8 @@ from gsanet.runtime.onnx.metadata import part_file
 from gsanet.runtime.onnx.session import new_session
 from gsanet.runtime.onnx.weights import find_encoder
 from gsanet.segment.networks.load import load_mask_network
-from gsanet.segment.networks.mask_network import SecondNetwork
-from gsanet.segment.propagation.network import Encoder
+from gsanet.segment.networks.second_network import SecondNetwork
+from gsanet.segment.propagation.network import Encoder, PropagationNetwork
 from gsanet.utils.files import write_text
 
 STAGES = ("labels", "views", "head", "decoder", "propagation", "edges", "choice", "export")
@@ -105,7 +105,7 @@ class Run:
     def edges(self) -> None:
         """Trains the network for edges, on the maps of the propagation network."""
         pairs = Samples(self.out / "edges" / "clips", FramePair, self.recipe.clips("edges"))
-        draw = partial(draw_pair, self._library, self._second_network)
+        draw = partial(draw_pair, self._library, self._second_network, PropagationNetwork(self._propagation))
         pairs.draw(draw, self._seed("edges"), [self.labels_file, self.refiner, self._propagation])
         stage = MattingStage(self.recipe.training("edges"), pairs)
         torch.manual_seed(stage.recipe.seed)

@@ -16,8 +16,9 @@ from bundled_weights.stage import ModuleStage
 from gsanet.data.augment import Augmentation, color_jitter
 from gsanet.data.sample import SampleSpec
 from gsanet.segment.networks.load import load_mask_network
-from gsanet.segment.networks.mask_network import MARGIN, WIDE_MARGIN, MaskNetwork
+from gsanet.segment.networks.mask_network import MaskNetwork
 from gsanet.segment.networks.merged_patches import single_patches
+from gsanet.segment.networks.second_network import MARGIN, WIDE_MARGIN
 from gsanet.utils.types import ImageArray, Maps, Place, ProbMap
 from gsanet.video.color.brightness import brighten_shadows
 from gsanet.video.images.io import Mask

@@ -14,7 +14,9 @@ from bundled_weights.clips.library import Library
 from bundled_weights.clips.shots import Style, draw_clip
 from bundled_weights.keyframes import is_same_object, render_target, segment_keyframe
 from gsanet.flow.dis import DISFlow
-from gsanet.segment.networks.mask_network import SecondNetwork
+from gsanet.segment.motion.frames import FrameInfo, FrameState
+from gsanet.segment.networks.second_network import SecondNetwork
+from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.segment.propagation.propagator import Propagator
 from gsanet.utils.types import ImageArray
 from gsanet.video.resize import resize
@@ -66,23 +68,26 @@ class Batch(NamedTuple):
     """Of alpha, from the second frame to the first, (N,2,H,W)."""
 
 
-def draw_pair(library: Library, network: SecondNetwork, rng: Generator) -> FramePair:
+def draw_pair(library: Library, network: SecondNetwork, propagation: PropagationNetwork, rng: Generator) -> FramePair:
     """Frames 1 and 2 of a new clip. Frame 0 is a key frame, and the next one is frame 2 or a later one."""
-    assert network.propagation is not None
     clip, key_time = draw_clip(rng, library, SIZE, STYLE), int(rng.choice([2, 4, 8]))
     truths = render_target(rng, clip, {0, 1, 2, key_time})
     first, keyframe = (segment_keyframe(rng, network, truths[time]) for time in (0, key_time))
-    propagator = Propagator(network.propagation, first, int(rng.choice(PROPAGATION_SIDES)))
-    propagator.set_keyframe(*keyframe)
+    propagator = Propagator(propagation, first, int(rng.choice(PROPAGATION_SIDES)))
+    propagator.set_keyframe(_frame_state(keyframe.image), keyframe.probability)
     rows = []
     for time in (1, 2):
         image, alpha = truths[time]
-        found = resize(propagator.finish_keyframe() if time == key_time else propagator.step(image), SIZE)
+        found = resize(propagator.finish_keyframe() if time == key_time else propagator.step(_frame_state(image)), SIZE)
         if not is_same_object(found, alpha):  # edges do not mend a wrong object
             found = np.asarray(cv2.GaussianBlur(alpha, (0, 0), 2), np.float32)
         rows.append((image, cv2.convertScaleAbs(found, alpha=255), cv2.convertScaleAbs(alpha, alpha=255)))
     images, probabilities, alphas = map(np.stack, zip(*rows, strict=True))
     return FramePair(images, probabilities, alphas, np.array(clip.is_composite))
+
+
+def _frame_state(image: ImageArray) -> FrameState:
+    return FrameState(FrameInfo(0, 0, "", SIZE, image), None)
 
 
 def random_crop(rng: Generator, pair: FramePair, size: tuple[int, int]) -> Batch:

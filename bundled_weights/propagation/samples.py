@@ -12,8 +12,9 @@ from bundled_weights.clips.shots import Style, draw_clip
 from bundled_weights.keyframes import render_target, segment_keyframe
 from gsanet.data.mask_errors import random_ellipse, random_pixel
 from gsanet.flow.warping import warp
-from gsanet.segment.networks.mask_network import SecondNetwork
-from gsanet.segment.propagation.background import MaskedImage, update_plate
+from gsanet.segment.motion.camera import CameraTracker
+from gsanet.segment.networks.second_network import SecondNetwork
+from gsanet.segment.propagation.background import MaskedImage, align_plate, update_plate
 from gsanet.segment.propagation.inputs import PLATE_MASK, Context
 from gsanet.segment.propagation.memory import centroid, remember
 from gsanet.segment.propagation.network import MULTIPLE, Encoder
@@ -72,10 +73,10 @@ def draw_sample(library: Library, decoder: SecondNetwork, encode: Encoder, rng: 
     for time, chance in ((key_time, 0.7), (0, 0.25)):
         if rng.random() < chance:
             known[time] = segment_keyframe(rng, decoder, known[time])
-    plate = update_plate(Context(known[earlier_time], known[plate_time], ()).plate, known[earlier_time])
+    plate = update_plate(align_plate(known[plate_time], CameraTracker(*known[earlier_time])), known[earlier_time])
     remembered = ((known[time], _place_around(known[time])) for time in (earlier_time, key_time))
     memories = [remember(frame, own, encode(frame.image[own])) for frame, own in remembered]
-    context = Context(known[key_time], plate, memories)
+    context = Context(known[key_time], CameraTracker(*known[key_time]), plate, memories)
     inputs = [context.inputs(truths[time + 1].image, truths[time], place) for time in range(FRAMES)]
     features = zip(*(encode(truths[time + 1].image[place]) for time in range(FRAMES)), strict=True)
     arrays: tuple[np.ndarray, ...] = (
@@ -84,7 +85,7 @@ def draw_sample(library: Library, decoder: SecondNetwork, encode: Encoder, rng: 
         *(_to_int8(np.stack(level)).transpose(0, 2, 3, 1) for level in features),
         _to_uint8([known[0]], place),
         _to_uint8([truths[time] for time in range(FRAMES + 1)], place),
-        np.stack([memory.features for memory in memories]).astype(np.float16),
+        context.memory.astype(np.float16),
         np.stack([own.positions for own in inputs]),
     )
     return ClipSample(*(array[None] for array in arrays))

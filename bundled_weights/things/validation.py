@@ -12,7 +12,7 @@ from bundled_weights.views import encode
 from gsanet.model.input_size import REFINER_MULTIPLE
 from gsanet.segment.networks.crops import crop_input_size
 from gsanet.segment.networks.detr import box_area, box_iou, mask_box
-from gsanet.segment.networks.mask_network import FULL_FRAME
+from gsanet.segment.networks.second_network import FULL_FRAME
 from gsanet.segment.networks.things import Kind, Thing
 from gsanet.utils.masks import object_mask
 from gsanet.video.color.brightness import brighten_shadows

@@ -17,8 +17,9 @@ from gsanet.runtime.onnx.protobuf import parse_model, read_metadata
 from gsanet.runtime.torch_refiner import TorchSession, open_refiner
 from gsanet.segment.networks import load as refinement
 from gsanet.segment.networks.load import load_refinement_network
-from gsanet.segment.networks.mask_network import FULL_FRAME, Click, MaskNetwork
+from gsanet.segment.networks.mask_network import MaskNetwork
 from gsanet.segment.networks.merged_patches import single_patches
+from gsanet.segment.networks.second_network import FULL_FRAME, Click
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import iou_at_least
 from gsanet.weights.packaged import REFINER, find_refiner

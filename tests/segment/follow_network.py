@@ -4,7 +4,8 @@ from types import SimpleNamespace
 
 import numpy as np
 
-from gsanet.segment.networks.mask_network import MaskNetwork, SecondNetwork
+from gsanet.segment.networks.mask_network import MaskNetwork
+from gsanet.segment.networks.second_network import SecondNetwork
 
 SIZE = (96, 160)
 

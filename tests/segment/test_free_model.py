@@ -17,8 +17,8 @@ import gsanet
 from gsanet import GsanetError, Segmenter
 from gsanet.segment.networks import load
 from gsanet.segment.networks.hub_models import REVISIONS
-from gsanet.segment.networks.mask_network import FULL_FRAME, Click
 from gsanet.segment.networks.prominence import choose_prominent, prominence
+from gsanet.segment.networks.second_network import FULL_FRAME, Click, FrameFeatures
 from gsanet.segment.networks.things import Kind, Thing
 from gsanet.segment.options import preset
 from gsanet.weights.packaged import DETR_REPOSITORY, SAM2_REPOSITORY
@@ -216,7 +216,8 @@ def test_one_encoding_serves_things_clicks_and_memory(network, tiny_frames, monk
     monkeypatch.setattr(
         network._model, "get_image_features", lambda *args, **options: encoded.append(1) or encode(*args, **options)
     )
-    found, crop = network.find_prominent(image), network.encode(image.copy(), FULL_FRAME)
+    frame = FrameFeatures(network, image)
+    found, crop = network.find_prominent(frame), frame.crop(FULL_FRAME._replace(top=0.7))
     network.segment(crop, found, [Click(9, 9), Click(9, 9, on_object=False)], [network.remember(crop, found)])
     assert len(encoded) == 1
 

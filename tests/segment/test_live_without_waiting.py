@@ -8,10 +8,14 @@ import cv2
 import numpy as np
 import pytest
 
-from gsanet import GsanetError, Segmenter
+from gsanet import GsanetError, Options, Segmenter
 from gsanet.evaluation import region_similarity
-from gsanet.segment.live import BUFFERED, MAX_DELAY, segment_beside
-from gsanet.segment.result import result_from_masks
+from gsanet.segment.engine.follower import Follower
+from gsanet.segment.engine.live import BUFFERED, MAX_DELAY, follow_camera
+from gsanet.segment.motion.frames import FrameState
+from gsanet.segment.motion.links import FlowLinker
+from gsanet.segment.motion.neighbors import with_neighbors
+from gsanet.segment.motion.planning import plan_frames
 from gsanet.video.readers.memory import QueueClip
 
 FPS = 20
@@ -25,17 +29,26 @@ def moving_square(index, seed=0):
     return np.roll(cv2.resize(noise, (160, 96)), index, 1), np.roll(mask, index, 1)
 
 
-class SlowNetwork:
+class SlowNetwork(Follower):
     """Segments its first frame at once, and the others when it is released."""
 
     def __init__(self):
         self.released, self.times = threading.Event(), []
 
-    def __call__(self, clip):
-        for frame in clip:
-            assert not frame.index or self.released.wait(60)
-            self.times.append(frame.time)
-            yield result_from_masks(frame, moving_square(round(FPS * frame.time))[1].astype(np.float32))
+    def step(self, frame):
+        assert not frame.info.index or self.released.wait(60)
+        self.times.append(frame.info.time)
+        return {1: moving_square(frame.info.index)[1].astype(np.float32)}
+
+    def segment_between(self, frame, expected):
+        raise AssertionError("the thread of the camera runs no large network")
+
+
+def follow(clip, network, find=iter, interval=1, **options):
+    """The frames of a live clip with their maps, which are warped between key frames."""
+    linker = FlowLinker(lookahead=False)
+    frames = (FrameState(own.info, None, linker(own)) for own in with_neighbors(clip, False, 160))
+    return follow_camera(plan_frames(frames, interval, online=True), find, network, Options(), None, **options)
 
 
 @pytest.fixture
@@ -46,7 +59,7 @@ def session():
         clip.push(image)
         return next(results)
 
-    with closing(segment_beside(clip, network, 160)) as results:
+    with closing(follow(clip, network)) as results:
         yield step, network
         network.released.set()
 
@@ -55,10 +68,10 @@ def test_masks_follow_the_flow_while_the_network_is_busy(session):
     step, network = session
     for index in range(int(MAX_DELAY * FPS)):
         image, mask = moving_square(index)
-        result = step(image)
-        assert (result.index, result.time) == (index, pytest.approx(index / FPS))
-        np.testing.assert_array_equal(result.image, image)
-        assert region_similarity(result.mask, mask) > 0.9
+        frame, maps = step(image)
+        assert (frame.info.index, frame.info.time) == (index, pytest.approx(index / FPS))
+        np.testing.assert_array_equal(frame.image, image)
+        assert region_similarity(maps[1] > 0.5, mask) > 0.9
     assert network.times == [0]
 
 
@@ -66,16 +79,16 @@ def test_an_old_mask_and_a_cut_wait_for_the_network(session):
     step, network = session
     network.released.set()
     for index in range(3 * FPS):
-        assert step(moving_square(index)[0]).time - network.times[-1] <= 2 * MAX_DELAY + 0.1
-    assert step(moving_square(0, seed=1)[0]).shot == 1
+        assert step(moving_square(index)[0])[0].info.time - network.times[-1] <= 2 * MAX_DELAY + 0.1
+    assert step(moving_square(0, seed=1)[0])[0].link is None
     assert network.times[-1] == pytest.approx(3)
 
 
 @pytest.mark.parametrize("source", ["file", "camera"])
 def test_only_frames_that_come_too_fast_wait_for_the_network(monkeypatch, source):
     clip, network, clock = QueueClip(96, 160, Fraction(FPS)), SlowNetwork(), [0.0]
-    monkeypatch.setattr("gsanet.segment.live.monotonic", lambda: clock[0])
-    with closing(segment_beside(clip, network, 160, may_wait=True)) as results:
+    monkeypatch.setattr("gsanet.segment.engine.live.monotonic", lambda: clock[0])
+    with closing(follow(clip, network, may_wait=True)) as results:
         for index in range(BUFFERED + 5):
             waits = source == "file" and index >= BUFFERED
             if waits:
@@ -88,6 +101,26 @@ def test_only_frames_that_come_too_fast_wait_for_the_network(monkeypatch, source
         network.released.set()
 
 
+def test_the_large_networks_rest_until_a_key_frame_is_due(monkeypatch):
+    clip, network = QueueClip(96, 160, Fraction(FPS)), SlowNetwork()
+    monkeypatch.setattr("gsanet.segment.engine.live.MAX_DELAY", 0)
+    network.released.set()
+    with closing(follow(clip, network, interval=4)) as results:
+        for index in range(10):
+            clip.push(moving_square(index)[0])
+            next(results)
+    assert network.times == pytest.approx([index / FPS for index in (0, 1, 4, 8)])
+
+
+@pytest.mark.one_network
+def test_results_have_their_own_frame_and_shot(tiny_runtime):
+    images = [moving_square(index, seed=index // 2)[0] for index in range(4)]
+    with Segmenter(tiny_runtime, refine=None).live(wait=False) as live:
+        results = [*map(live.step, images)]
+    assert [result.shot for result in results] == [0, 0, 1, 1]
+    np.testing.assert_array_equal([result.image for result in results], images)
+
+
 @pytest.mark.one_network
 def test_each_frame_has_its_own_flow(tiny_runtime):
     with Segmenter(tiny_runtime, refine=None).live(wait=False) as live:
@@ -96,14 +129,14 @@ def test_each_frame_has_its_own_flow(tiny_runtime):
 
 
 def test_an_error_of_the_network_reaches_the_step():
-    def broken(clip):
+    def broken(frames):
         yield from ()
         raise GsanetError("no network")
 
     clip = QueueClip(96, 160)
     clip.push(moving_square(0)[0])
     with pytest.raises(GsanetError, match="no network"):
-        next(segment_beside(clip, broken, 160))
+        next(follow(clip, SlowNetwork(), broken))
 
 
 @pytest.mark.parametrize(

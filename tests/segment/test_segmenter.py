@@ -15,7 +15,8 @@ from gsanet.runtime.precision import PRECISIONS, choose_precision
 from gsanet.runtime.torch_runtime import TorchRuntime, choose_device
 from gsanet.segment import Options, Segmenter
 from gsanet.segment.engine.pipeline import Pipeline
-from gsanet.segment.networks.mask_network import MaskNetwork, SecondNetwork
+from gsanet.segment.networks.mask_network import MaskNetwork
+from gsanet.segment.networks.second_network import SecondNetwork
 from gsanet.segment.options import QUALITY, measured_quality
 from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import write_rgb

@@ -14,6 +14,7 @@ import numpy as np
 import pytest
 from PIL import Image
 
+from gsanet.segment.networks.second_network import FrameFeatures
 from gsanet.segment.networks.things import Kind, Thing
 from gsanet.segment.prompts.follow import follow_objects
 from gsanet.segment.result import result_from_masks
@@ -174,7 +175,7 @@ def test_whole_things_are_listed_added_and_removed(queue, source, correct, monke
     maps = np.zeros((4, 64, 96), np.float32)
     maps[0, 4:18, 70:90] = maps[1, 20:40, 40:60] = maps[2, 48:62, 4:24] = maps[3, 44:60, 70:90] = 1
     things = [Thing(own, Kind.OTHER, score, 0) for own, score in zip(maps, (0.9, 0.9, 0.9, 0.4), strict=True)]
-    monkeypatch.setattr(ClickNetwork, "find_things", lambda self, image: things)
+    monkeypatch.setattr(ClickNetwork, "find_things", lambda self, frame: things)
     part, other = frame_things(queue, source, UploadForm())  # the third is an object, and the last has a low score
     assert (part["object"], other["object"]) == (3, 0)
     job = correct(source, time=0.25, exclude=[part["point"]], whole=True)
@@ -187,7 +188,7 @@ def test_whole_things_are_listed_added_and_removed(queue, source, correct, monke
 def test_similar_things_in_one_proposal_are_listed_and_added_one_by_one(queue, source, correct, monkeypatch):
     cups = np.zeros((64, 96), np.float32)
     cups[4:18, 70:90] = cups[24:38, 70:90] = cups[44:60, 70:90] = 1
-    monkeypatch.setattr(ClickNetwork, "find_things", lambda self, image: [Thing(cups, Kind.OTHER, 0.6, 0)])
+    monkeypatch.setattr(ClickNetwork, "find_things", lambda self, frame: [Thing(cups, Kind.OTHER, 0.6, 0)])
     top, _, _ = sorted((thing["point"] for thing in frame_things(queue, source, UploadForm())), key=lambda xy: xy[1])
     assert shown(correct(source, hint=[top], whole=True)) == {ADDED, SQUARE, SMALL}
 
@@ -262,7 +263,9 @@ def test_a_click_removes_all_of_a_separate_object(point):
     """The network removes the clicked pixels alone."""
     ids = np.zeros((64, 96), np.uint16)
     ids[20:40, 5:25], ids[20:40, 40:65] = 1, 2
-    corrected = corrected_ids(ClickNetwork(), np.zeros((64, 96, 3), np.uint8), ids, Correction(exclude=(point,)))
+    corrected = corrected_ids(
+        FrameFeatures(ClickNetwork(), np.zeros((64, 96, 3), np.uint8)), ids, Correction(exclude=(point,))
+    )
     np.testing.assert_array_equal(corrected, np.where(ids == ids[30, point[0]], 0, ids))
 
 

@@ -15,7 +15,8 @@ from gsanet.model.mask_refiner import ADDED, MaskRefiner
 from gsanet.runtime.onnx.export import export_weights
 from gsanet.runtime.torch_refiner import load_refiner, open_refiner
 from gsanet.segment.networks.load import load_refinement_network
-from gsanet.segment.networks.mask_network import FULL_FRAME, Click, MaskNetwork
+from gsanet.segment.networks.mask_network import MaskNetwork
+from gsanet.segment.networks.second_network import FULL_FRAME, Click
 from gsanet.training.batches import samples_of_step
 from gsanet.training.config import load_config
 from gsanet.training.refine_stage import RefineStage, train_refiner

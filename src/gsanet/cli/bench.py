@@ -85,6 +85,8 @@ def segmenting(
             typer.echo(f"{name:9} {value:8.2f} {value / total:5.0%}   {STAGES[name]}")
     frame_time = median([1000 / run["frames_per_second"] for run in runs])
     typer.echo(f"{'sum':9} {total:8.2f}  100%   with all cores, a frame takes {frame_time:.2f} ms")
+    share = median(run["serial_share"] for run in runs)
+    typer.echo(f"\nThe busiest thread cannot divide {share:.0%} of the CPU time, so up to {1 / share:.0f} cores help.")
 
 
 @command("gsanet bench loader --config lite --data DATA --seconds 5", within=bench)

@@ -5,7 +5,7 @@ from typing import Any
 from gsanet.model.input_size import REFINER_MULTIPLE
 from gsanet.runtime.onnx.providers import device_of
 from gsanet.segment.networks.crops import crop_input_size, paste_crop
-from gsanet.segment.networks.mask_network import INPUT_SIDE, box_around
+from gsanet.segment.networks.second_network import INPUT_SIDE, box_around
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.color.brightness import brighten_shadows
 from gsanet.video.resize import limit_size, resize

@@ -1,6 +1,5 @@
 """Warps images and maps along optical flow, and measures how reliable the flow is."""
 
-from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from typing import NamedTuple, TypeVar
 
@@ -11,7 +10,6 @@ from numpy.typing import NDArray
 from gsanet.flow.color_wheel import Flow
 from gsanet.flow.resize import resize_flow
 from gsanet.utils.types import ImageArray, ProbMap
-from gsanet.video.resize import resize
 
 Array = TypeVar("Array", NDArray[np.float32], NDArray[np.uint8])
 
@@ -20,9 +18,6 @@ _COLOR_DIFFERENCE = 15.0
 
 _INVERSION_STEPS = 2
 """More steps change no score, fewer cost half a point."""
-
-_MIN_WEIGHT = 1e-2
-"""Minimum weight of each warped map. If both have zero confidence, the result is their mean."""
 
 
 def invert_flow(flow: Flow) -> Flow:
@@ -62,10 +57,9 @@ class AccumulatedFlow(NamedTuple):
     confidence: ProbMap
     """(h,w)"""
 
-    def warp(self, probability: ProbMap) -> tuple[ProbMap, ProbMap]:
-        """Warps the map (h',w') of the other frame to this one. Returns it with its weight for each pixel."""
-        size = (probability.shape[0], probability.shape[1])
-        return warp(probability, resize_flow(self.flow, size)), resize(self.confidence + np.float32(_MIN_WEIGHT), size)
+    def warp(self, probability: ProbMap) -> ProbMap:
+        """Warps the map (h',w') of the other frame to this one."""
+        return warp(probability, resize_flow(self.flow, (probability.shape[0], probability.shape[1])))
 
     def then(self, further: "AccumulatedFlow | None") -> "AccumulatedFlow":
         """This flow, continued by that from the other frame to a *further* one."""
@@ -73,21 +67,6 @@ class AccumulatedFlow(NamedTuple):
             return self
         flow, confidence = warp(further.flow, self.flow), warp(further.confidence, self.flow)
         return AccumulatedFlow(self.flow + flow, self.confidence * confidence)
-
-
-def accumulate_flow(steps: Iterable[tuple[Flow | None, ProbMap | None]]) -> Iterator[AccumulatedFlow]:
-    """Flow from each frame to a common start frame.
-
-    A map is then warped only once, however far it is. Each warp would blur it.
-
-    Args:
-        steps: flow and confidence from each frame to the one before it, beginning next to the start frame.
-    """
-    total: AccumulatedFlow | None = None
-    for flow, confidence in steps:
-        assert flow is not None and confidence is not None
-        total = AccumulatedFlow(flow, confidence).then(total)
-        yield total
 
 
 @lru_cache(6)

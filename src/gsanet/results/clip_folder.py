@@ -37,6 +37,7 @@ from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import write_text
 from gsanet.utils.input_files import protect_inputs
 from gsanet.utils.threads import BackgroundWriter, parallel_map
+from gsanet.utils.timing import timed
 from gsanet.utils.version import __version__
 from gsanet.video.clip import Clip
 from gsanet.video.inputs.clip_spec import parse_clip
@@ -137,6 +138,7 @@ def write_results(
     """
     total, results = clip.length, with_warnings(results, clip, segmenter)
 
+    @timed("write")
     def write_next(result: FrameResult) -> None:
         write(result)
         if watch is not None:

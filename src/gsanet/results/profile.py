@@ -19,7 +19,7 @@ from gsanet.segment.prompts.follow import refiner_device
 from gsanet.segment.prompts.guidance import run_pipeline
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.processes import cpu_count, thread_count
-from gsanet.utils.timing import measure_stages, timed
+from gsanet.utils.timing import ThreadTimes, measure_stages, timed
 from gsanet.utils.version import __version__
 from gsanet.utils.worker_process import WorkerProcess
 from gsanet.video.clip import Frame
@@ -119,7 +119,8 @@ def profile_process(source: str | Path, arguments: dict[str, Any], save: Sequenc
     Returns:
         Seconds from the start of the process until gsanet is imported (``import``), the model is loaded (``load``) and
         the first mask is finished (``first_frame``). ``frames_per_second`` of the whole clip, with reading and writing,
-        without loading. ``peak_mb``, or -1 if the system does not report it. ``frames``.
+        without loading. ``peak_mb``, or -1 if the system does not report it. ``frames``. ``serial_share``, the
+        share of the CPU time that the busiest thread cannot divide among cores.
 
     Raises:
         GsanetError: the clip cannot be read.
@@ -139,9 +140,9 @@ def _profile_clip(
     with closing(segmenter.stream(source)) as stream:
         next(stream)
         values["first_frame"] = time.time() - start_time
-    with tempfile.TemporaryDirectory() as folder:
+    with tempfile.TemporaryDirectory() as folder, ThreadTimes() as threads:
         summary = segment_clip(segmenter, ClipJob(parse_clip(source), Path(folder) / "clip"), save=save)
-    frames = summary["frames"]
+    frames, values["serial_share"] = summary["frames"], threads.serial_share
     pipe.send({**values, "frames": frames, "frames_per_second": frames / summary["seconds"], "peak_mb": _peak_mb()})
 
 

@@ -143,8 +143,7 @@ class Options:
     keyframe_overlap: Annotated[float, Field(ge=0, le=1)] = 0.85
     """How certain a mask between key frames must be. Otherwise the second network checks it. Less is faster.
 
-    With 1 it runs on every frame. For models that warp their masks, this is the minimum intersection over union of
-    those of both key frames; with ``online``, the part of the object in which the flow is reliable."""
+    It is the share of the mask without doubt. With 1, the second network runs on every frame."""
     smooth: bool = True
     """Average each mask with those of neighboring frames, along the motion: steadier with --refine none.
 

@@ -19,7 +19,6 @@ from gsanet.runtime.interface import Precision, Runtime, RuntimeName
 from gsanet.runtime.load import load_runtime, make_runtime, renamed_runtime
 from gsanet.segment.engine.pipeline import Pipeline
 from gsanet.segment.free_model import options_for, warn_of_duration, with_free_edges
-from gsanet.segment.live import segment_beside
 from gsanet.segment.options import OptionChanges, Options, Quality, preset
 from gsanet.segment.prompts.guidance import follow_prompts, run_pipeline
 from gsanet.segment.result import FrameResult
@@ -212,9 +211,9 @@ class Segmenter:
         Args:
             fps: frames per second, for steps without a time.
             slots: whether results have slot maps.
-            wait: whether a step waits for the networks. If not, they run in another thread, and the step warps their
-                latest mask to its frame. Masks then depend on the speed of the machine. None: with the preset
-                ``fast``, only frames that come faster than *fps* wait.
+            wait: whether a step waits for the large networks. If not, they run in another thread, and only the
+                propagation network runs in the step. Masks then depend on the speed of the machine. None: with the
+                preset ``fast``, only frames that come faster than *fps* wait.
                 Sessions with slot maps or tracked objects always wait.
             changes: fields of the options, which replace those of the segmenter.
 
@@ -249,8 +248,7 @@ class LiveSegmenter:
     def __init__(
         self, runtime: Runtime, options: Options, fps: Fraction, slots: bool, wait: bool | None = True
     ) -> None:
-        # Frames that reach the other thread are far apart, so each needs the second network.
-        self._options = options if wait else options.change({"keyframe_overlap": 1})
+        self._options = options
         self._runtime, self._slots, self._fps, self._wait = runtime, slots, fps, wait
         self._clip: QueueClip | None = None
         self._results: Generator[FrameResult, None, None] | None = None
@@ -271,20 +269,15 @@ class LiveSegmenter:
         if self._clip is None or self._results is None:
             height, width = to_rgb_array(image, 0).shape[:2]
             self._clip = QueueClip(height, width, self._fps)
-            if self._wait:
-                self._results = self._segment(self._clip)
-            else:
-                size = self._options.flow_size
-                self._results = segment_beside(self._clip, self._segment, size, may_wait=self._wait is None)
+            self._results = run_pipeline(
+                Pipeline(self._runtime, self._clip, self._options, slots=self._slots, threads=False, wait=self._wait)
+            )
         self._clip.push(image, time)
         result = next(self._results, None)
         if result is None:
             raise GsanetError("this live session ended with an error: start a new one with Segmenter.live()")
         result.free_weights = self._options.free_weights
         return result
-
-    def _segment(self, clip: QueueClip) -> Generator[FrameResult, None, None]:
-        return run_pipeline(Pipeline(self._runtime, clip, self._options, slots=self._slots, threads=False))
 
     def close(self) -> None:
         """Ends the session."""

@@ -29,7 +29,7 @@ class EngineSettings:
     max_warps: int = 3
     """Such frames in a row. Colors do not show the motion of a dark object before a dark wall."""
     max_doubt: float = 0.32
-    """The second network corrects a frame whose doubt exceeds this share of what ``keyframe_overlap`` allows."""
+    """Expected error of the propagation network at which all of a mask is uncertain, relative to its area."""
     sure: float = 1.0
     """Minimum mean logit of a subject. Below it, the first network decides alone."""
     same_object: float = 0.3

@@ -1,18 +1,14 @@
 """Corrects the mask of one frame by clicks, while the client waits."""
 
-from collections.abc import Sequence
 from functools import lru_cache
 from multiprocessing.connection import Connection
 from pathlib import Path
-from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.load import load_mask_network
-from gsanet.segment.networks.mask_network import FULL_FRAME, Click, EncodedCrop, SecondNetwork, box_around
-from gsanet.segment.networks.things import Thing
+from gsanet.segment.networks.second_network import FULL_FRAME, Click, FrameFeatures, SecondNetwork, box_around
 from gsanet.segment.prompts.clicks import apply_clicks
 from gsanet.segment.result import result_from_masks
 from gsanet.segment.settings import SETTINGS
@@ -23,7 +19,7 @@ from gsanet.serve.previews import PreviewFrame, decode_ids, encode_mask, read_ma
 from gsanet.serve.things import list_things, thing_at
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import distance_to, large_components, overlapping_components, wide_parts
-from gsanet.utils.types import ImageArray, Maps, ProbMap
+from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Frame
 from gsanet.video.open_clip import open_clip
 from gsanet.weights.packaged import FREE
@@ -33,9 +29,6 @@ _TIMEOUT = 60.0
 
 _CLICK_SIDE = 224
 """Size of crops that are encoded after a click (:meth:`SecondNetwork.encode`). They take a quarter of the time."""
-
-_MIN_SHARE = 0.3
-"""Minimum share of an encoded crop that a smaller one must have to use its features. Otherwise, they are too coarse."""
 
 
 class ClickedMasks(AnsweringProcess):
@@ -58,89 +51,52 @@ def answer_clicks(pipe: Connection, device: str, free_weights: bool = False) -> 
     """Main function of the process for clicks."""
 
     @lru_cache(1)
-    def open_frame(clip: Path, time: float) -> tuple[Frame, FrameNetwork]:
+    def open_frame(clip: Path, time: float) -> tuple[Frame, FrameFeatures]:
         (frame,) = open_clip(clip, start=time).frames_at([0])
-        return frame, FrameNetwork(network, frame.image)
+        return frame, features_for_clicks(network, frame.image)
 
     network = load_mask_network(FREE if free_weights else None, device)
     pipe.send("ready")
     while True:
         folder, clip, view, correction = pipe.recv()
         try:
-            frame, frame_network = open_frame(folder / clip, view.time)
+            frame, features = open_frame(folder / clip, view.time)
             ids = decode_ids(read_mask(folder, view), frame.image.shape[:2])
             if correction is None:
-                pipe.send(list_things(frame_network, frame.image, ids))
+                pipe.send(list_things(features, ids))
                 continue
-            corrected = corrected_ids(frame_network, frame.image, ids, correction)
+            corrected = corrected_ids(features, ids, correction)
             if correction.replace and not corrected.any():
                 pipe.send("no object was found there: choose a point in its middle")
                 continue
             result = result_from_masks(frame, (corrected > 0).astype(np.float32), corrected)
             pipe.send(encode_mask(result.copy_with(free_weights=free_weights)))
-            frame_network.encode_object(ids > 0)  # for the next click
+            features.crop(box_around([(ids > 0).astype(np.float32)], [], features.size))  # for the next click
         except (GsanetError, OSError):
             pipe.send("this frame cannot be read any more: open the file again")
 
 
-class FrameNetwork(SecondNetwork):
-    """The network for clicks in one image (H,W,3). It encodes few crops, because this takes most of the time."""
-
-    def __init__(self, network: SecondNetwork, image: ImageArray) -> None:
-        self._network, self._image, self.device = network, image, network.device
-        self._crops = {FULL_FRAME: network.encode(image, FULL_FRAME)}
-        self._things = network.find_things(image)
-
-    def segment(
-        self, crop: EncodedCrop, mask: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[Any] = ()
-    ) -> ProbMap:
-        return self._network.segment(crop, mask, clicks, memory)
-
-    def remember(self, crop: EncodedCrop, mask: ProbMap) -> Any:
-        return self._network.remember(crop, mask)
-
-    def find_things(self, image: ImageArray) -> list[Thing]:
-        return self._things
-
-    def encode_object(self, mask: NDArray[np.bool_]) -> None:
-        """Encode the object (H,W) in more detail than the full frame."""
-        box = box_around([mask.astype(np.float32)], [], (mask.shape[0], mask.shape[1]))
-        if box not in self._crops:
-            self._crops[box] = self._network.encode(self._image, box)
-
-    def encode(
-        self, image: ImageArray, box: CropBox, side: int = _CLICK_SIDE, expected: Maps | None = None
-    ) -> EncodedCrop:
-        """Like :meth:`SecondNetwork.encode`. The smallest encoded crop around *box* serves, if it has enough detail."""
-        around = [
-            other
-            for other in self._crops
-            if other.top <= box.top and other.bottom >= box.bottom
-            if other.left <= box.left and other.right >= box.right
-            if box.area >= _MIN_SHARE * other.area
-        ]
-        box = min(around, key=lambda other: other.area, default=box)
-        if box not in self._crops:
-            self._crops[box] = self._network.encode(image, box, side)
-        return self._crops[box]
+def features_for_clicks(network: SecondNetwork, image: ImageArray) -> FrameFeatures:
+    """The features of an image (H,W,3), with the full frame. It serves most clicks, so that the client hardly waits."""
+    features = FrameFeatures(network, image, _CLICK_SIDE)
+    features.encode(FULL_FRAME)
+    return features
 
 
-def corrected_ids(
-    network: SecondNetwork, image: ImageArray, ids: NDArray[np.uint16], correction: Correction
-) -> NDArray[np.uint16]:
-    """The object IDs (H,W) of an image (H,W,3) after a correction."""
+def corrected_ids(frame: FrameFeatures, ids: NDArray[np.uint16], correction: Correction) -> NDArray[np.uint16]:
+    """The object IDs (H,W) of a *frame* after a correction."""
     if correction.objects is not None:
         ids = np.where(np.isin(ids, correction.objects), ids, np.uint16(0))
     clicks = [Click(*point) for point in correction.hint]
     clicks += [Click(*point, on_object=False) for point in correction.exclude if clicks or ids.any()]
     if not correction.whole:
-        clicked = apply_clicks(network, image, ids, clicks, replace=correction.replace)
+        clicked = apply_clicks(frame, ids, clicks, replace=correction.replace)
         if correction.object and not correction.replace:
             return np.where((clicked > 0) & (ids == 0), np.uint16(correction.object), clicked)
         return clicked if correction.replace or not ids.any() else _with_new_objects(clicked, ids)
     ids = ids * np.uint16(not correction.replace)
     for click in clicks:
-        if (mask := thing_at(network, image, click.pixel(ids.shape))) is None:
+        if (mask := thing_at(frame, click.pixel(ids.shape))) is None:
             continue
         if not click.on_object:  # thin remains of its border go with it
             is_far = distance_to(mask) > SETTINGS.removed_width * ids.shape[1]

@@ -13,12 +13,11 @@ import numpy as np
 from gsanet.segment import FrameResult, Segmenter
 from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.motion.frames import FrameInfo
-from gsanet.segment.networks.feature_store import FeatureStore
 from gsanet.segment.networks.load import load_mask_network
 from gsanet.segment.prompts.follow import OTHER, follow_objects, link_frames, with_removed
 from gsanet.segment.result import Ids, nearest_label, result_from_masks, visible_ids
 from gsanet.serve.changes import ClickedChanges
-from gsanet.serve.clicks import FrameNetwork, corrected_ids
+from gsanet.serve.clicks import corrected_ids, features_for_clicks
 from gsanet.serve.drafts import Drafts
 from gsanet.serve.job import AFTER, BEFORE, EARLIER_MASKS, MASKS, ServedJob
 from gsanet.serve.preview_options import Correction
@@ -38,18 +37,14 @@ class Corrector:
     """Applies the new corrections of a *job* to its *drafts*, one after the other.
 
     The stored masks take the place of the first network. Frames without a change keep their images and mattes.
-    The *store* has the features of earlier jobs.
 
     Attributes:
         parts: the new entries of :attr:`ServedJob.parts`.
     """
 
-    def __init__(
-        self, segmenter: Segmenter, clip: Clip, job: ServedJob, drafts: Drafts, store: FeatureStore | None = None
-    ) -> None:
+    def __init__(self, segmenter: Segmenter, clip: Clip, job: ServedJob, drafts: Drafts) -> None:
         self._clip, self._job, self._drafts, self._options = clip, job, drafts, segmenter.options
         self._network = load_mask_network(self._options.refine, segmenter.runtime.device, self._options.refine_size)
-        self._follower = store if store and store.network is self._network else self._network
         self._size, self._length = (clip.height, clip.width), clip.length or 0
         self.parts: dict[int, int] = {}
         indices, *stored = np.load(EARLIER_MASKS).values() if job.applied else [[]]
@@ -67,7 +62,7 @@ class Corrector:
                 step = replace(step, objects=None, replace=False)
                 (frame,) = self._clip.frames_at([index])
                 before = self._stored_ids(index)
-                after = corrected_ids(FrameNetwork(self._network, frame.image), frame.image, before, step)
+                after = corrected_ids(features_for_clicks(self._network, frame.image), before, step)
             else:  # the mask that the client has seen
                 before, after = (decode_ids(Path(name).read_bytes(), self._size) for name in (BEFORE, AFTER))
             for done in self._apply(index, step, before, after):
@@ -112,14 +107,8 @@ class Corrector:
                 masks[indices.index(index)] = with_removed(_only_kept(self._masks[index], step), self._masks[index] > 0)
         may_stop = changes and not changes.has_whole_objects and step.objects is None
         last_change, part = 0, FrameRange(self._clip, indices)
-        link = partial(
-            link_frames,
-            options=self._options,
-            known=stored_map,
-            offset=indices.start * indices.step,
-            forward=self._network.propagation is None,
-        )
-        for result in follow_objects(part, masks, self._follower, self._options, link=link):
+        link = partial(link_frames, options=self._options, known=stored_map, offset=indices.start * indices.step)
+        for result in follow_objects(part, masks, self._network, self._options, link=link):
             stored = self._drafts.mask(indices[result.index])
             new = _merged(result, stored, changes, step) if changes and stored else result
             if new is not None and (result.index or indices.step > 0):

@@ -6,20 +6,19 @@ from typing import Any
 import cv2
 import numpy as np
 
-from gsanet.segment.networks.mask_network import FULL_FRAME, SecondNetwork
+from gsanet.segment.networks.second_network import FULL_FRAME, FrameFeatures
 from gsanet.segment.networks.things import Kind
 from gsanet.segment.result import Ids
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import distance_to, large_components, object_mask, overlapping_components
-from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize_mask
 
 
-def list_things(network: SecondNetwork, image: ImageArray, ids: Ids) -> list[dict[str, Any]]:
-    """The clear things of an image (H,W,3) that are no object of their own in *ids* (H,W), from left to right."""
+def list_things(frame: FrameFeatures, ids: Ids) -> list[dict[str, Any]]:
+    """The clear things of a *frame* that are no object of their own in *ids* (H,W), from left to right."""
     things = []
-    for kind, mask in _find_things(network, image):
+    for kind, mask in _find_things(frame):
         small_ids = cv2.resize(ids, mask.shape[::-1], interpolation=cv2.INTER_NEAREST_EXACT).astype(np.uint16)
         id = int(np.bincount(small_ids[mask]).argmax())
         if not (id and mask[small_ids == id].mean() > SETTINGS.whole_object):
@@ -31,29 +30,29 @@ def list_things(network: SecondNetwork, image: ImageArray, ids: Ids) -> list[dic
     return sorted(things, key=lambda thing: thing["point"])
 
 
-def thing_at(network: SecondNetwork, image: ImageArray, pixel: tuple[int, int]) -> Mask | None:
-    """Mask (H,W) of the thing at a *pixel* (row, column) of an image (H,W,3). None if there is none."""
-    for kind, small in _find_things(network, image, clear=False):
-        if (mask := resize_mask(small, image.shape[:2]))[pixel]:
-            closer = overlapping_components(object_mask(network(image, mask.astype(np.float32))), mask)
+def thing_at(frame: FrameFeatures, pixel: tuple[int, int]) -> Mask | None:
+    """Mask (H,W) of the thing at a *pixel* (row, column) of a *frame*. None if there is none."""
+    for kind, small in _find_things(frame, clear=False):
+        if (mask := resize_mask(small, frame.size))[pixel]:
+            closer = overlapping_components(object_mask(frame.refine(mask.astype(np.float32))), mask)
             return (
                 closer & (distance_to(mask) <= SETTINGS.thing_reach * max(mask.shape)) if kind == Kind.OTHER else closer
             )
     return None
 
 
-def _find_things(network: SecondNetwork, image: ImageArray, *, clear: bool = True) -> Iterator[tuple[Kind, Mask]]:
+def _find_things(frame: FrameFeatures, *, clear: bool = True) -> Iterator[tuple[Kind, Mask]]:
     """Kinds and masks (h,w) of the things, which do not overlap. With *clear*, only large ones with a high score.
 
     People and animals may have several parts. Of other things, each part is listed: the network proposes a row of cups
     as one thing.
     """
-    crop = network.encode(image, FULL_FRAME)
+    crop = frame.crop(FULL_FRAME)
     taken = np.zeros(crop.rgb.shape[:2], bool)
-    for thing in network.find_things(image):
+    for thing in frame.things:
         coarse, is_other = crop.take(thing.probability), thing.kind == Kind.OTHER
         is_reliable = thing.score >= (SETTINGS.reliable_other if is_other else SETTINGS.reliable)
-        whole = overlapping_components(object_mask(network.segment(crop, coarse)) & ~taken, object_mask(coarse))
+        whole = overlapping_components(object_mask(frame.network.segment(crop, coarse)) & ~taken, object_mask(coarse))
         for mask in large_components(whole, SETTINGS.own_thing) if is_other else [whole]:
             if not clear or (is_reliable and mask.mean() >= SETTINGS.listed_area):
                 yield thing.kind, mask

@@ -18,9 +18,7 @@ from gsanet.results.clip_warnings import warn_of_unsure_times, with_warnings
 from gsanet.results.summary import UnsureTimes
 from gsanet.results.two_passes import Progress
 from gsanet.segment import Segmenter
-from gsanet.segment.networks.feature_store import FeatureStore
 from gsanet.segment.networks.load import load_mask_network
-from gsanet.segment.networks.mask_network import MaskNetwork
 from gsanet.serve.corrections import Corrector
 from gsanet.serve.drafts import Drafts
 from gsanet.serve.job import RESULTS, ServedJob
@@ -49,9 +47,8 @@ def run_worker(pipe: Connection, arguments: Mapping[str, Any], max_frames: int) 
     if segmenter.options.free_weights:
         load_network()  # a failed download stops the server at its start
     pipe.send("ready")
-    network = load_network()  # before the first job needs it
-    store = FeatureStore(network) if isinstance(network, MaskNetwork) else None
-    run_jobs(pipe, partial(_segment, pipe, segmenter, max_frames, store=store))
+    load_network()  # before the first job needs it
+    run_jobs(pipe, partial(_segment, pipe, segmenter, max_frames))
 
 
 def run_jobs(pipe: Connection, run: Callable[[ServedJob], Messages]) -> None:
@@ -86,9 +83,7 @@ def run_jobs(pipe: Connection, run: Callable[[ServedJob], Messages]) -> None:
             os.chdir("/")
 
 
-def _segment(
-    pipe: Connection, segmenter: Segmenter, max_frames: int, job: ServedJob, store: FeatureStore | None = None
-) -> Messages:
+def _segment(pipe: Connection, segmenter: Segmenter, max_frames: int, job: ServedJob) -> Messages:
     def progress(done: int, total: int | None) -> None:
         if done > max_frames:
             raise GsanetError(
@@ -100,7 +95,7 @@ def _segment(
     request = job.request
     segmenter = Segmenter(segmenter.runtime, request.options, batch=segmenter.batch, name=segmenter.name)
     if job.watch:
-        return _write_preview(pipe, segmenter, job, progress, store)
+        return _write_preview(pipe, segmenter, job, progress)
     folder = segment_to_folder(
         job.clip,
         RESULTS,
@@ -125,15 +120,13 @@ def publish(job: ServedJob, folder: Path) -> Messages:
     return warnings, summary["notes"]
 
 
-def _write_preview(
-    pipe: Connection, segmenter: Segmenter, job: ServedJob, progress: Progress, store: FeatureStore | None
-) -> Messages:
+def _write_preview(pipe: Connection, segmenter: Segmenter, job: ServedJob, progress: Progress) -> Messages:
     """Segment the clip, or follow its corrected objects, and write its preview; no result files."""
     clip, times = open_clip(job.clip, **job.request.span.to_dict()), []
     pipe.send(("clip", {"fps": float(clip.fps), "pixel_aspect": float(clip.pixel_aspect)}))
     progress(0, clip.length)
     if job.corrections:
-        views = _corrected_frames(pipe, segmenter, clip, job, progress, store)
+        views = _corrected_frames(pipe, segmenter, clip, job, progress)
     else:
         views = _segmented_frames(pipe, segmenter, clip, progress)
     for view in views:
@@ -145,11 +138,11 @@ def _write_preview(
 
 
 def _corrected_frames(
-    pipe: Connection, segmenter: Segmenter, clip: Clip, job: ServedJob, progress: Progress, store: FeatureStore | None
+    pipe: Connection, segmenter: Segmenter, clip: Clip, job: ServedJob, progress: Progress
 ) -> Iterator[PreviewFrame]:
     drafts = Drafts(job, lambda index, view: pipe.send(("draft", index, view)))
     segmenter = segmenter.with_options(object=None, hint=None, exclude=None)
-    corrector = Corrector(segmenter, clip, job, drafts, store)
+    corrector = Corrector(segmenter, clip, job, drafts)
     masks = corrector.run(progress)
     pipe.send(("parts", corrector.parts))
     if job.runs_again or not job.drafts:

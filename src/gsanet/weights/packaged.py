@@ -18,6 +18,8 @@ BEST = "best.safetensors"
 REFINER = "lite"
 """Name of the packaged network that corrects masks."""
 
+PACKAGED_REFINER = Path(str(resources.files("gsanet") / "weights" / f"{REFINER}.refiner.onnx"))
+
 SAM2 = "sam2"
 """Name of SAM 2.1 in its smallest version."""
 
@@ -80,9 +82,7 @@ def find_refiner(name_or_path: str | os.PathLike[str]) -> Path:
     Raises:
         GsanetError: there is no such file.
     """
-    file = Path(name_or_path)
-    if os.fspath(name_or_path) == REFINER:
-        file = Path(str(resources.files("gsanet") / "weights" / f"{REFINER}.refiner.onnx"))
+    file = PACKAGED_REFINER if os.fspath(name_or_path) == REFINER else Path(name_or_path)
     if file.suffix == ".safetensors":
         raise GsanetError(f"refine takes an ONNX file: write one with `gsanet export {file} -o FOLDER`")
     if not file.is_file():

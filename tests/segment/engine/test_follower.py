@@ -9,7 +9,7 @@ from gsanet.segment.engine.objects import ObjectMemory
 from gsanet.segment.engine.prompt_follower import KnownFrame, PromptFollower
 from gsanet.segment.motion.evidence_maps import NO_EVIDENCE
 from gsanet.segment.motion.frames import FrameInfo, FrameState
-from gsanet.segment.networks.mask_network import FULL_FRAME, ScoredMap
+from gsanet.segment.networks.second_network import FULL_FRAME, ScoredMap
 
 IMAGE = np.zeros((*SIZE, 3), np.uint8)
 

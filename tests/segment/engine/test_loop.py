@@ -39,7 +39,7 @@ class WholeSquare(Follower):
 
 def run(frames, follower, overlap=0, online=False):
     options = Options(keyframe_overlap=overlap, online=online)
-    return ((frame, maps[1]) for frame, maps in follow(frames, follower, options))
+    return ((frame, maps[1]) for frame, maps in follow(frames, follower, options, None))
 
 
 def test_frames_between_follow_from_key_frames():
@@ -67,7 +67,7 @@ def test_objects_may_enter_and_leave():
         def step(self, frame):
             return super().step(frame) if 2 < frame.info.index < 10 else {}
 
-    followed = follow(clip(17), Changing(), Options(keyframe_overlap=0.9))
+    followed = follow(clip(17), Changing(), Options(keyframe_overlap=0.9), None)
     assert [frame.info.index for frame, maps in followed if 1 in maps and maps[1].max() > 0.4] == [*range(3, 10)]
 
 
@@ -134,8 +134,8 @@ def test_key_frames_stay_where_the_flow_fails():
     assert keyframes_after_skipping(frames) == [0, 8, 16, 20, 30], "the last frame may become one, too"
 
 
-@pytest.mark.parametrize(("interval", "segmented"), [(4, [0, 4, 8]), (8, [0, 8])])
-def test_masks_of_a_longer_interval_have_to_agree_better(interval, segmented):
+@pytest.mark.parametrize(("overlap", "segmented"), [(0.8, [0, 8]), (0.92, [0, 5, 8]), (0.97, [0, 2, 4, 6, 8])])
+def test_the_network_runs_before_the_warped_mask_has_drifted_too_far(overlap, segmented):
     class Growing(WholeSquare):
         def step(self, frame):
             maps = super().step(frame)
@@ -143,7 +143,7 @@ def test_masks_of_a_longer_interval_have_to_agree_better(interval, segmented):
             return maps
 
     follower = Growing()
-    list(follow(clip(9, interval=8), follower, Options(keyframe_overlap=0.8, keyframe_interval=interval)))
+    list(follow(clip(9, interval=8), follower, Options(keyframe_overlap=overlap), None))
     assert sorted(follower.frames) == segmented
 
 
@@ -154,5 +154,5 @@ def test_warped_frames_have_the_predicted_iou_of_a_segmented_one(online, ious):
             frame.predicted_iou = 0.9 if frame.info.index else 0.5
             return super().step(frame)
 
-    followed = follow(clip(5), Scoring(), Options(online=online, keyframe_overlap=0))
+    followed = follow(clip(5), Scoring(), Options(online=online, keyframe_overlap=0), None)
     assert [frame.predicted_iou for frame, _ in followed] == ious

@@ -40,7 +40,7 @@ def test_parallel_frames_use_one_thread_each(segmenter, tiny_frames, set_torch_t
     hook = segmenter.runtime.model.register_forward_hook(
         lambda *_: seen.append((threading.current_thread().name, torch.get_num_threads()))
     )
-    segmenter.segment(tiny_frames)
+    segmenter.segment(tiny_frames, keyframe_overlap=1)
     hook.remove()
     assert len(seen) == len(tiny_frames)
     assert {(name.rpartition("_")[0], threads) for name, threads in seen} == {("gsanet-worker", 1)}

@@ -8,7 +8,7 @@ from states import moving
 from gsanet.segment.engine.subject_follower import SubjectFollower
 from gsanet.segment.motion.evidence_maps import NO_EVIDENCE
 from gsanet.segment.motion.frames import Choice, DetectedThing, FrameInfo, FrameState
-from gsanet.segment.networks.mask_network import ScoredMap
+from gsanet.segment.networks.second_network import ScoredMap
 
 RED, GREEN, BLUE = (255, 0, 0), (0, 255, 0), (0, 0, 255)
 

@@ -44,7 +44,7 @@ def decide(things, found, lookahead=1.0, kind=None, cuts=(0,), samples=True, ima
         for t, (image, probability) in enumerate(zip(images, found, strict=True))
     ]
     known = {id(image): own for image, own in zip(images, things, strict=True)}
-    network = SimpleNamespace(find_things=lambda image: known[id(image)])
+    network = SimpleNamespace(find_things=lambda frame: known[id(frame.image)])
 
     def sample(after, seconds):
         return [frames[t] for time in seconds if (t := after.index + round(4 * time)) < len(frames) * samples]

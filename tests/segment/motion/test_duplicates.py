@@ -22,7 +22,7 @@ def add_codec_noise(frames):
 
 @pytest.mark.parametrize(("times", "options"), [(2, {}), (3, {"flow_directions": "both"}), (2, {"smooth": False})])
 def test_duplicate_frames_change_no_mask(segmenter, tiny_frames, times, options):
-    tiny_frames = tiny_frames[:6]
+    tiny_frames, options = tiny_frames[:6], {"keyframe_overlap": 1, **options}  # key frames depend on the index
     expected = list(segmenter.stream(tiny_frames, **options))
     repeated = list(segmenter.stream(tiny_frames.repeat(times, axis=0), **options))
     assert [result.index for result in repeated] == list(range(len(tiny_frames) * times))

@@ -9,13 +9,12 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 from bright import Bright, red_square
-from states import SHAPE, frame_state, moving, square
+from states import frame_state, moving, square
 
 from gsanet.segment import Options, Segmenter
 from gsanet.segment.engine.frame_by_frame import FrameByFrame
 from gsanet.segment.engine.loop import follow
-from gsanet.segment.motion.frames import FlowLink
-from gsanet.segment.motion.keyframes import flows_to_keyframes, interpolate_maps, masks_agree, split_at_keyframes
+from gsanet.segment.motion.keyframes import split_at_keyframes
 from gsanet.segment.motion.planning import plan_frames
 
 pytestmark = pytest.mark.one_network
@@ -23,56 +22,6 @@ pytestmark = pytest.mark.one_network
 INTERVAL = 4
 
 OVERLAP = 0.85
-
-
-def interpolate(start, end, links):
-    """Maps between two frames."""
-    return [maps[0] for maps in interpolate_maps(start[None], end[None], flows_to_keyframes(links))]
-
-
-def agree(start, end, links, threshold=0.5):
-    return masks_agree(start, end, flows_to_keyframes(links), OVERLAP, threshold)
-
-
-def test_maps_follow_the_motion():
-    links = [moving(2)] * 3
-    assert agree(square(4), square(10), links)
-    np.testing.assert_array_equal(interpolate(square(4), square(10), links), [square(6), square(8)])
-
-
-def test_maps_may_be_finer_than_the_flow():
-    fine = (3 * SHAPE[0], 3 * SHAPE[1])
-    (middle,) = interpolate(square(4), square(6, fine), [moving(1)] * 2)
-    assert middle.shape == fine
-    np.testing.assert_array_equal(middle > 0.5, square(5, fine) > 0.5)
-
-
-def test_maps_are_weighted_by_similarity():
-    start, end = square(8) * 0.6, square(8)
-    for confidences, expected in (((1.0, 0.0), 0.6), ((0.0, 1.0), 1.0), ((0.0, 0.0), 0.8), ((0.5, 0.5), 0.8)):
-        zero = np.zeros((*SHAPE, 2), np.float32)
-        past, future = (np.full(SHAPE, confidence, np.float32) for confidence in confidences)
-        (middle,) = interpolate(start, end, [FlowLink(zero, past, zero, past), FlowLink(zero, future, zero, future)])
-        assert middle.max() == pytest.approx(expected, abs=1e-2)
-
-
-@pytest.mark.parametrize(
-    ("end", "expected"),
-    [
-        (square(8), True),
-        (square(9), False),  # five of seven columns are in both
-        (np.zeros(SHAPE, np.float32), False),
-    ],
-)
-def test_keyframes_must_agree(end, expected):
-    assert agree(square(8), end, [moving(0)] * 4) == expected
-
-
-def test_masks_at_the_threshold_must_agree():
-    faint, links = 0.4 * square(8), [moving(0)] * 4
-    assert agree(faint, 0 * faint, links), "neither has an object"
-    assert not agree(faint, 0 * faint, links, threshold=0.3)
-    assert agree(square(8), faint, links, threshold=0.3)
 
 
 def numbered(count, cuts=(0,)):
@@ -111,7 +60,7 @@ def fill_all(positions, cuts=(0,)):
             frame.found = find(frame) if frame.is_keyframe else None
             yield frame
 
-    filled = list(follow(frames(), FrameByFrame(find), Options(keyframe_overlap=OVERLAP)))
+    filled = list(follow(frames(), FrameByFrame(find), Options(keyframe_overlap=OVERLAP), None))
     assert [frame.info.index for frame, _ in filled] == list(range(len(positions)))
     return [maps[1] for _, maps in filled], sorted(asked)
 
@@ -121,10 +70,10 @@ def test_only_uncertain_frames_are_predicted():
     maps, predicted = fill_all(still)
     assert predicted == [0, 4, 8]
     np.testing.assert_array_equal(maps, [square(8)] * 9)
-    # The square jumps in the second interval. The frame in its middle shows in which half.
+    # The square jumps in the second interval.
     jump = [8.0] * 7 + [20.0] * 2
     maps, predicted = fill_all(jump)
-    assert predicted == [0, 4, 6, 7, 8]
+    assert predicted == [0, 4, 5, 6, 7, 8]
     np.testing.assert_array_equal(maps, [square(left) for left in jump])
     assert fill_all([2.0 * i for i in range(9)])[1] == list(range(9)), "no two key frames agree"
 

@@ -136,7 +136,7 @@ def test_frames_between_key_frames_are_segmented_from_reduced_images(tiny_runtim
         return {1: np.zeros((32, 48), np.float32)}
 
     monkeypatch.setattr("gsanet.segment.engine.pipeline.NETWORK_SIDE", 48)
-    monkeypatch.setattr("gsanet.segment.engine.every_frame.NetworkInterpolator.extrapolate", extrapolate)
+    monkeypatch.setattr("gsanet.segment.engine.every_frame.Interpolator.extrapolate", extrapolate)
     results = list(Segmenter(tiny_runtime, refine="lite", refine_size=64, keyframe_interval=4).stream(tiny_frames[:5]))
     assert sizes == [(32, 48)] * 3
     np.testing.assert_array_equal([result.image for result in results], tiny_frames[:5])

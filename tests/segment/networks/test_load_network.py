@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 from gsanet.segment.networks import load as refinement
-from gsanet.segment.networks.mask_network import FULL_FRAME, Click
+from gsanet.segment.networks.second_network import FULL_FRAME, Click, FrameFeatures
 from gsanet.weights.packaged import REFINER, find_refiner
 
 
@@ -18,9 +18,11 @@ def test_weights_for_clicks_replace_the_others_only_where_there_are_clicks(tmp_p
     alone = shutil.copy(find_refiner(REFINER), tmp_path / "alone.onnx")
     image, mask = np.full((84, 112, 3), 40, np.uint8), np.full((84, 112), 0.5, np.float32)
     image[30:60, 40:80] = 200
-    packaged, without = (refinement.load_refinement_network(name) for name in (REFINER, str(alone)))
-    assert np.array_equal(packaged(image, mask), without(image, mask))
-    clicked = [network(image, mask, [Click(60, 45)], box=FULL_FRAME) for network in (packaged, without)]
+    packaged, without = (
+        FrameFeatures(refinement.load_refinement_network(name), image) for name in (REFINER, str(alone))
+    )
+    assert np.array_equal(packaged.refine(mask), without.refine(mask))
+    clicked = [frame.refine(mask, [Click(60, 45)], box=FULL_FRAME) for frame in (packaged, without)]
     assert not np.array_equal(*clicked)
     assert clicked[0][40, 50] > 0.5 > clicked[0][10, 10]
 

@@ -4,7 +4,8 @@ import numpy as np
 
 from gsanet.compat.segment_refiner import CorrectionNetwork
 from gsanet.segment.motion.inputs import CropBox
-from gsanet.segment.networks.mask_network import Click, EncodedCrop, MaskNetwork
+from gsanet.segment.networks.mask_network import MaskNetwork
+from gsanet.segment.networks.second_network import Click, EncodedCrop
 
 
 class Session:

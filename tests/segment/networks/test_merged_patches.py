@@ -4,8 +4,9 @@ from types import SimpleNamespace
 
 import numpy as np
 
-from gsanet.segment.networks.mask_network import FULL_FRAME, MaskNetwork
+from gsanet.segment.networks.mask_network import MaskNetwork
 from gsanet.segment.networks.merged_patches import merge_patches, single_patches
+from gsanet.segment.networks.second_network import FULL_FRAME
 
 
 def test_patches_are_merged_where_all_masks_are_certain():

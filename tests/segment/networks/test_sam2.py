@@ -12,7 +12,7 @@ import pytest
 from gsanet.results.correct import correct_results
 from gsanet.segment import Segmenter, segment_to_folder
 from gsanet.segment.networks import load as refinement
-from gsanet.segment.networks.mask_network import FULL_FRAME, Click
+from gsanet.segment.networks.second_network import FULL_FRAME, Click, FrameFeatures
 from gsanet.segment.options import preset
 from gsanet.segment.prompts.clicks import correct_mask
 from gsanet.utils.errors import GsanetError
@@ -71,7 +71,7 @@ def test_a_crop_is_encoded_once_for_all_masks(network, tiny_frames, monkeypatch)
 def test_a_click_removes_a_part_of_a_mask(network, tiny_frames):
     mask = np.zeros((64, 96), bool)
     mask[10:50, 10:90] = True
-    corrected = correct_mask(network, tiny_frames[0], mask, [Click(80, 30, on_object=False)])
+    corrected = correct_mask(FrameFeatures(network, tiny_frames[0]), mask, [Click(80, 30, on_object=False)])
     assert corrected.any() and not corrected[30, 80]
 
 

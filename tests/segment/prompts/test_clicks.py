@@ -5,7 +5,7 @@ import numpy as np
 import pytest
 from follow_network import SIZE, ClickNetwork, Network, moving_square
 
-from gsanet.segment.networks.mask_network import Click
+from gsanet.segment.networks.second_network import Click, FrameFeatures
 from gsanet.segment.networks.things import Kind, Thing
 from gsanet.segment.prompts.clicks import apply_clicks, correct_mask, segment_at_clicks
 
@@ -18,14 +18,16 @@ def frames():
 def test_clicks_add_and_remove_parts_of_a_mask(frames):
     mask = np.zeros(SIZE, bool)
     mask[30:60, 50:90] = True
-    added = correct_mask(ClickNetwork(), frames[0], mask, [Click(95, 45)])
+    added = correct_mask(FrameFeatures(ClickNetwork(), frames[0]), mask, [Click(95, 45)])
     assert added[45, 95] and added[40, 60] and not mask[45, 95]
-    removed = correct_mask(ClickNetwork(), frames[0], mask, [Click(95, 45), Click(60, 40, on_object=False)])
+    removed = correct_mask(
+        FrameFeatures(ClickNetwork(), frames[0]), mask, [Click(95, 45), Click(60, 40, on_object=False)]
+    )
     assert removed[45, 95] and not removed[40, 60]
 
 
 def test_a_click_finds_an_object_without_a_mask(frames):
-    mask = apply_clicks(ClickNetwork(), frames[0], np.zeros(SIZE, np.uint16), [Click(20, 70)])
+    mask = apply_clicks(FrameFeatures(ClickNetwork(), frames[0]), np.zeros(SIZE, np.uint16), [Click(20, 70)])
     assert mask[70, 20] and not mask[10, 150]
 
 
@@ -40,7 +42,7 @@ class BrightNetwork(ClickNetwork):
 def test_no_object_is_found_without_a_click():
     """A correction may only remove objects by their IDs."""
     image = np.full((*SIZE, 3), 255, np.uint8)
-    assert not apply_clicks(BrightNetwork(), image, np.zeros(SIZE, np.uint16), []).any()
+    assert not apply_clicks(FrameFeatures(BrightNetwork(), image), np.zeros(SIZE, np.uint16), []).any()
 
 
 def test_a_click_on_a_separate_object_adds_all_of_it():
@@ -50,7 +52,7 @@ def test_a_click_on_a_separate_object_adds_all_of_it():
         image[place] = 255
     mask = np.zeros(SIZE, bool)
     mask[first] = True
-    corrected = correct_mask(BrightNetwork(), image, mask, [Click(110, 45)])
+    corrected = correct_mask(FrameFeatures(BrightNetwork(), image), mask, [Click(110, 45)])
     assert corrected[first].all() and corrected[second].mean() > 0.9 and not corrected[third].any()
 
 
@@ -64,7 +66,9 @@ def test_a_removed_part_takes_with_it_what_it_cuts_off(kept):
     mask[20:76, 20:120] = mask[40:50, 120:130] = True
     rest = mask.copy()
     rest[:, 80:120] = False
-    corrected = correct_mask(Removing(), np.zeros((*SIZE, 3), np.uint8), mask, [*kept, Click(100, 45, on_object=False)])
+    corrected = correct_mask(
+        FrameFeatures(Removing(), np.zeros((*SIZE, 3), np.uint8)), mask, [*kept, Click(100, 45, on_object=False)]
+    )
     assert corrected[20:76, 20:79].all() and not corrected[:, 81:119].any()
     assert corrected[45, 125] == bool(kept)
 
@@ -79,7 +83,9 @@ class WideNetwork(ClickNetwork):
 def test_an_excluded_object_leaves_no_border():
     mask = np.zeros(SIZE, bool)
     mask[30:60, 20:50] = mask[35:55, 100:130] = True
-    corrected = correct_mask(WideNetwork(), np.zeros((*SIZE, 3), np.uint8), mask, [Click(110, 45, on_object=False)])
+    corrected = correct_mask(
+        FrameFeatures(WideNetwork(), np.zeros((*SIZE, 3), np.uint8)), mask, [Click(110, 45, on_object=False)]
+    )
     assert corrected[30:60, 20:50].all() and not corrected[:, 90:].any()
 
 
@@ -92,7 +98,7 @@ def test_a_click_changes_only_the_region_that_it_is_in():
     whole[20:76, 20:140] = True
     mask = whole.copy()
     mask[40:56, 30:46] = mask[40:56, 100:116] = False
-    corrected = correct_mask(Filling(), np.zeros((*SIZE, 3), np.uint8), mask, [Click(38, 48)])
+    corrected = correct_mask(FrameFeatures(Filling(), np.zeros((*SIZE, 3), np.uint8)), mask, [Click(38, 48)])
     assert corrected[40:56, 30:46].all()
     assert np.array_equal(corrected[:, 50:], mask[:, 50:])
 
@@ -105,7 +111,7 @@ def test_a_click_on_the_object_holds_if_another_one_removes_its_place():
     mask, left = np.zeros(SIZE, bool), np.zeros(SIZE, np.float32)
     mask[20:76, 20:120] = left[20:76, 20:80] = 1
     clicks = [Click(100, 45), Click(118, 45, on_object=False)]
-    corrected = correct_mask(Removing(), np.zeros((*SIZE, 3), np.uint8), mask, clicks)
+    corrected = correct_mask(FrameFeatures(Removing(), np.zeros((*SIZE, 3), np.uint8)), mask, clicks)
     assert corrected[45, 100] and not corrected[70, 100]
 
 
@@ -121,7 +127,7 @@ def test_a_clicked_object_leaves_out_another_one_that_it_only_touches(left, is_k
 
     found, other = np.zeros(SIZE, np.float32), np.zeros(SIZE, bool)
     found[30:60, 20:80], other[30:60, left : left + 40] = 1, True
-    mask = segment_at_clicks(Spilling(), np.zeros((*SIZE, 3), np.uint8), [Click(30, 45)], other) > 0.5
+    mask = segment_at_clicks(FrameFeatures(Spilling(), np.zeros((*SIZE, 3), np.uint8)), [Click(30, 45)], other) > 0.5
     assert mask[45, 30] and mask[45, 75] == is_kept
 
 
@@ -132,8 +138,8 @@ def test_a_point_takes_the_whole_person_beside_a_point_on_another_thing():
     whole[person] = 1
 
     class Seeing(BrightNetwork):
-        def find_things(self, image):
+        def find_things(self, frame):
             return [Thing(whole, Kind.PERSON, 0.9, 0)]
 
-    ids = apply_clicks(Seeing(), image, np.zeros(SIZE, np.uint16), [Click(35, 40), Click(110, 45)])
+    ids = apply_clicks(FrameFeatures(Seeing(), image), np.zeros(SIZE, np.uint16), [Click(35, 40), Click(110, 45)])
     assert ids[person].mean() > 0.95 and ids[cup].mean() > 0.9

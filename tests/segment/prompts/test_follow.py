@@ -10,7 +10,7 @@ from follow_network import SIZE, ClickNetwork, Network, moving_square, overlap, 
 import gsanet
 from gsanet import Options, open_clip
 from gsanet.segment.networks.load import load_mask_network
-from gsanet.segment.networks.mask_network import Click
+from gsanet.segment.networks.second_network import Click, FrameFeatures
 from gsanet.segment.prompts import follow
 from gsanet.segment.prompts.follow import OTHER, with_removed
 from gsanet.segment.prompts.other_objects import find_distractors, with_earlier_objects
@@ -194,8 +194,8 @@ def test_an_object_that_leaves_does_not_jump_to_another_one_that_was_found(frame
 def test_what_a_rough_mask_lacks_is_no_distractor(frames):
     whole, rough = np.float32(square_at(0)), square_at(0)
     rough[50:] = False
-    assert not find_distractors(Network(), frames[0], whole, rough).any()
-    assert overlap(find_distractors(Network(), frames[0], whole, square_at(30)), square_at(0)) > 0.9
+    assert not find_distractors(FrameFeatures(Network(), frames[0]), whole, rough).any()
+    assert overlap(find_distractors(FrameFeatures(Network(), frames[0]), whole, square_at(30)), square_at(0)) > 0.9
 
 
 def test_earlier_masks_do_not_erase_an_added_part(frames):

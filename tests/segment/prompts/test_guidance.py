@@ -10,7 +10,7 @@ from PIL import Image
 
 from gsanet import open_clip
 from gsanet.segment import Options
-from gsanet.segment.networks.mask_network import INPUT_SIDE
+from gsanet.segment.networks.second_network import INPUT_SIDE
 from gsanet.segment.prompts import follow, guidance
 from gsanet.segment.result import FrameResult
 from gsanet.segment.tracking.selection import NothingAtHintError

@@ -8,10 +8,12 @@ import pytest
 
 from gsanet import Options, open_clip
 from gsanet.evaluation import region_similarity
+from gsanet.segment.engine.every_frame import Interpolator
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.loop import follow
+from gsanet.segment.motion.keyframes import continue_flow
 from gsanet.segment.motion.planning import plan_frames
-from gsanet.segment.networks.load import load_mask_network
+from gsanet.segment.networks.load import load_mask_network, load_propagation_network
 from gsanet.segment.prompts.follow import link_frames
 from gsanet.weights.packaged import find_refiner
 
@@ -43,10 +45,8 @@ def waving():
 class Oracle(Follower):
     """Knows the *masks* (T,K,H,W)."""
 
-    propagation = None
-
     def __init__(self, masks):
-        self.masks, self.asked, self.propagation = masks, [], load_mask_network(device="cpu").propagation
+        self.masks, self.asked = masks, []
 
     def step(self, frame):
         self.asked.append(frame.info.index)
@@ -56,10 +56,14 @@ class Oracle(Follower):
         return self.step(frame)
 
 
+def bundled():
+    return load_propagation_network(load_mask_network(device="cpu"))
+
+
 def segment(frames, oracle, online=False, overlap=0):
     options = Options(keyframe_interval=8, keyframe_overlap=overlap, online=online)
     states = plan_frames(link_frames(open_clip(frames), options), 8, online=online)
-    return np.array([[maps[id] > 0.5 for id in sorted(maps)] for _, maps in follow(states, oracle, options)])
+    return np.array([[maps[id] > 0.5 for id in sorted(maps)] for _, maps in follow(states, oracle, options, bundled())])
 
 
 @pytest.mark.parametrize(("online", "keyframes"), [(False, [0, 8]), (True, [0, 1, 8])])
@@ -74,7 +78,7 @@ def test_a_waving_hand_stays_and_leaves_no_trail(online, keyframes):
 
 def test_the_network_skips_only_frames_that_the_flow_explains(monkeypatch):
     frames, truth, _ = waving()
-    network, calls = Oracle(truth).propagation, []
+    network, calls = bundled(), []
     monkeypatch.setattr(network, "logits", lambda *inputs, run=network.logits: calls.append(1) or run(*inputs))
     segment(frames, Oracle(truth[:, :1]))
     assert len(calls) == FRAMES - 1
@@ -114,7 +118,7 @@ def test_an_object_gets_its_map_in_the_frames_before_its_first_key_frame():
     frames, truth, _ = waving()
     options = Options(keyframe_interval=8, keyframe_overlap=0)
     states = plan_frames(link_frames(open_clip(frames), options), 8)
-    first, *_, before, last = (maps for _, maps in follow(states, Replacing(truth), options))
+    first, *_, before, last = (maps for _, maps in follow(states, Replacing(truth), options, bundled()))
     assert ([*first], [*last]) == ([0], [1])
     assert region_similarity(before[1] > 0.5, truth[-2, 1] > 0) > 0.9
 
@@ -133,7 +137,25 @@ def test_frames_of_any_size_that_are_empty_or_full(size, value):
     np.testing.assert_array_equal(segment(frames, Oracle(masks)), masks)
 
 
-def test_a_second_network_of_a_user_does_not_open_the_bundled_one(tmp_path):
-    """Its weights may be for commercial use."""
-    shutil.copy(find_refiner("lite"), tmp_path / "own.onnx")
-    assert load_mask_network(str(tmp_path / "own.onnx"), "cpu").propagation is None
+def test_it_serves_the_second_network_of_a_user_unless_the_other_bundled_weights_are_left_out(tmp_path, monkeypatch):
+    """docs/training.md promises this for commercial use."""
+    own = load_mask_network(str(shutil.copy(find_refiner("lite"), tmp_path / "own.onnx")), "cpu")
+    assert load_propagation_network(own) is bundled() is not None
+    assert load_propagation_network(own, free_weights=True) is None
+    monkeypatch.setenv("GSANET_MATTING", "none")
+    assert load_propagation_network(own) is None
+    assert bundled() is not None
+
+
+def test_a_late_key_frame_removes_a_former_subject_and_keeps_a_moving_hand():
+    frames, truth, hands = waving()
+    options, oracle = Options(keyframe_overlap=0), Oracle(truth)
+    states, interpolator = [*link_frames(open_clip(frames), options)], Interpolator(oracle, options, bundled())
+    both = {1: truth[0].any(0).astype(np.float32)}
+    interpolator.add_past_keyframe(states[0], both, interpolator.start(states[0], both), None)
+    own, *_, before = [interpolator.propagate(state) for state in states[1:4]]
+    flow = continue_flow(None, [state.link for state in states[2:4]])
+    interpolator.add_past_keyframe(states[1], {1: truth[1, 0].astype(np.float32)}, own, flow)
+    mask = interpolator.propagate(states[4])[1] > 0.5
+    assert region_similarity(before[1] > 0.5, truth[3].any(0)) > 0.9
+    assert region_similarity(mask, truth[4, 0] > 0) > 0.9 and mask[hands[4]]

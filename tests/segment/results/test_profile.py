@@ -45,12 +45,14 @@ def test_stages_add_up_to_the_time_of_the_run(tiny_runtime, tiny_clip, monkeypat
 @pytest.mark.one_network
 def test_command_prints_measured_stages_and_writes_json(tiny_weights, short_clip, tmp_path, monkeypatch):
     measured = {"import": 0.5, "load": 1.0, "first_frame": 1.5, "frames": 4, "frames_per_second": 9.0, "peak_mb": 200}
+    measured["serial_share"] = 0.2
     monkeypatch.setattr(profile, "profile_process", lambda *arguments: measured)
     file = tmp_path / "bench.json"
     args = ["bench", "--clip", str(short_clip), "--model", str(tiny_weights), "--repeat", "1", "--json", str(file)]
     result = CliRunner().invoke(app, args)
     assert result.exit_code == 0, result.output
     assert all(f"\n{name} " in result.stdout for name in ("flow", "network", "first network", "second network"))
+    assert "cannot divide 20% of the CPU time, so up to 5 cores help" in result.stdout
     written = json.loads(file.read_text())
     assert written["runs"] == [measured]
     assert written["machine"]["first network"].startswith("cpu, ") and written["machine"]["second network"] == "none"
@@ -61,6 +63,6 @@ def test_measurement_in_a_new_process(short_clip, tmp_path):
     arguments = {"name_or_path": "lite", "runtime": "onnx", "size": 64, "flow_size": 64}
     run = profile_process(short_clip, arguments, ("masks",))
     assert 0 < run["import"] < run["load"] < run["first_frame"] and run["frames"] == 4
-    assert run["frames_per_second"] > 0
+    assert run["frames_per_second"] > 0 and 0 < run["serial_share"] <= 1
     with pytest.raises(GsanetError, match=r"nothing\.mp4"):
         profile_process(tmp_path / "nothing.mp4", arguments, ("masks",))

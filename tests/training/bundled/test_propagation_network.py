@@ -8,6 +8,7 @@ from bundled_weights.export import export_propagation, export_propagation_encode
 from bundled_weights.propagation.network import FrozenEncoder, Matcher, PropagationUNet
 from bundled_weights.run import PROPAGATION_ENCODER
 from gsanet.runtime.onnx.metadata import part_file
+from gsanet.segment.motion.camera import CameraTracker
 from gsanet.segment.propagation.background import MaskedImage
 from gsanet.segment.propagation.inputs import Context
 from gsanet.segment.propagation.memory import remember
@@ -25,11 +26,14 @@ def test_the_exported_network_computes_what_was_trained(tiny_frames, tmp_path):
     key, place = MaskedImage(tiny_frames[0], np.tri(64, 96, dtype=np.float32)), np.s_[16:64, 0:80]
     features, last = exported.encode(key.image[place]), key.probability[place].copy()
     memories = [remember(key, place, features)] * 2
-    inputs = Context(key, key, memories).inputs(tiny_frames[1], key, place)
-    arrays = (inputs.planes, last[None], *features, np.stack([own.features for own in memories]), inputs.positions)
+    context = Context(key, CameraTracker(*key), key, memories)
+    inputs = context.inputs(tiny_frames[1], key, place)
+    arrays = (inputs.planes, last[None], *features, context.memory, inputs.positions)
     expected, _ = network(*(torch.from_numpy(array)[None] for array in arrays))
     assert expected.isfinite().all()
-    np.testing.assert_allclose(exported.logits(inputs, last, features, memories), expected.detach()[0, 0], atol=1e-3)
+    np.testing.assert_allclose(
+        exported.logits(inputs, last, features, context.memory), expected.detach()[0, 0], atol=1e-3
+    )
 
 
 def test_training_finds_the_same_matches_as_inference():

@@ -25,6 +25,7 @@ from gsanet.runtime.onnx.weights import add_weights, fingerprint, read_arrays
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.processes import thread_count
 from gsanet.utils.threads import parallel_map
+from gsanet.utils.timing import parallel
 
 log = logging.getLogger("gsanet")
 
@@ -75,6 +76,12 @@ def new_session(source: str | bytes, name: str, threads: int = 1, device: str = 
         return session
     except Exception as error:  # onnxruntime's exceptions have no common base class
         raise GsanetError(f"{name} cannot be opened by ONNX Runtime ({error_reason(error)})") from None
+
+
+@parallel()
+def run_session(session: Any, inputs: Mapping[str, NDArray[Any]]) -> list[NDArray[Any]]:
+    """All outputs of a *session* that has several threads."""
+    return session.run(None, inputs)
 
 
 class OnnxSession(Runtime):

@@ -5,65 +5,98 @@ from collections.abc import Iterator, Sequence
 
 import numpy as np
 
+from gsanet.flow.warping import AccumulatedFlow
 from gsanet.segment.engine.follower import Follower, separate_objects
 from gsanet.segment.motion.frames import FrameState, ObjectMaps
 from gsanet.segment.options import Options
 from gsanet.segment.propagation.background import MaskedImage
+from gsanet.segment.propagation.flow_propagator import FlowPropagator
+from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.segment.propagation.propagator import Propagator
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.timing import timed
+from gsanet.utils.types import ProbMap
 from gsanet.video.color.yuv import as_rgb
 from gsanet.video.resize import resize
 
 
-class NetworkInterpolator:
-    """A :class:`gsanet.segment.engine.loop.Interpolator` with a :class:`Propagator` for each map of a *follower*."""
+class Interpolator:
+    """Gives each frame its maps, from those that a *follower* has for the key frames. Each map has a propagator."""
 
-    def __init__(self, follower: Follower, options: Options) -> None:
-        assert follower.propagation is not None
-        self._follower, self._network = follower, follower.propagation
-        self._side = round(SETTINGS.propagation_scale * follower.input_side)
-        self._max_doubt = SETTINGS.max_doubt * (1 - options.keyframe_overlap)
+    def __init__(self, follower: Follower, options: Options, network: PropagationNetwork | None) -> None:
+        self._follower, self._network = follower, network
+        self._max_doubt, self._threshold = 1 - options.keyframe_overlap, options.threshold
 
     def start(self, frame: FrameState, maps: ObjectMaps) -> ObjectMaps:
-        """The first frame has no frame before it. The next key frame takes that place, if it was segmented."""
-        later = frame.previews[0] if frame.previews and frame.previews[0].maps else None
-        self._last_image = (later or frame).pixels
-        self._propagators = {
-            id: self._new_propagator(MaskedImage((later or frame).image, probability))
-            for id, probability in (later.maps if later else maps).items()
-        }
-        self._size = next((own.shape[:2] for own in maps.values()), frame.image.shape[:2])
+        """Begins a shot. If the next key frame has maps, it takes the place of the frame before this one."""
+        later = frame.previews[0] if self._network and frame.previews and frame.previews[0].maps else None
+        self._last = (later or frame).info
+        self._propagators = {id: self._new_propagator(own) for id, own in (later.maps if later else maps).items()}
+        self._size = next((own.shape[:2] for own in maps.values()), frame.info.size)
         """Of the maps of the last key frame."""
         return next(self.interpolate([frame], maps)) if later else maps
 
     def interpolate(self, frames: Sequence[FrameState], maps: ObjectMaps) -> Iterator[ObjectMaps]:
-        """Segments the *frames* in order. An object without a map in the key frame leaves during them."""
+        """Segments the next *frames*. The last of them is a key frame with these *maps*.
+
+        An object without a map in it leaves during the frames.
+        """
         keyframe = frames[-1]
-        self._size = next((own.shape[:2] for own in maps.values()), self._size)
-        nothing = np.zeros(self._size, np.float32)
-        for id in maps.keys() - self._propagators.keys():
-            self._propagators[id] = self._new_propagator(MaskedImage(as_rgb(self._last_image), nothing))
-        for id, propagator in self._propagators.items():
-            propagator.set_keyframe(keyframe.pixels, maps.get(id, nothing))
+        self._set_keyframe(keyframe, maps)
         frames = deque(frames)  # a finished frame is released
         while (frame := frames.popleft()) is not keyframe:
             frame.predicted_iou = keyframe.predicted_iou
             yield self.extrapolate(frame)
-        self._propagators, self._last_image = {id: self._propagators[id] for id in maps}, keyframe.pixels
+        self._propagators, self._last = {id: self._propagators[id] for id in maps}, keyframe.info
         yield self._separate({id: propagator.finish_keyframe() for id, propagator in self._propagators.items()})
 
+    def add_past_keyframe(
+        self, frame: FrameState, maps: ObjectMaps, own: ObjectMaps, flow: AccumulatedFlow | None
+    ) -> None:
+        """Continues from the *maps* of a key frame that has passed.
+
+        Args:
+            own: the maps that it got then.
+            flow: to it from the last frame, unless it is that frame.
+        """
+        self._set_keyframe(frame, maps)
+        self._propagators = {id: self._propagators[id] for id in maps}
+        for id, propagator in self._propagators.items():
+            propagator.finish_past_keyframe(own.get(id, np.zeros_like(maps[id])), flow)
+
     def extrapolate(self, frame: FrameState) -> ObjectMaps:
-        """Segments one frame. If the network is in doubt, the second network corrects it."""
-        self._last_image, propagators = frame.pixels, self._propagators
-        maps = self._separate({id: propagator.step(frame.pixels) for id, propagator in propagators.items()})
-        if all(propagator.doubt < self._max_doubt for propagator in propagators.values()):
+        """Like :meth:`propagate`. In doubt, the follower corrects the maps."""
+        maps = self.propagate(frame)
+        if not self.is_in_doubt:
             return maps
         corrected = self._follower.segment_between(frame, maps)
-        return self._separate(maps | {id: propagators[id].correct(own) for id, own in corrected.items()})
+        return self._separate({id: self._propagators[id].correct(corrected.get(id, 0 * maps[id])) for id in maps})
 
-    def _new_propagator(self, first: MaskedImage) -> Propagator:
-        return Propagator(self._network, first, self._side)
+    def propagate(self, frame: FrameState) -> ObjectMaps:
+        """Segments the next frame, without the large networks."""
+        self._last = frame.info
+        return self._separate({id: propagator.step(frame) for id, propagator in self._propagators.items()})
+
+    @property
+    def is_in_doubt(self) -> bool:
+        """Whether more of a mask of the last frame is uncertain than ``keyframe_overlap`` allows."""
+        return any(propagator.doubt >= self._max_doubt for propagator in self._propagators.values())
+
+    def _set_keyframe(self, frame: FrameState, maps: ObjectMaps) -> None:
+        self._size = next((own.shape[:2] for own in maps.values()), self._size)
+        nothing = np.zeros(self._size, np.float32)
+        for id in maps.keys() - self._propagators.keys():
+            self._propagators[id] = self._new_propagator(nothing)
+        for id, propagator in self._propagators.items():
+            propagator.set_keyframe(frame, maps.get(id, nothing))
+
+    def _new_propagator(self, probability: ProbMap) -> Propagator | FlowPropagator:
+        """For an object with this map in the last frame."""
+        if self._network is None:
+            return FlowPropagator(self._last.index, probability, self._threshold)
+        assert self._last.image is not None, "the pipeline keeps no images"
+        side = round(SETTINGS.propagation_scale * self._follower.input_side)
+        return Propagator(self._network, MaskedImage(as_rgb(self._last.image), probability), side)
 
     @timed("propagate")
     def _separate(self, maps: ObjectMaps) -> ObjectMaps:

@@ -13,10 +13,10 @@ from gsanet.flow.dis import DISFlow
 from gsanet.flow.warping import photometric_similarity
 from gsanet.segment.motion.evidence_maps import motion_maps, same_colors
 from gsanet.segment.motion.frames import FrameState
-from gsanet.segment.networks.mask_network import SecondNetwork
 from gsanet.segment.networks.recognition import Appearance
+from gsanet.segment.networks.second_network import FrameFeatures, SecondNetwork
 from gsanet.segment.networks.things import Kind, Thing
-from gsanet.segment.propagation.background import CameraTracker, MaskedImage
+from gsanet.segment.propagation.background import MaskedImage
 from gsanet.segment.settings import SETTINGS, SUBJECT_WEIGHTS
 from gsanet.utils.masks import CERTAIN, large_components, object_mask, weighted_mean
 from gsanet.utils.types import ImageArray, ProbMap
@@ -69,8 +69,9 @@ class Evidence:
     def __init__(self, frame: FrameState, network: SecondNetwork) -> None:
         assert frame.found is not None
         self.info, self.time = replace(frame.info, image=None), frame.info.time
-        self.found, things = frame.found, network.find_things(frame.image)
-        self.image = resize(frame.image, self.found.shape[:2])
+        self.found, things = frame.found, FrameFeatures.of(frame, network).things
+        size = (self.found.shape[0], self.found.shape[1])
+        self.image = resize(frame.image, size)
         self._network, logits = network, np.zeros(len(things))
         if things:
             for name, values in subject_features(things, self.found, self.image).items():
@@ -79,17 +80,15 @@ class Evidence:
         self.things, self.votes = [*compress(things, is_kept)], logits[is_kept] - SETTINGS.sure
         self._is_living = np.array([thing.kind != Kind.OTHER for thing in self.things], bool)
         self.strength = float(self.votes[self._is_living].clip(0).sum())
+        subjects = (thing.probability for thing in compress(self.things, self._is_living & (self.votes > 0)))
+        self._foreground = reduce(np.maximum, (resize(own, size) > CERTAIN for own in subjects), self.found)
+        """What was found, with all that may be a part of a subject, (h,w)."""
+        self._camera = frame.camera(self._foreground)
 
     @cached_property
     def appearances(self) -> list[Appearance]:
         """Of each thing."""
         return [Appearance.of(self.image, object_mask(thing.probability), self._network) for thing in self.things]
-
-    @cached_property
-    def foreground(self) -> ProbMap:
-        """What was found, with all that may be a part of a subject, (h,w)."""
-        subjects = (thing.probability for thing in compress(self.things, self._is_living & (self.votes > 0)))
-        return reduce(np.maximum, (resize(own, self.found.shape[:2]) > CERTAIN for own in subjects), self.found)
 
     def votes_for(self, other: "Evidence", number: int, minimum: float) -> list[float]:
         """Votes of the things that resemble thing *number* of an *other* frame most, with this *minimum* similarity."""
@@ -126,9 +125,5 @@ class Evidence:
 
     def _align(self, other: "Evidence") -> MaskedImage:
         """An *other* frame with its foreground, as the camera of this one shows it."""
-        seen, (height, width) = MaskedImage(other.image, other.foreground), self.found.shape
+        seen, (height, width) = MaskedImage(other.image, other._foreground), self.found.shape
         return seen.align(other._camera.homography(self.image), np.s_[0:height, 0:width])
-
-    @cached_property
-    def _camera(self) -> CameraTracker:
-        return CameraTracker(MaskedImage(self.image, self.foreground))

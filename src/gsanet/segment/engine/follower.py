@@ -12,16 +12,16 @@ from gsanet.segment.engine.objects import ClipObject, ObjectManager, Role
 from gsanet.segment.motion.evidence_maps import EvidenceMaps
 from gsanet.segment.motion.frames import FrameState, ObjectMaps
 from gsanet.segment.networks.crops import on_grid, touches_crop_edge
-from gsanet.segment.networks.mask_network import (
+from gsanet.segment.networks.second_network import (
     INPUT_SIDE,
     MARGIN,
     WIDE_MARGIN,
     EncodedCrop,
+    FrameFeatures,
     ScoredMap,
     SecondNetwork,
     box_around,
 )
-from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import object_mask
 from gsanet.utils.timing import timed
@@ -38,11 +38,6 @@ class Follower(Protocol):
 
     input_side: int = INPUT_SIDE
     """Of the second network's input (:meth:`SecondNetwork.encode`)."""
-
-    @property
-    def propagation(self) -> PropagationNetwork | None:
-        """Segments every frame. Without it, the maps of key frames are warped."""
-        return None
 
     def start_shot(self, frame: FrameState) -> ObjectMaps:
         """Maps of the first frame of a shot."""
@@ -95,10 +90,6 @@ class ObjectFollower(Follower):
 
     def __init__(self, objects: ObjectManager, network: SecondNetwork, input_side: int = INPUT_SIDE) -> None:
         self._objects, self._network, self.input_side = objects, network, input_side
-
-    @property
-    def propagation(self) -> PropagationNetwork | None:
-        return self._network.propagation
 
     @timed("refine")
     def segment_between(self, frame: FrameState, expected: ObjectMaps) -> ObjectMaps:
@@ -153,12 +144,12 @@ class ObjectFollower(Follower):
             certain: maps (K,h,w) that are nearly final. The network sees less detail where they are certain.
             is_wide: whether the first crop leaves room for missing parts.
         """
-        frame_size = (frame.image.shape[0], frame.image.shape[1])
+        features = FrameFeatures.of(frame, self._network)
         if not any(object_mask(own).any() for own in known):
             certain = None
         for margin in (WIDE_MARGIN if is_wide else MARGIN, WIDE_MARGIN):
-            box = on_grid(box_around(known, (), frame_size, margin))
-            crop = self._network.encode(frame.image, box, self.input_side, certain)
+            box = on_grid(box_around(known, (), features.size, margin))
+            crop = features.crop(box, self.input_side, certain)
             objects = predict(crop)
             maps = [own.probability for item, own in objects.items() if item.role is not Role.DISTRACTOR]
             if not any(touches_crop_edge(probability, crop.box) for probability in maps):

@@ -17,6 +17,7 @@ from gsanet.segment.backdrop.finder import BackdropFinder, KeyedFrame
 from gsanet.segment.engine.cleaning import remove_specks
 from gsanet.segment.engine.follower import Follower, add_maps
 from gsanet.segment.engine.frame_by_frame import FrameByFrame
+from gsanet.segment.engine.live import follow_camera
 from gsanet.segment.engine.loop import follow
 from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.engine.separate_things import SeparateThings
@@ -24,13 +25,19 @@ from gsanet.segment.engine.smoothing import LOOKAHEAD, smooth_over_time
 from gsanet.segment.engine.subject_follower import SubjectFollower
 from gsanet.segment.engine.subjects import choose_subjects, with_mask_of
 from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
-from gsanet.segment.motion.frames import FrameInfo, FrameState
+from gsanet.segment.motion.frames import FrameInfo, FrameState, ObjectMaps
 from gsanet.segment.motion.large_frames import NETWORK_SIDE, reread_images
 from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.motion.planning import plan_frames, skip_quiet_keyframes
 from gsanet.segment.networks.finder import FramePredictor
 from gsanet.segment.networks.image_network import ImageNetwork
-from gsanet.segment.networks.load import ImageRefiner, load_free_network, load_mask_network, load_refinement_network
+from gsanet.segment.networks.load import (
+    ImageRefiner,
+    load_free_network,
+    load_mask_network,
+    load_propagation_network,
+    load_refinement_network,
+)
 from gsanet.segment.networks.prominence import with_prominent_subjects
 from gsanet.segment.networks.references import (
     ReferenceBank,
@@ -39,6 +46,7 @@ from gsanet.segment.networks.references import (
     no_references,
     sample_frames,
 )
+from gsanet.segment.networks.second_network import FrameFeatures, SecondNetwork
 from gsanet.segment.options import NO_BACKDROP, Options
 from gsanet.segment.result import FrameResult, Ids, label_pixels, list_objects, no_image
 from gsanet.segment.settings import SETTINGS
@@ -64,6 +72,7 @@ class Pipeline:
         images: whether results have the frames' images. Large images are decoded a second time for it.
         threads: whether to decode ahead and to process several frames in parallel. Without threads, each frame passes
             all stages before the next one is read: for live frames and for profiling.
+        wait: whether the frames of a live clip wait for the large networks (:meth:`gsanet.Segmenter.live`).
 
     Raises:
         GsanetError: an option is invalid.
@@ -79,6 +88,7 @@ class Pipeline:
         slots: bool = False,
         images: bool = True,
         threads: bool = True,
+        wait: bool | None = True,
     ) -> None:
         if clip.live:
             options = options.change({"online": True})
@@ -89,18 +99,21 @@ class Pipeline:
         self.views = options.views(clip.height, clip.width, runtime.config)
         exact = runtime.precision == "float32"
         self.flow_source = open_flow_source(options, clip, runtime.device, "float32" if exact else "auto")
-        self._runtime, self._threads = runtime, threads
+        self._runtime, self._threads, self._wait = runtime, threads, wait
         self._objects = ObjectManager()
         self._lookahead = 0 if options.online else SETTINGS.lookahead
         pixels = clip.height * clip.width
         self.device = runtime.device
-        self._refiner = options.refine and load_refinement_network(options.refine, self.device, options.refine_size)
+        self._refiner = (
+            load_refinement_network(options.refine, self.device, options.refine_size) if options.refine else None
+        )
+        self._network = self._following_network()
+        self._propagation = load_propagation_network(self._network, free_weights=options.free_weights)
         self.refiner_side = options.refine_size or min(max(self.views[0].size), MAX_REFINE_SIDE)
         """Size of the second network's input (:meth:`SecondNetwork.encode`)."""
+        self._interval = options.keyframe_interval if options.sparse else 1
         self._skips = bool(self._refiner) and options.sparse and not options.online
         """Whether quiet scenes get fewer key frames."""
-        self._warps = getattr(self._refiner, "propagation", None) is None
-        """Whether maps are warped between key frames. This needs exact flow in all frames, and in both directions."""
         is_large = pixels > LARGE and not clip.live
         self._reread_images = is_large and images
         """Whether results get their images from a second decoder."""
@@ -120,43 +133,70 @@ class Pipeline:
             instead=load_free_network(self.device, options.refine_size) if options.free_weights else None,
         )
 
+    def _following_network(self) -> SecondNetwork | None:
+        """The network that follows the objects. In a video, one for photographs only helps to choose them."""
+        if isinstance(self._refiner, ImageNetwork) and self.clip.length != 1:
+            return load_mask_network(device=self.device)
+        return None if isinstance(self._refiner, ImageRefiner) else self._refiner
+
     def run(self) -> Generator[FrameResult, None, None]:
         """Yields the results in frame order. Closing this generator stops all threads and closes the clip."""
-        linker = FlowLinker(lookahead=self._warps and not self.options.online)
-        states = self._find(self.clip, linker, self._image_side, skips=self._skips)
-        if self._threads and self._refiner and not self.clip.live:
-            states = prefetch(states, queue_depth("found", self.clip))
-        with closing(states) as found:
-            yield from self._results(self._follow(found), linker)
+        options, follower = self.options, self._follower()
+        smooths = options.smooth and not self._refiner
+        linker = FlowLinker(lookahead=smooths and not options.online)
+        with ExitStack() as stack:
+            if self._wait:
+                states = self._find(self.clip, linker, self._image_side, skips=self._skips)
+                if self._threads and self._refiner and not self.clip.live:
+                    states = prefetch(states, queue_depth("found", self.clip))
+                chosen = self._choose(stack.enter_context(closing(states)))
+                frames = self._finish(follow(chosen, follower, options, self._propagation))
+            else:
+                states = stack.enter_context(closing(self._plan(self.clip, linker, self._image_side)))
+                live = follow_camera(
+                    states, self._find_subjects, follower, options, self._propagation, may_wait=self._wait is None
+                )
+                frames = self._finish(stack.enter_context(closing(live)))
+            if smooths:
+                size = limited_size((self.clip.height, self.clip.width), self.flow_source.size)
+                frames = smooth_over_time(frames, size, 0 if options.online else LOOKAHEAD)
+            if options.choice and self._network is None:
+                frames = self._with_objects(frames)
+            yield from self._results(frames, linker)
 
     def find(self, frames: Iterable[Frame]) -> Generator[FrameState, None, None]:
         """What the first network finds in the key frames of consecutive *frames*. Frames have images."""
-        return self._find(frames, FlowLinker(lookahead=self._warps), image_side=None)
+        return self._find(frames, FlowLinker(lookahead=False), image_side=None)
+
+    def _plan(
+        self, frames: Iterable[Frame], linker: FlowLinker, image_side: int | None
+    ) -> Generator[FrameState, None, None]:
+        """The *frames* with their links. The regular key frames are marked."""
+        # Maps that are warped need exact flow, but a camera cannot wait for it.
+        lazy = self.options.flow in DIS_METHODS and (self._propagation is not None or not self._wait)
+        brighten = bool(self._refiner)
+        states = compute_flow(
+            frames, self.views, self.flow_source, linker, image_side=image_side, brighten=brighten, lazy=lazy
+        )
+        if self._threads:
+            states = prefetch(states, self._queue_size, CLOSE_TIMEOUT if self.clip.live else None)
+        with closing(states):
+            yield from plan_frames(states, self._interval, online=self.options.online)
 
     def _find(
         self, frames: Iterable[Frame], linker: FlowLinker, image_side: int | None, skips: bool = False
     ) -> Generator[FrameState, None, None]:
-        interval = self.options.keyframe_interval if self.options.sparse else 1
-        with ExitStack() as stack:  # closed in reverse order: a stage may still read from the one before it
-            states = compute_flow(
-                frames,
-                self.views,
-                self.flow_source,
-                linker,
-                image_side=image_side,
-                brighten=bool(self._refiner),
-                lazy=not self._warps and self.options.flow in DIS_METHODS,
-            )
-            if self._threads:
-                states = prefetch(states, self._queue_size, CLOSE_TIMEOUT if self.clip.live else None)
-            stack.enter_context(closing(states))
-            planned = assign_references(plan_frames(states, interval, online=self.options.online), self.references)
+        with closing(self._plan(frames, linker, image_side)) as planned:
+            states = assign_references(planned, self.references)
             if skips:
                 change = SETTINGS.quiet * (1 - self.options.keyframe_overlap)
-                planned = skip_quiet_keyframes(planned, self._predictor.find, change, SETTINGS.longest_skip * interval)
-            states = self._predictor.predict_frames(planned)
-            stack.enter_context(closing(states))
-            yield from states
+                longest = SETTINGS.longest_skip * self._interval
+                states = skip_quiet_keyframes(states, self._predictor.find, change, longest)
+            with closing(self._predictor.predict_frames(states)) as found:  # first, because it reads `planned`
+                yield from found
+
+    def _find_subjects(self, keyframes: Iterable[FrameState]) -> Iterator[FrameState]:
+        return self._choose(self._predictor.predict_frames(assign_references(keyframes, self.references)))
 
     @cached_property
     def references(self) -> ReferenceBank:
@@ -227,37 +267,34 @@ class Pipeline:
                         result.ids, result.objects = ids.copy(), list_objects(ids)
                     yield result
 
-    def _follow(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
-        """Sets the final map of each frame, and those of its objects if the options ask for IDs."""
-        options, refiner, is_photo = self.options, self._refiner, self.clip.length == 1
-        if not refiner:
-            frames = self._finish(frames, FrameByFrame(self._predictor.find))
-            if options.smooth:
-                size = limited_size((self.clip.height, self.clip.width), self.flow_source.size)
-                frames = smooth_over_time(frames, size, 0 if options.online else LOOKAHEAD)
-            return self._with_objects(frames) if options.choice else frames
-        if isinstance(refiner, ImageRefiner) and (is_photo or not isinstance(refiner, ImageNetwork)):
-            frames = self._finish(frames, FrameByFrame(self._predictor.find, refiner))
-            return self._with_objects(frames) if options.choice else frames
-        network = load_mask_network(device=self.device) if isinstance(refiner, ImageNetwork) else refiner
-        kind = options.choice.kind if options.choice else None
+    def _choose(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
+        """Adds the subjects to what the first network has found."""
+        network, refiner = self._network, self._refiner
+        kind = self.options.choice.kind if self.options.choice else None
+        if network is None:
+            return iter(frames)
         if isinstance(refiner, ImageNetwork):
-            frames = (with_mask_of(frame, refiner) for frame in frames)
-        elif options.free_weights and kind is None:
-            frames = with_prominent_subjects(frames, network)
-        else:
-            if is_photo and kind is None:
-                frames = (with_mask_of(frame, network.find_prominent) for frame in frames)
-            frames = choose_subjects(frames, network, self._lookahead, kind, self._sample)
-        return self._finish(
-            frames,
-            SubjectFollower(network, self.refiner_side, with_ids=options.choice is not None, objects=self._objects),
-        )
+            return (with_mask_of(frame, lambda own: refiner(own.image)) for frame in frames)
+        if self.options.free_weights and kind is None:
+            return with_prominent_subjects(frames, network)
+        if self.clip.length == 1 and kind is None:
+            frames = (
+                with_mask_of(frame, lambda own: network.find_prominent(FrameFeatures.of(own, network)))
+                for frame in frames
+            )
+        return choose_subjects(frames, network, self._lookahead, kind, self._sample)
 
-    def _finish(self, frames: Iterable[FrameState], follower: Follower) -> Iterator[FrameState]:
-        """Gives each frame the maps of a *follower*."""
-        for frame, maps in follow(frames, follower, self.options):
+    def _follower(self) -> Follower:
+        if self._network is not None:
+            with_ids = self.options.choice is not None
+            return SubjectFollower(self._network, self.refiner_side, with_ids=with_ids, objects=self._objects)
+        return FrameByFrame(self._predictor.find, self._refiner if isinstance(self._refiner, ImageRefiner) else None)
+
+    def _finish(self, followed: Iterable[tuple[FrameState, ObjectMaps]]) -> Iterator[FrameState]:
+        """Sets the final map of each frame, and those of its objects if the options ask for IDs."""
+        for frame, maps in followed:
             frame.maps = maps if self.options.choice else {}
+            frame.render_flow = frame.get_inputs().flow_renderer(self.views[0])
             frame.finish(reduce(add_maps, maps.values()) if maps else np.zeros(self.views[0].size, np.float32))
             yield frame
 
@@ -267,5 +304,6 @@ class Pipeline:
         frames = (replace(frame, found=resize(frame.get_probability(), size)) for frame in frames)
         frames = plan_frames(frames, self.options.keyframe_interval)
         follower = SubjectFollower(network, self.refiner_side, with_ids=True, objects=self._objects)
-        for frame, maps in follow(choose_subjects(frames, network, self._lookahead), follower, self.options):
+        chosen = choose_subjects(frames, network, self._lookahead)
+        for frame, maps in follow(chosen, follower, self.options, load_propagation_network(network)):
             yield replace(frame, maps=maps, predicted_iou=None)

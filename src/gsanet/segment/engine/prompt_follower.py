@@ -9,7 +9,7 @@ from gsanet.data.prompts import less_certain
 from gsanet.segment.engine.follower import CropPrediction, Hint, Hints, ObjectFollower
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, Role
 from gsanet.segment.motion.frames import FrameState, ObjectMaps
-from gsanet.segment.networks.mask_network import FULL_FRAME, INPUT_SIDE, MARGIN, SecondNetwork, box_around
+from gsanet.segment.networks.second_network import FULL_FRAME, INPUT_SIDE, MARGIN, SecondNetwork, box_around
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import iou_at_least, object_mask, overlapping_components, wide_parts
 from gsanet.utils.timing import timed

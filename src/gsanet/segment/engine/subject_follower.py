@@ -13,8 +13,8 @@ from gsanet.segment.engine.hints import belonging_hints, distractor_hints, subje
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, Role
 from gsanet.segment.motion.evidence_maps import NO_EVIDENCE, EvidenceMaps
 from gsanet.segment.motion.frames import Choice, FrameState, ObjectMaps
-from gsanet.segment.networks.mask_network import INPUT_SIDE, EncodedCrop, ScoredMap, SecondNetwork
 from gsanet.segment.networks.recognition import Appearance
+from gsanet.segment.networks.second_network import INPUT_SIDE, EncodedCrop, ScoredMap, SecondNetwork
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import THRESHOLD, distance_to, iou_at_least, object_mask
 from gsanet.utils.timing import timed
@@ -82,7 +82,7 @@ class SubjectFollower(ObjectFollower):
         last = {item: resize(item.probability, found.shape[:2]) for item in self._objects}
         if is_start and not object_mask(found).any():  # the objects of later frames may not have entered yet
             last = {item: np.zeros_like(found) for item in last}
-        expected = {item: own if flow is None else flow.warp(own)[0] for item, own in last.items()}
+        expected = {item: own if flow is None else flow.warp(own) for item, own in last.items()}
         if not (expected or object_mask(found).any()):
             frame.predicted_iou = 1.0  # the shot has no object yet
             return {}

@@ -17,14 +17,14 @@ from gsanet.segment.engine.association import around, lacks_parts, match_masks, 
 from gsanet.segment.engine.evidence import Evidence, touching_or_moving
 from gsanet.segment.motion.evidence_maps import EvidenceMaps
 from gsanet.segment.motion.frames import Choice, DetectedThing, FlowLink, FrameInfo, FrameState
-from gsanet.segment.motion.keyframes import total_backward_flow
+from gsanet.segment.motion.keyframes import continue_flow
 from gsanet.segment.motion.links import CUT
-from gsanet.segment.networks.mask_network import SecondNetwork
+from gsanet.segment.networks.second_network import SecondNetwork
 from gsanet.segment.networks.things import Kind, Thing
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import CERTAIN, THRESHOLD, object_mask, weighted_mean
 from gsanet.utils.threads import DeferredErrors
-from gsanet.utils.types import ImageArray, ProbMap
+from gsanet.utils.types import ProbMap
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize
 
@@ -87,7 +87,7 @@ class _Shot:
             return None
         evidence = Evidence(frame, self._network)
         if self._links and frame.to_keyframe is None:
-            frame = replace(frame, to_keyframe=total_backward_flow(self._links))
+            frame = replace(frame, to_keyframe=continue_flow(None, self._links))
         linked = self._link_things(frame, evidence.things)
         for votes, thing, vote in zip(linked, evidence.things, evidence.votes, strict=True):
             votes.total += vote if self._kind is None else (thing.kind == self._kind) - 0.5
@@ -285,10 +285,10 @@ def _remains(thing: DetectedThing, found: ProbMap, background: ProbMap) -> bool:
     return thing.choice is Choice.NEIGHBOR or weighted_mean(background, thing.probability) < THRESHOLD
 
 
-def with_mask_of(frame: FrameState, find: Callable[[ImageArray], ProbMap]) -> FrameState:
+def with_mask_of(frame: FrameState, find: Callable[[FrameState], ProbMap]) -> FrameState:
     """Averages what the first network has found in a key frame with the map of another one that needs no motion."""
     if frame.is_keyframe and frame.found is not None:
-        other = find(frame.image)
+        other = find(frame)
         frame.found = np.mean([resize(frame.found, (other.shape[0], other.shape[1])), other], axis=0)
     return frame
 

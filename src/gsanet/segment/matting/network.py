@@ -14,7 +14,7 @@ from typing import Any
 import cv2
 import numpy as np
 
-from gsanet.runtime.onnx.session import new_session
+from gsanet.runtime.onnx.session import new_session, run_session
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.processes import thread_count
 from gsanet.utils.types import ImageArray, ProbMap
@@ -61,7 +61,7 @@ def estimate(image: ImageArray, probability: ProbMap, free_weights: bool = False
     if len(session.get_inputs()) > len(INPUTS):  # such a file can mix in the alpha of the last frame
         inputs["last"] = np.zeros_like(probability)[None, None]
         inputs["confidence"] = np.zeros((1, 1, *cells), np.float32)
-    alpha, slopes = session.run(list(OUTPUTS), inputs)
+    alpha, slopes = run_session(session, inputs)
     return alpha[0, 0], slopes[0]
 
 

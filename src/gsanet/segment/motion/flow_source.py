@@ -187,7 +187,7 @@ def compute_flow(
                 frame = brighten_neighbors(frame)
             if lazy:
                 flows: Mapping[FlowKey, Flow] = _LazyFlows(source, frame)
-                link = None if linker is None else linker(frame, *_coarse_flow(frame, source.lookahead))
+                link = None if linker is None else linker(frame, backward=_coarse_flow(frame))
             else:
                 flows = {key: source(frame, key) for key in dict.fromkeys(view.flow_key for view in views)}
                 link = None if linker is None else linker(frame, *available_flow(frame, flows, source))
@@ -195,10 +195,11 @@ def compute_flow(
         yield FrameState(frame.info, inputs, link, frame.duplicates)
 
 
-def _coarse_flow(frame: FrameNeighbors, lookahead: bool) -> tuple[Flow | None, Flow | None]:
-    """Like :func:`available_flow`, in a fraction of the time. It is exact enough to find cuts and to link objects."""
-    key = FlowKey("forward" if lookahead else "backward", _LINK_FLOW.first_method)
-    return available_flow(frame, {key: _LINK_FLOW(frame, key)}, _LINK_FLOW)
+def _coarse_flow(frame: FrameNeighbors) -> Flow | None:
+    """Flow to the frame before, if there is one. It is exact enough to find cuts and to link objects."""
+    if frame.previous is None:
+        return None
+    return np.negative(_LINK_FLOW(frame, FlowKey("backward", _LINK_FLOW.first_method)))
 
 
 class _LazyFlows(dict[FlowKey, Flow]):

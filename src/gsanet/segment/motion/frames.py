@@ -10,6 +10,7 @@ from typing import NamedTuple, TypeAlias
 from gsanet.flow.color_wheel import Flow
 from gsanet.flow.warping import AccumulatedFlow
 from gsanet.runtime.interface import Reference
+from gsanet.segment.motion.camera import CameraTracker
 from gsanet.segment.motion.evidence_maps import EvidenceMaps
 from gsanet.segment.motion.inputs import FrameInputs
 from gsanet.utils.types import ImageArray, ProbMap
@@ -59,9 +60,14 @@ class FlowLink(NamedTuple):
     backward_confidence: ProbMap
     """For each pixel of the frame, 0 to 1, (h,w)."""
     forward_flow: Flow | None = None
-    """From the frame before to this one, (h,w,2). Only if later frames may be used."""
+    """From the frame before to this one, (h,w,2). Only for smoothing."""
     forward_confidence: ProbMap | None = None
     """For each pixel of the frame before, 0 to 1, (h,w)."""
+
+    @property
+    def backward(self) -> AccumulatedFlow:
+        """The backward flow with its confidence."""
+        return AccumulatedFlow(self.backward_flow, self.backward_confidence)
 
 
 class Choice(Enum):
@@ -86,7 +92,9 @@ class DetectedThing(NamedTuple):
 
 @dataclass(slots=True)
 class FrameState:
-    """One frame on its way through the pipeline. Each stage fills in its fields.
+    """The one record of a frame on its way through the pipeline. Each stage fills in its fields.
+
+    Its RGB image, its features and its camera tracker are computed at their first use. :meth:`finish` releases them.
 
     A stage must not change a frame that it has yielded: the next stage may work on it in another thread.
     """
@@ -122,7 +130,10 @@ class FrameState:
     """Slot maps by name, if they were requested."""
     render_flow: Callable[[], ImageArray] | None = None
     """Draws the flow image."""
+    features: object = None
+    """What the second network has computed (``FrameFeatures.of``)."""
     _rgb: ImageArray | None = None
+    _camera: CameraTracker | None = None
 
     @property
     def image(self) -> ImageArray:
@@ -137,13 +148,19 @@ class FrameState:
         assert self.info.image is not None, "the pipeline keeps no images"
         return self.info.image
 
+    def camera(self, foreground: ProbMap) -> CameraTracker:
+        """Finds the background of this key frame in other frames. The *foreground* (h,w) of the first call holds."""
+        if self._camera is None:
+            self._camera = CameraTracker(self.pixels, foreground)
+        return self._camera
+
     def detected(self, choice: Choice) -> list[DetectedThing]:
         """The detections with this *choice*."""
         return [thing for thing in self.detections if thing.choice is choice]
 
     def from_keyframe(self, probability: ProbMap) -> ProbMap:
         """Warps a map (h,w) of the last key frame to this frame. At the start of a shot, it stays as it is."""
-        return probability if self.to_keyframe is None else self.to_keyframe.warp(probability)[0]
+        return probability if self.to_keyframe is None else self.to_keyframe.warp(probability)
 
     def get_found(self) -> ProbMap:
         """:attr:`found` of a key frame. Only valid before :meth:`finish`."""
@@ -164,4 +181,5 @@ class FrameState:
         """Stores the map and frees what only further predictions would need."""
         self.probability = probability
         self.inputs = self.found = self.evidence = self.to_keyframe = None
+        self._rgb = self.features = self._camera = None
         self.references = self.detections = self.previews = ()

@@ -53,7 +53,7 @@ def skip_quiet_keyframes(
         if frame.link is None:
             flow, distance, age = None, 0, 0
         else:
-            flow = AccumulatedFlow(frame.link.backward_flow, frame.link.backward_confidence).then(flow)
+            flow = frame.link.backward.then(flow)
             distance += 1
             is_last = following is None or following.link is None
             if frame.is_keyframe or is_last:

@@ -69,6 +69,15 @@ def crop_around(objects: Iterable[CropBox | None], margin: float) -> CropBox | N
     return CropBox(top, top + height, left, left + width)
 
 
+def covers(crop: CropBox, box: CropBox, margin: float) -> bool:
+    """Whether a *crop* has all of a *box* but a part of its *margin*. At the frame's border, it may have no margin."""
+    slack = (1 - 1 / margin) / 3
+    rows, columns = slack * (box.bottom - box.top), slack * (box.right - box.left)
+    missing = (crop.top - box.top, box.bottom - crop.bottom, crop.left - box.left, box.right - crop.right)
+    allowed = (rows * (box.top > 0), rows * (box.bottom < 1), columns * (box.left > 0), columns * (box.right < 1))
+    return bool(np.less_equal(missing, allowed).all())
+
+
 def on_grid(box: CropBox) -> CropBox:
     """The nearest crop on a grid. Masks that differ by a few pixels then give the same crop, and the same features."""
     return CropBox(*(round(_GRID * side) / _GRID for side in box))

@@ -11,7 +11,7 @@ import numpy as np
 from gsanet.runtime.interface import Prediction, Runtime
 from gsanet.segment.motion.frames import FrameState, References
 from gsanet.segment.motion.inputs import FrameInputs
-from gsanet.segment.networks.mask_network import SecondNetwork
+from gsanet.segment.networks.second_network import FrameFeatures, SecondNetwork
 from gsanet.segment.options import InputView
 from gsanet.utils.threads import DeferredErrors, parallel_map
 from gsanet.utils.timing import timed
@@ -40,7 +40,7 @@ class FramePredictor:
     """Finds the subjects for a model without a first network. Frames then need their images."""
 
     def predict_frames(self, frames: Iterable[FrameState]) -> Generator[FrameState, None, None]:
-        """Sets what the network finds in the frames that need it, and the flow renderer of all frames."""
+        """Sets what the network finds in the frames that need it."""
         tasks = (partial(self._predict_batch, batch) for batch in self._batches(frames))
         # With key frames, a batch has several frames, so none should wait in addition to those in progress.
         with closing(self._parallel(tasks, 0 if self.wait else 1)) as batches:
@@ -77,8 +77,6 @@ class FramePredictor:
             maps, slots = self._predict_full_frames(inputs, selected[0].references)
             for frame, probability, slot_maps in zip(selected, maps, slots, strict=True):
                 frame.found, frame.slots = probability, slot_maps
-        for frame in batch:
-            frame.render_flow = frame.get_inputs().flow_renderer(self.views[0])
         return batch
 
     @timed("network")
@@ -98,7 +96,7 @@ class FramePredictor:
         if frame.found is not None:
             return frame.found
         if self.instead is not None:
-            return self.instead.find_prominent(frame.image)
+            return self.instead.find_prominent(FrameFeatures.of(frame, self.instead))
         # With as many threads as in other frames, which changes the rounding.
         ((maps, _),) = self._parallel([partial(self._predict_full_frames, [frame.get_inputs()], frame.references)])
         return maps[0]

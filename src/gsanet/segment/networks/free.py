@@ -1,11 +1,7 @@
 """The networks of the model ``free``: DETR finds things, and SAM 2.1 outlines and follows them (docs/licenses.md)."""
 
-import hashlib
-import threading
 import time
-from collections import OrderedDict
 from collections.abc import Sequence
-from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
@@ -13,10 +9,10 @@ import numpy as np
 
 from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.detr import SURE, Detector
-from gsanet.segment.networks.mask_network import FULL_FRAME, INPUT_SIDE, Click, EncodedCrop, Features
 from gsanet.segment.networks.prominence import choose_prominent, prominence
 from gsanet.segment.networks.sam2 import Sam2Follower
 from gsanet.segment.networks.sam2_prompts import PromptedImage, to_maps
+from gsanet.segment.networks.second_network import FULL_FRAME, INPUT_SIDE, Click, EncodedCrop, Features, FrameFeatures
 from gsanet.segment.networks.things import MAX_THINGS, Kind, Thing
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import object_mask
@@ -29,16 +25,6 @@ _CPU_SIDE = 512
 
 _MAP_SIDE = 640
 """Long side of the maps of things."""
-
-
-_CACHED = 6
-"""Frames whose features are kept. The search for things runs some key frames ahead of following."""
-
-
-@dataclass
-class _Frame:
-    crop: EncodedCrop
-    things: list[Thing] | None = None
 
 
 class FreeNetwork(Sam2Follower):
@@ -55,34 +41,20 @@ class FreeNetwork(Sam2Follower):
     def __init__(self, detector: str, sam: str, device: str, side: int | None) -> None:
         super().__init__(sam, device, _CPU_SIDE if side is None and device == "cpu" else side)
         self._detector = Detector(detector, device)
-        self._frames: OrderedDict[tuple[tuple[int, ...], bytes], _Frame] = OrderedDict()
-        self._lock = threading.RLock()  # threads share the cached frames, whose sessions have a state
-
-    def _frame(self, image: ImageArray) -> _Frame:
-        key = (image.shape, hashlib.sha256(image.tobytes()).digest())
-        with self._lock:
-            frame = self._frames.pop(key, None) or _Frame(super().encode(image, FULL_FRAME))
-            self._frames[key] = frame
-            if len(self._frames) > _CACHED:
-                self._frames.popitem(last=False)
-        return frame
 
     def encode(
         self, image: ImageArray, box: CropBox, side: int = INPUT_SIDE, expected: Maps | None = None
     ) -> EncodedCrop:
         """The full *image* (H,W,3), which contains every *box*."""
-        return self._frame(image).crop
+        return super().encode(image, FULL_FRAME)
+
+    def can_reuse(self, crop: EncodedCrop, box: CropBox, side: int) -> bool:
+        return True
 
     @timed("things")
-    def find_things(self, image: ImageArray) -> list[Thing]:
-        with self._lock:
-            frame = self._frame(image)
-            if frame.things is None:
-                frame.things = self._outline_things(image, PromptedImage(self._model, frame.crop))
-            return frame.things
-
-    def _outline_things(self, image: ImageArray, prompted: PromptedImage) -> list[Thing]:
-        detections = self._detector(image, SETTINGS.min_detection)
+    def find_things(self, frame: FrameFeatures) -> list[Thing]:
+        prompted = PromptedImage(self._model, frame.crop(FULL_FRAME))
+        detections = self._detector(frame.image, SETTINGS.min_detection)
         detections = [found for found in detections if found.score >= SURE] or detections[:1]
         detections.sort(key=lambda found: found.kind == Kind.OTHER)  # people keep the pixels of their bags
         things: list[Thing] = []
@@ -94,9 +66,9 @@ class FreeNetwork(Sam2Follower):
                 things.append(Thing(probability, found.kind, found.score, prominence(probability, found.kind)))
         return things
 
-    def find_prominent(self, image: ImageArray) -> ProbMap:
-        found = np.zeros(limit_size(self._frame(image).crop.rgb, _MAP_SIDE).shape[:2], np.float32)
-        for thing in choose_prominent(self.find_things(image)):
+    def find_prominent(self, frame: FrameFeatures) -> ProbMap:
+        found = np.zeros(limit_size(frame.crop(FULL_FRAME).rgb, _MAP_SIDE).shape[:2], np.float32)
+        for thing in choose_prominent(frame.things):
             found += thing.probability
         return found.clip(max=1)
 
@@ -104,11 +76,10 @@ class FreeNetwork(Sam2Follower):
         self, crop: EncodedCrop, mask: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[Any] = ()
     ) -> ProbMap:
         """Arguments as for :meth:`SecondNetwork.segment`. A *mask* without clicks and memory is already SAM's."""
-        with self._lock:
-            if memory:
-                output, _ = self._run(crop, memory)
-                mask = to_maps(output.pred_masks, mask.shape)[0]
-            return self._apply_clicks(PromptedImage(self._model, crop), mask, clicks) if clicks else mask
+        if memory:
+            output, _ = self._run(crop, memory)
+            mask = to_maps(output.pred_masks, mask.shape)[0]
+        return self._apply_clicks(PromptedImage(self._model, crop), mask, clicks) if clicks else mask
 
     @staticmethod
     def _apply_clicks(prompted: PromptedImage, mask: ProbMap, clicks: Sequence[Click]) -> ProbMap:
@@ -121,17 +92,13 @@ class FreeNetwork(Sam2Follower):
                 points.append(click)
         return prompted.at_points(points, np.max(in_boxes, axis=0) if in_boxes else mask)
 
-    def remember(self, crop: EncodedCrop, mask: ProbMap) -> Any:
-        with self._lock:
-            return super().remember(crop, mask)
-
     def describe(self, image: ImageArray, box: CropBox, side: int) -> Features:
         return self._detector.features(image[box.pixels(image.shape[:2])], side)
 
     @cached_property
     def seconds_per_keyframe(self) -> float:
         """Time for finding and following in one frame, as measured now on a blank image."""
-        image, started = np.zeros((64, 64, 3), np.uint8), time.perf_counter()
-        found, crop = self.find_prominent(image), self.encode(image, FULL_FRAME)
+        frame, started = FrameFeatures(self, np.zeros((64, 64, 3), np.uint8)), time.perf_counter()
+        found, crop = self.find_prominent(frame), frame.crop(FULL_FRAME)
         self.segment(crop, found, memory=[self.remember(crop, found)])
         return time.perf_counter() - started

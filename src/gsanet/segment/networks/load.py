@@ -1,4 +1,4 @@
-"""Opens the second network, which refines masks and follows objects."""
+"""Opens the second network, which refines masks and follows objects, and the propagation network."""
 
 import logging
 from functools import cache, lru_cache
@@ -10,15 +10,26 @@ from gsanet.model.refiner_task import TASK_INPUT
 from gsanet.runtime.allocator import give_back_freed_memory
 from gsanet.runtime.load import has_torch, resolve_device
 from gsanet.runtime.onnx.int8_encoder import multiply_in_int8
-from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS
+from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS, part_file
 from gsanet.runtime.onnx.providers import CPU, has_provider
 from gsanet.runtime.onnx.session import new_session
 from gsanet.runtime.onnx.weights import find_encoder
+from gsanet.segment.matting.network import PACKAGED, matting_name
 from gsanet.segment.networks.image_network import ImageNetwork
-from gsanet.segment.networks.mask_network import MaskNetwork, SecondNetwork
+from gsanet.segment.networks.mask_network import MaskNetwork
+from gsanet.segment.networks.second_network import SecondNetwork
+from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.processes import thread_count
-from gsanet.weights.packaged import DETR_REPOSITORY, FREE, REFINER, SAM2_REPOSITORY, find_refiner, find_sam2
+from gsanet.weights.packaged import (
+    DETR_REPOSITORY,
+    FREE,
+    PACKAGED_REFINER,
+    REFINER,
+    SAM2_REPOSITORY,
+    find_refiner,
+    find_sam2,
+)
 
 if TYPE_CHECKING:
     from gsanet.segment.networks.free import FreeNetwork
@@ -57,6 +68,25 @@ def load_mask_network(refine: str | None = None, device: str = "auto", side: int
     """
     network = load_refinement_network(refine or REFINER, resolve_device(device), side)
     return load_mask_network(REFINER, device) if isinstance(network, ImageRefiner) else network
+
+
+def load_propagation_network(second: SecondNetwork | None, *, free_weights: bool = False) -> PropagationNetwork | None:
+    """The network that segments the frames between the key frames of a *second* network: its own or the packaged one.
+
+    None where a run must not open packaged weights, which are for non-commercial use (docs/licenses.md).
+    """
+    if second is None or free_weights:
+        return None
+    if isinstance(second, MaskNetwork) and second.file is not None:
+        if (own := part_file(second.file, "propagation")).is_file():
+            return _open_propagation(own)
+        if matting_name() != PACKAGED:  # the user has replaced the other packaged networks
+            return None
+    packaged = part_file(PACKAGED_REFINER, "propagation")
+    return _open_propagation(packaged) if packaged.is_file() else None
+
+
+_open_propagation = cache(PropagationNetwork)
 
 
 @lru_cache(2)  # clients of a server may ask for any side, and each takes 300 MB

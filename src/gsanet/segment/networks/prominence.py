@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 import numpy as np
 
 from gsanet.segment.motion.frames import Choice, DetectedThing, FrameState
-from gsanet.segment.networks.mask_network import SecondNetwork
+from gsanet.segment.networks.second_network import FrameFeatures, SecondNetwork
 from gsanet.segment.networks.things import Kind, Thing
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import object_mask
@@ -37,6 +37,6 @@ def with_prominent_subjects(frames: Iterable[FrameState], network: SecondNetwork
             size = (frame.found.shape[0], frame.found.shape[1])
             frame.detections = [
                 DetectedThing(resize(thing.probability, size), Choice.SUBJECT, thing.kind != Kind.OTHER)
-                for thing in choose_prominent(network.find_things(frame.image))
+                for thing in choose_prominent(FrameFeatures.of(frame, network).things)
             ]
         yield frame

@@ -5,7 +5,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from gsanet.segment.networks.mask_network import MARGIN, Features, SecondNetwork, box_around
+from gsanet.segment.networks.second_network import MARGIN, Features, SecondNetwork, box_around
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize, resize_mask

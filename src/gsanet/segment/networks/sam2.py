@@ -14,8 +14,16 @@ from transformers import AutoConfig, Sam2VideoConfig, Sam2VideoInferenceSession,
 from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.hub_models import OFFLINE_ADVICE, load_pretrained
 from gsanet.segment.networks.image_network import normalized_input
-from gsanet.segment.networks.mask_network import FULL_FRAME, INPUT_SIDE, Click, EncodedCrop, Features, SecondNetwork
 from gsanet.segment.networks.quiet_loading import quiet_loading
+from gsanet.segment.networks.second_network import (
+    FULL_FRAME,
+    INPUT_SIDE,
+    Click,
+    EncodedCrop,
+    Features,
+    FrameFeatures,
+    SecondNetwork,
+)
 from gsanet.segment.networks.things import Thing
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.masks import object_mask
@@ -123,8 +131,8 @@ class Sam2Network(Sam2Follower):
     def describe(self, image: ImageArray, box: CropBox, side: int) -> Features:
         return self._first.describe(image, box, side)
 
-    def find_things(self, image: ImageArray) -> list[Thing]:
-        return self._first.find_things(image)
+    def find_things(self, frame: FrameFeatures) -> list[Thing]:
+        return FrameFeatures(self._first, frame.image).things
 
     def segment(
         self, crop: EncodedCrop, mask: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[Any] = ()

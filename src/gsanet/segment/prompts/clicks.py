@@ -7,19 +7,17 @@ import numpy as np
 
 from gsanet.data.prompts import draw_box
 from gsanet.segment.motion.inputs import CropBox
-from gsanet.segment.networks.mask_network import FULL_FRAME, Click, SecondNetwork, box_around
+from gsanet.segment.networks.second_network import FULL_FRAME, Click, FrameFeatures, box_around
 from gsanet.segment.networks.things import find_living
 from gsanet.segment.result import Ids, nearest_label
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import THRESHOLD, iou_at_least, object_mask, overlapping_components
-from gsanet.utils.types import ImageArray, ProbMap
+from gsanet.utils.types import ProbMap
 from gsanet.video.images.io import Mask
 
 
-def apply_clicks(
-    network: SecondNetwork, image: ImageArray, ids: Ids, clicks: Sequence[Click], *, replace: bool = False
-) -> Ids:
-    """The object IDs (H,W) of an *image* (H,W,3) after clicks.
+def apply_clicks(frame: FrameFeatures, ids: Ids, clicks: Sequence[Click], *, replace: bool = False) -> Ids:
+    """The object IDs (H,W) of a *frame* after clicks.
 
     A click on the object adds what is there. A click beside it removes a part, or one of several objects.
 
@@ -29,37 +27,37 @@ def apply_clicks(
     if not clicks:
         return ids
     if not ids.any() or (replace and any(click.on_object for click in clicks)):
-        return _object_at(network, image, ids, clicks).astype(np.uint16)
+        return _object_at(frame, ids, clicks).astype(np.uint16)
     corrections = []
     for click in (click._replace(width=0, height=0) for click in clicks):
         clicked = (ids > 0) & (ids == ids[click.pixel(ids.shape)])
         if not click.on_object and clicked.any() and ids[~clicked].any():
-            found = _object_at(network, image, ids, [click._replace(on_object=True)])
+            found = _object_at(frame, ids, [click._replace(on_object=True)])
             if found[clicked].mean() > 0.5:  # it means all of the object
                 ids = np.where(clicked, np.uint16(0), ids)
                 continue
         corrections.append(click)
-    return np.where(correct_mask(network, image, ids > 0, corrections), nearest_label(ids), np.uint16(0))
+    return np.where(correct_mask(frame, ids > 0, corrections), nearest_label(ids), np.uint16(0))
 
 
-def _object_at(network: SecondNetwork, image: ImageArray, ids: Ids, clicks: Sequence[Click]) -> Mask:
+def _object_at(frame: FrameFeatures, ids: Ids, clicks: Sequence[Click]) -> Mask:
     """Mask (H,W) of the object at *clicks*, without the other objects in *ids* (H,W)."""
     shown = [click for click in clicks if click.on_object]
     other = (ids > 0) & ~np.isin(ids, [ids[click.pixel(ids.shape)] for click in shown])
-    size, beside = (image.shape[0], image.shape[1]), [click for click in clicks if not click.on_object]
+    size, beside = frame.size, [click for click in clicks if not click.on_object]
     points = [click for click in shown if not click.width]
-    living = find_living(network.find_things(image), size) if points else []
+    living = find_living(frame.things, size) if points else []
     on_living = {click: own for click in points for own in living if own[click.pixel(size)] > THRESHOLD}
     mask = np.zeros(size, bool)
     if on_living:  # a point on a person or an animal means all of it
-        mask = object_mask(network(image, np.max([*on_living.values()], axis=0), [*on_living, *beside]))
+        mask = object_mask(frame.refine(np.max([*on_living.values()], axis=0), [*on_living, *beside]))
     if not on_living or len(on_living) < len(set(shown)):
-        mask |= object_mask(segment_at_clicks(network, image, [own for own in clicks if own not in on_living], other))
+        mask |= object_mask(segment_at_clicks(frame, [own for own in clicks if own not in on_living], other))
     return mask & (not points or any(mask[click.pixel(size)] for click in points))
 
 
-def correct_mask(network: SecondNetwork, image: ImageArray, mask: Mask, clicks: Sequence[Click]) -> Mask:
-    """Corrects the *mask* (H,W) of an object in *image* (H,W,3) by clicks.
+def correct_mask(frame: FrameFeatures, mask: Mask, clicks: Sequence[Click]) -> Mask:
+    """Corrects the *mask* (H,W) of an object in a *frame* by clicks.
 
     Each click changes one connected region, and keeps what earlier clicks have done elsewhere (Chen et al.,
     "FocalClick", CVPR 2022).
@@ -68,28 +66,28 @@ def correct_mask(network: SecondNetwork, image: ImageArray, mask: Mask, clicks: 
     clicks = [*clicks, *(click for click in clicks if click.on_object and mask[click.pixel(mask.shape)])]
     for count, click in enumerate(clicks, start=1):
         if mask[click.pixel(mask.shape)] != click.on_object:
-            mask = mask ^ (_added_part if click.on_object else _removed_part)(network, image, mask, clicks[:count])
+            mask = mask ^ (_added_part if click.on_object else _removed_part)(frame, mask, clicks[:count])
     return mask
 
 
-def _added_part(network: SecondNetwork, image: ImageArray, mask: Mask, clicks: Sequence[Click]) -> Mask:
+def _added_part(frame: FrameFeatures, mask: Mask, clicks: Sequence[Click]) -> Mask:
     """What the last of the *clicks* adds to the *mask* (H,W): a part of the object, or a separate object."""
-    click, part = clicks[-1], _changed_region(network, image, mask, clicks)
+    click, part = clicks[-1], _changed_region(frame, mask, clicks)
     if (_components_at(mask | part, [click]) & mask).any():
         return part
     beside = [other for other in clicks if not other.on_object]
-    box = box_around([], [click], (image.shape[0], image.shape[1]))
-    whole = object_mask(segment_at_clicks(network, image, [click, *beside], box=box))
+    box = box_around([], [click], frame.size)
+    whole = object_mask(segment_at_clicks(frame, [click, *beside], box=box))
     return part | _components_at(whole & ~mask, [click])
 
 
-def _removed_part(network: SecondNetwork, image: ImageArray, mask: Mask, clicks: Sequence[Click]) -> Mask:
+def _removed_part(frame: FrameFeatures, mask: Mask, clicks: Sequence[Click]) -> Mask:
     """What the last of the *clicks* removes from the *mask* (H,W): a separate object, or a part of the object."""
     click, kept = clicks[-1], [other for other in clicks if other.on_object and mask[other.pixel(mask.shape)]]
     component = _components_at(mask, [click])
     if not iou_at_least(component, mask, SETTINGS.max_removed) and not _components_at(component, kept).any():
         return component
-    part = _changed_region(network, image, mask, clicks)
+    part = _changed_region(frame, mask, clicks)
     _, pieces = cv2.connectedComponents((component & ~part).view(np.uint8))
     areas = np.bincount(pieces[pieces > 0], minlength=1)
     is_leftover = areas < min(SETTINGS.leftover * np.count_nonzero(part), areas.max())
@@ -97,41 +95,40 @@ def _removed_part(network: SecondNetwork, image: ImageArray, mask: Mask, clicks:
     return part | is_leftover[pieces]
 
 
-def _changed_region(network: SecondNetwork, image: ImageArray, mask: Mask, clicks: Sequence[Click]) -> Mask:
+def _changed_region(frame: FrameFeatures, mask: Mask, clicks: Sequence[Click]) -> Mask:
     """The region at the last of the *clicks* in which the network changes the *mask* (H,W).
 
     The second pass completes a change that the first one has begun, also outside its crop.
     """
-    probability = network(image, network(image, mask.astype(np.float32), clicks), clicks)
+    probability = frame.refine(frame.refine(mask.astype(np.float32), clicks), clicks)
     on_object = clicks[-1].on_object
     return _components_at((object_mask(probability) == on_object) & (mask != on_object), clicks[-1:])
 
 
 def segment_at_clicks(
-    network: SecondNetwork,
-    image: ImageArray,
+    frame: FrameFeatures,
     clicks: Sequence[Click],
     other: Mask | None = None,
     box: CropBox = FULL_FRAME,
 ) -> ProbMap:
-    """Probability map (H,W) of the object at *clicks* in *image* (H,W,3). The second pass is a crop around it.
+    """Probability map (H,W) of the object at *clicks* in a *frame*. The second pass is a crop around it.
 
     Args:
         other: (H,W), objects that are known. The result leaves them out, unless it covers most of them.
         box: the part of the image for the first pass. If only boxes show the object, it is a crop around them.
     """
-    size = (image.shape[0], image.shape[1])
+    size = frame.size
     shown = [click for click in clicks if click.on_object]
     in_boxes = bool(shown) and all(click.width for click in shown)
     known = np.full(size, 0 if in_boxes else 0.5, np.float32)
     for x, y, on_object, width, height in clicks:
         drawn = draw_box((x - width / 2, y - height / 2, width, height), size) if width else np.float32(0)
         known = np.where(drawn > 0, drawn * on_object, known)
-    probability = network(image, known, clicks, box=None if in_boxes else box)
+    probability = frame.refine(known, clicks, box=None if in_boxes else box)
     if other is not None and 2 * np.count_nonzero(object_mask(probability) & other) < np.count_nonzero(other):
         probability[other] = 0
     clicked = _components_at(object_mask(probability), shown)  # without other prominent objects
-    return network(image, np.where(clicked, probability, np.float32(0)) if clicked.any() else probability, clicks)
+    return frame.refine(np.where(clicked, probability, np.float32(0)) if clicked.any() else probability, clicks)
 
 
 def _components_at(mask: Mask, clicks: Sequence[Click]) -> Mask:

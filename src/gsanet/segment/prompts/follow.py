@@ -17,8 +17,8 @@ from gsanet.segment.engine.prompt_follower import KnownFrame, PromptFollower
 from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.motion.neighbors import with_neighbors
-from gsanet.segment.networks.load import load_mask_network, load_refinement_network
-from gsanet.segment.networks.mask_network import INPUT_SIDE, Click, SecondNetwork
+from gsanet.segment.networks.load import load_mask_network, load_propagation_network, load_refinement_network
+from gsanet.segment.networks.second_network import INPUT_SIDE, Click, FrameFeatures, SecondNetwork
 from gsanet.segment.options import Options
 from gsanet.segment.prompts.clicks import apply_clicks
 from gsanet.segment.prompts.other_objects import find_distractors
@@ -84,10 +84,7 @@ def follow_objects(
     if missing := indices - {frame.index for frame in clip.frames_at(indices)}:
         raise GsanetError(f"{clip.path or clip.name} has no frame {min(missing)} to follow an object from")
 
-    def link_by_flow(frames: Iterable[Frame]) -> Iterator[FrameState]:
-        return link_frames(frames, options, forward=network.propagation is None)
-
-    propagate = _MaskPropagator(network, options, link or link_by_flow)
+    propagate = _OneDirection(network, options, link or partial(link_frames, options=options))
     ids, first = object_ids(masks.values()), min(masks)
 
     def other_memory_frames(begin: int, end: int) -> list[_MaskedFrame]:
@@ -123,14 +120,14 @@ def follow_live(
 
     Frames before the first one with a mask or a click have empty masks. A result waits for one frame at most.
     """
-    link = partial(link_frames, forward=network.propagation is None, options=options.change({"keyframe_interval": 2}))
-    propagate, first, frames = _MaskPropagator(network, options, link), min(masks or clicks), iter(clip)
+    link = partial(link_frames, options=options.change({"keyframe_interval": 2}))
+    propagate, first, frames = _OneDirection(network, options, link), min(masks or clicks), iter(clip)
     for frame in frames:
         nothing = np.zeros(frame.size, np.uint16)
         if frame.index < first:
             yield result_from_masks(frame, nothing.astype(np.float32), nothing, options.threshold)
         else:
-            mask = masks[first] if masks else apply_clicks(network, frame.image, nothing, clicks[first])
+            mask = masks[first] if masks else apply_clicks(FrameFeatures(network, frame.image), nothing, clicks[first])
             yield from propagate([_MaskedFrame(frame, mask)], frames, clicks, masks)
 
 
@@ -139,7 +136,6 @@ def link_frames(
     options: Options,
     known: Callable[[FrameInfo], ProbMap | None] | None = None,
     *,
-    forward: bool = True,
     offset: int = 0,
 ) -> Iterator[FrameState]:
     """Frames with their flow, without the first network.
@@ -147,10 +143,9 @@ def link_frames(
     Args:
         known: returns the map of a key frame in earlier results, if it has one. It takes the place of what the first
             network finds.
-        forward: whether links have forward flow. Only a model without a propagation network needs it.
         offset: added to the index of each frame, so that a part of a clip has the key frames of the whole.
     """
-    linker = FlowLinker(lookahead=forward)
+    linker = FlowLinker(lookahead=False)
     for frame in with_neighbors(frames, lookahead=True, size=options.flow_size):
         is_due = (frame.info.index + offset) % options.keyframe_interval == 0
         is_keyframe = is_due or frame.info.index == 0 or not options.keyframes
@@ -167,7 +162,7 @@ class _MaskedFrame(NamedTuple):
 
 
 @dataclass(frozen=True)
-class _MaskPropagator:
+class _OneDirection:
     """Follows objects in one direction. The fields are those of :func:`follow_objects`."""
 
     network: SecondNetwork
@@ -199,7 +194,7 @@ class _MaskPropagator:
         """The mask (H,W) of a frame after *clicks*, and whether it replaces earlier masks, which would undo them."""
         before = _result(frame, maps, ids, self.options.threshold).ids
         assert before is not None
-        after = apply_clicks(self.network, frame.image, before, clicks)
+        after = apply_clicks(FrameFeatures(self.network, frame.image), before, clicks)
         if not before.any():  # the clicks show where the first object is
             after = after * np.uint16(ids[0])
         replaces = after.any() and (after != before).any() and _has_all_ids(before, _kept_ids(ids))
@@ -214,7 +209,9 @@ class _MaskPropagator:
         given = [self._known_frame(frame, ids, start.found if frame is known[0] else None) for frame in known]
         kept = _kept_ids(ids)
         follower = PromptFollower(kept, self.network, given, self.options.refine_size or INPUT_SIDE)
-        for state, by_id in follow(chain([start], states), follower, self.options.change({"online": False})):
+        offline = self.options.change({"online": False})
+        propagation = load_propagation_network(self.network, free_weights=offline.free_weights)
+        for state, by_id in follow(chain([start], states), follower, offline, propagation):
             maps = np.stack([by_id[id] for id in kept])
             for info in (state.info, *state.duplicates):
                 assert info.image is not None
@@ -226,7 +223,7 @@ class _MaskPropagator:
         objects = object_mask(maps.max(0))
         distractors = (known.mask > 0) & ~objects
         if found is not None:
-            distractors |= find_distractors(self.network, known.frame.image, found, objects)
+            distractors |= find_distractors(FrameFeatures(self.network, known.frame.image), found, objects)
         return KnownFrame(known.frame.image, maps, distractors.astype(np.float32) if distractors.any() else None)
 
 

@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 
 from gsanet.segment.engine.pipeline import Pipeline
 from gsanet.segment.networks.load import load_mask_network
-from gsanet.segment.networks.mask_network import Click, SecondNetwork
+from gsanet.segment.networks.second_network import Click, FrameFeatures
 from gsanet.segment.object_choice import ALL, PointOrBox, parse_points
 from gsanet.segment.options import Options
 from gsanet.segment.prompts.clicks import apply_clicks
@@ -20,7 +20,6 @@ from gsanet.segment.prompts.other_objects import with_earlier_objects
 from gsanet.segment.result import FrameResult
 from gsanet.segment.tracking.selection import NothingAtHintError, objects_at, select_objects
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip
 from gsanet.video.trim import TimeRange, TrimmedClip
 
@@ -97,7 +96,7 @@ def _follow(
         rest = TrimmedClip(clip, TimeRange(frame.time)) if first else clip
         with closing(run_pipeline(open_pipeline(rest, without_points))) as results:
             found = next(results)
-        mask = _segment_points(network, frame.image, points.pop(first), found)
+        mask = _segment_points(FrameFeatures(network, frame.image), points.pop(first), found)
         if not mask.any():
             raise GsanetError(
                 f"{clip.path or clip.name}: no object found at {frame.time:.2f} s: name another time, as in "
@@ -133,7 +132,7 @@ def _to_click(place: PointOrBox, on_object: bool) -> Click:
 
 
 def _segment_points(
-    network: SecondNetwork, image: ImageArray, points: Sequence[tuple[PointOrBox, bool]], found: FrameResult
+    frame: FrameFeatures, points: Sequence[tuple[PointOrBox, bool]], found: FrameResult
 ) -> NDArray[np.bool_]:
     """Mask (H,W) of the object at *points*.
 
@@ -145,4 +144,4 @@ def _segment_points(
     ids = found.ids
     if at_hints and all(at_hints):
         ids = ids * np.isin(ids, [*set().union(*at_hints)])
-    return apply_clicks(network, image, ids, [*starmap(_to_click, points)], replace=not all(at_hints)) > 0
+    return apply_clicks(frame, ids, [*starmap(_to_click, points)], replace=not all(at_hints)) > 0

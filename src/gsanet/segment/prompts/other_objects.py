@@ -7,16 +7,16 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.segment.engine.objects import ObjectManager
-from gsanet.segment.networks.mask_network import FULL_FRAME, SecondNetwork
+from gsanet.segment.networks.second_network import FULL_FRAME, FrameFeatures, SecondNetwork
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import iou_at_least, object_mask, overlapping_components
-from gsanet.utils.types import ImageArray, ProbMap
+from gsanet.utils.types import ProbMap
 from gsanet.video.clip import Clip
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize
 
 
-def find_distractors(network: SecondNetwork, image: ImageArray, found: ProbMap, objects: Mask) -> Mask:
+def find_distractors(frame: FrameFeatures, found: ProbMap, objects: Mask) -> Mask:
     """Mask (H,W) of what the first network has *found* (h,w) apart from the *objects* (H,W) that a user has shown.
 
     What touches them may be a part that a roughly painted mask lacks.
@@ -25,7 +25,7 @@ def find_distractors(network: SecondNetwork, image: ImageArray, found: ProbMap, 
     beside = mask & ~overlapping_components(mask, objects)
     if np.count_nonzero(beside) <= SETTINGS.distractor_area * np.count_nonzero(objects):
         return np.zeros_like(objects)
-    return object_mask(network(image, beside.astype(np.float32))) & ~objects
+    return object_mask(frame.refine(beside.astype(np.float32))) & ~objects
 
 
 def with_earlier_objects(

@@ -9,8 +9,9 @@ import numpy as np
 from gsanet.flow.color_wheel import Flow
 from gsanet.flow.dis import DISFlow
 from gsanet.flow.warping import warp
-from gsanet.segment.propagation.background import CameraTracker, MaskedImage
-from gsanet.segment.propagation.memory import KeyframeMemory, centroid, color_odds
+from gsanet.segment.motion.camera import CameraTracker, Homography
+from gsanet.segment.propagation.background import MaskedImage, align_plate
+from gsanet.segment.propagation.memory import KeyframeMemory, centroid, color_odds, look_up
 from gsanet.utils.types import ImageArray, Maps, Place
 
 CHANNELS = 15
@@ -37,56 +38,76 @@ class Inputs(NamedTuple):
     """x and y at which the remembered cells are expected, in pixels of the crop, (2,2,CELLS,2)."""
 
 
+class Alignment(NamedTuple):
+    """Another frame, aligned with the crop of this one."""
+
+    flow: Flow
+    """To the other frame, (h,w,2)."""
+    image: ImageArray
+    """That frame, warped along the flow, (h,w,3)."""
+
+    @classmethod
+    def of(cls, crop: ImageArray, other: ImageArray) -> "Alignment":
+        """Of the same place in an *other* frame."""
+        flow = crop_flow(crop, other)
+        return cls(flow, warp(other, flow))
+
+
 class Context:
     """What all frames of an interval share. All images have one size.
 
     Args:
         keyframe: at the end of the interval. Online, it is the one at its start.
+        camera: of that frame.
         plate: the background of earlier frames (:func:`gsanet.segment.propagation.background.update_plate`).
         memories: of an earlier key frame, and of this one.
     """
 
-    def __init__(self, keyframe: MaskedImage, plate: MaskedImage, memories: Sequence[KeyframeMemory]) -> None:
-        self.keyframe, self.memories = keyframe, memories
-        self._camera = CameraTracker(keyframe)
-        height, width = keyframe.probability.shape
-        self.plate = plate.align(np.linalg.pinv(self._camera.homography(plate.image)), np.s_[0:height, 0:width])
+    def __init__(
+        self, keyframe: MaskedImage, camera: CameraTracker, plate: MaskedImage, memories: Sequence[KeyframeMemory]
+    ) -> None:
+        self.keyframe, self._camera = keyframe, camera
+        self.plate = align_plate(plate, camera)
         """Aligned with the key frame."""
+        self.memory = np.stack([memory.features for memory in memories])
+        self._offsets = np.stack([memory.positions for memory in memories]) * keyframe.probability.shape[::-1]
+        self._color_odds = color_odds(memories)
 
-    def inputs(self, image: ImageArray, last: MaskedImage, place: Place, to_last: Flow | None = None) -> Inputs:
+    def inputs(self, image: ImageArray, last: MaskedImage, place: Place, to_last: Alignment | None = None) -> Inputs:
         """The inputs for a *place* in the *image* (H,W,3) that follows the *last* frame.
 
         Args:
-            to_last: the :func:`crop_flow` to that frame, if it is known.
+            to_last: the alignment of that frame, if it is known.
         """
-        crop, key_crop, last_crop = (
-            np.ascontiguousarray(own[place]) for own in (image, self.keyframe.image, last.image)
-        )
-        to_key = crop_flow(crop, key_crop)
-        to_last = crop_flow(crop, last_crop) if to_last is None else to_last
-        homography = self._camera.homography(image)
+        crop = np.ascontiguousarray(image[place])
+        to_last = to_last or Alignment.of(crop, last.image[place])
+        homography: Homography
+        if image is self.keyframe.image:
+            to_key, homography = Alignment(np.zeros_like(to_last.flow), crop), np.eye(3)
+        else:
+            to_key, homography = Alignment.of(crop, self.keyframe.image[place]), self._camera.homography(image)
+        colors = cv2.cvtColor(crop, cv2.COLOR_RGB2YCrCb)
         planes = [
             *cv2.split(crop),
-            cv2.convertScaleAbs(warp(self.keyframe.probability[place], to_key), alpha=255),
-            *_flow_planes(crop, key_crop, to_key),
-            *_flow_planes(crop, last_crop, to_last),
-            *_background_planes(crop, self.keyframe.align(homography, place)),
-            *_background_planes(crop, self.plate.align(homography, place)),
-            color_odds(crop, self.memories),
+            cv2.convertScaleAbs(warp(self.keyframe.probability[place], to_key.flow), alpha=255),
+            *_flow_planes(crop, to_key),
+            *_flow_planes(crop, to_last),
+            *_background_planes(colors, self.keyframe.align(homography, place)),
+            *_background_planes(colors, self.plate.align(homography, place)),
+            look_up(self._color_odds, crop),
         ]
-        offsets = np.stack([memory.positions for memory in self.memories]) * last.probability.shape[::-1]
-        positions = offsets + centroid(last.probability) - (place[1].start, place[0].start)
-        return Inputs(np.stack(planes), to_last, positions.astype(np.float32))
+        positions = self._offsets + centroid(last.probability) - (place[1].start, place[0].start)
+        return Inputs(np.stack(planes), to_last.flow, positions.astype(np.float32))
 
 
-def _flow_planes(image: ImageArray, other: ImageArray, flow: Flow) -> list[ImageArray]:
-    """The error of the *flow* from an image to an *other* one, and its length."""
-    red, green, blue = cv2.split(cv2.absdiff(image, warp(other, flow)))
-    length = cv2.convertScaleAbs(cv2.magnitude(*cv2.split(flow)), alpha=4)
+def _flow_planes(image: ImageArray, other: Alignment) -> list[ImageArray]:
+    """The error of the flow from an image to an *other* one, and its length."""
+    red, green, blue = cv2.split(cv2.absdiff(image, other.image))
+    length = cv2.convertScaleAbs(cv2.magnitude(*cv2.split(other.flow)), alpha=4)
     return [cv2.LUT(plane, _ROOT) for plane in (cv2.max(cv2.max(red, green), blue), length)]
 
 
-def _background_planes(image: ImageArray, other: MaskedImage) -> list[ImageArray]:
-    """The map of an *other* frame, and its differences in luma and chroma. A shadow hardly changes the chroma."""
-    luma, *chroma = cv2.split(cv2.absdiff(*(cv2.cvtColor(own, cv2.COLOR_RGB2YCrCb) for own in (image, other.image))))
+def _background_planes(colors: ImageArray, other: MaskedImage) -> list[ImageArray]:
+    """The map of an *other* frame, and its differences to *colors* in YCrCb. A shadow hardly changes the chroma."""
+    luma, *chroma = cv2.split(cv2.absdiff(colors, cv2.cvtColor(other.image, cv2.COLOR_RGB2YCrCb)))
     return [cv2.convertScaleAbs(other.probability, alpha=255), cv2.LUT(luma, _ROOT), cv2.LUT(cv2.add(*chroma), _ROOT)]

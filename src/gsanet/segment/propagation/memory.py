@@ -69,9 +69,13 @@ def centroid(probability: ProbMap) -> NDArray[np.float64]:
     return np.array([moments["m10"], moments["m01"]]) / moments["m00"]
 
 
-def color_odds(image: ImageArray, memories: Sequence[KeyframeMemory]) -> ImageArray:
-    """Log odds that the color of each pixel (h,w,3) is the object's. 128 is even, (h,w)."""
+def color_odds(memories: Sequence[KeyframeMemory]) -> ImageArray:
+    """Log odds that a color is the object's, (16,16,16). 128 is even."""
     on_object, beside = np.sum([memory.histograms for memory in memories], 0) + 2
-    table = (128 + 20 * np.log(on_object / beside)).clip(0, 255).astype(np.uint8)
+    return np.asarray(128 + 20 * np.log(on_object / beside)).clip(0, 255).astype(np.uint8)
+
+
+def look_up(table: ImageArray, image: ImageArray) -> ImageArray:
+    """The entries (h,w) of a *table* (16,16,16) for the colors of an *image* (h,w,3)."""
     red, green, blue = cv2.split(image >> 4)
     return table.take(red.astype(np.uint16) << 8 | green << 4 | blue)

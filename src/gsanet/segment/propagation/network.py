@@ -8,9 +8,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.runtime.onnx.metadata import part_file
-from gsanet.runtime.onnx.session import new_session
+from gsanet.runtime.onnx.session import new_session, run_session
 from gsanet.segment.propagation.inputs import Inputs
-from gsanet.segment.propagation.memory import KeyframeMemory
 from gsanet.utils.processes import thread_count
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 
@@ -30,7 +29,7 @@ class Encoder:
 
     def __call__(self, image: ImageArray) -> list[Maps]:
         """Features (C,h,w) of an *image* (H,W,3) at strides 4, 8 and 16."""
-        return [level[0] for level in self._session.run(None, {"image": np.ascontiguousarray(image)[None]})]
+        return [level[0] for level in run_session(self._session, {"image": np.ascontiguousarray(image)[None]})]
 
 
 class PropagationNetwork:
@@ -40,18 +39,16 @@ class PropagationNetwork:
         self.encode = Encoder(file)
         self._session = _open_session(file)
 
-    def logits(
-        self, inputs: Inputs, last: ProbMap, features: Sequence[Maps], memories: Sequence[KeyframeMemory]
-    ) -> ProbMap:
+    def logits(self, inputs: Inputs, last: ProbMap, features: Sequence[Maps], memory: Maps) -> ProbMap:
         """Logits (h,w) of the object's alpha.
 
         Args:
             last: the map of the last frame, warped to this one, (h,w).
             features: from :attr:`encode`.
+            memory: :attr:`gsanet.segment.propagation.inputs.Context.memory`.
         """
-        memory = np.stack([own.features for own in memories])
         values: tuple[NDArray[Any], ...] = (inputs.planes, last[None], *features, memory, inputs.positions)
-        return self._session.run(None, {name: own[None] for name, own in zip(INPUTS, values, strict=True)})[0][0, 0]
+        return run_session(self._session, {name: own[None] for name, own in zip(INPUTS, values, strict=True)})[0][0, 0]
 
 
 def _open_session(file: Path) -> Any:

@@ -5,15 +5,16 @@ import math
 import cv2
 import numpy as np
 
-from gsanet.flow.warping import warp
+from gsanet.flow.warping import AccumulatedFlow, warp
+from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.propagation.background import MaskedImage, update_plate
-from gsanet.segment.propagation.inputs import Context, crop_flow
+from gsanet.segment.propagation.inputs import Alignment, Context
 from gsanet.segment.propagation.memory import STRIDE, KeyframeMemory, remember
 from gsanet.segment.propagation.network import MULTIPLE, PropagationNetwork
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import bounding_box, object_mask
 from gsanet.utils.timing import timed
-from gsanet.utils.types import ImageArray, Place, ProbMap
+from gsanet.utils.types import ImageArray, Maps, Place, ProbMap
 from gsanet.video.color.yuv import Pixels, resized_rgb
 from gsanet.video.resize import resize
 
@@ -41,6 +42,7 @@ class Propagator:
 
     def __init__(self, network: PropagationNetwork, first: MaskedImage, side: int) -> None:
         self._network, self._side = network, side
+        self._reach = np.ones((2 * round(SETTINGS.keyframe_reach * side) + 1,) * 2, np.uint8)
         self._scale = math.inf
         self._last = self._plate = first
         self._source = first
@@ -49,40 +51,48 @@ class Propagator:
         self._memory: KeyframeMemory | None = None
 
     @timed("propagate")
-    def set_keyframe(self, image: Pixels, probability: ProbMap) -> None:
+    def set_keyframe(self, frame: FrameState, probability: ProbMap) -> None:
         """Sets the key frame of the next frames. Offline, it is the last of them."""
-        size = self._choose_size(image, probability)
-        keyframe = MaskedImage(resized_rgb(image, size), resize(probability, size))
+        size = self._choose_size(frame.pixels, probability)
+        keyframe = MaskedImage(resized_rgb(frame.pixels, size), resize(probability, size))
         self._source = self._last = self._last.resized(size)
         self._warps_left = 0  # the network has not seen this key frame
-        earlier, self._memory = self._memory or self._remember(self._last), self._remember(keyframe)
-        self._context = Context(keyframe, self._plate.resized(size), (earlier, self._memory))
+        earlier = self._memory or remember(self._last, *self._encode(self._last))
+        self._encoded_keyframe = self._encode(keyframe)
+        self._memory = remember(keyframe, *self._encoded_keyframe)
+        camera = frame.camera(probability)
+        self._context = Context(keyframe, camera, self._plate.resized(size), (earlier, self._memory))
 
     @timed("propagate")
-    def step(self, image: Pixels) -> ProbMap:
-        """Map (h,w) of the next frame (H,W,3). If the flow explains this frame up to noise, the last map is warped."""
-        context, source = self._context, self._source
-        image = resized_rgb(image, (source.image.shape[0], source.image.shape[1]))
+    def step(self, frame: FrameState) -> ProbMap:
+        """Map (h,w) of the next frame. If the flow explains this frame up to noise, the last map is warped."""
+        source = self._source
+        image = resized_rgb(frame.pixels, (source.image.shape[0], source.image.shape[1]))
         probability = np.zeros_like(source.probability)
         self._last = MaskedImage(image, probability)
-        if place := self._place(np.maximum(source.probability, context.keyframe.probability)):
-            flow = crop_flow(image[place], source.image[place])
-            probability[place] = expected = warp(source.probability[place], flow)
-            if self._warps_left and _is_explained(image[place], warp(source.image[place], flow), expected):
+        if place := self._place(np.maximum(source.probability, self._context.keyframe.probability)):
+            aligned = Alignment.of(image[place], source.image[place])
+            probability[place] = warp(source.probability[place], aligned.flow)
+            if self._warps_left and _is_explained(image[place], aligned.image, probability[place]):
                 self._warps_left -= 1
                 return probability
-            inputs, features = context.inputs(image, source, place, flow), self._network.encode(image[place])
-            logits = self._network.logits(inputs, expected, features, context.memories)
-            probability[place] = 1 / (1 + cv2.exp(-logits.clip(-20, 20)))
+            probability[place] = self._predict(image, place, self._network.encode(image[place]), aligned)
         self._source, self._warps_left = self._last, SETTINGS.max_warps
         return probability
 
+    def _predict(self, image: ImageArray, place: Place, features: list[Maps], aligned: Alignment) -> ProbMap:
+        """Runs the network on a *place* of the next *image*, with which the last segmented frame is *aligned*."""
+        inputs = self._context.inputs(image, self._source, place, aligned)
+        expected = warp(self._source.probability[place], aligned.flow)
+        logits = self._network.logits(inputs, expected, features, self._context.memory)
+        return np.asarray(1 / (1 + cv2.exp(-logits.clip(-20, 20))))
+
     @property
     def doubt(self) -> float:
-        """Expected error of the last mask away from its outline, relative to its area."""
+        """The share of the last mask that is uncertain. It follows from the expected error away from the outline."""
         probability = self._last.probability
         errors = cv2.morphologyEx(np.minimum(probability, 1 - probability), cv2.MORPH_OPEN, np.ones((3, 3), np.uint8))
-        return float(errors.sum()) / max(1, float(probability.sum()))
+        return float(errors.sum()) / max(1, float(probability.sum())) / SETTINGS.max_doubt
 
     def correct(self, probability: ProbMap) -> ProbMap:
         """Mixes the map of another network into the last one, and returns it. Where both are sure, the other wins."""
@@ -94,17 +104,36 @@ class Propagator:
 
     @timed("propagate")
     def finish_keyframe(self) -> ProbMap:
-        """Map (h,w) of the key frame as the next frame. Its background joins the plate.
-
-        The key frame says what the object is. Far from its outline, it holds: a former subject cannot stay.
-        """
-        image, given = self._context.keyframe
-        near = np.ones((2 * round(SETTINGS.keyframe_reach * self._side) + 1,) * 2, np.uint8)
-        self._warps_left = 0
-        probability = self.step(image).clip(cv2.erode(given, near), cv2.dilate(given, near))
-        self._source = self._last = MaskedImage(image, probability)
-        self._plate = update_plate(self._context.plate, self._last)
+        """Map (h,w) of the key frame as the next frame. Its background joins the plate."""
+        (image, given), (place, features) = self._context.keyframe, self._encoded_keyframe
+        probability = np.zeros_like(given)
+        if object_mask(given).any():
+            aligned = Alignment.of(image[place], self._source.image[place])
+            probability[place] = self._predict(image, place, features, aligned)
+        self._source = self._last = MaskedImage(image, self._near_keyframe(probability))
+        self._plate, self._warps_left = update_plate(self._context.plate, self._last), SETTINGS.max_warps
         return self._last.probability
+
+    @timed("propagate")
+    def finish_past_keyframe(self, own: ProbMap, flow: AccumulatedFlow | None) -> None:
+        """Like :meth:`finish_keyframe`, if the key frame has passed with this *own* map (h,w).
+
+        What it changes in that map moves to the last frame, from which the *flow* leads to it.
+        """
+        keyframe, (image, probability) = self._context.keyframe, self._last
+        own = resize(own, probability.shape[:2])
+        corrected = self._near_keyframe(own)
+        self._plate = update_plate(self._context.plate, MaskedImage(keyframe.image, corrected))
+        # The flow is inexact, and the network would restore a former subject from its remains.
+        lowest, highest = (corrected - own).clip(0), 1 - cv2.dilate((own - corrected).clip(0), self._reach)
+        limits = (lowest, np.maximum(highest, keyframe.probability))
+        lowest, highest = limits if flow is None else map(flow.warp, limits)
+        self._source = self._last = MaskedImage(image, probability.clip(lowest, highest))
+
+    def _near_keyframe(self, probability: ProbMap) -> ProbMap:
+        """The key frame says what the object is. Far from its outline, its map holds: a former subject cannot stay."""
+        given = self._context.keyframe.probability
+        return probability.clip(cv2.erode(given, self._reach), cv2.dilate(given, self._reach))
 
     def _choose_size(self, image: Pixels, probability: ProbMap) -> tuple[int, int]:
         """Size (h,w) of the scaled frames."""
@@ -123,9 +152,10 @@ class Propagator:
         rows, columns = (slice(own.start - own.start % MULTIPLE, own.stop + -own.stop % MULTIPLE) for own in box)
         return rows, columns
 
-    def _remember(self, frame: MaskedImage) -> KeyframeMemory:
+    def _encode(self, frame: MaskedImage) -> tuple[Place, list[Maps]]:
+        """The crop around the object of a key frame, and its features."""
         place = self._place(frame.probability) or self._place(self._last.probability) or np.s_[0:32, 0:32]
-        return remember(frame, place, self._network.encode(frame.image[place]))
+        return place, self._network.encode(frame.image[place])
 
 
 def _is_explained(image: ImageArray, warped: ImageArray, probability: ProbMap) -> bool:

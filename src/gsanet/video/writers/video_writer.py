@@ -14,6 +14,7 @@ from av.video.reformatter import VideoReformatter
 from av.video.stream import VideoStream
 
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.timing import parallel
 from gsanet.utils.types import ImageArray
 from gsanet.video.color.tags import default_matrix, rgb_to_yuv, tag_frame, tag_stream
 from gsanet.video.color.yuv import YuvImage
@@ -110,7 +111,8 @@ class VideoWriter(FrameWriter):
         self._last = max(self._timestamp(time), self._last + 1)
         frame.pts, frame.time_base = self._last, Fraction(1, self._ticks)
         self._container.mux(self._packets)
-        self._packets = self._stream.encode(frame)
+        with parallel():
+            self._packets = self._stream.encode(frame)
         if self._packets and self._first_dts is None:
             self._first_dts = self._packets[0].dts
         for track in self._sound:

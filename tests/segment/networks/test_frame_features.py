@@ -1,0 +1,47 @@
+"""All who need the features of a frame share them."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+from follow_network import Network
+
+from gsanet.segment.motion.frames import FrameInfo, FrameState
+from gsanet.segment.motion.inputs import CropBox
+from gsanet.segment.networks.load import load_mask_network
+from gsanet.segment.networks.second_network import FrameFeatures
+from gsanet.segment.options import Options
+from gsanet.segment.prompts.follow import link_frames
+from gsanet.video import ArrayClip
+
+BOX = CropBox(0.2, 0.8, 0.2, 0.8)
+
+
+@pytest.mark.parametrize(
+    ("box", "side", "is_reused"),
+    [
+        (CropBox(0.22, 0.82, 0.25, 0.8), 112, True),
+        (BOX, 168, False),
+        (CropBox(0.2, 0.8, 0.35, 0.95), 112, False),
+        (CropBox(0.4, 0.6, 0.4, 0.6), 112, False),
+    ],
+    ids=["similar", "more pixels", "outside", "more detail"],
+)
+def test_an_earlier_crop_serves_a_similar_one(tiny_frames, box, side, is_reused):
+    features = FrameFeatures(load_mask_network(), tiny_frames[0])
+    earlier, crop = features.crop(BOX, 112), features.crop(box, side)
+    assert (crop is earlier) == is_reused
+    assert crop.box == (BOX if is_reused else box)
+
+
+def test_features_stay_with_a_frame_and_its_copies_until_it_is_finished(tiny_frames):
+    frame, network = FrameState(FrameInfo(0, 0, "", tiny_frames[0].shape[:2], tiny_frames[0]), None), Network()
+    features = FrameFeatures.of(frame, network)
+    assert FrameFeatures.of(replace(frame), network) is features
+    frame.finish(np.zeros((1, 1), np.float32))
+    assert frame.features is None
+
+
+def test_a_part_of_a_clip_has_the_key_frames_of_the_whole(tiny_frames):
+    frames = link_frames(ArrayClip(tiny_frames[3:]), Options(keyframe_interval=4), offset=3)
+    assert [3 + frame.info.index for frame in frames if frame.is_keyframe] == [3, 4, 8]
