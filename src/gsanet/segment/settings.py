@@ -41,7 +41,7 @@ class EngineSettings:
     remembered: int = 5
     """Frames in the memory of an object, beside the given ones. They are evenly spread over the shot."""
     certain: float = 0.6
-    """Minimum predicted IoU of a frame in the memory."""
+    """Minimum predicted IoU of a mask that needs no other evidence."""
     visible: float = 0.7
     """Minimum predicted visibility of a remembered object. Below it, the object is hidden."""
     returned: float = 0.88
@@ -50,8 +50,6 @@ class EngineSettings:
     """An object with a smaller part of the frame is lost. The network then searches the full frame."""
     part_width: float = 0.03
     """Minimum width of a part of an object, relative to the frame. Narrower differences are of the outline."""
-    crop_component: float = 0.1
-    """Minimum area of a component that enlarges the crop, relative to the largest one."""
     missing: float = 0.1
     """The first network lacks a part of a thing if it misses this share of it, apart from the outline."""
     covered: float = 0.2
@@ -65,7 +63,7 @@ class EngineSettings:
     recognized: int = 50
     """Objects that are away, at most. With more, a stranger would too often resemble one of them."""
     min_component: float = 0.05
-    """Minimum area of an unknown object, relative to the largest one. Smaller pieces go to the nearest object."""
+    """Minimum area of a component, relative to the largest one. A smaller one is no object, and enlarges no crop."""
 
     # Things
     min_score: float = 0.3

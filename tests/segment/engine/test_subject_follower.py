@@ -177,8 +177,8 @@ def test_later_key_frames_give_the_first_one_a_memory():
     assert overlap(later.maps[1] > 0.5, HERE) > 0.8
 
 
-@pytest.mark.parametrize(("shows_motion", "iou", "memory"), [(True, 0.9, [{1}]), (False, 0.9, []), (True, 0.4, [])])
-def test_only_a_sure_key_frame_with_motion_is_remembered(shows_motion, iou, memory):
+@pytest.mark.parametrize(("shows_motion", "iou", "memory"), [(True, 0.9, [{1}]), (False, 0.9, []), (True, 0.4, [{1}])])
+def test_only_a_key_frame_with_motion_is_remembered(shows_motion, iou, memory):
     class Scoring(ByColor):
         def predict(self, *arguments, **options):
             return super().predict(*arguments, **options)._replace(iou=iou)

@@ -130,13 +130,6 @@ def test_proposals_of_the_same_thing_give_one():
     assert [(thing.kind, thing.score) for thing in things] == [(Kind.PERSON, 0.9), (Kind.ANIMAL, 0.7)]
 
 
-@pytest.mark.parametrize("moves", [True, False])
-def test_a_loose_piece_stays_only_if_it_moves(moves):
-    piece, images = WOMAN.probability, [draw([MAN, WOMAN]), draw([MAN] if moves else [MAN, WOMAN])]
-    first, _ = choose([[MAN]] * 2, [MAN.probability + piece] * 2, images=images)
-    assert shows(first, MAN.probability) and shows(first, piece) == moves
-
-
 @pytest.mark.parametrize(("samples", "is_in"), [(True, False), (False, True)])
 def test_a_part_of_a_subject_is_left_out_if_a_later_frame_shows_it_as_background(samples, is_in):
     with_cushion = MAN._replace(probability=np.maximum(MAN.probability, CUSHION))

@@ -7,7 +7,7 @@ from follow_network import SIZE, ClickNetwork, Network, moving_square
 
 from gsanet.segment.networks.second_network import Click, FrameFeatures
 from gsanet.segment.networks.things import Kind, Thing
-from gsanet.segment.prompts.clicks import apply_clicks, correct_mask, segment_at_clicks
+from gsanet.segment.prompts.clicks import apply_clicks, correct_mask
 
 
 @pytest.fixture(scope="module")
@@ -113,22 +113,6 @@ def test_a_click_on_the_object_holds_if_another_one_removes_its_place():
     clicks = [Click(100, 45), Click(118, 45, on_object=False)]
     corrected = correct_mask(FrameFeatures(Removing(), np.zeros((*SIZE, 3), np.uint8)), mask, clicks)
     assert corrected[45, 100] and not corrected[70, 100]
-
-
-@pytest.mark.parametrize(("left", "is_kept"), [(70, False), (50, True)])
-def test_a_clicked_object_leaves_out_another_one_that_it_only_touches(left, is_kept):
-    """If it covers most of the other one, that is a part of it, like the hands of a person."""
-
-    class Spilling(Network):
-        """Finds too much where nothing is known."""
-
-        def segment(self, crop, mask, clicks=(), memory=()):
-            return crop.take(found) if (mask == 0.5).mean() > 0.5 else super().segment(crop, mask)
-
-    found, other = np.zeros(SIZE, np.float32), np.zeros(SIZE, bool)
-    found[30:60, 20:80], other[30:60, left : left + 40] = 1, True
-    mask = segment_at_clicks(FrameFeatures(Spilling(), np.zeros((*SIZE, 3), np.uint8)), [Click(30, 45)], other) > 0.5
-    assert mask[45, 30] and mask[45, 75] == is_kept
 
 
 def test_a_point_takes_the_whole_person_beside_a_point_on_another_thing():

@@ -79,7 +79,7 @@ def new_session(source: str | bytes, name: str, threads: int = 1, device: str = 
 
 
 @parallel()
-def run_session(session: Any, inputs: Mapping[str, NDArray[Any]]) -> list[NDArray[Any]]:
+def run_session(session: Any, inputs: Mapping[str, Any]) -> list[NDArray[Any]]:
     """All outputs of a *session* that has several threads."""
     return session.run(None, inputs)
 

@@ -18,9 +18,8 @@ from gsanet.segment.networks.second_network import FrameFeatures, SecondNetwork
 from gsanet.segment.networks.things import Kind, Thing
 from gsanet.segment.propagation.background import MaskedImage
 from gsanet.segment.settings import SETTINGS, SUBJECT_WEIGHTS
-from gsanet.utils.masks import CERTAIN, large_components, object_mask, weighted_mean
+from gsanet.utils.masks import CERTAIN, object_mask, weighted_mean
 from gsanet.utils.types import ImageArray, ProbMap
-from gsanet.video.images.io import Mask
 from gsanet.video.resize import limit_size, resize
 
 
@@ -49,18 +48,6 @@ def subject_features(things: Sequence[Thing], found: ProbMap, image: ImageArray)
         "sharpness_beside_main": (sharpness - sharpness[main]).clip(max=0),
         "bias": np.ones(len(things)),
     }
-
-
-def touching_or_moving(found: ProbMap, subjects: ProbMap, changed: ProbMap) -> Mask:
-    """The *subjects* with all *found* pieces that touch them, or that move. All maps are (h,w).
-
-    The other pieces rest with the room: few of their pixels have *changed* (:meth:`Evidence.motion`).
-    """
-    kept = object_mask(subjects)
-    for piece in large_components(object_mask(found) | kept, 0):
-        if kept[piece].any() or 1 - changed[piece].mean() < SETTINGS.still:
-            kept |= piece
-    return kept
 
 
 class Evidence:

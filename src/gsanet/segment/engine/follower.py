@@ -190,11 +190,11 @@ class ObjectFollower(Follower):
         return {item: crop.paste(probability, size) for item, probability in maps.items()}
 
     def _finish_keyframe(self, frame: FrameState, segmented: CropPrediction) -> MapsByObject:
-        """Like :meth:`_finish`. The frame joins the memory of each object that is certain in it."""
+        """Like :meth:`_finish`. The frame joins the memory of each object that is visible in it."""
         crop, maps = segmented.crop, self._finish(frame, segmented)
         for item, probability in maps.items():
             item.probability = probability
-            if frame.shows_motion and segmented.objects[item].iou >= SETTINGS.certain:
+            if frame.shows_motion and segmented.objects[item].iou:
                 item.memory.add(frame.info.index, self._network.remember(crop, crop.take(probability)))
         return maps
 

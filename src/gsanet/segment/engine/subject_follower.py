@@ -7,7 +7,6 @@ import numpy as np
 from gsanet.data.prompts import less_certain
 from gsanet.flow.warping import AccumulatedFlow
 from gsanet.segment.engine.association import Masks, associate, divide_frame, share_in, unknown_objects
-from gsanet.segment.engine.evidence import touching_or_moving
 from gsanet.segment.engine.follower import Hint, MapsByObject, ObjectFollower, Predictions, compete, with_belongings
 from gsanet.segment.engine.hints import belonging_hints, distractor_hints, subject_hint
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, Role
@@ -16,7 +15,7 @@ from gsanet.segment.motion.frames import Choice, FrameState, ObjectMaps
 from gsanet.segment.networks.recognition import Appearance
 from gsanet.segment.networks.second_network import INPUT_SIDE, EncodedCrop, ScoredMap, SecondNetwork
 from gsanet.segment.settings import SETTINGS
-from gsanet.utils.masks import THRESHOLD, distance_to, iou_at_least, object_mask
+from gsanet.utils.masks import THRESHOLD, distance_to, iou_at_least, large_components, object_mask
 from gsanet.utils.timing import timed
 from gsanet.utils.types import Maps, ProbMap
 from gsanet.video.images.io import Mask
@@ -57,10 +56,6 @@ class SubjectFollower(ObjectFollower):
                 flow = later.to_keyframe._replace(flow=np.negative(later.to_keyframe.flow))
         maps = self._segment_keyframe(frame, flow, is_start=True)
         self._identify(frame, maps)
-        if len(previews) == 1:  # it had no memory, and the propagation network would pass its errors on to this frame
-            later_maps = self._segment_keyframe(previews[0], previews[0].to_keyframe, is_start=True)
-            for item in self._objects:
-                item.probability = maps.get(item, np.zeros_like(item.probability))
         if previews:
             previews[0].maps = self._by_id(later_maps)
         return self._by_id(maps)
@@ -152,7 +147,8 @@ class SubjectFollower(ObjectFollower):
                 others = np.any([mask for other, mask in found.items() if other is not item.owner], axis=0)
                 share = share_in(object_mask(objects[item].probability), others)
                 is_copy = item.role is not Role.DISTRACTOR and share > THRESHOLD
-                if is_copy or objects[item].iou < (SETTINGS.min_score if item.is_subject else SETTINGS.certain):
+                minimum = SETTINGS.min_score if item.role is Role.UNKNOWN else SETTINGS.certain
+                if is_copy or objects[item].iou < minimum:
                     objects[item] = objects[item].hidden()
             if regions and item.role is Role.UNKNOWN and item not in regions:
                 self._objects.retire(item)  # only the first network has spoken for it
@@ -194,8 +190,12 @@ def _without_room(found: ScoredMap, crop: EncodedCrop, evidence: EvidenceMaps) -
     """Drops the loose pieces of a person or an animal that rest with the room, if the *evidence* shows both."""
     if not (evidence.changed.any() and object_mask(evidence.subjects).any()):
         return found
-    kept = touching_or_moving(found.probability, crop.take(evidence.subjects), crop.take(evidence.changed))
-    if not (loose := object_mask(found.probability) & ~kept).any():
+    mask, kept = object_mask(found.probability), object_mask(crop.take(evidence.subjects))
+    changed = crop.take(evidence.changed)
+    for piece in large_components(mask | kept, 0):
+        if kept[piece].any() or 1 - changed[piece].mean() < SETTINGS.still:
+            kept |= piece
+    if not (loose := mask & ~kept).any():
         return found
     return found._replace(probability=found.probability * (distance_to(loose) >= distance_to(kept)))
 

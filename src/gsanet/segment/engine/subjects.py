@@ -14,7 +14,7 @@ from typing import NamedTuple, TypeAlias
 import numpy as np
 
 from gsanet.segment.engine.association import around, lacks_parts, match_masks, share_in
-from gsanet.segment.engine.evidence import Evidence, touching_or_moving
+from gsanet.segment.engine.evidence import Evidence
 from gsanet.segment.motion.evidence_maps import EvidenceMaps
 from gsanet.segment.motion.frames import Choice, DetectedThing, FlowLink, FrameInfo, FrameState
 from gsanet.segment.motion.keyframes import continue_flow
@@ -167,8 +167,7 @@ class _Shot:
         if thing.score < SETTINGS.reliable:
             return None
         if is_chosen:
-            is_room = not thing.is_living and owners.any() and 1 - maps.changed[mask].mean() >= SETTINGS.still
-            return None if is_room else Choice.SUBJECT
+            return Choice.SUBJECT
         is_found = weighted_mean(maps.found, thing.probability) > SETTINGS.covered
         return Choice.NEIGHBOR if touches and not is_found else None
 
@@ -181,12 +180,11 @@ class _Shot:
             return maps._replace(found=0 * found, subjects=0 * found)
         if not subjects.any():
             return maps
-        # A part of a subject that the first network does not find may rest, or belong to the room.
-        samples = self._current_samples() if lacks_parts(object_mask(found), subjects) else self._samples
+        # A part of a subject that is not found and has not changed may rest, or belong to the room.
+        is_in_doubt = lacks_parts(object_mask(np.maximum(found, maps.changed)), subjects)
+        samples = self._current_samples() if is_in_doubt else self._samples
         background = evidence.background([*self._clearest, *samples])
         found, subjects = found * (1 - background), subjects * (1 - background)
-        if has_owner and self._neighbor(evidence) is not None:
-            found *= around(touching_or_moving(found, subjects, maps.changed))
         return maps._replace(found=found, subjects=subjects, background=background)
 
     def _review(self, votes: Votes) -> None:

@@ -42,7 +42,7 @@ def crop_input_size(box: CropBox, frame_size: tuple[int, int], side: int, multip
 
 def object_box(probability: ProbMap) -> CropBox | None:
     """Bounding box of the object in the map (h,w) of a full frame. None if there is no object."""
-    components = large_components(object_mask(probability), SETTINGS.crop_component)
+    components = large_components(object_mask(probability), SETTINGS.min_component)
     if not components or (box := bounding_box(np.any(components, axis=0))) is None:
         return None
     (rows, columns), (height, width) = box, probability.shape

@@ -27,12 +27,12 @@ def apply_clicks(frame: FrameFeatures, ids: Ids, clicks: Sequence[Click], *, rep
     if not clicks:
         return ids
     if not ids.any() or (replace and any(click.on_object for click in clicks)):
-        return _object_at(frame, ids, clicks).astype(np.uint16)
+        return _object_at(frame, clicks).astype(np.uint16)
     corrections = []
     for click in (click._replace(width=0, height=0) for click in clicks):
         clicked = (ids > 0) & (ids == ids[click.pixel(ids.shape)])
         if not click.on_object and clicked.any() and ids[~clicked].any():
-            found = _object_at(frame, ids, [click._replace(on_object=True)])
+            found = _object_at(frame, [click._replace(on_object=True)])
             if found[clicked].mean() > 0.5:  # it means all of the object
                 ids = np.where(clicked, np.uint16(0), ids)
                 continue
@@ -40,10 +40,9 @@ def apply_clicks(frame: FrameFeatures, ids: Ids, clicks: Sequence[Click], *, rep
     return np.where(correct_mask(frame, ids > 0, corrections), nearest_label(ids), np.uint16(0))
 
 
-def _object_at(frame: FrameFeatures, ids: Ids, clicks: Sequence[Click]) -> Mask:
-    """Mask (H,W) of the object at *clicks*, without the other objects in *ids* (H,W)."""
+def _object_at(frame: FrameFeatures, clicks: Sequence[Click]) -> Mask:
+    """Mask (H,W) of the object at *clicks*."""
     shown = [click for click in clicks if click.on_object]
-    other = (ids > 0) & ~np.isin(ids, [ids[click.pixel(ids.shape)] for click in shown])
     size, beside = frame.size, [click for click in clicks if not click.on_object]
     points = [click for click in shown if not click.width]
     living = find_living(frame.things, size) if points else []
@@ -52,7 +51,7 @@ def _object_at(frame: FrameFeatures, ids: Ids, clicks: Sequence[Click]) -> Mask:
     if on_living:  # a point on a person or an animal means all of it
         mask = object_mask(frame.refine(np.max([*on_living.values()], axis=0), [*on_living, *beside]))
     if not on_living or len(on_living) < len(set(shown)):
-        mask |= object_mask(segment_at_clicks(frame, [own for own in clicks if own not in on_living], other))
+        mask |= object_mask(segment_at_clicks(frame, [own for own in clicks if own not in on_living]))
     return mask & (not points or any(mask[click.pixel(size)] for click in points))
 
 
@@ -96,25 +95,16 @@ def _removed_part(frame: FrameFeatures, mask: Mask, clicks: Sequence[Click]) -> 
 
 
 def _changed_region(frame: FrameFeatures, mask: Mask, clicks: Sequence[Click]) -> Mask:
-    """The region at the last of the *clicks* in which the network changes the *mask* (H,W).
-
-    The second pass completes a change that the first one has begun, also outside its crop.
-    """
-    probability = frame.refine(frame.refine(mask.astype(np.float32), clicks), clicks)
+    """The region at the last of the *clicks* in which the network changes the *mask* (H,W)."""
+    probability = frame.refine(mask.astype(np.float32), clicks)
     on_object = clicks[-1].on_object
     return _components_at((object_mask(probability) == on_object) & (mask != on_object), clicks[-1:])
 
 
-def segment_at_clicks(
-    frame: FrameFeatures,
-    clicks: Sequence[Click],
-    other: Mask | None = None,
-    box: CropBox = FULL_FRAME,
-) -> ProbMap:
+def segment_at_clicks(frame: FrameFeatures, clicks: Sequence[Click], box: CropBox = FULL_FRAME) -> ProbMap:
     """Probability map (H,W) of the object at *clicks* in a *frame*. The second pass is a crop around it.
 
     Args:
-        other: (H,W), objects that are known. The result leaves them out, unless it covers most of them.
         box: the part of the image for the first pass. If only boxes show the object, it is a crop around them.
     """
     size = frame.size
@@ -125,8 +115,6 @@ def segment_at_clicks(
         drawn = draw_box((x - width / 2, y - height / 2, width, height), size) if width else np.float32(0)
         known = np.where(drawn > 0, drawn * on_object, known)
     probability = frame.refine(known, clicks, box=None if in_boxes else box)
-    if other is not None and 2 * np.count_nonzero(object_mask(probability) & other) < np.count_nonzero(other):
-        probability[other] = 0
     clicked = _components_at(object_mask(probability), shown)  # without other prominent objects
     return frame.refine(np.where(clicked, probability, np.float32(0)) if clicked.any() else probability, clicks)
 
