@@ -22,8 +22,6 @@ class EngineSettings:
     """Intervals from one key frame to the next in a quiet scene."""
     propagation_scale: float = 0.6
     """Side of the propagation network's input, relative to that of the second network."""
-    keyframe_reach: float = 0.07
-    """Distance by which it may move the outline of a key frame, relative to its input. It is the size of a hand."""
     warp_noise: int = 10
     """A frame gets the warped last map if the flow leaves no cell with a larger color error, of 255."""
     max_warps: int = 3

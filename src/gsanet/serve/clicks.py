@@ -30,6 +30,9 @@ _TIMEOUT = 60.0
 _CLICK_SIDE = 224
 """Size of crops that are encoded after a click (:meth:`SecondNetwork.encode`). They take a quarter of the time."""
 
+_MIN_SHARE = 0.3
+"""Minimum share of an encoded crop that a smaller one must have to use its features. Otherwise, they are too coarse."""
+
 
 class ClickedMasks(AnsweringProcess):
     """Corrects masks in a separate process, which keeps the frame and its features for the next click."""
@@ -78,7 +81,7 @@ def answer_clicks(pipe: Connection, device: str, free_weights: bool = False) -> 
 
 def features_for_clicks(network: SecondNetwork, image: ImageArray) -> FrameFeatures:
     """The features of an image (H,W,3), with the full frame. It serves most clicks, so that the client hardly waits."""
-    features = FrameFeatures(network, image, _CLICK_SIDE)
+    features = FrameFeatures(network, image, _CLICK_SIDE, _MIN_SHARE)
     features.encode(FULL_FRAME)
     return features
 

@@ -24,8 +24,9 @@ BOX = CropBox(0.2, 0.8, 0.2, 0.8)
         (BOX, 168, False),
         (CropBox(0.2, 0.8, 0.35, 0.95), 112, False),
         (CropBox(0.4, 0.6, 0.4, 0.6), 112, False),
+        (CropBox(0.3, 0.7, 0.3, 0.7), 56, False),
     ],
-    ids=["similar", "more pixels", "outside", "more detail"],
+    ids=["similar", "more pixels", "outside", "more detail", "fewer surroundings"],
 )
 def test_an_earlier_crop_serves_a_similar_one(tiny_frames, box, side, is_reused):
     features = FrameFeatures(load_mask_network(), tiny_frames[0])

@@ -152,10 +152,10 @@ def test_a_late_key_frame_removes_a_former_subject_and_keeps_a_moving_hand():
     options, oracle = Options(keyframe_overlap=0), Oracle(truth)
     states, interpolator = [*link_frames(open_clip(frames), options)], Interpolator(oracle, options, bundled())
     both = {1: truth[0].any(0).astype(np.float32)}
-    interpolator.add_past_keyframe(states[0], both, interpolator.start(states[0], both), None)
-    own, *_, before = [interpolator.propagate(state) for state in states[1:4]]
+    interpolator.add_past_keyframe(states[0], interpolator.start(states[0], both), None)
+    *_, before = [interpolator.propagate(state) for state in states[1:4]]
     flow = continue_flow(None, [state.link for state in states[2:4]])
-    interpolator.add_past_keyframe(states[1], {1: truth[1, 0].astype(np.float32)}, own, flow)
+    interpolator.add_past_keyframe(states[1], {1: truth[1, 0].astype(np.float32)}, flow)
     mask = interpolator.propagate(states[4])[1] > 0.5
     assert region_similarity(before[1] > 0.5, truth[3].any(0)) > 0.9
     assert region_similarity(mask, truth[4, 0] > 0) > 0.9 and mask[hands[4]]

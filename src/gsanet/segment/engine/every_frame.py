@@ -50,19 +50,12 @@ class Interpolator:
         self._propagators, self._last = {id: self._propagators[id] for id in maps}, keyframe.info
         yield self._separate({id: propagator.finish_keyframe() for id, propagator in self._propagators.items()})
 
-    def add_past_keyframe(
-        self, frame: FrameState, maps: ObjectMaps, own: ObjectMaps, flow: AccumulatedFlow | None
-    ) -> None:
-        """Continues from the *maps* of a key frame that has passed.
-
-        Args:
-            own: the maps that it got then.
-            flow: to it from the last frame, unless it is that frame.
-        """
+    def add_past_keyframe(self, frame: FrameState, maps: ObjectMaps, flow: AccumulatedFlow | None) -> None:
+        """Continues from the *maps* of a key frame that has passed. The *flow* leads to it from the last frame."""
         self._set_keyframe(frame, maps)
         self._propagators = {id: self._propagators[id] for id in maps}
-        for id, propagator in self._propagators.items():
-            propagator.finish_past_keyframe(own.get(id, np.zeros_like(maps[id])), flow)
+        for propagator in self._propagators.values():
+            propagator.finish_past_keyframe(flow)
 
     def extrapolate(self, frame: FrameState) -> ObjectMaps:
         """Like :meth:`propagate`. In doubt, the follower corrects the maps."""

@@ -3,6 +3,7 @@
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
+from copy import deepcopy
 from dataclasses import dataclass, replace
 from time import monotonic
 from typing import TypeAlias
@@ -36,8 +37,6 @@ class _Task:
 
     time: float
     result: Future[tuple[FrameState, ObjectMaps]]
-    maps: ObjectMaps
-    """Those that the frame got without the large networks."""
 
 
 class _Pace:
@@ -90,19 +89,20 @@ def follow_camera(
             waits = (may_wait and pace.is_too_fast(frame.info.time)) or frame.link is None
             if task and (waits or task.result.done() or frame.info.time - task.time >= MAX_DELAY):
                 keyframe, key_maps = task.result.result()
-                interpolator.add_past_keyframe(keyframe, key_maps, task.maps, flow)
+                interpolator.add_past_keyframe(keyframe, key_maps, flow)
                 task, iou = None, keyframe.predicted_iou
             flow = continue_flow(flow, [frame.link])
             maps = interpolator.propagate(frame) if frame.link else {}
             is_due = is_due or frame.is_keyframe or interpolator.is_in_doubt
             if is_due and task is None:
-                result = pool.submit(segment, replace(frame, is_keyframe=True, to_keyframe=flow))
-                task, flow, is_due = _Task(frame.info.time, result, maps), None, False
+                info = replace(frame.info, image=deepcopy(frame.info.image))  # the user may draw on it meanwhile
+                result = pool.submit(segment, replace(frame, info=info, is_keyframe=True, to_keyframe=flow))
+                task, flow, is_due = _Task(frame.info.time, result), None, False
             if task and waits:
                 (keyframe, key_maps), task = task.result.result(), None
                 if frame.link is None:
-                    maps = interpolator.start(keyframe, key_maps)
-                interpolator.add_past_keyframe(keyframe, key_maps, maps, None)
+                    interpolator.start(keyframe, key_maps)
+                interpolator.add_past_keyframe(keyframe, key_maps, None)
                 maps, iou = key_maps, keyframe.predicted_iou
             frame.predicted_iou = iou
             pace.restart_clock()

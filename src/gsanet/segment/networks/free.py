@@ -48,7 +48,7 @@ class FreeNetwork(Sam2Follower):
         """The full *image* (H,W,3), which contains every *box*."""
         return super().encode(image, FULL_FRAME)
 
-    def can_reuse(self, crop: EncodedCrop, box: CropBox, side: int) -> bool:
+    def can_reuse(self, crop: EncodedCrop, box: CropBox, side: int, min_share: float) -> bool:
         return True
 
     @timed("things")

@@ -27,6 +27,9 @@ _PROMINENT_SIDE = 196
 _MIN_DETAIL = 0.7
 """Of a crop that replaces another one, relative to that one."""
 
+_MIN_SHARE = 0.7
+"""Of a crop in a larger one that replaces it. With more surroundings, the network adds neighbors to the object."""
+
 FULL_FRAME = CropBox(0, 1, 0, 1)
 
 MARGIN = 1.2
@@ -146,9 +149,10 @@ class SecondNetwork(Protocol):
             expected: maps of the full frame, (K,h,w). The network may see less detail where they are certain.
         """
 
-    def can_reuse(self, crop: EncodedCrop, box: CropBox, side: int) -> bool:
-        """Whether an encoded *crop* can replace a new one of the same frame, with this *box* and *side*."""
-        return covers(crop.box, box, MARGIN) and crop.detail >= _MIN_DETAIL * side**2 / box.area
+    def can_reuse(self, crop: EncodedCrop, box: CropBox, side: int, min_share: float) -> bool:
+        """Whether an encoded *crop* can replace a new one of the same frame, which fills at least *min_share* of it."""
+        fits = covers(crop.box, box, MARGIN) and box.area >= min_share * crop.box.area
+        return fits and crop.detail >= _MIN_DETAIL * side**2 / box.area
 
     def segment(
         self, crop: EncodedCrop, mask: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[Any] = ()
@@ -191,10 +195,13 @@ class FrameFeatures:
 
     Args:
         side: of the crops of :meth:`refine`, as for :meth:`SecondNetwork.encode`.
+        min_share: as for :meth:`SecondNetwork.can_reuse`.
     """
 
-    def __init__(self, network: SecondNetwork, image: ImageArray, side: int = INPUT_SIDE) -> None:
-        self.network, self.image, self._side = network, image, side
+    def __init__(
+        self, network: SecondNetwork, image: ImageArray, side: int = INPUT_SIDE, min_share: float = _MIN_SHARE
+    ) -> None:
+        self.network, self.image, self._side, self._min_share = network, image, side, min_share
         self.size = (image.shape[0], image.shape[1])
         self._crops: list[EncodedCrop] = []
 
@@ -217,7 +224,7 @@ class FrameFeatures:
 
     def crop(self, box: CropBox, side: int = INPUT_SIDE, expected: Maps | None = None) -> EncodedCrop:
         """Like :meth:`encode`, unless an earlier crop can replace the new one. It may have another box and size."""
-        earlier = [crop for crop in self._crops if self.network.can_reuse(crop, box, side)]
+        earlier = [crop for crop in self._crops if self.network.can_reuse(crop, box, side, self._min_share)]
         return max(earlier, key=lambda crop: crop.detail) if earlier else self.encode(box, side, expected)
 
     def refine(

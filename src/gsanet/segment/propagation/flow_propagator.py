@@ -71,6 +71,6 @@ class FlowPropagator:
         self._index, self._drift = self._key_index, 0
         return self.correct(self._key_map)
 
-    def finish_past_keyframe(self, own: ProbMap, flow: AccumulatedFlow | None) -> None:
+    def finish_past_keyframe(self, flow: AccumulatedFlow | None) -> None:
         """Continues from the key frame, which has passed. The *flow* leads to it from the last frame."""
         self._source, self._flow = self._key_map, flow

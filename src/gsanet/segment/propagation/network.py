@@ -52,4 +52,4 @@ class PropagationNetwork:
 
 
 def _open_session(file: Path) -> Any:
-    return new_session(str(file), str(file), thread_count())
+    return new_session(str(file), str(file), max(1, thread_count() // 2))  # the other networks run beside it

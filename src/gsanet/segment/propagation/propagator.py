@@ -42,7 +42,6 @@ class Propagator:
 
     def __init__(self, network: PropagationNetwork, first: MaskedImage, side: int) -> None:
         self._network, self._side = network, side
-        self._reach = np.ones((2 * round(SETTINGS.keyframe_reach * side) + 1,) * 2, np.uint8)
         self._scale = math.inf
         self._last = self._plate = first
         self._source = first
@@ -104,36 +103,25 @@ class Propagator:
 
     @timed("propagate")
     def finish_keyframe(self) -> ProbMap:
-        """Map (h,w) of the key frame as the next frame. Its background joins the plate."""
+        """Map (h,w) of the key frame as the next frame. Its background joins the plate.
+
+        The crop is around its own map, so a former subject cannot stay.
+        """
         (image, given), (place, features) = self._context.keyframe, self._encoded_keyframe
         probability = np.zeros_like(given)
         if object_mask(given).any():
             aligned = Alignment.of(image[place], self._source.image[place])
             probability[place] = self._predict(image, place, features, aligned)
-        self._source = self._last = MaskedImage(image, self._near_keyframe(probability))
+        self._source = self._last = MaskedImage(image, probability)
         self._plate, self._warps_left = update_plate(self._context.plate, self._last), SETTINGS.max_warps
         return self._last.probability
 
-    @timed("propagate")
-    def finish_past_keyframe(self, own: ProbMap, flow: AccumulatedFlow | None) -> None:
-        """Like :meth:`finish_keyframe`, if the key frame has passed with this *own* map (h,w).
-
-        What it changes in that map moves to the last frame, from which the *flow* leads to it.
-        """
-        keyframe, (image, probability) = self._context.keyframe, self._last
-        own = resize(own, probability.shape[:2])
-        corrected = self._near_keyframe(own)
-        self._plate = update_plate(self._context.plate, MaskedImage(keyframe.image, corrected))
-        # The flow is inexact, and the network would restore a former subject from its remains.
-        lowest, highest = (corrected - own).clip(0), 1 - cv2.dilate((own - corrected).clip(0), self._reach)
-        limits = (lowest, np.maximum(highest, keyframe.probability))
-        lowest, highest = limits if flow is None else map(flow.warp, limits)
-        self._source = self._last = MaskedImage(image, probability.clip(lowest, highest))
-
-    def _near_keyframe(self, probability: ProbMap) -> ProbMap:
-        """The key frame says what the object is. Far from its outline, its map holds: a former subject cannot stay."""
-        given = self._context.keyframe.probability
-        return probability.clip(cv2.erode(given, self._reach), cv2.dilate(given, self._reach))
+    def finish_past_keyframe(self, flow: AccumulatedFlow | None) -> None:
+        """Continues from the key frame, which has passed. The *flow* leads to it from the last frame."""
+        keyframe = self._context.keyframe
+        probability = keyframe.probability if flow is None else flow.warp(keyframe.probability)
+        self._source = self._last = MaskedImage(self._last.image, probability)
+        self._plate = update_plate(self._context.plate, keyframe)
 
     def _choose_size(self, image: Pixels, probability: ProbMap) -> tuple[int, int]:
         """Size (h,w) of the scaled frames."""
