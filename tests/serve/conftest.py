@@ -29,8 +29,11 @@ def client(address):
         yield client
 
 
-FLAGS = ["--no-sandbox", "--disable-dev-shm-usage", "--use-angle=swiftshader", "--enable-unsafe-swiftshader"]
-"""Root may not use Chromium's sandbox. WebGL runs on the CPU."""
+FLAGS = [
+    *("--no-sandbox", "--disable-dev-shm-usage"),  # root may not use Chromium's sandbox
+    *("--use-angle=swiftshader", "--enable-unsafe-swiftshader"),  # WebGL runs on the CPU
+    "--disable-gpu-compositing",  # the rest of the page is drawn faster without it
+]
 
 
 @pytest.fixture(scope="module")
