@@ -25,10 +25,10 @@ SAME_LAYER = {("training", "evaluation")}
 
 INSIDE = {
     "segment.prompts": {
-        *("segment.tracking", "segment.engine", "segment.networks", "segment.motion"),
+        *("segment.selection", "segment.engine", "segment.networks", "segment.motion"),
         *("segment.object_choice", "segment.options", "segment.result", "segment.settings"),
     },
-    "segment.tracking": {
+    "segment.selection": {
         *("segment.engine", "segment.networks", "segment.motion"),
         *("segment.object_choice", "segment.options", "segment.result", "segment.settings"),
     },

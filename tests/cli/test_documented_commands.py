@@ -156,7 +156,7 @@ def files(template, short_clip, tiny_weights, tmp_path, monkeypatch):
     monkeypatch.setattr(
         segmenter, "load_runtime", lambda model, *options: load(tiny_weights if model == "lite" else model, *options)
     )
-    speeds = dict.fromkeys(("import", "load", "first_frame", "frames_per_second", "peak_mb"), 1.0)
+    speeds = dict.fromkeys(("import", "load", "first_frame", "frames_per_second", "peak_mb", "serial_share"), 1.0)
     monkeypatch.setattr(profile, "profile_process", lambda *_: speeds)
 
     def train(recipe, out, *, pretrained=None, **_):

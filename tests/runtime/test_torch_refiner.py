@@ -19,7 +19,7 @@ from gsanet.segment.networks import load as refinement
 from gsanet.segment.networks.load import load_refinement_network
 from gsanet.segment.networks.mask_network import MaskNetwork
 from gsanet.segment.networks.merged_patches import single_patches
-from gsanet.segment.networks.second_network import FULL_FRAME, Click
+from gsanet.segment.networks.second_network import FULL_FRAME, Click, FrameFeatures
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import iou_at_least
 from gsanet.weights.packaged import REFINER, find_refiner
@@ -59,9 +59,9 @@ def test_masks_are_those_of_onnx_runtime(on_gpu, monkeypatch, in_float32):
         memory = [network.remember(crop, crop.take(mask))]
         results.append(
             [
-                network(first, shifted),
-                network(first, unknown, [Click(x, y), Click(2, 2, on_object=False)]),
-                network(last, unknown, memory=memory, box=FULL_FRAME),
+                FrameFeatures(network, first).refine(shifted),
+                FrameFeatures(network, first).refine(unknown, [Click(x, y), Click(2, 2, on_object=False)]),
+                FrameFeatures(network, last).refine(unknown, memory=memory, box=FULL_FRAME),
             ]
         )
     for expected, result in zip(*results, strict=True):

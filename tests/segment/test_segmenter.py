@@ -128,9 +128,8 @@ def test_single_image_has_one_view(segmenter, tiny_frames):
 
 def test_views_are_averaged(segmenter, tiny_frames):
     def probability(**options):
-        return np.stack(
-            [r.low_res_probability for r in segmenter.stream(tiny_frames[:3], smooth=False, clean=False, **options)]
-        )
+        results = segmenter.stream(tiny_frames[:3], keyframes=False, smooth=False, clean=False, **options)
+        return np.stack([result.low_res_probability for result in results])
 
     averaged = probability(scales=(1.0, 1.5))
     single = [probability(size=size) for size in (96, 144)]

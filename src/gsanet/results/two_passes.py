@@ -6,7 +6,7 @@ from contextlib import closing, contextmanager
 from gsanet.results.edits import Box, Edits
 from gsanet.results.framing import Crop, choose_crop
 from gsanet.segment.result import FrameResult
-from gsanet.segment.tracking.result_buffer import ResultBuffer
+from gsanet.segment.selection.result_buffer import ResultBuffer
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip
 

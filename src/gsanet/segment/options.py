@@ -173,7 +173,7 @@ class Options:
     """Track each object, and keep the largest of each shot, all of them, or those with these IDs (1,3; see `--save ids`
     or summary.json). people and animals take everyone of this kind, also if they sit still.
 
-    None: no tracking; the mask is one object (:mod:`gsanet.segment.tracking.selection`)."""
+    None: no tracking; the mask is one object (:mod:`gsanet.segment.selection.chosen_objects`)."""
     hint: Annotated[str | None, BeforeValidator(prompt_text)] = None
     """Keep only the object at this point of the first frame (320,180), or in this box (x,y,width,height), in pixels.
     320,180@1.5 is a point at 1.5 seconds. May be given several times.

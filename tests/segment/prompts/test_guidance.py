@@ -13,7 +13,7 @@ from gsanet.segment import Options
 from gsanet.segment.networks.second_network import INPUT_SIDE
 from gsanet.segment.prompts import follow, guidance
 from gsanet.segment.result import FrameResult
-from gsanet.segment.tracking.selection import NothingAtHintError
+from gsanet.segment.selection.chosen_objects import NothingAtHintError
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip
 from gsanet.video.images.io import write_ids, write_mask

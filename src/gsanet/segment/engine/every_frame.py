@@ -14,7 +14,6 @@ from gsanet.segment.propagation.flow_propagator import FlowPropagator
 from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.segment.propagation.propagator import Propagator
 from gsanet.segment.settings import SETTINGS
-from gsanet.utils.timing import timed
 from gsanet.utils.types import ProbMap
 from gsanet.video.color.yuv import as_rgb
 from gsanet.video.resize import resize
@@ -91,7 +90,6 @@ class Interpolator:
         side = round(SETTINGS.propagation_scale * self._follower.input_side)
         return Propagator(self._network, MaskedImage(as_rgb(self._last.image), probability), side)
 
-    @timed("propagate")
     def _separate(self, maps: ObjectMaps) -> ObjectMaps:
         """The *maps* with the size of those of the key frame. Each pixel belongs to one of them at most."""
         if not maps:

@@ -108,7 +108,7 @@ class Pipeline:
             load_refinement_network(options.refine, self.device, options.refine_size) if options.refine else None
         )
         self._network = self._following_network()
-        self._propagation = load_propagation_network(self._network, free_weights=options.free_weights)
+        self._propagation = load_propagation_network(self._network)
         self.refiner_side = options.refine_size or min(max(self.views[0].size), MAX_REFINE_SIDE)
         """Size of the second network's input (:meth:`SecondNetwork.encode`)."""
         self._interval = options.keyframe_interval if options.sparse else 1

@@ -10,7 +10,7 @@ from gsanet.segment.engine.association import Masks, associate, divide_frame, sh
 from gsanet.segment.engine.follower import Hint, MapsByObject, ObjectFollower, Predictions, compete, with_belongings
 from gsanet.segment.engine.hints import belonging_hints, distractor_hints, subject_hint
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, Role
-from gsanet.segment.motion.evidence_maps import NO_EVIDENCE, EvidenceMaps
+from gsanet.segment.motion.evidence_maps import NO_EVIDENCE
 from gsanet.segment.motion.frames import Choice, FrameState, ObjectMaps
 from gsanet.segment.networks.recognition import Appearance
 from gsanet.segment.networks.second_network import INPUT_SIDE, EncodedCrop, ScoredMap, SecondNetwork
@@ -122,9 +122,10 @@ class SubjectFollower(ObjectFollower):
         hints |= distractor_hints(frame, expected, [own for item, own in subjects.items() if item not in regions])
         hints |= {item: Hint(expected[item]) for item in subjects if item not in regions and item not in recalled}
         objects = recalled | self._predict(frame, crop, hints)
-        for item, hint in hints.items():
-            if item.role is Role.LIVING and hint.evidence is not None:
-                objects[item] = _without_room(objects[item], crop, hint.evidence)
+        for item, region in regions.items():
+            if frame.evidence is not None:
+                detected = frame.evidence.subjects * region
+                objects[item] = _without_room(objects[item], crop.take(detected), crop.take(frame.evidence.changed))
         for item, own in recalled.items():
             if objects[item].iou:  # the weights for subjects score a mask low if it leaves out other subjects
                 objects[item] = objects[item]._replace(iou=max(own.iou, objects[item].iou))
@@ -186,12 +187,11 @@ class SubjectFollower(ObjectFollower):
         return Hint(less_certain(expected), NO_EVIDENCE if item.is_subject else None)
 
 
-def _without_room(found: ScoredMap, crop: EncodedCrop, evidence: EvidenceMaps) -> ScoredMap:
-    """Drops the loose pieces of a person or an animal that rest with the room, if the *evidence* shows both."""
-    if not (evidence.changed.any() and object_mask(evidence.subjects).any()):
+def _without_room(found: ScoredMap, detected: ProbMap, changed: ProbMap) -> ScoredMap:
+    """Drops the pieces that do not touch the *detected* subject and have not *changed*. All maps are of one crop."""
+    mask, kept = object_mask(found.probability), object_mask(detected)
+    if not (changed.any() and kept.any()):
         return found
-    mask, kept = object_mask(found.probability), object_mask(crop.take(evidence.subjects))
-    changed = crop.take(evidence.changed)
     for piece in large_components(mask | kept, 0):
         if kept[piece].any() or 1 - changed[piece].mean() < SETTINGS.still:
             kept |= piece

@@ -198,7 +198,7 @@ class _Shot:
             for later in self._sample_shot(SETTINGS.samples[:1]):
                 if later.strength and not later.votes_for(now, visible.index(votes), 0):
                     votes.passes_until = later.time
-        elif -SETTINGS.doubt < votes.score <= 0 and votes in visible:
+        elif -SETTINGS.nearly_sure < votes.score <= 0 and votes in visible:
             number = visible.index(votes)
             if now.things[number].score >= SETTINGS.reliable:
                 later_votes = sum(

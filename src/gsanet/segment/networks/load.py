@@ -70,12 +70,12 @@ def load_mask_network(refine: str | None = None, device: str = "auto", side: int
     return load_mask_network(REFINER, device) if isinstance(network, ImageRefiner) else network
 
 
-def load_propagation_network(second: SecondNetwork | None, *, free_weights: bool = False) -> PropagationNetwork | None:
+def load_propagation_network(second: SecondNetwork | None) -> PropagationNetwork | None:
     """The network that segments the frames between the key frames of a *second* network: its own or the packaged one.
 
     None where a run must not open packaged weights, which are for non-commercial use (docs/licenses.md).
     """
-    if second is None or free_weights:
+    if second is None or second.free_weights:
         return None
     if isinstance(second, MaskNetwork) and second.file is not None:
         if (own := part_file(second.file, "propagation")).is_file():

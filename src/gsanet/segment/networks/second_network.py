@@ -138,6 +138,8 @@ class SecondNetwork(Protocol):
 
     device: str
     """Such as ``cpu`` or ``cuda``."""
+    free_weights: bool = False
+    """Whether it is for commercial use. Its runs then open no packaged weights."""
 
     def encode(
         self, image: ImageArray, box: CropBox, side: int = INPUT_SIDE, expected: Maps | None = None

@@ -23,8 +23,8 @@ from gsanet.segment.options import Options
 from gsanet.segment.prompts.clicks import apply_clicks
 from gsanet.segment.prompts.other_objects import find_distractors
 from gsanet.segment.result import FrameResult, result_from_masks
+from gsanet.segment.selection.result_buffer import ResultBuffer
 from gsanet.segment.settings import SETTINGS
-from gsanet.segment.tracking.result_buffer import ResultBuffer
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import object_mask, wide_parts
 from gsanet.utils.types import Maps, ProbMap
@@ -210,7 +210,7 @@ class _OneDirection:
         kept = _kept_ids(ids)
         follower = PromptFollower(kept, self.network, given, self.options.refine_size or INPUT_SIDE)
         offline = self.options.change({"online": False})
-        propagation = load_propagation_network(self.network, free_weights=offline.free_weights)
+        propagation = load_propagation_network(self.network)
         for state, by_id in follow(chain([start], states), follower, offline, propagation):
             maps = np.stack([by_id[id] for id in kept])
             for info in (state.info, *state.duplicates):

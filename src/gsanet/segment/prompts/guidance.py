@@ -18,7 +18,7 @@ from gsanet.segment.prompts.follow import Masks, follow_live, follow_objects, ob
 from gsanet.segment.prompts.mask_sources import frame_index, read_masks
 from gsanet.segment.prompts.other_objects import with_earlier_objects
 from gsanet.segment.result import FrameResult
-from gsanet.segment.tracking.selection import NothingAtHintError, objects_at, select_objects
+from gsanet.segment.selection.chosen_objects import NothingAtHintError, objects_at, select_objects
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip
 from gsanet.video.trim import TimeRange, TrimmedClip

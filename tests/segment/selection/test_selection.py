@@ -12,7 +12,7 @@ from movers import FPS, SIZE, draw, with_ids
 
 from gsanet.segment.object_choice import PointOrBox, parse_object_choice
 from gsanet.segment.options import Options
-from gsanet.segment.tracking.selection import objects_at, select_objects
+from gsanet.segment.selection.chosen_objects import objects_at, select_objects
 from gsanet.utils.errors import GsanetError
 from gsanet.video.open_clip import open_clip
 

@@ -4,7 +4,7 @@
 the mask.
 
 Some choices depend on later frames of the shot: ``largest``, and a hint at a later time. The results of the shot then
-wait on disk (:mod:`gsanet.segment.tracking.result_buffer`), so that the choice holds for the whole shot. Online no
+wait on disk (:mod:`gsanet.segment.selection.result_buffer`), so that the choice holds for the whole shot. Online no
 result waits: a choice holds from the moment at which it is known, and ``largest`` is the largest object so far. A shot
 without a hint keeps the objects that earlier hints chose. A warning names the shots in which none is recognized.
 """
@@ -19,8 +19,8 @@ from numpy.typing import NDArray
 
 from gsanet.segment.object_choice import ALL, LARGEST, ObjectChoice, PointOrBox
 from gsanet.segment.result import FrameResult, nearest_label
+from gsanet.segment.selection.result_buffer import ResultBuffer
 from gsanet.segment.settings import SETTINGS
-from gsanet.segment.tracking.result_buffer import ResultBuffer
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.threads import DeferredErrors
 from gsanet.video.clip import Clip

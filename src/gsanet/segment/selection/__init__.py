@@ -1,0 +1,1 @@
+"""Object IDs over time. Start reading at :mod:`gsanet.segment.selection.chosen_objects`."""

@@ -1,1 +1,0 @@
-"""Object IDs over time. Start reading at :mod:`gsanet.segment.tracking.selection`."""
