@@ -15,7 +15,7 @@ import gsanet
 from gsanet.segment.matting.overlay import overlay
 
 END = ("--start", "4.2")
-"""The part of the clip in which `fast` loses an ear."""
+"""The part of the clip in which `fast` fills the gap between the ears."""
 STANDING = ("--start", "2", "--duration", "0.2")
 HEAD, LEFT = (slice(30, 150), slice(130, 330)), (slice(60, 320), slice(0, 400))
 STONE = (slice(175, 295), slice(0, 180))
