@@ -1,5 +1,6 @@
 """The packaged networks on clips with known masks."""
 
+from itertools import islice
 from pathlib import Path
 
 import cv2
@@ -52,6 +53,12 @@ def test_subjects_are_whole_and_bystanders_stay_out(shared, segmenter, name):
     assert region_similarity(mask & (label != 128), label == 255) > 0.92
 
 
+@pytest.fixture(scope="module")
+def earlier_masks():
+    """The masks of each run up to its checked frame. Of two checks of one run, that of the later frame comes first."""
+    return {}
+
+
 @pytest.mark.parametrize(
     ("clip", "options", "frame", "inside", "outside"),
     [
@@ -83,9 +90,12 @@ def test_subjects_are_whole_and_bystanders_stay_out(shared, segmenter, name):
     ],
     ids=lambda value: value[:2] if isinstance(value, str) else "",
 )
-def test_clips_that_went_wrong(shared, segmenter, monkeypatch, clip, options, frame, inside, outside):
+def test_clips_that_went_wrong(shared, segmenter, earlier_masks, monkeypatch, clip, options, frame, inside, outside):
     monkeypatch.chdir((shared / "cases" / clip).parent)
-    mask = next(result.mask for result in segmenter.stream(Path(clip).name, **options) if result.index == frame)
+    if (run := (clip, repr(options))) not in earlier_masks:
+        results = segmenter.stream(Path(clip).name, **options)
+        earlier_masks[run] = [result.mask for result in islice(results, frame + 1)]
+    mask = earlier_masks[run][frame]
     assert all(mask[y, x] for x, y in inside) and not any(mask[y, x] for x, y in outside)
 
 

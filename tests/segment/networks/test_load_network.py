@@ -8,8 +8,11 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 
+from gsanet.model.refiner_task import TASK_INPUT, Task
+from gsanet.segment.motion.evidence_maps import NO_EVIDENCE
 from gsanet.segment.networks import load as refinement
-from gsanet.segment.networks.second_network import FULL_FRAME, Click, FrameFeatures
+from gsanet.segment.networks.mask_network import MaskNetwork
+from gsanet.segment.networks.second_network import FULL_FRAME, Click, EncodedCrop, FrameFeatures
 from gsanet.weights.packaged import REFINER, find_refiner
 
 
@@ -25,6 +28,23 @@ def test_weights_for_clicks_replace_the_others_only_where_there_are_clicks(tmp_p
     clicked = [frame.refine(mask, [Click(60, 45)], box=FULL_FRAME) for frame in (packaged, without)]
     assert not np.array_equal(*clicked)
     assert clicked[0][40, 50] > 0.5 > clicked[0][10, 10]
+
+
+@pytest.mark.parametrize(
+    ("clicks", "evidence", "task"),
+    [([], None, Task.OBJECT), ([], NO_EVIDENCE, Task.SUBJECT), ([Click(9, 9)], None, Task.CLICKS)],
+)
+def test_a_single_decoder_is_told_its_task(clicks, evidence, task):
+    tasks, mask = [], np.zeros((28, 28), np.float32)
+    session = SimpleNamespace(
+        get_providers=lambda: ["CPUExecutionProvider"],
+        run=lambda _, inputs: tasks.extend(inputs[TASK_INPUT]) or [mask[None]],
+    )
+    rgb, features = np.zeros((28, 28, 3), np.uint8), np.zeros((2, 2, 8), np.float32)
+    MaskNetwork(session, None, has_tasks=True).segment(
+        EncodedCrop(FULL_FRAME, (28, 28), rgb, features, evidence), mask, clicks
+    )
+    assert tasks == [task]
 
 
 @pytest.mark.parametrize(("device", "used"), [("cpu", "cpu"), ("cuda:1", "cuda:1"), ("coreml", "cpu"), ("mps", "mps")])
