@@ -32,14 +32,14 @@ Find: TypeAlias = Callable[[Iterable[FrameState]], Iterator[FrameState]]
 
 
 @dataclass
-class _Task:
+class _PendingKeyframe:
     """A key frame that the other thread works on."""
 
     time: float
     result: Future[tuple[FrameState, ObjectMaps]]
 
 
-class _Pace:
+class _FrameRateMonitor:
     """Measures whether frames come faster than their times say."""
 
     def __init__(self) -> None:
@@ -72,7 +72,7 @@ def follow_camera(
     Args:
         may_wait: whether key frames wait for their own result while frames come faster than the frame rate.
     """
-    interpolator, pace, waiting = Interpolator(follower, options, network), _Pace(), deque[FrameState]()
+    interpolator, pace, waiting = Interpolator(follower, options, network), _FrameRateMonitor(), deque[FrameState]()
     found = find(iter(waiting.popleft, None))
 
     def segment(frame: FrameState) -> tuple[FrameState, ObjectMaps]:
@@ -80,7 +80,7 @@ def follow_camera(
         frame = next(found)
         return frame, follower.step(frame) if frame.link else follower.start_shot(frame)
 
-    task: _Task | None = None
+    task: _PendingKeyframe | None = None
     flow: AccumulatedFlow | None = None  # from the last frame to the last key frame
     iou: float | None = None  # predicted for that one
     is_due = False
@@ -97,7 +97,7 @@ def follow_camera(
             if is_due and task is None:
                 info = replace(frame.info, image=deepcopy(frame.info.image))  # the user may draw on it meanwhile
                 result = pool.submit(segment, replace(frame, info=info, is_keyframe=True, to_keyframe=flow))
-                task, flow, is_due = _Task(frame.info.time, result), None, False
+                task, flow, is_due = _PendingKeyframe(frame.info.time, result), None, False
             if task and waits:
                 (keyframe, key_maps), task = task.result.result(), None
                 if frame.link is None:

@@ -122,10 +122,10 @@ class SubjectFollower(ObjectFollower):
         hints |= distractor_hints(frame, expected, [own for item, own in subjects.items() if item not in regions])
         hints |= {item: Hint(expected[item]) for item in subjects if item not in regions and item not in recalled}
         objects = recalled | self._predict(frame, crop, hints)
-        for item, region in regions.items():
-            if frame.evidence is not None:
-                detected = frame.evidence.subjects * region
-                objects[item] = _without_room(objects[item], crop.take(detected), crop.take(frame.evidence.changed))
+        if frame.evidence is not None:
+            changed = crop.take(frame.evidence.changed)
+            for item, region in regions.items():
+                objects[item] = _without_room(objects[item], crop.take(frame.evidence.subjects * region), changed)
         for item, own in recalled.items():
             if objects[item].iou:  # the weights for subjects score a mask low if it leaves out other subjects
                 objects[item] = objects[item]._replace(iou=max(own.iou, objects[item].iou))

@@ -84,7 +84,7 @@ def follow_objects(
     if missing := indices - {frame.index for frame in clip.frames_at(indices)}:
         raise GsanetError(f"{clip.path or clip.name} has no frame {min(missing)} to follow an object from")
 
-    propagate = _OneDirection(network, options, link or partial(link_frames, options=options))
+    propagate = _ForwardTracker(network, options, link or partial(link_frames, options=options))
     ids, first = object_ids(masks.values()), min(masks)
 
     def other_memory_frames(begin: int, end: int) -> list[_MaskedFrame]:
@@ -121,7 +121,7 @@ def follow_live(
     Frames before the first one with a mask or a click have empty masks. A result waits for one frame at most.
     """
     link = partial(link_frames, options=options.change({"keyframe_interval": 2}))
-    propagate, first, frames = _OneDirection(network, options, link), min(masks or clicks), iter(clip)
+    propagate, first, frames = _ForwardTracker(network, options, link), min(masks or clicks), iter(clip)
     for frame in frames:
         nothing = np.zeros(frame.size, np.uint16)
         if frame.index < first:
@@ -162,7 +162,7 @@ class _MaskedFrame(NamedTuple):
 
 
 @dataclass(frozen=True)
-class _OneDirection:
+class _ForwardTracker:
     """Follows objects in one direction. The fields are those of :func:`follow_objects`."""
 
     network: SecondNetwork

@@ -71,18 +71,23 @@ class Propagator:
         self._last = MaskedImage(image, probability)
         if place := self._place(np.maximum(source.probability, self._context.keyframe.probability)):
             aligned = Alignment.of(image[place], source.image[place])
-            probability[place] = warp(source.probability[place], aligned.flow)
-            if self._warps_left and _is_explained(image[place], aligned.image, probability[place]):
+            probability[place] = expected = warp(source.probability[place], aligned.flow)
+            if self._warps_left and _is_explained(image[place], aligned.image, expected):
                 self._warps_left -= 1
                 return probability
-            probability[place] = self._predict(image, place, self._network.encode(image[place]), aligned)
+            probability[place] = self._predict(image, place, self._network.encode(image[place]), aligned, expected)
         self._source, self._warps_left = self._last, SETTINGS.max_warps
         return probability
 
-    def _predict(self, image: ImageArray, place: Place, features: list[Maps], aligned: Alignment) -> ProbMap:
-        """Runs the network on a *place* of the next *image*, with which the last segmented frame is *aligned*."""
+    def _predict(
+        self, image: ImageArray, place: Place, features: list[Maps], aligned: Alignment, expected: ProbMap
+    ) -> ProbMap:
+        """Runs the network on a *place* of the next *image*, with which the last segmented frame is *aligned*.
+
+        Args:
+            expected: the map of that frame, warped likewise.
+        """
         inputs = self._context.inputs(image, self._source, place, aligned)
-        expected = warp(self._source.probability[place], aligned.flow)
         logits = self._network.logits(inputs, expected, features, self._context.memory)
         return np.asarray(1 / (1 + cv2.exp(-logits.clip(-20, 20))))
 
@@ -111,7 +116,8 @@ class Propagator:
         probability = np.zeros_like(given)
         if object_mask(given).any():
             aligned = Alignment.of(image[place], self._source.image[place])
-            probability[place] = self._predict(image, place, features, aligned)
+            expected = warp(self._source.probability[place], aligned.flow)
+            probability[place] = self._predict(image, place, features, aligned, expected)
         self._source = self._last = MaskedImage(image, probability)
         self._plate, self._warps_left = update_plate(self._context.plate, self._last), SETTINGS.max_warps
         return self._last.probability
