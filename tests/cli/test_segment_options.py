@@ -1,7 +1,6 @@
 """``--matting``, ``--mask-start`` and options without effect on the command line."""
 
 import json
-import os
 
 import numpy as np
 import pytest
@@ -19,7 +18,7 @@ def test_results_of_two_matting_networks_are_not_mixed(gsanet, short_clip, tiny_
     assert (code, err.count("\n")) == (1, 1) and "not missing.onnx" in err and not (tmp_path / "short").exists()
     assert segment("--save", "masks")[0] == 0
     assert segment("--save", "exr", "--matting", "none")[0] == 0
-    assert len(list((tmp_path / "short" / "exr").iterdir())) == 4 and not os.environ["GSANET_MATTING"]
+    assert len(list((tmp_path / "short" / "exr").iterdir())) == 4
     code, _, err = segment("--save", "cutout")
     assert code == 1 and "matting none there, lite now" in err
 
@@ -27,6 +26,23 @@ def test_results_of_two_matting_networks_are_not_mixed(gsanet, short_clip, tiny_
     file.write_text(json.dumps({key: value for key, value in json.loads(file.read_text()).items() if key != "matting"}))
     assert "finished already" in segment("--save", "exr")[1]
     assert "matting lite there, none now" in segment("--save", "exr", "--matting", "none")[2]
+
+
+@pytest.mark.one_network
+def test_render_and_correct_take_the_matting_network(gsanet, short_clip, tiny_weights, tmp_path):
+    def cutout():
+        return np.asarray(Image.open(folder / "cutout" / "00002.png"))
+
+    folder, options = tmp_path / "short", ("--model", tiny_weights, "--save", "masks,cutout", "--backdrop", "none")
+    assert gsanet("segment", short_clip, "-o", tmp_path, *options)[0] == 0
+    packaged = cutout()
+    assert gsanet("render", folder, "--overwrite")[0] == 0
+    rendered = cutout()
+    assert gsanet("render", folder, "--overwrite", "--matting", "none")[0] == 0
+    assert json.loads((folder / "summary.json").read_text())["matting"] == "none"
+    assert packaged.any() and not np.array_equal(cutout(), rendered)
+    assert "another --matting" in gsanet("correct", folder, "--frames", "1")[2]
+    assert gsanet("correct", folder, "--frames", "1", "--matting", "none")[0] == 0
 
 
 @pytest.mark.one_network

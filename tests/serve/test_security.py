@@ -30,7 +30,6 @@ ONLY_IN_THE_COMMAND = {
     "duration": "`end` replaces it",
     "truth": "a folder on the server",
     "preview": "the page has its own preview",
-    "matting": "the variable GSANET_MATTING sets it for the server",
     "report": "a job has its own status",
     **dict.fromkeys(("fps", "levels"), "only for folders of frames"),
     **dict.fromkeys(("jobs", "shard", "piece", "engine", "address", "retries"), "the server schedules its jobs"),

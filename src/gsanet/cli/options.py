@@ -4,7 +4,6 @@ Options that affect masks come from :class:`gsanet.segment.options.Options`: nam
 """
 
 import inspect
-import os
 from collections.abc import Callable
 from pathlib import Path
 from typing import Annotated, Any, Literal, cast, get_args, get_origin
@@ -41,28 +40,6 @@ WeightsFile = Annotated[
     Path,
     typer.Option(
         "--out", "-o", "--output", help="The file to write, .safetensors.", metavar="FILE", callback=_safetensors
-    ),
-]
-
-
-def _use_matting(context: typer.Context, name: str | None) -> str | None:
-    """Sets the variable that all cut-outs read until the command ends. Worker processes inherit it."""
-    if name is not None:
-        before, os.environ["GSANET_MATTING"] = os.environ.get("GSANET_MATTING", ""), name
-        context.call_on_close(lambda: os.environ.update(GSANET_MATTING=before))
-    return name
-
-
-_MATTING = "Network for the edges of cut-outs: lite (inside the package, non-commercial), none, or an ONNX file."
-_MATTING_DEFAULT = "the variable GSANET_MATTING, else lite; none with --model free"
-Matting = Annotated[
-    str | None,
-    typer.Option(
-        help=_MATTING,
-        metavar="lite|none|FILE",
-        show_default=_MATTING_DEFAULT,
-        callback=_use_matting,
-        rich_help_panel=CUTOUT,
     ),
 ]
 
@@ -188,16 +165,19 @@ _CHOICES = {
 _METAVARS = {
     "backdrop": "auto|none|COLOR",
     "exclude": "X,Y[@TIME]", "flow": "NAME|FOLDER", "flow_weights": "FILE", "hint": "X,Y[@TIME]",
-    "keyframe_overlap": "0..1", "masks": "FILE[@TIME]", "object": "largest|all|people|animals|ID,...",
-    "refine": "lite|sam2|none|FILE",
+    "keyframe_overlap": "0..1", "masks": "FILE[@TIME]", "matting": "lite|none|FILE",
+    "object": "largest|all|people|animals|ID,...", "refine": "lite|sam2|none|FILE",
     "scales": "X,X,...", "threshold": "0..1",
 }  # fmt: skip
 _NONE = {
     "flow_weights": "for RAFT: downloaded when needed", "mask_start": "0 for names of digits only",
+    "matting": "the variable GSANET_MATTING, else lite; none with --model free",
     "object": "all objects, as one", "refine": "none",
     "refine_size": "as for the first network", "size": "what the model was made for",
 }  # fmt: skip
 """Meaning of the default None."""
+
+_PANELS = {"matting": CUTOUT, **dict.fromkeys(("object", "mask_start", *_LISTS), RESULTS)}
 
 
 def _mask_option(name: str, field: Any) -> inspect.Parameter:
@@ -224,8 +204,7 @@ def _mask_option(name: str, field: Any) -> inspect.Parameter:
     option.help = text + (option.help or "")
     option.hidden = name == "fovea"  # has no effect
     option.show_default = name not in _LISTS and _default_text(name, field.default)
-    shows_object = name in ("object", "mask_start", *_LISTS)
-    option.rich_help_panel = RESULTS if shows_object else MOTION if name.startswith("flow") else QUALITY
+    option.rich_help_panel = _PANELS.get(name, MOTION if name.startswith("flow") else QUALITY)
     typed = list[str] if name in _LISTS else kind if kind in (int, float, bool) else str
     return inspect.Parameter(
         name, inspect.Parameter.POSITIONAL_OR_KEYWORD, default=None, annotation=Annotated[typed | None, option]

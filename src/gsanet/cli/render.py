@@ -21,6 +21,7 @@ from gsanet.utils.files import is_url
     "gsanet render out/holiday --save alpha --feather 3 --overwrite",
 )
 @add_options("edits", opt.edits, panel=CUTOUT)
+@opt.segmenter_options("matting")
 def render(
     folder: Annotated[str, typer.Argument(metavar="FOLDER")],
     out: Annotated[
@@ -29,7 +30,6 @@ def render(
     background: Annotated[
         str | None, typer.Option(metavar="WHAT", show_default="that of the results", rich_help_panel=CUTOUT)
     ] = None,
-    matting: opt.Matting = None,
     save: Annotated[
         str | None, choice("--save", SAVES, several=True, default="those of the results", panel=RESULTS)
     ] = None,
@@ -39,6 +39,7 @@ def render(
     ] = None,
     *,
     edits: Any,
+    arguments: dict[str, Any],
 ) -> None:
     """Write results again with other edits, backgrounds or formats.
 
@@ -63,5 +64,5 @@ def render(
     options = {"save": save, "background": background, "clip": clip, "overwrite": overwrite, **edits.given()}
     label = Path(out or folder).resolve().name
     with handle_stop("stopped; nothing was written"), printed_notes(), frame_progress(label) as progress:
-        render_again.render(folder, out, progress=progress, on_file=written.append, **options)
+        render_again.render(folder, out, progress=progress, on_file=written.append, **options, **arguments)
     typer.echo("\n".join(map(str, written)))

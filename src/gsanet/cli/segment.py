@@ -67,7 +67,6 @@ def segment(
         typer.Option("--each/--no-each", show_default="photographs: each, frames: one clip", rich_help_panel=FRAMES),
     ] = None,
     model: opt.Model = "lite",
-    matting: opt.Matting = None,
     *,
     time_range: Any,
     image_settings: dict[str, Any],
@@ -111,8 +110,6 @@ def segment(
 
     if resume and overwrite:
         raise GsanetError("--resume and --overwrite exclude each other")
-    if matting and batch_run.address:
-        raise GsanetError("--matting does not reach the machines of a cluster: set GSANET_MATTING on each of them")
     if shapes := [clip for clip in clips if re.fullmatch(r"\d+:\d+", clip) and edits.crop and not Path(clip).exists()]:
         raise GsanetError(f"--crop takes no value: write --crop --aspect {shapes[0]}")
     search = find_clips(clips, each=each, results=Path(out) if resume else None)
@@ -216,13 +213,12 @@ def _write_files(
 
 
 @command("gsanet correct out/holiday", "gsanet correct out/holiday --clip films/holiday.mp4 --frames 42,57")
-@opt.segmenter_options("device")
+@opt.segmenter_options("device", "matting")
 def correct(
     folder: Annotated[str, typer.Argument(metavar="FOLDER")],
     clip: Annotated[str | None, typer.Option(metavar="CLIP", show_default="where it was")] = None,
     background: Annotated[str | None, typer.Option(metavar="WHAT", show_default="where it was")] = None,
     frames: Annotated[str | None, typer.Option(metavar="NAME,...", show_default="all edited masks")] = None,
-    matting: opt.Matting = None,
     *,
     arguments: dict[str, Any],
 ) -> None:

@@ -90,7 +90,11 @@ def segment_clip(
             progress(0, clip.length)
         if job.added_outputs:
             stored = read_results(clip, job.folder, options.threshold)
-            edges = {"free_weights": options.free_weights, "backdrop_choice": options.backdrop}
+            edges = {
+                "matting": options.matting,
+                "free_weights": options.free_weights,
+                "backdrop_choice": options.backdrop,
+            }
             results = (result.copy_with(**edges) for result in stored)
         else:
             tracked: OptionChanges = {"object": ALL} if "ids" in save and options.choice is None else {}

@@ -57,6 +57,7 @@ def correct_results(
     frames: Sequence[str] = (),
     background: str | os.PathLike[str] | None = None,
     device: str = "auto",
+    matting: str | os.PathLike[str] | None = None,
     progress: Callable[[int, int | None], None] | None = None,
 ) -> list[str]:
     """Follows the object from the edited masks in the results *folder*, and writes all results again.
@@ -70,6 +71,7 @@ def correct_results(
         background: where the background of a ``composite`` is now, or another one; None if it has not moved. Another
             one needs no edited mask.
         device: as for :class:`gsanet.Segmenter`.
+        matting: likewise. Cut-outs of another network than the packaged one need it again.
         progress: called with the number of finished frames and the number of all frames.
 
     Returns:
@@ -102,7 +104,9 @@ def correct_results(
     if unchanged:
         opened.add_warning(f"{', '.join(sorted(unchanged))} cannot be corrected: still with the masks of the first run")
     outputs = sorted(saved - unchanged - {"flow", "slots"})  # neither flow nor slot maps depend on the masks
-    if CUTOUTS & {*outputs} and matting_name(has_free_weights(summary)) == PACKAGED != summary.get("matting", PACKAGED):
+    edges = edge_fields(summary, matting)
+    is_packaged = CUTOUTS & {*outputs} and matting_name(edges["matting"], edges["free_weights"]) == PACKAGED
+    if is_packaged and summary.get("matting", PACKAGED) != PACKAGED:
         raise GsanetError(f"the cut-outs of {out} were made with another --matting: give it again")
     if background is not None:
         if "composite" not in outputs:
@@ -112,7 +116,7 @@ def correct_results(
 
     with protect_inputs(input_files([spec], background)), lock_folders([out]), atomic_folder(out) as new:
         edits = parse_config(Edits, summary.get("edits") or {})
-        followed = _follow_shots(opened, out, summary, edited, corrected, device)
+        followed = _follow_shots(opened, out, summary, edited, corrected, device, edges)
         with (
             find_crop(followed, opened, edits, progress) as (results, box, progress),
             ClipWriter(new, opened, outputs, background=background, fps=spec.fps, edits=edits, box=box) as writer,
@@ -216,15 +220,22 @@ def _edited_masks(
 
 
 def _follow_shots(
-    clip: Clip, out: Path, summary: Mapping[str, Any], edited: Collection[str], corrected: Collection[str], device: str
+    clip: Clip,
+    out: Path,
+    summary: Mapping[str, Any],
+    edited: Collection[str],
+    corrected: Collection[str],
+    device: str,
+    edges: Mapping[str, Any],
 ) -> Generator[FrameResult, None, None]:
     """New results of the shots with *edited* masks, and the stored ones of all others.
 
     Args:
         corrected: frames whose masks hold exactly: those in *edited*, and those of earlier corrections.
+        edges: from :func:`edge_fields`.
     """
     stored = summary.get("options") or {}
-    options = Options(**{name: stored[name] for name in _FOLLOWING if name in stored})
+    options = Options(**{name: stored[name] for name in _FOLLOWING if name in stored}, matting=edges["matting"])
     threshold = options.threshold
     refine = stored.get("refine") or REFINER
     if refine != REFINER and not (find_sam2(refine) or Path(refine).is_file()):
@@ -265,15 +276,18 @@ def _follow_shots(
                     "`gsanet segment` with --hint or --exclude"
                 )
         for result in results:
-            result.free_weights = has_free_weights(summary)
-            result.backdrop_choice = (summary.get("options") or {}).get("backdrop", AUTO)
-            yield result.copy_with(index=first + result.index, shot=number, **without_ids)
+            yield result.copy_with(index=first + result.index, shot=number, **without_ids, **edges)
         first += shot.length or 0
 
 
-def has_free_weights(summary: Mapping[str, Any]) -> bool:
-    """Whether the results come from the model for commercial use."""
-    return bool((summary.get("options") or {}).get("refine") == FREE)
+def edge_fields(summary: Mapping[str, Any], matting: str | os.PathLike[str] | None) -> dict[str, Any]:
+    """The fields of a :class:`FrameResult` that give its cut-out the edges of stored results, or of *matting*."""
+    options = summary.get("options") or {}
+    return {
+        "matting": None if matting is None else os.fspath(matting),
+        "free_weights": options.get("refine") == FREE,
+        "backdrop_choice": options.get("backdrop", AUTO),
+    }
 
 
 def _main_object(summary: Mapping[str, Any], start: float, end: float | None) -> int:

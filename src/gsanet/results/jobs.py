@@ -237,7 +237,7 @@ def result_settings(
     if "composite" in save:
         settings |= background_hash(background)
     if not CUTOUTS.isdisjoint(save):
-        settings["matting"] = matting_hash(segmenter.options.free_weights)
+        settings["matting"] = matting_hash(segmenter.options.matting, segmenter.options.free_weights)
         settings["edits"] = job.edits.given()
     if not PANELS.isdisjoint(save):
         files = [] if truth is None else [*find_ground_truth(Path(truth), job.source.name).values()]
@@ -245,9 +245,9 @@ def result_settings(
     return settings
 
 
-def matting_hash(free_weights: bool) -> str | None:
+def matting_hash(chosen: str | None, free_weights: bool) -> str | None:
     """Name or hash of the network for edges. A wrong file raises a GsanetError, before the clip is segmented."""
-    open_matting(name := matting_name(free_weights))
+    open_matting(name := matting_name(chosen, free_weights))
     return name if name in (PACKAGED, NONE) else hash_files([Path(name)])
 
 

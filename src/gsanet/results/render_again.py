@@ -10,7 +10,7 @@ from typing import Any
 from gsanet.results.background import background_hash, check_background
 from gsanet.results.clip_file import is_output_file
 from gsanet.results.clip_folder import write_results, write_summary
-from gsanet.results.correct import find_background, find_clip, find_results, has_free_weights
+from gsanet.results.correct import edge_fields, find_background, find_clip, find_results
 from gsanet.results.edits import Edits
 from gsanet.results.file_names import ID
 from gsanet.results.file_writer import FileWriter
@@ -20,7 +20,6 @@ from gsanet.results.stored_masks import find_masks, missing_sources, read_result
 from gsanet.results.two_passes import Progress, Results, find_crop
 from gsanet.results.writer import CUTOUTS, ClipWriter, is_output, parse_outputs
 from gsanet.segment.object_choice import prompt_text
-from gsanet.segment.options import AUTO
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import make_folder
 from gsanet.utils.input_files import protect_inputs
@@ -43,22 +42,26 @@ class _Stored:
     summary: Mapping[str, Any]
     source: ClipSpec
     clip: Clip
+    edges: Mapping[str, Any]
+    """From :func:`gsanet.results.correct.edge_fields`."""
 
     @classmethod
-    def open(cls, path: Path, moved_clip: str | os.PathLike[str] | None) -> "_Stored":
+    def open(
+        cls, path: Path, moved_clip: str | os.PathLike[str] | None, matting: str | os.PathLike[str] | None
+    ) -> "_Stored":
         folder = find_results(path)
         summary = read_summary(folder)
         if summary is None or not find_masks(folder):
             raise GsanetError(f"{folder} has no masks of gsanet segment: save them with `--save masks`")
         source, time_range = find_clip(summary, folder, moved_clip), TimeRange(**summary.get("part", {}))
         fps = Fraction(summary["fps"] * time_range.every).limit_denominator(1001)  # for images, which have none
-        return cls(folder, summary, source, open_clip(source, fps=fps, **time_range.to_dict()))
+        clip = open_clip(source, fps=fps, **time_range.to_dict())
+        return cls(folder, summary, source, clip, edge_fields(summary, matting))
 
     def results(self) -> Results:
         options = self.summary.get("options") or {}
-        edges = {"free_weights": has_free_weights(self.summary), "backdrop_choice": options.get("backdrop", AUTO)}
         for result in read_results(self.clip, self.folder, options.get("threshold", THRESHOLD)):
-            yield result.copy_with(**edges)
+            yield result.copy_with(**self.edges)
 
 
 def render(
@@ -68,6 +71,7 @@ def render(
     save: str | Sequence[str] | None = None,
     background: str | os.PathLike[str] | Sequence[int] | None = None,
     clip: str | os.PathLike[str] | None = None,
+    matting: str | os.PathLike[str] | None = None,
     overwrite: bool = False,
     progress: Callable[[int, int | None], None] | None = None,
     on_file: Callable[[Path], object] | None = None,
@@ -82,6 +86,7 @@ def render(
         save: the contents of a file, or the outputs of a folder. A folder has those of the results if None.
         background: of a ``composite``. In a folder, that of the results if None.
         clip: where the clip is now; None if it has not moved.
+        matting: the network for edges, as for :class:`gsanet.Segmenter`.
         overwrite: whether to replace existing files, results or cut-outs.
         progress: called with the number of finished frames and the number of all frames.
         on_file: called with the path of each finished file or folder.
@@ -93,7 +98,7 @@ def render(
     Raises:
         GsanetError: the results have no masks, their clip is missing, an output needs the network, or it exists.
     """
-    chosen, stored = Edits.from_python(**edits), _Stored.open(Path(folder), clip)
+    chosen, stored = Edits.from_python(**edits), _Stored.open(Path(folder), clip, matting)
     text = chosen.background_or_blur(None if background is None else str(prompt_text(background)))
     if out is not None and is_output_file(out):
         content = save if save is None or isinstance(save, str) else ",".join(save)
@@ -147,7 +152,8 @@ def _write_folder(
         summary = {key: value for key, value in stored.summary.items() if keeps_cutouts or key not in _OF_CUTOUTS}
         summary |= {"saved": sorted({*kinds, *kept})} | (background_hash(background) if "composite" in kinds else {})
         if not CUTOUTS.isdisjoint(kinds):
-            summary |= {"matting": matting_hash(has_free_weights(summary)), "edits": edits.given()}
+            matting = matting_hash(stored.edges["matting"], stored.edges["free_weights"])
+            summary |= {"matting": matting, "edits": edits.given()}
         write_summary(new, summary | ({"crop_box": list(box)} if box else {}))
 
 

@@ -1,15 +1,12 @@
-"""The model ``free`` in a Segmenter: its options, its edges, and its time on a CPU."""
+"""The model ``free`` in a Segmenter: its options, and its time on a CPU."""
 
 import logging
 import math
-from collections.abc import Generator
-from contextlib import closing
 
 from gsanet.runtime.free import FreeRuntime
 from gsanet.runtime.interface import Runtime
 from gsanet.segment.networks.load import load_free_network
 from gsanet.segment.options import Options
-from gsanet.segment.result import FrameResult
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip
 from gsanet.weights.packaged import FREE
@@ -45,11 +42,3 @@ def warn_of_duration(clip: Clip, options: Options, device: str) -> None:
 
 def _duration(seconds: float) -> str:
     return f"{math.ceil(seconds)} s" if seconds < 120 else f"{round(seconds / 60)} minutes"
-
-
-def with_free_edges(results: Generator[FrameResult, None, None]) -> Generator[FrameResult, None, None]:
-    """The *results*, whose cut-outs then avoid the packaged network for edges."""
-    with closing(results):
-        for result in results:
-            result.free_weights = True
-            yield result

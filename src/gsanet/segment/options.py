@@ -1,4 +1,4 @@
-"""Options and presets that affect masks. ``summary.json`` stores them."""
+"""Options and presets that affect masks and their edges. ``summary.json`` stores them."""
 
 from __future__ import annotations
 
@@ -190,6 +190,10 @@ class Options:
     In Python also arrays (H,W) by index of the frame."""
     mask_start: Annotated[int | None, Field(ge=0)] = None
     """Number of the first frame in the names of masks: 1 for those of FFmpeg and Blender, which begin at 0001.png."""
+    matting: Annotated[str | None, BeforeValidator(_as_text)] = None
+    """Network for the edges of cut-outs: lite (inside the package, non-commercial), none, or an ONNX file.
+
+    None: as for :func:`gsanet.segment.matting.network.matting_name`."""
 
     def __post_init__(self) -> None:
         if not isinstance(self.masks, Mapping) and self.masks:
@@ -272,7 +276,7 @@ class Options:
         """What the user chose: the preset as ``quality``, and the changed options. Presets change between releases, and
         this choice does not."""
         (quality, names), values = self._given, self.to_dict()
-        return {"quality": quality, **{name: values.get(name) for name in names}}
+        return {"quality": quality, **{name: values.get(name) for name in names if name != "matting"}}
 
     def warn_without_effect(self) -> None:
         """Logs a warning for each option that the user gave and that has no effect."""
@@ -293,9 +297,12 @@ class Options:
                 warn_no_effect(f"--{'no-' * (value is False)}{name.replace('_', '-')}", str(reason))
 
     def to_dict(self) -> dict[str, Any]:
-        """Dictionary of plain types, ready for JSON. Omits unset options that early summaries lack."""
+        """Dictionary of plain types, ready for JSON. Omits unset options that early summaries lack.
+
+        It also omits ``matting``. Summaries store it with the cut-outs, so these can be added to finished masks.
+        """
         optional = ("object", "hint", "exclude", "masks", "mask_start", "refine", "refine_size")
-        omitted = {name for name in optional if getattr(self, name) in (None, "", (), {})}
+        omitted = {name for name in optional if getattr(self, name) in (None, "", (), {})} | {"matting"}
         masks = {"masks": [str(mask) for mask in self.masks]}  # files, or indices of arrays
         return {name: value for name, value in {**asdict(self), **masks}.items() if name not in omitted}
 
@@ -360,6 +367,7 @@ class OptionChanges(TypedDict, total=False):
     exclude: str | Sequence[Any] | None
     masks: Sequence[str | os.PathLike[str]] | Mapping[int, Any]
     mask_start: int | None
+    matting: str | os.PathLike[str] | None
 
 
 _SUBJECTS: OptionChanges = {"scales": (6 / 7,), "keyframe_interval": 8, "refine": REFINER}

@@ -21,6 +21,7 @@ from gsanet.segment.matting import overlay
 from gsanet.segment.matting.alpha import AnyRegion, estimate_alpha, limit_alpha, matte
 from gsanet.segment.matting.colors import cutout
 from gsanet.segment.matting.key import key_alpha
+from gsanet.segment.matting.network import matting_name
 from gsanet.segment.matting.tiles import TileCache
 from gsanet.segment.options import AUTO
 from gsanet.segment.settings import SETTINGS
@@ -160,6 +161,8 @@ class FrameResult:
     """How the cut-out of a given or stored mask finds the backdrop in this frame, as the option ``backdrop``."""
     source_alpha: ImageArray | None = None
     """Of a transparent source, (H,W). The cut-out is never more opaque."""
+    matting: str | None = None
+    """Network for the edges of the cut-out, as the option ``matting``."""
 
     @property
     def pixels(self) -> Pixels:
@@ -235,7 +238,8 @@ class FrameResult:
             probability, backdrop, _ = finder.key(image, probability, self.source_alpha)
         region: AnyRegion | None
         if backdrop is None:
-            region = estimate_alpha(image, probability, self.threshold, free_weights=self.free_weights, tiles=tiles)
+            network = matting_name(self.matting, self.free_weights)
+            region = estimate_alpha(image, probability, self.threshold, network=network, tiles=tiles)
         else:
             region = key_alpha(image, probability, self.threshold, backdrop)
         if region is not None and part is not None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import atexit
 import os
 from collections.abc import Generator, Mapping
-from contextlib import suppress
+from contextlib import closing, suppress
 from copy import copy
 from fractions import Fraction
 from functools import partial
@@ -18,7 +18,7 @@ from numpy.typing import NDArray
 from gsanet.runtime.interface import Precision, Runtime, RuntimeName
 from gsanet.runtime.load import load_runtime, make_runtime, renamed_runtime
 from gsanet.segment.engine.pipeline import Pipeline
-from gsanet.segment.free_model import options_for, warn_of_duration, with_free_edges
+from gsanet.segment.free_model import options_for, warn_of_duration
 from gsanet.segment.options import OptionChanges, Options, Quality, preset
 from gsanet.segment.prompts.guidance import follow_prompts, run_pipeline
 from gsanet.segment.result import FrameResult
@@ -180,8 +180,7 @@ class Segmenter:
             results = follow_prompts(clip, options, open_pipeline)
         else:
             results = run_pipeline(open_pipeline(clip, options))
-        if options.free_weights:
-            results = with_free_edges(results)
+        results = _with_matting(results, options)
         _open_streams.add(results)
         return results
 
@@ -269,14 +268,14 @@ class LiveSegmenter:
         if self._clip is None or self._results is None:
             height, width = to_rgb_array(image, 0).shape[:2]
             self._clip = QueueClip(height, width, self._fps)
-            self._results = run_pipeline(
-                Pipeline(self._runtime, self._clip, self._options, slots=self._slots, threads=False, wait=self._wait)
+            pipeline = Pipeline(
+                self._runtime, self._clip, self._options, slots=self._slots, threads=False, wait=self._wait
             )
+            self._results = _with_matting(run_pipeline(pipeline), self._options)
         self._clip.push(image, time)
         result = next(self._results, None)
         if result is None:
             raise GsanetError("this live session ended with an error: start a new one with Segmenter.live()")
-        result.free_weights = self._options.free_weights
         return result
 
     def close(self) -> None:
@@ -290,6 +289,14 @@ class LiveSegmenter:
 
     def __exit__(self, *error: object) -> None:
         self.close()
+
+
+def _with_matting(results: Generator[FrameResult, None, None], options: Options) -> Generator[FrameResult, None, None]:
+    """The *results*, whose cut-outs then get the network for edges of the *options*."""
+    with closing(results):
+        for result in results:
+            result.matting, result.free_weights = options.matting, options.free_weights
+            yield result
 
 
 def _resolve_options(options: Options | None, quality: Quality | None, changes: Mapping[str, Any]) -> Options:

@@ -18,7 +18,7 @@ from gsanet.serve.preview_options import check_color
 from gsanet.utils.config import PositiveFloat, config_dataclass, parse_config
 from gsanet.video.trim import TimeRange, parse_time
 
-OF_THE_SERVER = ("flow_weights", "refine", "masks", "mask_start")
+OF_THE_SERVER = ("flow_weights", "refine", "masks", "mask_start", "matting")
 """Options of the segmenter that only the operator of the server may set, because they concern its files."""
 
 _Side = Annotated[int, Field(ge=64, le=2048)]

@@ -213,6 +213,20 @@ def test_cutouts_without_the_network(monkeypatch):
     assert not result.cutout[distance_to(result.mask) > 10, 3].any()
 
 
+@pytest.mark.one_network
+def test_each_segmenter_has_its_own_network(tiny_weights, tiny_frames, monkeypatch):
+    def mattes(**options):
+        segmenter = Segmenter.from_pretrained(tiny_weights, backdrop="none", **options)
+        with segmenter.live() as live:
+            return np.stack([next(segmenter.stream(tiny_frames[0])).matte, live.step(tiny_frames[0]).matte])
+
+    packaged, filtered = mattes(), mattes(matting="none")
+    assert (packaged != filtered).any((1, 2)).all()
+    monkeypatch.setenv("GSANET_MATTING", "none")
+    np.testing.assert_array_equal(mattes(), filtered)
+    np.testing.assert_array_equal(mattes(matting="lite"), packaged)
+
+
 def test_a_file_replaces_the_network(tmp_path, monkeypatch):
     image, _, _, probability = scene(0, 4.0)
     expected, weights = result_of(image, probability).matte, resources.files("gsanet") / "weights"

@@ -141,6 +141,7 @@ def test_it_serves_the_second_network_of_a_user_unless_the_other_bundled_weights
     """docs/training.md promises this for commercial use."""
     own = load_mask_network(str(shutil.copy(find_refiner("lite"), tmp_path / "own.onnx")), "cpu")
     assert load_propagation_network(own) is bundled() is not None
+    assert load_propagation_network(own, "none") is None
     monkeypatch.setenv("GSANET_MATTING", "none")
     assert load_propagation_network(own) is None
     assert bundled() is not None

@@ -86,7 +86,7 @@ def test_a_close_up_in_a_small_video_is_not_enlarged():
 def test_only_changed_tiles_get_new_alpha(monkeypatch):
     sizes = []
 
-    def estimate(image, probability, free_weights):
+    def estimate(image, probability, network):
         sizes.append(probability.shape)
         return probability.copy(), np.zeros((len(image) // 4, image.shape[1] // 4, 3), np.float32)
 
@@ -95,9 +95,9 @@ def test_only_changed_tiles_get_new_alpha(monkeypatch):
     still, with_hand = disc(200, 80)[:160], disc(200, 80)[:160]
     with_hand[70:80, 70:80] = 1
     for level, probability in ((0, still), (8, still), (16, with_hand)):
-        np.testing.assert_array_equal(cache.estimate(place, image + level, probability, False)[0], probability)
+        np.testing.assert_array_equal(cache.estimate(place, image + level, probability, "lite")[0], probability)
     assert sizes == [(160, 320), (96, 96)]
-    cache.estimate(place, image + 24, with_hand, False)  # small changes of the light have added up
+    cache.estimate(place, image + 24, with_hand, "lite")  # small changes of the light have added up
     assert len(sizes) == 3
 
 
@@ -109,8 +109,8 @@ def test_kept_alpha_follows_an_edge_that_moves_a_little(monkeypatch):
     results = [(edge(0)[1], np.full((16, 16, 3), 1 / 3, np.float32))]
     monkeypatch.setattr(tiles, "estimate", lambda *_: results.pop())  # a second call fails
     cache, place = tiles.TileCache(), np.s_[0:64, 0:64]
-    cache.estimate(place, *edge(0), False)
-    alpha, _ = cache.estimate(place, *edge(1), False)
+    cache.estimate(place, *edge(0), "lite")
+    alpha, _ = cache.estimate(place, *edge(1), "lite")
     np.testing.assert_allclose(alpha[:, :39], edge(1)[1][:, :39], atol=0.005)
 
 

@@ -108,7 +108,7 @@ class Pipeline:
             load_refinement_network(options.refine, self.device, options.refine_size) if options.refine else None
         )
         self._network = self._following_network()
-        self._propagation = load_propagation_network(self._network)
+        self._propagation = load_propagation_network(self._network, options.matting)
         self.refiner_side = options.refine_size or min(max(self.views[0].size), MAX_REFINE_SIDE)
         """Size of the second network's input (:meth:`SecondNetwork.encode`)."""
         self._interval = options.keyframe_interval if options.sparse else 1
@@ -305,5 +305,6 @@ class Pipeline:
         frames = plan_frames(frames, self.options.keyframe_interval)
         follower = SubjectFollower(network, self.refiner_side, with_ids=True, objects=self._objects)
         chosen = choose_subjects(frames, network, self._lookahead)
-        for frame, maps in follow(chosen, follower, self.options, load_propagation_network(network)):
+        propagation = load_propagation_network(network, self.options.matting)
+        for frame, maps in follow(chosen, follower, self.options, propagation):
             yield replace(frame, maps=maps, predicted_iou=None)

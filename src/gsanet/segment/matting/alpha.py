@@ -15,7 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.segment.backdrop.bars import area_between_bars
-from gsanet.segment.matting.network import CELL, FAINT, estimate, shift_alpha
+from gsanet.segment.matting.network import CELL, FAINT, PACKAGED, estimate, shift_alpha
 from gsanet.segment.matting.tiles import TILE, TileCache
 from gsanet.utils.masks import bounding_box, distance_to, object_mask
 from gsanet.utils.types import ImageArray, Place, ProbMap
@@ -104,12 +104,12 @@ def matte(image: ImageArray, region: AnyRegion | None) -> NDArray[np.uint16]:
 
 
 def estimate_alpha(
-    image: Pixels, probability: ProbMap, threshold: float, *, free_weights: bool = False, tiles: TileCache | None = None
+    image: Pixels, probability: ProbMap, threshold: float, *, network: str = PACKAGED, tiles: TileCache | None = None
 ) -> Region | None:
     """Alpha of the object in a frame (H,W,3), whose map (h,w) may have any size. None without an object.
 
     Args:
-        free_weights: whether the guided filter replaces the packaged network.
+        network: for edges, a :func:`gsanet.segment.matting.network.matting_name`.
         tiles: of the earlier frames of a video. Large frames in planes reuse them, and small frames get larger cells.
             Without them, alpha depends only on this frame.
     """
@@ -135,7 +135,7 @@ def estimate_alpha(
     inside = resize(probability, (size[0] // CELL, size[1] // CELL)) > 0.5
     if inside.any():
         run = partial(tiles.estimate, place) if tiles and isinstance(image, YuvImage) else estimate
-        alpha, slopes = run(pixels, probability, free_weights)
+        alpha, slopes = run(pixels, probability, network)
         _limit_to_band(alpha, inside, max(2.0, BAND * long_side / (CELL * scale) - 1))
     else:  # the object is smaller than a cell
         alpha = (probability >= min(0.5, probability.max())).astype(np.float32)

@@ -35,25 +35,27 @@ INPUTS, OUTPUTS = ("image", "probability"), ("alpha", "slopes")
 PACKAGED, NONE = "lite", "none"
 
 
-def matting_name(free_weights: bool = False) -> str:
-    """The network of all cut-outs, from the variable ``GSANET_MATTING``: ``lite``, ``none`` or an ONNX file.
+def matting_name(chosen: str | None = None, free_weights: bool = False) -> str:
+    """The network for edges: ``lite``, ``none`` or an ONNX file.
 
-    With *free_weights*, the default is ``none``, and ``lite`` raises a GsanetError.
+    It is the *chosen* one, else that of the variable ``GSANET_MATTING``, else ``lite``. With *free_weights*, the
+    default is ``none``, and ``lite`` raises a GsanetError.
     """
-    name = os.environ.get("GSANET_MATTING") or (NONE if free_weights else PACKAGED)
+    name = chosen or os.environ.get("GSANET_MATTING") or (NONE if free_weights else PACKAGED)
     if free_weights and name == PACKAGED:
         raise GsanetError(f"matting {PACKAGED} is for non-commercial use: leave it out with the model free")
     return name
 
 
-def estimate(image: ImageArray, probability: ProbMap, free_weights: bool = False) -> tuple[ProbMap, ProbMap]:
+def estimate(image: ImageArray, probability: ProbMap, network: str = PACKAGED) -> tuple[ProbMap, ProbMap]:
     """Alpha (4h,4w) of an *image* (4h,4w,3), not clipped, and its slope in each color from 0 to 1, (h,w,3).
 
     Args:
         probability: of the object, (4h,4w).
+        network: a :func:`matting_name`.
     """
     cells = (len(image) // CELL, image.shape[1] // CELL)
-    if (session := open_matting(matting_name(free_weights))) is None:
+    if (session := open_matting(network)) is None:
         fit = _guided_filter(resize(image, cells), resize(probability, cells))
         large = resize(fit, probability.shape)
         return (large[..., :3] * image).sum(2) / 255 + large[..., 3], fit[..., :3]

@@ -31,15 +31,13 @@ class TileCache:
         self._place: Place | None = None
         self._image: ImageArray
 
-    def estimate(
-        self, place: Place, image: ImageArray, probability: ProbMap, free_weights: bool
-    ) -> tuple[ProbMap, ProbMap]:
+    def estimate(self, place: Place, image: ImageArray, probability: ProbMap, network: str) -> tuple[ProbMap, ProbMap]:
         """As :func:`gsanet.segment.matting.network.estimate`, for the next frame's *place*."""
         if place != self._place or image.shape != self._image.shape:
             self._place, self._image, self._probability = place, image.copy(), probability.copy()
-            self._alpha, self._slopes = estimate(image, probability, free_weights)
+            self._alpha, self._slopes = estimate(image, probability, network)
         elif (changed := self._changed_tiles(image, probability)).any():
-            self._update(changed, image, probability, free_weights)
+            self._update(changed, image, probability, network)
         return self._alpha_for(image), self._slopes.copy()
 
     def _changed_tiles(self, image: ImageArray, probability: ProbMap) -> NDArray[np.bool_]:
@@ -51,14 +49,14 @@ class TileCache:
         changed |= resize(cv2.absdiff(probability, self._probability), cells) > _MAP_CHANGE
         return changed.reshape(rows, MULTIPLE, columns, MULTIPLE).any((1, 3))
 
-    def _update(self, changed: NDArray[np.bool_], image: ImageArray, probability: ProbMap, free_weights: bool) -> None:
+    def _update(self, changed: NDArray[np.bool_], image: ImageArray, probability: ProbMap, network: str) -> None:
         """Renews the whole box around the *changed* tiles. The network gets one more tile on each side."""
         box, around = bounding_box(changed), bounding_box(changed, margin=1)
         assert box and around
         alpha, slopes = np.empty_like(self._alpha), np.empty_like(self._slopes)
         pixels, cells = _scaled(around, TILE), _scaled(around, MULTIPLE)
         inputs = np.ascontiguousarray(image[pixels]), np.ascontiguousarray(probability[pixels])
-        alpha[pixels], slopes[cells] = estimate(*inputs, free_weights)
+        alpha[pixels], slopes[cells] = estimate(*inputs, network)
         pixels, cells = _scaled(box, TILE), _scaled(box, MULTIPLE)
         self._image[pixels], self._probability[pixels] = image[pixels], probability[pixels]
         self._alpha[pixels], self._slopes[cells] = alpha[pixels], slopes[cells]

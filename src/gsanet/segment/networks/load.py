@@ -70,17 +70,20 @@ def load_mask_network(refine: str | None = None, device: str = "auto", side: int
     return load_mask_network(REFINER, device) if isinstance(network, ImageRefiner) else network
 
 
-def load_propagation_network(second: SecondNetwork | None) -> PropagationNetwork | None:
+def load_propagation_network(second: SecondNetwork | None, matting: str | None = None) -> PropagationNetwork | None:
     """The network that segments the frames between the key frames of a *second* network: its own or the packaged one.
 
     None where a run must not open packaged weights, which are for non-commercial use (docs/licenses.md).
+
+    Args:
+        matting: the option of this name.
     """
     if second is None or second.free_weights:
         return None
     if isinstance(second, MaskNetwork) and second.file is not None:
         if (own := part_file(second.file, "propagation")).is_file():
             return _open_propagation(own)
-        if matting_name() != PACKAGED:  # the user has replaced the other packaged networks
+        if matting_name(matting) != PACKAGED:  # the user has replaced the other packaged networks
             return None
     packaged = part_file(PACKAGED_REFINER, "propagation")
     return _open_propagation(packaged) if packaged.is_file() else None

@@ -210,7 +210,7 @@ class _ForwardTracker:
         kept = _kept_ids(ids)
         follower = PromptFollower(kept, self.network, given, self.options.refine_size or INPUT_SIDE)
         offline = self.options.change({"online": False})
-        propagation = load_propagation_network(self.network)
+        propagation = load_propagation_network(self.network, offline.matting)
         for state, by_id in follow(chain([start], states), follower, offline, propagation):
             maps = np.stack([by_id[id] for id in kept])
             for info in (state.info, *state.duplicates):
