@@ -19,6 +19,7 @@ pytestmark = pytest.mark.process
 
 
 def test_from_a_dropped_clip_to_a_download(page, clip):
+    page.emulate_media(reduced_motion="no-preference")
     page.select_option("#quality", "balanced")  # fast takes the noise around the square for the object
     drop(page, clip)
     wait_until(page, DONE)
@@ -51,7 +52,9 @@ def test_playback_shows_every_frame(page, tmp_path):
             writer.write(frame)
     drop(page, tmp_path / "long.mp4")
     wait_until(page, DONE)
+    assert page.get_attribute("#play", "aria-label") == "Play", "nothing starts by itself with reduced motion"
     page.check("[value=original]", force=True)
+    page.click("#play")
     page.evaluate(
         """() => {
             const canvas = document.querySelector('#canvas'), gl = canvas.getContext('webgl2');
@@ -199,7 +202,7 @@ def test_a_part_of_a_long_clip(page, tmp_path):
 
 def test_accessible_in_both_color_schemes_and_at_all_widths(browser, address, clip):
     axe = pytest.importorskip("axe_playwright_python.sync_playwright")
-    context = browser.new_context(bypass_csp=True)
+    context = browser.new_context(bypass_csp=True, reduced_motion="reduce")
     page = context.new_page()
 
     def check():

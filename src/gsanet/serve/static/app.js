@@ -2,7 +2,7 @@
 
 import { Editor } from './editor.js';
 import { Files, SAMPLE } from './files.js';
-import { $, clearNotices } from './page.js';
+import { $, clearNotices, mayAutoplay } from './page.js';
 
 const files = new Files();
 files.editor = new Editor(files);
@@ -35,5 +35,5 @@ addEventListener('drop', event => {
 });
 addEventListener('paste', event => { if (event.clipboardData.files.length) open(event.clipboardData.files); });
 
-if (!matchMedia('(prefers-reduced-motion: reduce)').matches) $('demo').play().catch(() => {}); // it may also be hidden by now
+if (mayAutoplay()) $('demo').play().catch(() => {}); // it may also be hidden by now
 files.restore();

@@ -46,8 +46,7 @@ export class Compositor {
   #setUp() {
     const { gl } = this;
     this.textures = UNITS.map((name, unit) => this.#texture(unit, name === 'kept' ? gl.NEAREST : gl.LINEAR));
-    [this.matte, this.grow, this.gaussian, this.withoutObject, this.fillHoles, this.composite] =
-      [MATTE, GROW, GAUSSIAN, WITHOUT_OBJECT, FILL_HOLES, COMPOSITE].map(sources => this.#program(...sources));
+    this.programs = new Map(); // each is compiled when it is first needed
     this.framebuffer = gl.createFramebuffer();
     this.maskSize = this.smallSize = this.uploaded = null;
   }
@@ -73,6 +72,7 @@ export class Compositor {
     this.#upload('mask', mask);
     if (mask.matte) this.#upload('stored', mask.matte);
     this.maskSize = [mask.width, mask.height];
+    this.drawn = null;
     this.draw();
   }
 
@@ -83,14 +83,17 @@ export class Compositor {
     return [x + (width - newWidth) / 2 - move[0] * newWidth, y + height - newHeight - move[1] * newHeight, newWidth, newHeight];
   }
 
+  /** Draws the canvas, unless nothing has changed. Without a GPU, that takes long. */
   draw() {
     const { gl, canvas } = this, look = { ...this.look, ...this.edits, ...this.override };
     if (!this.maskSize || gl.isContextLost()) return;
-    const removed = this.override.removed ?? this.removed;
+    const removed = this.override.removed ?? this.removed, state = JSON.stringify([look, [...removed], this.pointed, this.frameHeight]);
+    if (state === this.drawn?.state && this.backdrop === this.drawn.backdrop) return;
+    this.drawn = { state, backdrop: this.backdrop };
     this.#uploadKept(removed);
     gl.viewport(0, 0, ...this.size);
     this.#attach('matte');
-    this.#run(this.matte, at => {
+    this.#run(MATTE, at => {
       gl.uniform1i(at('complete'), removed.size ? 0 : 1);
       gl.uniform1i(at('hasStored'), this.shown[0].mask.matte ? 1 : 0);
     });
@@ -100,7 +103,7 @@ export class Compositor {
     if (look.background === 'blur' || (showsFrame && hasBars)) this.#blurFrame(edited, look.invert, showsFrame ? DEFAULT_BLUR : look.blur);
     gl.bindFramebuffer(gl.FRAMEBUFFER, null);
     gl.viewport(0, 0, canvas.width, canvas.height);
-    this.#run(this.composite, at => {
+    this.#run(COMPOSITE, at => {
       gl.uniform1i(at('edited'), UNITS.indexOf(edited));
       gl.uniform1i(at('grown'), UNITS.indexOf(grown));
       gl.uniform1f(at('inverted'), look.invert ? 1 : 0);
@@ -161,12 +164,12 @@ export class Compositor {
     this.smallSize = `${size}`;
     gl.viewport(0, 0, ...size);
     this.#setMipmaps('frame', true);
-    this.#pass(this.withoutObject, edited, ['holed'], at => {
+    this.#pass(WITHOUT_OBJECT, edited, ['holed'], at => {
       gl.uniform1f(at('reduction'), reduction);
       gl.uniform1f(at('inverted'), invert ? 1 : 0);
     });
     this.#setMipmaps('holed', true);
-    this.#pass(this.fillHoles, 'holed', ['filled']);
+    this.#pass(FILL_HOLES, 'holed', ['filled']);
     for (const name of ['frame', 'holed']) this.#setMipmaps(name, false);
     this.#blur('filled', ['holed', 'blurred'], sigma / reduction);
   }
@@ -174,20 +177,20 @@ export class Compositor {
   #grow(source, targets, radius) {
     const steps = Math.ceil(Math.abs(radius) / GROW_STEP);
     let result = source;
-    for (let i = 0; i < steps; i++) result = this.#pass(this.grow, result, targets, at => this.gl.uniform1f(at('radius'), radius / steps));
+    for (let i = 0; i < steps; i++) result = this.#pass(GROW, result, targets, at => this.gl.uniform1f(at('radius'), radius / steps));
     return result;
   }
 
   #blur(source, targets, sigma) {
-    const along = (texture, axis) => this.#pass(this.gaussian, texture, targets, at => this.gl.uniform2fv(at('sigma'), axis));
+    const along = (texture, axis) => this.#pass(GAUSSIAN, texture, targets, at => this.gl.uniform2fv(at('sigma'), axis));
     return along(along(source, [sigma, 0]), [0, sigma]);
   }
 
-  /** Runs a program on the texture `source`, into the first other one of `targets`. Returns its name. */
-  #pass(program, source, targets, setUniforms = () => {}) {
+  /** Runs a pair of shaders on the texture `source`, into the first other one of `targets`. Returns its name. */
+  #pass(shaders, source, targets, setUniforms = () => {}) {
     const target = targets.find(name => name !== source);
     this.#attach(target);
-    this.#run(program, at => {
+    this.#run(shaders, at => {
       this.gl.uniform1i(at('edited'), UNITS.indexOf(source));
       setUniforms(at);
     });
@@ -217,8 +220,9 @@ export class Compositor {
     return program;
   }
 
-  #run(program, setUniforms) {
-    const { gl } = this, at = name => gl.getUniformLocation(program, name);
+  #run(shaders, setUniforms) {
+    if (!this.programs.has(shaders)) this.programs.set(shaders, this.#program(...shaders));
+    const { gl } = this, program = this.programs.get(shaders), at = name => gl.getUniformLocation(program, name);
     gl.useProgram(program);
     UNITS.forEach((name, unit) => gl.uniform1i(at(name), unit));
     gl.uniform2f(at('size'), ...this.size);

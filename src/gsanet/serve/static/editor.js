@@ -8,7 +8,7 @@ import { History } from './history.js';
 import { Look } from './look.js';
 import { showMaps } from './maps.js';
 import { Objects } from './objects.js';
-import { $, element, notice, progressText } from './page.js';
+import { $, element, mayAutoplay, notice, progressText } from './page.js';
 import { Placement } from './placement.js';
 import { Player } from './player.js';
 import { Preview } from './preview.js';
@@ -149,7 +149,7 @@ export class Editor {
     if (file && file === this.original) return; // it plays on
     this.original = file;
     URL.revokeObjectURL($('original').firstChild?.src);
-    const url = file && URL.createObjectURL(file), shown = { src: url, poster: url, muted: true, loop: true, autoplay: true, playsInline: true };
+    const url = file && URL.createObjectURL(file), shown = { src: url, poster: url, muted: true, loop: true, autoplay: mayAutoplay(), playsInline: true };
     $('original').replaceChildren(...(file ? [element('video', shown)] : [])); // the poster shows images
   }
 

@@ -11,6 +11,9 @@ export function element(tag, properties = {}, ...children) {
 /** Place of an event in its element, from 0 to 1 in both directions. */
 export const placeOf = ({ offsetX, offsetY, target }) => [offsetX / target.clientWidth, offsetY / target.clientHeight];
 
+/** Whether videos may start by themselves. The system has a setting for people whom motion disturbs. */
+export const mayAutoplay = () => !matchMedia('(prefers-reduced-motion: reduce)').matches;
+
 const notices = new Map();
 
 /** Shows one message for each topic, until it is closed or the topic gets another text. */

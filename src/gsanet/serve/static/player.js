@@ -1,6 +1,6 @@
 // Playback: decides which frame is shown, and when. Its buttons, keys, sliders and sound.
 
-import { $, clock, element } from './page.js';
+import { $, clock, element, mayAutoplay } from './page.js';
 
 const PREFETCH = 12; // frames
 const TOLERANCE = 0.12; // seconds between the sound and the image
@@ -35,16 +35,15 @@ export class Player {
       event.preventDefault();
       actions[event.key]();
     });
-    requestAnimationFrame(now => this.#tick(now));
   }
 
-  /** Plays a preview from its start, or shows the frame `index` in the same part of the clip. */
+  /** Shows a preview from its start and plays it, or shows the frame `index` in the same part of the clip. */
   open(preview, index) {
     this.preview = preview;
     this.index = index ?? 0;
     this.shown = -1;
     this.clock = 0;
-    this.play(index === undefined);
+    this.play(index === undefined && mayAutoplay());
   }
 
   /** Chooses the first and the last frame, also before the length is known. Null is the end of the clip. */
@@ -91,18 +90,25 @@ export class Player {
     if (middles.length) this.seek(middles.find(index => index > this.index) ?? middles[0]);
   }
 
-  redraw() { this.shown = -1; }
+  redraw() {
+    this.shown = -1;
+    this.#requestTick();
+  }
 
+  #requestTick() { this.request ||= requestAnimationFrame(now => this.#tick(now)); }
+
+  /** Runs only while the clip plays or a frame is loaded, so a paused page needs no power. */
   #tick(now) {
-    requestAnimationFrame(next => this.#tick(next));
+    this.request = 0;
     const elapsed = Math.min(0.1, (now - (this.last ?? now)) / 1000);
-    this.last = now;
+    this.last = this.playing ? now : undefined;
     const { preview } = this;
     if (!(preview?.length > this.index)) return this.#follow(0, false);
     const time = this.playing ? this.#next(elapsed) : preview.time(this.index);
     const index = this.playing ? preview.indexAt(time) : this.index;
     const frame = preview.ready(index);
     this.#follow(time - preview.time(0), this.playing && Boolean(frame));
+    if (this.playing || !frame) this.#requestTick();
     if (!frame) return; // the clock stands still until the frame is loaded
     this.clock = time;
     this.index = index;
@@ -149,6 +155,7 @@ export class Player {
     $('play').ariaLabel = playing ? 'Pause' : 'Play';
     $('part').style.setProperty('--from', `${100 * first / length}%`);
     $('part').style.setProperty('--to', `${100 * (last + 1) / length}%`);
+    this.#requestTick();
   }
 
   /** Plays the sound at `time` if the image moves, or pauses it. */
@@ -162,6 +169,7 @@ export class Player {
   #turnSound(on) {
     $('sound').ariaPressed = String(on);
     if (on) this.#playSound(); // Safari allows later calls only if the first one is part of a click
+    this.#requestTick();
   }
 
   #playSound() {
