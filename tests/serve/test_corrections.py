@@ -185,6 +185,16 @@ def test_whole_things_are_listed_added_and_removed(queue, source, correct, monke
     assert shown(correct(job, time=0.75, hint=[part["point"]], whole=True)) == {SMALL, ADDED, SQUARE}
 
 
+def test_a_correction_does_not_search_its_frames_again(queue, source, correct, monkeypatch):
+    cup, searched = np.zeros((64, 96), np.float32), []
+    cup[4:18, 70:90] = 1
+    monkeypatch.setattr(ClickNetwork, "find_things", lambda *_: searched.append(1) or [Thing(cup, Kind.OTHER, 0.9, 0)])
+    (thing,) = frame_things(queue, source, UploadForm())
+    job = correct(source, time=0.5, hint=[thing["point"]], whole=True)
+    searched.clear()
+    assert frame_things(queue, job, UploadForm()) == [] and not searched, "the cup is an object now"
+
+
 def test_similar_things_in_one_proposal_are_listed_and_added_one_by_one(queue, source, correct, monkeypatch):
     cups = np.zeros((64, 96), np.float32)
     cups[4:18, 70:90] = cups[24:38, 70:90] = cups[44:60, 70:90] = 1

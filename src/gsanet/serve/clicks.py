@@ -1,5 +1,6 @@
 """Corrects the mask of one frame by clicks, while the client waits."""
 
+from dataclasses import dataclass, field
 from functools import lru_cache
 from multiprocessing.connection import Connection
 from pathlib import Path
@@ -9,6 +10,7 @@ from numpy.typing import NDArray
 
 from gsanet.segment.networks.load import load_mask_network
 from gsanet.segment.networks.second_network import FULL_FRAME, Click, FrameFeatures, SecondNetwork, box_around
+from gsanet.segment.networks.things import Kind
 from gsanet.segment.prompts.clicks import apply_clicks
 from gsanet.segment.result import result_from_masks
 from gsanet.segment.settings import SETTINGS
@@ -16,11 +18,12 @@ from gsanet.serve.answers import AnsweringProcess
 from gsanet.serve.job import ServedJob
 from gsanet.serve.preview_options import Correction
 from gsanet.serve.previews import PreviewFrame, decode_ids, encode_mask, read_mask
-from gsanet.serve.things import list_things, thing_at
+from gsanet.serve.things import list_things, segment_things, thing_at
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import distance_to, large_components, overlapping_components, wide_parts
 from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Frame
+from gsanet.video.images.io import Mask
 from gsanet.video.open_clip import open_clip
 from gsanet.weights.packaged import FREE
 
@@ -32,6 +35,23 @@ _CLICK_SIDE = 224
 
 _MIN_SHARE = 0.3
 """Minimum share of an encoded crop that a smaller one must have to use its features. Otherwise, they are too coarse."""
+
+_SEARCHED_FRAMES = 64
+"""Number of frames whose things are kept. Each takes about a megabyte."""
+
+
+@dataclass(frozen=True)
+class _UploadFrame:
+    """A frame of an upload. A correction has a hard link to the same file, so its frames are equal to these."""
+
+    clip: Path = field(compare=False)
+    time: float
+    file_id: tuple[int, ...]
+
+    @classmethod
+    def at(cls, clip: Path, time: float) -> "_UploadFrame":
+        status = clip.stat()
+        return cls(clip, time, (status.st_dev, status.st_ino, status.st_size, status.st_mtime_ns))
 
 
 class ClickedMasks(AnsweringProcess):
@@ -54,20 +74,27 @@ def answer_clicks(pipe: Connection, device: str, free_weights: bool = False) -> 
     """Main function of the process for clicks."""
 
     @lru_cache(1)
-    def open_frame(clip: Path, time: float) -> tuple[Frame, FrameFeatures]:
-        (frame,) = open_clip(clip, start=time).frames_at([0])
+    def open_frame(source: _UploadFrame) -> tuple[Frame, FrameFeatures]:
+        (frame,) = open_clip(source.clip, start=source.time).frames_at([0])
         return frame, features_for_clicks(network, frame.image)
+
+    @lru_cache(_SEARCHED_FRAMES)
+    def search(source: _UploadFrame) -> tuple[list[tuple[Kind, Mask]], tuple[int, int]]:
+        _, features = open_frame(source)
+        return [*segment_things(features)], features.size
 
     network = load_mask_network(FREE if free_weights else None, device)
     pipe.send("ready")
     while True:
         folder, clip, view, correction = pipe.recv()
         try:
-            frame, features = open_frame(folder / clip, view.time)
-            ids = decode_ids(read_mask(folder, view), frame.image.shape[:2])
+            source, png = _UploadFrame.at(folder / clip, view.time), read_mask(folder, view)
             if correction is None:
-                pipe.send(list_things(features, ids))
+                found, size = search(source)
+                pipe.send(list_things(found, decode_ids(png, size)))
                 continue
+            frame, features = open_frame(source)
+            ids = decode_ids(png, features.size)
             corrected = corrected_ids(features, ids, correction)
             if correction.replace and not corrected.any():
                 pipe.send("no object was found there: choose a point in its middle")

@@ -1,6 +1,6 @@
 """Whole things of a frame, which a user adds or removes with one click."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 import cv2
@@ -15,10 +15,10 @@ from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize_mask
 
 
-def list_things(frame: FrameFeatures, ids: Ids) -> list[dict[str, Any]]:
-    """The clear things of a *frame* that are no object of their own in *ids* (H,W), from left to right."""
+def list_things(found: Iterable[tuple[Kind, Mask]], ids: Ids) -> list[dict[str, Any]]:
+    """The things of :func:`segment_things` that are no object of their own in *ids* (H,W), from left to right."""
     things = []
-    for kind, mask in _find_things(frame):
+    for kind, mask in found:
         small_ids = cv2.resize(ids, mask.shape[::-1], interpolation=cv2.INTER_NEAREST_EXACT).astype(np.uint16)
         id = int(np.bincount(small_ids[mask]).argmax())
         if not (id and mask[small_ids == id].mean() > SETTINGS.whole_object):
@@ -32,7 +32,7 @@ def list_things(frame: FrameFeatures, ids: Ids) -> list[dict[str, Any]]:
 
 def thing_at(frame: FrameFeatures, pixel: tuple[int, int]) -> Mask | None:
     """Mask (H,W) of the thing at a *pixel* (row, column) of a *frame*. None if there is none."""
-    for kind, small in _find_things(frame, clear=False):
+    for kind, small in segment_things(frame, clear=False):
         if (mask := resize_mask(small, frame.size))[pixel]:
             closer = overlapping_components(object_mask(frame.refine(mask.astype(np.float32))), mask)
             return (
@@ -41,7 +41,7 @@ def thing_at(frame: FrameFeatures, pixel: tuple[int, int]) -> Mask | None:
     return None
 
 
-def _find_things(frame: FrameFeatures, *, clear: bool = True) -> Iterator[tuple[Kind, Mask]]:
+def segment_things(frame: FrameFeatures, *, clear: bool = True) -> Iterator[tuple[Kind, Mask]]:
     """Kinds and masks (h,w) of the things, which do not overlap. With *clear*, only large ones with a high score.
 
     People and animals may have several parts. Of other things, each part is listed: the network proposes a row of cups
