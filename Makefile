@@ -69,12 +69,13 @@ wheels:
 	PYTHON=$(PYTHON) .ci/wheels
 
 # For the tests of the page: Debian's own, since the browsers that drivers bring come from elsewhere.
+# The headless shell opens a page faster than the whole browser, which works, too.
 chromium:
-	@command -v chromium >/dev/null || { \
+	@command -v chromium-headless-shell >/dev/null || command -v chromium >/dev/null || { \
 	    command -v apt-get >/dev/null || { echo "the tests of the page need Chromium as the command chromium: install it" >&2; exit 1; }; \
 	    as=; [ "$$(id -u)" = 0 ] || as=sudo; \
-	    [ -z "$$as" ] || command -v sudo >/dev/null || { echo "run as root: apt-get install chromium" >&2; exit 1; }; \
-	    $$as apt-get update -qq && DEBIAN_FRONTEND=noninteractive $$as apt-get install -y -qq --no-install-recommends chromium >/dev/null; }
+	    [ -z "$$as" ] || command -v sudo >/dev/null || { echo "run as root: apt-get install chromium-headless-shell" >&2; exit 1; }; \
+	    $$as apt-get update -qq && DEBIAN_FRONTEND=noninteractive $$as apt-get install -y -qq --no-install-recommends chromium-headless-shell >/dev/null; }
 
 fast: $(READY)
 	OMP_NUM_THREADS=1 $(BIN)/pytest -m 'not slow and not process' -x -n 3 \

@@ -2,8 +2,9 @@
 
 import os
 import pickle
+from copy import deepcopy
 from fractions import Fraction
-from functools import lru_cache
+from functools import cache, lru_cache
 from pathlib import Path
 from unittest.mock import patch
 
@@ -11,7 +12,8 @@ import pytest
 import torch
 
 from gsanet.cli.commands import register
-from gsanet.model import GSANet
+from gsanet.model import GSANet, mask_refiner
+from gsanet.runtime.onnx import session
 from gsanet.segment.networks.mask_network import MaskNetwork
 from gsanet.segment.options import QUALITY
 from gsanet.video import VideoWriter
@@ -45,10 +47,26 @@ def _encode_each_crop_once():
         yield
 
 
-@pytest.fixture(autouse=True)
-def _packaged_matting():
-    """A command line that is only parsed sets this variable, and never resets it."""
-    os.environ["GSANET_MATTING"] = ""
+@pytest.fixture(scope="session", autouse=True)
+def _open_each_first_network_once():
+    """Hundreds of tests open the same weights. A session of ONNX Runtime has no state."""
+    new_session = session.new_session
+    on_cpu = lru_cache(3)(new_session)
+
+    def shared_session(source, name, threads=1, device="cpu"):
+        is_shared = isinstance(source, bytes) and device == "cpu"
+        return (on_cpu if is_shared else new_session)(source, name, threads, device)
+
+    with patch.object(session, "new_session", shared_session):
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _build_dinov2_once():
+    """Copying its random weights is much faster than drawing them."""
+    build = cache(mask_refiner.build_backbone)
+    with patch.object(mask_refiner, "build_backbone", lambda name: deepcopy(build(name))):
+        yield
 
 
 @pytest.fixture(scope="session")

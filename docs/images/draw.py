@@ -55,7 +55,7 @@ def screenshot(address: str, chromium: str) -> np.ndarray:
 
 def page() -> None:
     """The page in Chromium, as a server of its own shows it."""
-    program = shutil.which("chromium")
+    program = shutil.which("chromium-headless-shell") or shutil.which("chromium")
     if program is None:
         sys.exit("no Chromium here: `make chromium` installs Debian's")
     server = subprocess.Popen(

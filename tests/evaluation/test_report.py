@@ -185,7 +185,8 @@ def test_plots_of_any_number_of_frames():
 
 
 def chromium():
-    path = next((p for p in map(shutil.which, ("chromium", "chromium-browser", "google-chrome")) if p), None)
+    names = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
+    path = next(filter(None, map(shutil.which, names)), None)
     if path is None:
         pytest.skip("no chromium installed")
     return path

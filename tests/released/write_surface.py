@@ -20,6 +20,7 @@ import tempfile
 import urllib.request
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from functools import cache
 from importlib import import_module
 from pathlib import Path
 from typing import Any
@@ -165,6 +166,7 @@ def attributes(signatures: Iterable[str]) -> dict[str, list[str]]:
     return {path: sorted(class_attributes(thing)) for path, thing in classes.items() if inspect.isclass(thing)}
 
 
+@cache
 def class_attributes(thing: type) -> set[str]:
     """Names that the class and its bases in this package define, or set in their methods."""
     names: set[str] = set()

@@ -5,7 +5,7 @@ from fractions import Fraction
 
 import httpx
 import pytest
-from serve_client import LIMITS, start_server
+from serve_client import LIMITS, post, start_server, wait_for_job
 
 from gsanet import sample_clip
 from gsanet.video import VideoWriter
@@ -40,7 +40,7 @@ FLAGS = [
 def browser():
     from playwright.sync_api import sync_playwright
 
-    executable = shutil.which("chromium")
+    executable = shutil.which("chromium-headless-shell") or shutil.which("chromium")
     assert executable, "Chromium is missing: run `make chromium`"
     with sync_playwright() as playwright:
         chromium = playwright.chromium.launch(executable_path=executable, args=FLAGS)
@@ -50,7 +50,7 @@ def browser():
 
 @pytest.fixture
 def page(browser, address):
-    # The welcome page then plays nothing, which would slow the tests down without a GPU.
+    # The page then plays nothing by itself, which would slow the tests down without a GPU.
     context = browser.new_context(viewport={"width": 1280, "height": 900}, reduced_motion="reduce")
     context.set_default_timeout(120_000)
     page = context.new_page()
@@ -85,6 +85,15 @@ def clip(tiny_frames, tmp_path_factory):
 def rabbit(tmp_path_factory):
     """Three frames of the packaged clip: a rabbit in front of its hole, beside a stone."""
     return write_rabbit(tmp_path_factory.mktemp("page") / "rabbit.mp4", 1.72)
+
+
+@pytest.fixture(scope="package")
+def rabbit_job(address, rabbit):
+    """ID of its finished job, for all tests that only correct it. Corrections are jobs of their own."""
+    with httpx.Client(base_url=address, timeout=60) as client:
+        id = post(client, rabbit, {"quality": "fast"}, preview=(None, "true")).json()["id"]
+        assert wait_for_job(client, id)["state"] == "done"
+    return id
 
 
 @pytest.fixture

@@ -79,6 +79,11 @@ def open_sample(page, background="#0000ff"):
     show(page, 12, background)
 
 
+def open_job(page, id):
+    """Open the link to a result."""
+    page.goto(f"{page.url}?#{id}")
+
+
 def download(page, kind):
     page.select_option("#format", kind)
     with page.expect_download() as file:

@@ -4,7 +4,7 @@ import socket
 
 import httpx
 import pytest
-from page_helpers import DONE, at, colors, drop, open_sample, seek, show, wait_for_colors, wait_until
+from page_helpers import DONE, at, colors, drop, open_job, open_sample, seek, show, wait_for_colors, wait_until
 from serve_client import start_server
 
 from waiting import wait_until as wait_for
@@ -107,8 +107,8 @@ def test_cancel_during_a_correction_returns_to_the_clicks(page, address):
     page.unroute_all(behavior="ignoreErrors")
 
 
-def test_another_backdrop_runs_the_clip_again(page, rabbit):
-    drop(page, rabbit)
+def test_another_backdrop_runs_the_clip_again(page, rabbit_job):
+    open_job(page, rabbit_job)
     assert cut_out(page) == (True, False) and page.input_value("#backdrop") == "auto"
     with page.expect_response("**/v1/jobs") as response:
         page.select_option("#backdrop", "named")
@@ -117,8 +117,8 @@ def test_another_backdrop_runs_the_clip_again(page, rabbit):
     assert page.input_value("#backdrop") == "named" and page.is_visible("#backdrop-color")
 
 
-def test_another_object_stays_in_a_better_run_and_in_the_history(page, rabbit):
-    drop(page, rabbit)
+def test_another_object_stays_in_a_better_run_and_in_the_history(page, rabbit_job):
+    open_job(page, rabbit_job)
     assert cut_out(page) == (True, False)
     page.click("#replace")
     point(page, STONE)
@@ -145,8 +145,8 @@ def test_another_object_stays_in_a_better_run_and_in_the_history(page, rabbit):
     assert cut_out(page) == (False, True) and page.is_disabled("#redo")
 
 
-def test_a_tap_adds_a_thing_to_the_whole_clip(page, rabbit):
-    drop(page, rabbit)
+def test_a_tap_adds_a_thing_to_the_whole_clip(page, rabbit_job):
+    open_job(page, rabbit_job)
     show(page, 1)
     page.click("#replace")
     point(page, STONE)
@@ -168,8 +168,8 @@ def test_a_tap_adds_a_thing_to_the_whole_clip(page, rabbit):
     assert '"hint"' in request.value.post_data and '"whole":true' in request.value.post_data
 
 
-def test_clicks_in_several_frames_hold_backwards(page, rabbit):
-    drop(page, rabbit)
+def test_clicks_in_several_frames_hold_backwards(page, rabbit_job):
+    open_job(page, rabbit_job)
     show(page, 2)
     page.click("#correct")
     point(page, STONE)

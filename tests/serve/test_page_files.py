@@ -2,7 +2,7 @@
 
 import httpx
 import pytest
-from page_helpers import DONE, colors, drop, open_sample, wait_for_colors, wait_until
+from page_helpers import DONE, colors, drop, open_job, open_sample, wait_for_colors, wait_until
 from PIL import Image
 
 from waiting import wait_until as wait_for
@@ -99,8 +99,8 @@ def test_a_lost_connection_does_not_end_an_upload(page, clip):
     assert len(attempts) == 2 and page.locator(".notice", has_text="sent again").count() == 0
 
 
-def test_a_removed_object_stays_removed_after_a_reload(page, rabbit):
-    drop(page, rabbit)
+def test_a_removed_object_stays_removed_after_a_reload(page, rabbit_job):
+    open_job(page, rabbit_job)
     wait_until(page, DONE)
     page.locator("#objects button").first.click()
     page.reload()
