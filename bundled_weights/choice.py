@@ -1,4 +1,4 @@
-"""Fits the weights with which the engine chooses subjects among whole things: ``SUBJECT_WEIGHTS`` of its settings."""
+"""Fits the weights with which the engine chooses subjects among the things of the head."""
 
 from typing import NamedTuple
 

@@ -29,7 +29,7 @@ from bundled_weights.things.stage import ThingsStage
 from bundled_weights.things.validation import EncodedPhotograph, encode_photograph
 from bundled_weights.views import StoredViews, draw_views, size_of
 from gsanet.model.mask_refiner import MaskRefiner
-from gsanet.runtime.onnx.metadata import part_file
+from gsanet.runtime.onnx.metadata import part_file, subject_weights_file
 from gsanet.runtime.onnx.session import new_session
 from gsanet.runtime.onnx.weights import find_encoder
 from gsanet.segment.networks.load import load_mask_network
@@ -55,7 +55,7 @@ class Run:
     def __post_init__(self) -> None:
         self.refiner = self.out / "weights" / "lite.refiner.onnx"
         self._head, self._propagation = part_file(self.refiner, "things"), part_file(self.refiner, "propagation")
-        self._matting, self._choice = map(self.refiner.with_name, ("matting.onnx", "subject_weights.json"))
+        self._matting, self._choice = self.refiner.with_name("matting.onnx"), subject_weights_file(self.refiner)
         self._views = Samples(self.out / "views" / "clips", StoredViews, self.recipe.clips("views"))
 
     def labels(self) -> None:

@@ -61,7 +61,7 @@ def test_masks_are_those_of_onnx_runtime(on_gpu, monkeypatch, in_float32):
             [
                 FrameFeatures(network, first).refine(shifted),
                 FrameFeatures(network, first).refine(unknown, [Click(x, y), Click(2, 2, on_object=False)]),
-                FrameFeatures(network, last).refine(unknown, memory=memory, box=FULL_FRAME),
+                network.segment(network.encode(last, FULL_FRAME), crop.take(unknown), memory=memory),
             ]
         )
     for expected, result in zip(*results, strict=True):

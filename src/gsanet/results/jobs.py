@@ -21,7 +21,7 @@ from gsanet.results.folders import unique_folder_names
 from gsanet.results.ground_truth import PANELS, find_ground_truth
 from gsanet.results.stored_masks import missing_sources
 from gsanet.results.writer import CUTOUTS
-from gsanet.runtime.onnx.metadata import part_file
+from gsanet.runtime.onnx.metadata import part_file, subject_weights_file
 from gsanet.segment.matting.network import NONE, PACKAGED, matting_name, open_matting
 from gsanet.segment.motion.flow_source import flow_files
 from gsanet.segment.prompts.mask_sources import hash_masks
@@ -270,6 +270,7 @@ def mask_settings(segmenter: Segmenter, clip: ClipSpec) -> dict[str, Any]:
     if options.refine not in (None, REFINER) and not find_sam2(options.refine):
         file = Path(options.refine)
         files = [file, part_file(file, "clicks"), part_file(file, "things"), part_file(file, "subjects")]
+        files.append(subject_weights_file(file))
         settings["refine_hash"] = hash_files([*filter(Path.is_file, files)])
     if options.masks:
         settings["masks_hash"] = hash_masks(options.masks)

@@ -154,4 +154,4 @@ SUBJECT_WEIGHTS = {
     "sharpness_beside_main": 1.23,
     "bias": -4.33,
 }
-"""Of the logistic regression that chooses subjects. ``python -m bundled_weights`` fits them."""
+"""Of the logistic regression that chooses subjects, for a head that has no weights of its own beside it."""

@@ -1,5 +1,6 @@
 """The choice of subjects among whole things. The network is a fake one, which knows the things of each image."""
 
+import json
 from types import SimpleNamespace
 
 import numpy as np
@@ -9,8 +10,11 @@ from states import SHAPE, moving, square
 
 from gsanet.segment.engine.subjects import choose_subjects
 from gsanet.segment.motion.frames import Choice, FrameInfo, FrameState
+from gsanet.segment.networks.mask_network import MaskNetwork
 from gsanet.segment.networks.recognition import Appearance
 from gsanet.segment.networks.things import Kind, Thing, find_things
+from gsanet.segment.settings import SUBJECT_WEIGHTS
+from gsanet.utils.errors import GsanetError
 
 NOTHING = np.zeros(SHAPE, np.float32)
 MAN, WOMAN = (Thing(square(left), Kind.PERSON, 0.9, 3) for left in (8, 26))
@@ -36,7 +40,7 @@ def choose(*arguments, **options):
     return [frame.found for frame in decide(*arguments, **options)]
 
 
-def decide(things, found, lookahead=1.0, kind=None, cuts=(0,), samples=True, images=None):
+def decide(things, found, lookahead=1.0, kind=None, cuts=(0,), samples=True, images=None, weights=SUBJECT_WEIGHTS):
     """The key frames with their detections. They are a quarter of a second apart."""
     images = images or [*map(draw, things)]
     frames = [
@@ -44,7 +48,7 @@ def decide(things, found, lookahead=1.0, kind=None, cuts=(0,), samples=True, ima
         for t, (image, probability) in enumerate(zip(images, found, strict=True))
     ]
     known = {id(image): own for image, own in zip(images, things, strict=True)}
-    network = SimpleNamespace(find_things=lambda frame: known[id(frame.image)])
+    network = SimpleNamespace(find_things=lambda frame: known[id(frame.image)], subject_weights=lambda: weights)
 
     def sample(after, seconds):
         return [frames[t] for time in seconds if (t := after.index + round(4 * time)) < len(frames) * samples]
@@ -59,6 +63,17 @@ def shows(found, probability):
 def test_a_head_gets_its_body():
     head = MAN.probability * (np.arange(SHAPE[0]) < 8)[:, None]
     np.testing.assert_array_equal(choose([[MAN]], [head]), [MAN.probability])
+
+
+def test_a_head_chooses_with_the_weights_beside_it(tmp_path):
+    network = MaskNetwork(SimpleNamespace(get_providers=lambda: ["cpu"]), None, file=tmp_path / "own.onnx")
+    assert network.subject_weights() == SUBJECT_WEIGHTS
+    (tmp_path / "own.things.json").write_text(json.dumps(SUBJECT_WEIGHTS | {"bias": -99}))
+    head = MAN.probability * (np.arange(SHAPE[0]) < 8)[:, None]
+    np.testing.assert_array_equal(choose([[MAN]], [head], weights=network.subject_weights()), [head])
+    (tmp_path / "own.things.json").write_text('{"found": 1}')
+    with pytest.raises(GsanetError, match="lacks the weight bias"):
+        network.subject_weights()
 
 
 @pytest.mark.parametrize(("lookahead", "cuts", "is_in"), [(1, (0,), True), (0, (0,), False), (1, (0, 1), False)])

@@ -50,6 +50,11 @@ def part_file(refiner: Path, part: Literal["encoder", "clicks", "subjects", "thi
     return refiner.with_suffix(f".{part}.onnx")
 
 
+def subject_weights_file(refiner: Path) -> Path:
+    """JSON file beside the head of *refiner*, with the weights that choose among its things. It need not exist."""
+    return part_file(refiner, "things").with_suffix(".json")
+
+
 PROBABILITY = "probability"
 """First output, (1,H,W); between it and :data:`OWN` are slot maps by name, (1,H/16,W/16) each."""
 

@@ -17,7 +17,7 @@ from gsanet.segment.networks.recognition import Appearance
 from gsanet.segment.networks.second_network import FrameFeatures, SecondNetwork
 from gsanet.segment.networks.things import Kind, Thing
 from gsanet.segment.propagation.background import MaskedImage
-from gsanet.segment.settings import SETTINGS, SUBJECT_WEIGHTS
+from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import CERTAIN, object_mask, weighted_mean
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.resize import limit_size, resize
@@ -61,8 +61,9 @@ class Evidence:
         self.image = resize(frame.image, size)
         self._network, logits = network, np.zeros(len(things))
         if things:
+            weights = network.subject_weights()
             for name, values in subject_features(things, self.found, self.image).items():
-                logits += np.multiply(SUBJECT_WEIGHTS[name], values)
+                logits += np.multiply(weights[name], values)
         is_kept = [thing.kind != Kind.OTHER or thing.score >= SETTINGS.reliable_other for thing in things]
         self.things, self.votes = [*compress(things, is_kept)], logits[is_kept] - SETTINGS.sure
         self._is_living = np.array([thing.kind != Kind.OTHER for thing in self.things], bool)

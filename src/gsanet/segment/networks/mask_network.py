@@ -3,7 +3,7 @@
 ``gsanet refiner`` trains it, and ``gsanet export`` writes its files.
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import cached_property
 from pathlib import Path
 from typing import Any, Literal, NamedTuple
@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 from gsanet.data.prompts import draw_clicks
 from gsanet.model.input_size import REFINER_MULTIPLE
 from gsanet.model.refiner_task import TASK_INPUT, Task
-from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, EVIDENCE_INPUT, REFINER_INPUTS, part_file
+from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, EVIDENCE_INPUT, REFINER_INPUTS, part_file, subject_weights_file
 from gsanet.runtime.onnx.providers import device_of
 from gsanet.runtime.onnx.session import new_session, run_session
 from gsanet.segment.motion.inputs import CropBox
@@ -32,7 +32,10 @@ from gsanet.segment.networks.second_network import (
     SecondNetwork,
 )
 from gsanet.segment.networks.things import Thing, find_things
+from gsanet.segment.settings import SUBJECT_WEIGHTS
+from gsanet.utils.errors import GsanetError
 from gsanet.utils.processes import thread_count
+from gsanet.utils.text_files import read_json
 from gsanet.utils.timing import timed
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.color.brightness import brighten_shadows
@@ -136,6 +139,14 @@ class MaskNetwork(SecondNetwork):
         if self._things_session is None:
             return []
         return find_things(self._things_session, frame.encode(FULL_FRAME, _THINGS_SIDE).features)
+
+    def subject_weights(self) -> Mapping[str, float]:
+        if self.file is None or not (file := subject_weights_file(self.file)).is_file():
+            return SUBJECT_WEIGHTS
+        weights = read_json(file, dict[str, float])
+        if missing := SUBJECT_WEIGHTS.keys() - weights.keys():
+            raise GsanetError(f"{file} lacks the weight {min(missing)}: copy it again from the training run")
+        return weights
 
     def remember(self, crop: EncodedCrop, mask: ProbMap) -> MemoryFrame:
         height, width = mask.shape[0] // _QUARTER, mask.shape[1] // _QUARTER

@@ -4,7 +4,7 @@ It only continues masks of earlier frames. The packaged network finds the first 
 """
 
 import logging
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 import numpy as np
@@ -133,6 +133,9 @@ class Sam2Network(Sam2Follower):
 
     def find_things(self, frame: FrameFeatures) -> list[Thing]:
         return FrameFeatures(self._first, frame.image).things
+
+    def subject_weights(self) -> Mapping[str, float]:
+        return self._first.subject_weights()
 
     def segment(
         self, crop: EncodedCrop, mask: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[Any] = ()

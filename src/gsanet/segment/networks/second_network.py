@@ -1,6 +1,6 @@
 """The interface of all networks that correct masks and follow objects."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from functools import cached_property
 from typing import Any, NamedTuple, Protocol
 
@@ -14,6 +14,7 @@ from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.crops import covers, crop_around, object_box, paste_crop
 from gsanet.segment.networks.things import Thing
+from gsanet.segment.settings import SUBJECT_WEIGHTS
 from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.resize import resize
@@ -180,6 +181,10 @@ class SecondNetwork(Protocol):
         """The whole things in a *frame*. A network without this ability finds none."""
         return []
 
+    def subject_weights(self) -> Mapping[str, float]:
+        """Of the logistic regression that chooses subjects among these things. Each head scores in its own way."""
+        return SUBJECT_WEIGHTS
+
     def describe(self, image: ImageArray, box: CropBox, side: int) -> Features:
         """Features (h,w,C) of a crop, by which an object is recognized. Arguments as for :meth:`encode`."""
         return self.encode(image, box, side).patch_features
@@ -229,18 +234,16 @@ class FrameFeatures:
         earlier = [crop for crop in self._crops if self.network.can_reuse(crop, box, side, self._min_share)]
         return max(earlier, key=lambda crop: crop.detail) if earlier else self.encode(box, side, expected)
 
-    def refine(
-        self, probability: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[Any] = (), box: CropBox | None = None
-    ) -> ProbMap:
+    def refine(self, probability: ProbMap, clicks: Sequence[Click] = (), box: CropBox | None = None) -> ProbMap:
         """Corrects the map *probability* (H,W) of an object.
 
         Args:
-            clicks, memory: as for :meth:`SecondNetwork.segment`.
+            clicks: as for :meth:`SecondNetwork.segment`.
             box: the part of the image to segment. None: around the object and the clicks.
         """
         crop = self.crop(box or box_around([probability], clicks, self.size), self._side)
         corrected = probability.copy()
-        paste_crop(corrected, self.network.segment(crop, crop.take(probability), clicks, memory), crop.box)
+        paste_crop(corrected, self.network.segment(crop, crop.take(probability), clicks), crop.box)
         return corrected
 
 
