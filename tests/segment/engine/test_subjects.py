@@ -48,7 +48,7 @@ def decide(things, found, lookahead=1.0, kind=None, cuts=(0,), samples=True, ima
         for t, (image, probability) in enumerate(zip(images, found, strict=True))
     ]
     known = {id(image): own for image, own in zip(images, things, strict=True)}
-    network = SimpleNamespace(find_things=lambda frame: known[id(frame.image)], subject_weights=lambda: weights)
+    network = SimpleNamespace(find_things=lambda frame: known[id(frame.image)], subject_weights=weights)
 
     def sample(after, seconds):
         return [frames[t] for time in seconds if (t := after.index + round(4 * time)) < len(frames) * samples]
@@ -66,14 +66,17 @@ def test_a_head_gets_its_body():
 
 
 def test_a_head_chooses_with_the_weights_beside_it(tmp_path):
-    network = MaskNetwork(SimpleNamespace(get_providers=lambda: ["cpu"]), None, file=tmp_path / "own.onnx")
-    assert network.subject_weights() == SUBJECT_WEIGHTS
+    def weights():
+        session = SimpleNamespace(get_providers=lambda: ["cpu"])
+        return MaskNetwork(session, None, file=tmp_path / "own.onnx").subject_weights
+
+    assert weights() == SUBJECT_WEIGHTS
     (tmp_path / "own.things.json").write_text(json.dumps(SUBJECT_WEIGHTS | {"bias": -99}))
     head = MAN.probability * (np.arange(SHAPE[0]) < 8)[:, None]
-    np.testing.assert_array_equal(choose([[MAN]], [head], weights=network.subject_weights()), [head])
+    np.testing.assert_array_equal(choose([[MAN]], [head], weights=weights()), [head])
     (tmp_path / "own.things.json").write_text('{"found": 1}')
     with pytest.raises(GsanetError, match="lacks the weight bias"):
-        network.subject_weights()
+        weights()
 
 
 @pytest.mark.parametrize(("lookahead", "cuts", "is_in"), [(1, (0,), True), (0, (0,), False), (1, (0, 1), False)])

@@ -61,9 +61,8 @@ class Evidence:
         self.image = resize(frame.image, size)
         self._network, logits = network, np.zeros(len(things))
         if things:
-            weights = network.subject_weights()
             for name, values in subject_features(things, self.found, self.image).items():
-                logits += np.multiply(weights[name], values)
+                logits += np.multiply(network.subject_weights[name], values)
         is_kept = [thing.kind != Kind.OTHER or thing.score >= SETTINGS.reliable_other for thing in things]
         self.things, self.votes = [*compress(things, is_kept)], logits[is_kept] - SETTINGS.sure
         self._is_living = np.array([thing.kind != Kind.OTHER for thing in self.things], bool)

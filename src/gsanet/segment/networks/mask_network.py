@@ -3,7 +3,7 @@
 ``gsanet refiner`` trains it, and ``gsanet export`` writes its files.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from functools import cached_property
 from pathlib import Path
 from typing import Any, Literal, NamedTuple
@@ -75,6 +75,8 @@ class MaskNetwork(SecondNetwork):
         self._has_tasks = has_tasks
         self._session, self._encoder, self._can_merge, self.file = session, encoder, can_merge, file
         self.device = device_of(session)
+        if file is not None and subject_weights_file(file).is_file():
+            self.subject_weights = _read_subject_weights(subject_weights_file(file))
 
     @cached_property
     def _click_session(self) -> Any:
@@ -140,17 +142,16 @@ class MaskNetwork(SecondNetwork):
             return []
         return find_things(self._things_session, frame.encode(FULL_FRAME, _THINGS_SIDE).features)
 
-    def subject_weights(self) -> Mapping[str, float]:
-        if self.file is None or not (file := subject_weights_file(self.file)).is_file():
-            return SUBJECT_WEIGHTS
-        weights = read_json(file, dict[str, float])
-        if missing := SUBJECT_WEIGHTS.keys() - weights.keys():
-            raise GsanetError(f"{file} lacks the weight {min(missing)}: copy it again from the training run")
-        return weights
-
     def remember(self, crop: EncodedCrop, mask: ProbMap) -> MemoryFrame:
         height, width = mask.shape[0] // _QUARTER, mask.shape[1] // _QUARTER
         quarters = cv2.resize(mask, (width, height), interpolation=cv2.INTER_AREA)
         patches = quarters.reshape(height // 2, 2, width // 2, 2).transpose(0, 2, 1, 3)
         features = crop.patch_features
         return MemoryFrame(features.reshape(-1, features.shape[-1]), patches.reshape(-1, 4))
+
+
+def _read_subject_weights(file: Path) -> dict[str, float]:
+    weights = read_json(file, dict[str, float])
+    if missing := SUBJECT_WEIGHTS.keys() - weights.keys():
+        raise GsanetError(f"{file} lacks the weight {min(missing)}: copy it again from the training run")
+    return weights

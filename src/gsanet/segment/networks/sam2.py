@@ -4,7 +4,7 @@ It only continues masks of earlier frames. The packaged network finds the first 
 """
 
 import logging
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 import numpy as np
@@ -126,16 +126,13 @@ class Sam2Network(Sam2Follower):
         if device == "cpu" and side is None:
             log.warning("SAM 2 is slow on a CPU: --refine-size 512 makes it ten times as fast")
         super().__init__(name, device, side)
-        self._first = first
+        self._first, self.subject_weights = first, first.subject_weights
 
     def describe(self, image: ImageArray, box: CropBox, side: int) -> Features:
         return self._first.describe(image, box, side)
 
     def find_things(self, frame: FrameFeatures) -> list[Thing]:
         return FrameFeatures(self._first, frame.image).things
-
-    def subject_weights(self) -> Mapping[str, float]:
-        return self._first.subject_weights()
 
     def segment(
         self, crop: EncodedCrop, mask: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[Any] = ()

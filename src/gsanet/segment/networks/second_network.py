@@ -141,6 +141,8 @@ class SecondNetwork(Protocol):
     """Such as ``cpu`` or ``cuda``."""
     free_weights: bool = False
     """Whether it is for commercial use. Its runs then open no packaged weights."""
+    subject_weights: Mapping[str, float] = SUBJECT_WEIGHTS
+    """Of the logistic regression that chooses subjects among its things. Each head scores them in its own way."""
 
     def encode(
         self, image: ImageArray, box: CropBox, side: int = INPUT_SIDE, expected: Maps | None = None
@@ -180,10 +182,6 @@ class SecondNetwork(Protocol):
     def find_things(self, frame: "FrameFeatures") -> list[Thing]:
         """The whole things in a *frame*. A network without this ability finds none."""
         return []
-
-    def subject_weights(self) -> Mapping[str, float]:
-        """Of the logistic regression that chooses subjects among these things. Each head scores in its own way."""
-        return SUBJECT_WEIGHTS
 
     def describe(self, image: ImageArray, box: CropBox, side: int) -> Features:
         """Features (h,w,C) of a crop, by which an object is recognized. Arguments as for :meth:`encode`."""
