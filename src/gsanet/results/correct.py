@@ -104,7 +104,7 @@ def correct_results(
     if unchanged:
         opened.add_warning(f"{', '.join(sorted(unchanged))} cannot be corrected: still with the masks of the first run")
     outputs = sorted(saved - unchanged - {"flow", "slots"})  # neither flow nor slot maps depend on the masks
-    edges = edge_fields(summary, matting)
+    edges = matting_fields(summary, matting)
     is_packaged = CUTOUTS & {*outputs} and matting_name(edges["matting"], edges["free_weights"]) == PACKAGED
     if is_packaged and summary.get("matting", PACKAGED) != PACKAGED:
         raise GsanetError(f"the cut-outs of {out} were made with another --matting: give it again")
@@ -232,7 +232,7 @@ def _follow_shots(
 
     Args:
         corrected: frames whose masks hold exactly: those in *edited*, and those of earlier corrections.
-        edges: from :func:`edge_fields`.
+        edges: from :func:`matting_fields`.
     """
     stored = summary.get("options") or {}
     options = Options(**{name: stored[name] for name in _FOLLOWING if name in stored}, matting=edges["matting"])
@@ -280,7 +280,7 @@ def _follow_shots(
         first += shot.length or 0
 
 
-def edge_fields(summary: Mapping[str, Any], matting: str | os.PathLike[str] | None) -> dict[str, Any]:
+def matting_fields(summary: Mapping[str, Any], matting: str | os.PathLike[str] | None) -> dict[str, Any]:
     """The fields of a :class:`FrameResult` that give its cut-out the edges of stored results, or of *matting*."""
     options = summary.get("options") or {}
     return {

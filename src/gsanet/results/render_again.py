@@ -10,7 +10,7 @@ from typing import Any
 from gsanet.results.background import background_hash, check_background
 from gsanet.results.clip_file import is_output_file
 from gsanet.results.clip_folder import write_results, write_summary
-from gsanet.results.correct import edge_fields, find_background, find_clip, find_results
+from gsanet.results.correct import find_background, find_clip, find_results, matting_fields
 from gsanet.results.edits import Edits
 from gsanet.results.file_names import ID
 from gsanet.results.file_writer import FileWriter
@@ -43,7 +43,7 @@ class _Stored:
     source: ClipSpec
     clip: Clip
     edges: Mapping[str, Any]
-    """From :func:`gsanet.results.correct.edge_fields`."""
+    """From :func:`gsanet.results.correct.matting_fields`."""
 
     @classmethod
     def open(
@@ -56,7 +56,7 @@ class _Stored:
         source, time_range = find_clip(summary, folder, moved_clip), TimeRange(**summary.get("part", {}))
         fps = Fraction(summary["fps"] * time_range.every).limit_denominator(1001)  # for images, which have none
         clip = open_clip(source, fps=fps, **time_range.to_dict())
-        return cls(folder, summary, source, clip, edge_fields(summary, matting))
+        return cls(folder, summary, source, clip, matting_fields(summary, matting))
 
     def results(self) -> Results:
         options = self.summary.get("options") or {}
