@@ -1,5 +1,7 @@
 """Fits the weights with which the engine chooses subjects among the things of the head."""
 
+import math
+from collections.abc import Sequence
 from typing import NamedTuple
 
 import numpy as np
@@ -13,24 +15,29 @@ from bundled_weights.first_network import find_moving
 from bundled_weights.samples import Samples
 from gsanet.segment.engine.evidence import subject_features
 from gsanet.segment.networks.second_network import FrameFeatures, SecondNetwork
+from gsanet.segment.networks.things import Kind, Thing
 from gsanet.utils.masks import weighted_mean
-from gsanet.utils.types import Maps
+from gsanet.utils.types import Maps, ProbMap
 from gsanet.video.resize import resize
 
 SIZES = ((360, 640), (420, 560), (560, 420))
 
 STYLE = Style(photographs=0.7, videos=0.15, sides=(0.2, 1), still=0.3)
 
+FALSE_COST = 2.0
+"""Of a wrong subject, relative to a missed one. The engine can still find that one in later frames."""
+
 
 class Examples(NamedTuple):
-    """The K candidates in a frame."""
+    """The K things in a frame."""
 
     names: NDArray[np.str_]
-    """Of the F features. Empty without a candidate."""
+    """Of the F features. Empty without a thing."""
     features: Maps
     """(K,F)"""
     is_subject: NDArray[np.bool_]
-    areas: Maps
+    added: Maps
+    """Share of the frame that a thing adds to the map of the first network. 0 for a scrap, or without a label."""
 
 
 def draw_examples(library: Library, network: SecondNetwork, rng: Generator) -> Examples:
@@ -39,21 +46,33 @@ def draw_examples(library: Library, network: SecondNetwork, rng: Generator) -> E
     frame = clip.render(0)
     things = FrameFeatures(network, frame.image).things
     features = subject_features(things, find_moving(clip, 0, frame.image), frame.image) if things else {}
-    truth = frame.alpha(id for id, thing in clip.things.items() if thing.prominent == 1)
-    maps = [thing.probability for thing in things]
+    own = clip.subject_with_belongings
+    others = {id: thing for id, thing in clip.things.items() if id not in own}
+    subjects = [*own, *(id for id, thing in others.items() if thing.prominent == 1)]
+    unknown = [id for id, thing in others.items() if math.isnan(thing.prominent) and thing.kind != Kind.OTHER]
+    areas = np.array([thing.probability.mean() * thing.is_candidate for thing in things], np.float32)
     return Examples(
         np.array([*features], str),
         np.array([*features.values()], np.float32).T,
-        np.array([weighted_mean(resize(truth, own.shape[:2]), own) > 0.5 for own in maps], bool),
-        np.array([own.mean() for own in maps], np.float32),
+        _lie_on(things, frame.alpha(subjects)),
+        areas * (1 - np.asarray(features.get("found", 0))) * ~_lie_on(things, frame.alpha(unknown)),
     )
+
+
+def _lie_on(things: Sequence[Thing], alpha: ProbMap) -> NDArray[np.bool_]:
+    """Whether each of the *things* lies mostly on an *alpha* (H,W)."""
+    maps = (thing.probability for thing in things)
+    return np.array([weighted_mean(resize(alpha, own.shape[:2]), own) > 0.5 for own in maps], bool)
 
 
 def fit_weights(samples: Samples[Examples]) -> dict[str, float]:
     """The weight of each feature in a logistic regression."""
-    examples = [own for own in (samples[number] for number in range(len(samples))) if len(own.areas)]
-    _, features, is_subject, areas = map(np.concatenate, zip(*examples, strict=True))
-    costs = np.sqrt(areas) / np.sqrt(areas).mean()  # a wrong choice of a large thing costs more
+    examples = [own for own in (samples[number] for number in range(len(samples))) if len(own.added)]
+    _, features, is_subject, added = map(np.concatenate, zip(*examples, strict=True))
+    costs = np.sqrt(added.clip(0)) * np.where(is_subject, 1, FALSE_COST)
+    costs /= costs[costs > 0].mean()
     model = LogisticRegression(fit_intercept=False, max_iter=1000).fit(features, is_subject, costs)
-    print(f"{100 * model.score(features, is_subject, costs):.1f} % of the {len(areas)} fitted choices are right")
+    print(
+        f"{100 * model.score(features, is_subject, costs):.1f} % of the {np.count_nonzero(costs)} fitted choices are right"
+    )
     return dict(zip(examples[0].names.tolist(), model.coef_[0].astype(float).round(2).tolist(), strict=True))

@@ -114,7 +114,7 @@ class Run:
     def choice(self) -> None:
         """Fits the weights that choose the subjects among the things of the head."""
         examples = Samples(self.out / "choice" / "clips", Examples, self.recipe.clips("choice"))
-        draw = partial(draw_examples, self._library.with_unseen_photographs(self.data), self._second_network)
+        draw = partial(draw_examples, self._library.for_choice(self.data, self._records), self._second_network)
         examples.draw(draw, self._seed("choice"), [self._head])
         write_text(self._choice, json.dumps(fit_weights(examples), indent=1) + "\n")
 

@@ -64,10 +64,15 @@ class Library:
             [[frame.rgb for frame in video.frames] for video in videos],
         )
 
-    def with_unseen_photographs(self, data: Path) -> "Library":
-        """The library with the photographs of ``DUTS_val``. The networks are too good on their own training images."""
+    def for_choice(self, data: Path, records: Sequence[Record]) -> "Library":
+        """The library with photographs in which no network has been taught what is prominent.
+
+        The first network finds the subjects of ``DUTS_val`` whole. Of the people in COCO, it often finds only a part.
+        """
         files = [pair.rgb for pair in image_pairs(data / "DUTS_val", check_sizes=False)]
-        return replace(self, photographs=[(1, [partial(read_prominent, file) for file in files])])
+        duts = [partial(read_prominent, file) for file in files]
+        coco = [partial(read_labelled, data, record) for record in records if record.source == COCO]
+        return replace(self, photographs=[(0.67, duts), (0.33, coco)] if coco else [(1, duts)])
 
     def photograph(self, rng: Generator) -> Photograph:
         """Any photograph."""

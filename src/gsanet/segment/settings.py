@@ -13,7 +13,7 @@ class EngineSettings:
     samples: tuple[float, ...] = (2, 4, 8, 16, 32)
     """Times after it at which single frames are sampled, if the choice is in doubt."""
     nearly_sure: float = 4.0
-    """Later frames vote on a thing whose mean logit is less than this below :attr:`sure`."""
+    """Later frames vote on a thing whose mean logit is less than this below 0."""
     still: float = 0.7
     """Minimum share of a found piece that other frames show unchanged, for a part of the room."""
     quiet: float = 0.8
@@ -28,8 +28,6 @@ class EngineSettings:
     """Such frames in a row. Colors do not show the motion of a dark object before a dark wall."""
     max_doubt: float = 0.32
     """Expected error of the propagation network at which all of a mask is uncertain, relative to its area."""
-    sure: float = 1.0
-    """Minimum mean logit of a subject. Below it, the first network decides alone."""
     same_object: float = 0.3
     """Minimum intersection over union of two masks of the same object."""
 
@@ -150,8 +148,9 @@ SUBJECT_WEIGHTS = {
     "off_center": -0.1,
     "cut_by_frame": -4.43,
     "predicted_iou": 5.94,
+    "living": 0.0,
     "other_found": -1.65,
     "sharpness_beside_main": 1.23,
-    "bias": -4.33,
+    "bias": -5.33,
 }
 """Of the logistic regression that chooses subjects, for a head that has no weights of its own beside it."""

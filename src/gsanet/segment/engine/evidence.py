@@ -17,7 +17,6 @@ from gsanet.segment.networks.recognition import Appearance
 from gsanet.segment.networks.second_network import FrameFeatures, SecondNetwork
 from gsanet.segment.networks.things import Kind, Thing
 from gsanet.segment.propagation.background import MaskedImage
-from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import CERTAIN, object_mask, weighted_mean
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.resize import limit_size, resize
@@ -44,6 +43,7 @@ def subject_features(things: Sequence[Thing], found: ProbMap, image: ImageArray)
         "off_center": [np.hypot(weighted_mean(rows, own), weighted_mean(columns, own)) for own in maps],
         "cut_by_frame": np.concatenate([maps[:, 0], maps[:, -1], maps[:, :, 0], maps[:, :, -1]], 1).mean(1),
         "predicted_iou": [thing.score for thing in things],
+        "living": [thing.kind != Kind.OTHER for thing in things],
         "other_found": mean[main] * (1 - share),
         "sharpness_beside_main": (sharpness - sharpness[main]).clip(max=0),
         "bias": np.ones(len(things)),
@@ -63,8 +63,8 @@ class Evidence:
         if things:
             for name, values in subject_features(things, self.found, self.image).items():
                 logits += np.multiply(network.subject_weights[name], values)
-        is_kept = [thing.kind != Kind.OTHER or thing.score >= SETTINGS.reliable_other for thing in things]
-        self.things, self.votes = [*compress(things, is_kept)], logits[is_kept] - SETTINGS.sure
+        is_kept = [thing.is_candidate for thing in things]
+        self.things, self.votes = [*compress(things, is_kept)], logits[is_kept]
         self._is_living = np.array([thing.kind != Kind.OTHER for thing in self.things], bool)
         self.strength = float(self.votes[self._is_living].clip(0).sum())
         subjects = (thing.probability for thing in compress(self.things, self._is_living & (self.votes > 0)))

@@ -54,6 +54,11 @@ class Thing(NamedTuple):
         """Whether it is a person or an animal with a reliable score."""
         return self.kind != Kind.OTHER and self.score >= SETTINGS.reliable
 
+    @property
+    def is_candidate(self) -> bool:
+        """Whether the engine decides about it. Other things with a low score are mostly scraps."""
+        return self.kind != Kind.OTHER or self.score >= SETTINGS.reliable_other
+
 
 def find_things(session: Any, features: NDArray[np.float32]) -> list[Thing]:
     """The things in an image with these *features* (h,w,2C), the best first.
