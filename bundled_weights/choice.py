@@ -22,7 +22,8 @@ from gsanet.video.resize import resize
 
 SIZES = ((360, 640), (420, 560), (560, 420))
 
-STYLE = Style(photographs=0.7, videos=0.15, sides=(0.2, 1), still=0.3)
+STYLE = Style(photographs=0.7, videos=0.15, sides=(0.2, 1), still=0.3, has_passers=False)
+"""One frame cannot tell a passer-by from a guest. The engine asks later frames."""
 
 FALSE_COST = 2.0
 """Of a wrong subject, relative to a missed one. The engine can still find that one in later frames."""
@@ -45,7 +46,8 @@ def draw_examples(library: Library, network: SecondNetwork, rng: Generator) -> E
     clip = draw_clip(rng, library, SIZES[rng.integers(len(SIZES))], STYLE)
     frame = clip.render(0)
     things = FrameFeatures(network, frame.image).things
-    features = subject_features(things, find_moving(clip, 0, frame.image), frame.image) if things else {}
+    found, flow = find_moving(clip, 0, frame.image)
+    features = subject_features(things, found, frame.image, flow) if things else {}
     own = clip.subject_with_belongings
     others = {id: thing for id, thing in clip.things.items() if id not in own}
     subjects = [*own, *(id for id, thing in others.items() if thing.prominent == 1)]
@@ -72,7 +74,6 @@ def fit_weights(samples: Samples[Examples]) -> dict[str, float]:
     costs = np.sqrt(added.clip(0)) * np.where(is_subject, 1, FALSE_COST)
     costs /= costs[costs > 0].mean()
     model = LogisticRegression(fit_intercept=False, max_iter=1000).fit(features, is_subject, costs)
-    print(
-        f"{100 * model.score(features, is_subject, costs):.1f} % of the {np.count_nonzero(costs)} fitted choices are right"
-    )
+    accuracy = model.score(features, is_subject, costs)
+    print(f"{100 * accuracy:.1f} % of the {np.count_nonzero(costs)} fitted choices are right")
     return dict(zip(examples[0].names.tolist(), model.coef_[0].astype(float).round(2).tolist(), strict=True))

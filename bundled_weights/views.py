@@ -115,7 +115,7 @@ def draw_views(rng: Generator, library: Library, size: Size) -> StoredViews:
     has_found, views = rng.random() < WITH_FIRST_NETWORK, []
     for time, (image, _), own_ids, place in zip(times, frames, ids, places, strict=True):
         rgb = brighten_shadows(resize(image[place], size), limit_size(image, max(size)))
-        found = find_moving(clip, time, image) if has_found else np.zeros((2, 2), np.float32)
+        found = find_moving(clip, time, image)[0] if has_found else np.zeros((2, 2), np.float32)
         found = resize(resize(found, clip.size)[place], (size[0] // 2, size[1] // 2))
         own_ids = resize_mask(own_ids[place], size)
         if time and rng.random() < CHANGED:

@@ -40,6 +40,8 @@ class Style:
     """Mean number of its rendered arms."""
     still: float = 0.15
     """Share of the subjects that hardly move."""
+    has_passers: bool = True
+    """Whether people may pass the subject."""
 
 
 def draw_clip(rng: Generator, library: Library, size: Size, style: Style) -> Clip:
@@ -217,7 +219,7 @@ class _Shot:
             velocity = 1.3 * scene.layers[0].motion.velocity
             motion = Motion(np.zeros(2), np.zeros(2), velocity=velocity)
             scene.layers.append(Layer(backdrops.posts(rng, scene.size, texture), motion, fills_frame=True))
-        if self._chance(probability):
+        if self._style.has_passers and self._chance(probability):
             sprite, _ = self._cut_out(*self._library.subject(rng, Kind.PERSON), subject.side * rng.uniform(0.6, 1.2), 0)
             velocity = np.array([rng.choice([-1, 1]) * subject.side * rng.uniform(0.02, 0.08), 0])
             motion = Motion(sprite.extent / 2, subject.center - rng.uniform(3, 14) * velocity, velocity=velocity)

@@ -144,6 +144,8 @@ SUBJECT_WEIGHTS = {
     "found": 4.44,
     "share_of_found": -0.63,
     "prominence": 0.35,
+    "motion": 0.0,
+    "motion_beside_main": 0.0,
     "size_beside_main": 0.01,
     "off_center": -0.1,
     "cut_by_frame": -4.43,

@@ -7,6 +7,10 @@ from movers import texture
 
 from gsanet.segment.engine.evidence import Evidence
 from gsanet.segment.motion.frames import FrameInfo, FrameState
+from gsanet.segment.motion.inputs import FrameInputs
+from gsanet.segment.networks.things import Kind, Thing
+from gsanet.segment.options import FlowKey
+from gsanet.segment.settings import SUBJECT_WEIGHTS
 
 SIZE = (160, 240)
 
@@ -27,3 +31,28 @@ def test_only_the_motion_against_the_room_counts():
 
 def test_a_single_key_frame_shows_no_motion():
     assert not np.any(evidence(0, 120).motion(None))
+
+
+def motion_votes(flows, in_pixels=True):
+    """The votes for a left and a right square, by their motion alone."""
+    maps = np.zeros((2, *SIZE), np.float32)
+    maps[0, 50:110, 30:90] = maps[1, 50:110, 150:210] = 1
+    network = SimpleNamespace(
+        find_things=lambda _: [Thing(own, Kind.PERSON, 0.9, 0) for own in maps],
+        subject_weights=dict.fromkeys(SUBJECT_WEIGHTS, 0) | {"motion": 1},
+    )
+    info = FrameInfo(0, 0, "", SIZE, texture(0, SIZE, 0, 160))
+    return Evidence(FrameState(info, FrameInputs({}, flows, in_pixels), found=maps.max(0)), network).votes
+
+
+def test_a_thing_that_the_camera_follows_moves_and_the_room_does_not():
+    flow = np.full((*SIZE, 2), (-4, 0), np.float32)
+    flow[50:110, 150:210] = 0
+    np.testing.assert_allclose(motion_votes({FlowKey("forward"): flow}), [0, 0.8], atol=0.01)
+
+
+def test_nothing_moves_without_a_flow_in_pixels():
+    flow = np.zeros((*SIZE, 2), np.float32)
+    flow[50:110, 150:210] = 1
+    assert not motion_votes({}).any()
+    assert not motion_votes({FlowKey("forward"): flow}, in_pixels=False).any()

@@ -9,7 +9,10 @@ import cv2
 import numpy as np
 from numpy.typing import ArrayLike
 
+from gsanet.flow.color_wheel import Flow
 from gsanet.flow.dis import DISFlow
+from gsanet.flow.own_motion import own_motion
+from gsanet.flow.resize import resize_flow
 from gsanet.flow.warping import photometric_similarity
 from gsanet.segment.motion.evidence_maps import motion_maps, same_colors
 from gsanet.segment.motion.frames import FrameState
@@ -19,26 +22,37 @@ from gsanet.segment.networks.things import Kind, Thing
 from gsanet.segment.propagation.background import MaskedImage
 from gsanet.utils.masks import CERTAIN, object_mask, weighted_mean
 from gsanet.utils.types import ImageArray, ProbMap
-from gsanet.video.resize import limit_size, resize
+from gsanet.video.resize import limit_size, limited_size, resize
+
+_SIDE = 384
+"""Long side at which sharpness and speeds are measured."""
 
 
-def subject_features(things: Sequence[Thing], found: ProbMap, image: ImageArray) -> dict[str, ArrayLike]:
+def subject_features(
+    things: Sequence[Thing], found: ProbMap, image: ImageArray, flow: Flow | None
+) -> dict[str, ArrayLike]:
     """Evidence that each of K *things* in an *image* is a subject, (K,) by name.
 
-    The first network has *found* (h,w). The thing with most of it is the main one.
+    The first network has *found* (h,w), with a *flow* of any size. The thing with most of it is the main one.
     """
     maps = np.stack([thing.probability for thing in things])
     found = resize(found, (maps.shape[1], maps.shape[2]))
     areas, found_on = maps.sum((1, 2)), (maps * found).sum((1, 2))
     rows, columns = np.meshgrid(*(np.linspace(-1, 1, side, dtype=np.float32) for side in found.shape), indexing="ij")
     share, mean = found_on / (found.sum() + 1), found_on / areas
-    edges = np.abs(cv2.Laplacian(cv2.cvtColor(limit_size(image, 384), cv2.COLOR_RGB2GRAY), cv2.CV_32F))
+    edges = np.abs(cv2.Laplacian(cv2.cvtColor(limit_size(image, _SIDE), cv2.COLOR_RGB2GRAY), cv2.CV_32F))
     sharpness = np.log1p((maps * resize(edges, found.shape)).sum((1, 2)) / areas)
     main = found_on.argmax()
+    moved = np.zeros_like(found)
+    if flow is not None:
+        moved = resize(own_motion(resize_flow(flow, limited_size(flow.shape[:2], _SIDE))), found.shape)
+    speeds = (maps * moved).sum((1, 2)) / areas
     return {
         "found": mean,
         "share_of_found": share,
         "prominence": [thing.prominence for thing in things],
+        "motion": speeds / (speeds + 1 + 2 * np.median(moved)),  # parallax moves the background, too
+        "motion_beside_main": np.log((speeds + 0.2) / (speeds[main] + 0.2)).clip(-2, 1),
         "size_beside_main": np.log(areas / areas[main]).clip(max=0),
         "off_center": [np.hypot(weighted_mean(rows, own), weighted_mean(columns, own)) for own in maps],
         "cut_by_frame": np.concatenate([maps[:, 0], maps[:, -1], maps[:, :, 0], maps[:, :, -1]], 1).mean(1),
@@ -61,7 +75,8 @@ class Evidence:
         self.image = resize(frame.image, size)
         self._network, logits = network, np.zeros(len(things))
         if things:
-            for name, values in subject_features(things, self.found, self.image).items():
+            flow = frame.inputs.used_flow() if frame.inputs else None
+            for name, values in subject_features(things, self.found, self.image, flow).items():
                 logits += np.multiply(network.subject_weights[name], values)
         is_kept = [thing.is_candidate for thing in things]
         self.things, self.votes = [*compress(things, is_kept)], logits[is_kept]

@@ -61,6 +61,10 @@ class FrameInputs:
             np.ascontiguousarray(image[:, ::-1]) if view.mirrored else image, self.flow_renderer(view)()
         )
 
+    def used_flow(self) -> Flow | None:
+        """A flow (h,w,2) in pixels that a network has already used, if there is one. Forward flow comes first."""
+        return self.flows[max(self.flows)] if self.flows and self.flow_in_pixels else None
+
     def flow_renderer(self, view: InputView) -> Callable[[], ImageArray]:
         """A function that draws the flow image of *view*, (h,w,3). It does not keep :attr:`images` in memory."""
         return partial(_draw_flow, self.flows, view, self.flow_in_pixels)
