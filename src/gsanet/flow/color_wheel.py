@@ -111,14 +111,18 @@ def transform_flow(flow: Flow, matrix: NDArray[np.floating]) -> Flow:
     return np.asarray(cv2.transform(rows, linear), np.float32).reshape(flow.shape)
 
 
+def without_unknown(flow: Flow) -> Flow:
+    """A flow (H,W,2) with zeros in place of its :data:`UNKNOWN` vectors."""
+    if flow.min() >= -UNKNOWN and flow.max() <= UNKNOWN:  # false for NaN
+        return flow
+    return np.where((np.abs(flow) <= UNKNOWN).all(-1, keepdims=True), flow, np.float32(0))
+
+
 def _draw(flow: Flow, still: float, out: ImageArray) -> None:
     """Renders one frame, (H,W,2) -> (H,W,3), into *out*."""
     if flow.size == 0:
         return
-    min_component, max_component = float(flow.min()), float(flow.max())
-    if not (min_component >= -UNKNOWN and max_component <= UNKNOWN):  # also true for NaN
-        valid = (np.abs(flow) <= UNKNOWN).all(-1, keepdims=True)
-        flow = np.where(valid, flow, np.float32(0))
+    flow = without_unknown(flow)
     max_speed = float(np.sqrt(np.einsum("hwc,hwc->hw", flow, flow).max()))
     if max_speed == 0:
         out[...] = 255

@@ -3,6 +3,7 @@
 from types import SimpleNamespace
 
 import numpy as np
+import pytest
 from movers import texture
 
 from gsanet.segment.engine.evidence import Evidence
@@ -48,6 +49,13 @@ def motion_votes(flows, in_pixels=True):
 def test_a_thing_that_the_camera_follows_moves_and_the_room_does_not():
     flow = np.full((*SIZE, 2), (-4, 0), np.float32)
     flow[50:110, 150:210] = 0
+    np.testing.assert_allclose(motion_votes({FlowKey("forward"): flow}), [0, 0.8], atol=0.01)
+
+
+@pytest.mark.parametrize("unknown", [np.nan, np.inf, 1e10])
+def test_an_unknown_vector_of_a_flow_file_is_no_motion(unknown):
+    flow = np.zeros((*SIZE, 2), np.float32)
+    flow[50:110, 150:210], flow[60, 60] = (4, 0), unknown
     np.testing.assert_allclose(motion_votes({FlowKey("forward"): flow}), [0, 0.8], atol=0.01)
 
 
