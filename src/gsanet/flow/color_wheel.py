@@ -111,7 +111,7 @@ def transform_flow(flow: Flow, matrix: NDArray[np.floating]) -> Flow:
     return np.asarray(cv2.transform(rows, linear), np.float32).reshape(flow.shape)
 
 
-def without_unknown(flow: Flow) -> Flow:
+def zero_unknown_flow(flow: Flow) -> Flow:
     """A flow (H,W,2) with zeros in place of its :data:`UNKNOWN` vectors."""
     if flow.min() >= -UNKNOWN and flow.max() <= UNKNOWN:  # false for NaN
         return flow
@@ -122,7 +122,7 @@ def _draw(flow: Flow, still: float, out: ImageArray) -> None:
     """Renders one frame, (H,W,2) -> (H,W,3), into *out*."""
     if flow.size == 0:
         return
-    flow = without_unknown(flow)
+    flow = zero_unknown_flow(flow)
     max_speed = float(np.sqrt(np.einsum("hwc,hwc->hw", flow, flow).max()))
     if max_speed == 0:
         out[...] = 255

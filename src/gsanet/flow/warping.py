@@ -34,12 +34,12 @@ def invert_flow(flow: Flow) -> Flow:
 
 def warp(values: Array, flow: Flow) -> Array:
     """Warps *values* (h,w) or (h,w,K) of another frame to this frame. *flow* (h,w,2) leads from here to there."""
-    return cv2.remap(values, flow + _grid(flow.shape), None, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+    return cv2.remap(values, flow + pixel_grid(flow.shape), None, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
 
 
 def warp_labels(labels: NDArray[np.uint16], flow: Flow) -> NDArray[np.uint16]:
     """Warps a label image (h,w) like :func:`warp`, without interpolation. Pixels from outside the image are 0."""
-    return cv2.remap(labels, flow + _grid(flow.shape), None, cv2.INTER_NEAREST, borderMode=cv2.BORDER_CONSTANT)
+    return cv2.remap(labels, flow + pixel_grid(flow.shape), None, cv2.INTER_NEAREST, borderMode=cv2.BORDER_CONSTANT)
 
 
 def photometric_similarity(image: ImageArray, other: ImageArray, flow: Flow) -> ProbMap:
@@ -70,6 +70,6 @@ class AccumulatedFlow(NamedTuple):
 
 
 @lru_cache(6)
-def _grid(shape: tuple[int, ...]) -> Flow:
+def pixel_grid(shape: tuple[int, ...]) -> Flow:
     """x and y of each pixel, (h,w,2)."""
     return np.dstack(np.meshgrid(np.arange(shape[1], dtype=np.float32), np.arange(shape[0], dtype=np.float32)))

@@ -11,7 +11,7 @@ from numpy.typing import ArrayLike
 
 from gsanet.flow.color_wheel import Flow
 from gsanet.flow.dis import DISFlow
-from gsanet.flow.own_motion import own_motion
+from gsanet.flow.residual_motion import residual_motion
 from gsanet.flow.resize import resize_flow
 from gsanet.flow.warping import photometric_similarity
 from gsanet.segment.motion.evidence_maps import motion_maps, same_colors
@@ -45,7 +45,7 @@ def subject_features(
     main = found_on.argmax()
     moved = np.zeros_like(found)
     if flow is not None:
-        moved = resize(own_motion(resize_flow(flow, limited_size(flow.shape[:2], _SIDE))), found.shape)
+        moved = resize(residual_motion(resize_flow(flow, limited_size(flow.shape[:2], _SIDE))), found.shape)
     speeds = (maps * moved).sum((1, 2)) / areas
     return {
         "found": mean,
@@ -75,7 +75,7 @@ class Evidence:
         self.image = resize(frame.image, size)
         self._network, logits = network, np.zeros(len(things))
         if things:
-            flow = frame.inputs.used_flow() if frame.inputs else None
+            flow = frame.inputs.computed_flow() if frame.inputs else None
             for name, values in subject_features(things, self.found, self.image, flow).items():
                 logits += np.multiply(network.subject_weights[name], values)
         is_kept = [thing.is_candidate for thing in things]

@@ -8,7 +8,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from gsanet.flow.color_wheel import Flow, flow_to_picture, still_threshold, transform_flow, without_unknown
+from gsanet.flow.color_wheel import Flow, flow_to_picture, still_threshold, transform_flow, zero_unknown_flow
 from gsanet.flow.resize import resize_flow
 from gsanet.runtime.interface import NetworkInput
 from gsanet.segment.options import FlowKey, InputView
@@ -61,9 +61,9 @@ class FrameInputs:
             np.ascontiguousarray(image[:, ::-1]) if view.mirrored else image, self.flow_renderer(view)()
         )
 
-    def used_flow(self) -> Flow | None:
-        """A flow (h,w,2) in pixels that a network has already used, if there is one. Forward flow comes first."""
-        return without_unknown(self.flows[max(self.flows)]) if self.flows and self.flow_in_pixels else None
+    def computed_flow(self) -> Flow | None:
+        """A flow (h,w,2) in pixels that is already computed, if there is one. Forward flow comes first."""
+        return zero_unknown_flow(self.flows[max(self.flows)]) if self.flows and self.flow_in_pixels else None
 
     def flow_renderer(self, view: InputView) -> Callable[[], ImageArray]:
         """A function that draws the flow image of *view*, (h,w,3). It does not keep :attr:`images` in memory."""
