@@ -12,6 +12,7 @@ from bundled_weights import export
 from bundled_weights.choice import Examples, draw_examples, fit_weights
 from bundled_weights.clips.library import Library
 from bundled_weights.decoder.prompts import Proposals, propose
+from bundled_weights.decoder.segments import Segments, find_segments
 from bundled_weights.decoder.stage import DecoderStage
 from bundled_weights.labels.records import COMMITTED, Record, read_records
 from bundled_weights.labels.sources import COCO_VALIDATION, image_file
@@ -81,14 +82,19 @@ class Run:
         stage.fit(ThingsHead(), self.out / "head", export.export_head, self._head)
 
     def decoder(self) -> None:
-        """Trains the decoder, on the proposals of the head."""
+        """Trains the decoder, on the proposals of the head and on segments of the background."""
         proposals = Samples(self.out / "decoder" / "clips", Proposals, len(self._views))
         head, recipe = new_session(str(self._head), str(self._head), 1), self.recipe.training("decoder")
         proposals.write(lambda number: propose(head, self._views[number]), [self._head])
+        segments = Samples(self.out / "decoder" / "segments", Segments, self.recipe.clips("segments"))
+        segments.write(
+            lambda number: find_segments(np.random.default_rng((*self._seed("decoder"), number)), self._views[number]),
+            [self.labels_file],
+        )
         torch.manual_seed(recipe.seed)
         decoder = MaskRefiner(recipe.model)
         del decoder.backbone  # the views are encoded, so the checkpoints can be small
-        DecoderStage(recipe, self._views, proposals).fit(
+        DecoderStage(recipe, self._views, proposals, segments).fit(
             decoder, self.out / "decoder", export.export_decoder, self.refiner
         )
 

@@ -25,7 +25,7 @@ TASKS = {Task.OBJECT: 0.27, Task.SUBJECT: 0.28, Task.CLICKS: 0.45}
 REAL_ERRORS = 0.6
 """Share of the soft masks that come from the head and the first network, if these have found the object."""
 
-NEW_OBJECT, BOX = 0.6, 0.35
+NEW_OBJECT, BOX = 0.6, 0.45
 """Share of the clicks that show an object and correct no mask, and share of the boxes among these."""
 
 UNKNOWN, MOSTLY_LOST = 0.15, 0.12
@@ -97,10 +97,16 @@ def first_prompt(rng: Generator, view: View, proposals: NDArray[np.uint8], targe
         if np.array_equal(mask, truth) or rng.random() < 0.4:
             mask = object_mask(add_mask_errors(rng, view.rgb, truth))
         return mask.astype(np.float32), click_on_errors(rng, mask.astype(np.float32), truth)
+    return show_object(rng, view, target)
+
+
+def show_object(rng: Generator, view: View, target: Target) -> tuple[ProbMap, Clicks]:
+    """Soft mask and clicks (H,W) of a user who shows a new object, by a box or a click."""
+    size = view.ids.shape
     if rng.random() < BOX:
-        return draw_box(random_box(rng, truth), truth.shape), no_clicks
+        return draw_box(random_box(rng, np.isin(view.ids, target.ids)), size), np.zeros(size, np.int8)
     main = max((view.ids == id for id in target.ids), key=np.count_nonzero)  # a click on a held thing means that thing
-    return unknown, _click_inside(rng, main)
+    return np.full(size, 0.5, np.float32), _click_inside(rng, main)
 
 
 def later_prompt(rng: Generator, view: View, proposals: NDArray[np.uint8], target: Target) -> ProbMap:

@@ -8,11 +8,23 @@ import torch
 from numpy.random import Generator
 from torch import Tensor
 
-from bundled_weights.decoder.prompts import Proposals, choose_target, first_prompt, later_prompt
-from bundled_weights.views import StoredViews
+from bundled_weights.clips.library import pick
+from bundled_weights.decoder.prompts import (
+    Clicks,
+    Proposals,
+    Target,
+    choose_target,
+    first_prompt,
+    later_prompt,
+    show_object,
+)
+from bundled_weights.decoder.segments import Segments
+from bundled_weights.labels.photographs import Instance
+from bundled_weights.views import StoredViews, View
 from gsanet.data.mask_errors import add_mask_errors
 from gsanet.data.prompts import draw_clicks
 from gsanet.model.refiner_task import Task
+from gsanet.segment.networks.things import Kind
 from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ProbMap
 from gsanet.video.images.io import Mask
@@ -61,12 +73,39 @@ def make_sample(rng: Generator, clip: tuple[StoredViews, Proposals], other: tupl
     target = choose_target(rng, things, first, int(stored.focus))
     mask, clicks = first_prompt(rng, first, proposals[start], target)
     shown = target if other is clip else choose_target(rng, other[0].things, second, int(other[0].focus))
-    masks = (draw_clicks(mask, clicks), later_prompt(rng, second, other[1][1 - start], shown))
-    truths = (np.isin(first.ids, target.ids), np.isin(second.ids, target.ids) & (other is clip))
+    masks = (mask, later_prompt(rng, second, other[1][1 - start], shown))
+    return _to_batch(rng, (first, second), masks, clicks, things, target, is_hidden=other is not clip)
+
+
+def make_segment_sample(rng: Generator, clip: tuple[StoredViews, Proposals], segments: Segments) -> Batch:
+    """Like :func:`make_sample`, for a user who shows one of the *segments*. Its view is also the second one."""
+    stored, proposals = clip
+    view, id = stored.view(0), len(stored.things) + 1
+    view = view._replace(ids=np.where(pick(rng, [*segments.masks]), np.uint8(id), view.ids))
+    target = Target(Task.CLICKS, [id], [id], is_prominent=False)
+    mask, clicks = show_object(rng, view, target)
+    masks = (mask, later_prompt(rng, view, proposals.first, target))
+    return _to_batch(rng, (view, view), masks, clicks, {id: Instance(Kind.OTHER)}, target, is_hidden=False)
+
+
+def _to_batch(
+    rng: Generator,
+    views: tuple[View, View],
+    masks: tuple[ProbMap, ProbMap],
+    clicks: Clicks,
+    things: dict[int, Instance],
+    target: Target,
+    *,
+    is_hidden: bool,
+) -> Batch:
+    """A batch of two *views* with their soft *masks*. The first has the *clicks*."""
+    first, second = views
+    masks = (draw_clicks(masks[0], clicks), masks[1])
+    truths = (np.isin(first.ids, target.ids), np.isin(second.ids, target.ids) & (not is_hidden))
     belongings = [id for id in target.ids if things[id].owner in target.ids]
     is_exact = all(things[id].is_exact for id in target.ids)
     rows = []
-    for view, mask, truth in zip((first, second), masks, truths, strict=True):
+    for view, mask, truth in zip(views, masks, truths, strict=True):
         weights = np.where(truth & np.isin(view.ids, belongings), BELONGING_WEIGHT, 1)
         if not is_exact:
             weights = np.where(_near_outline(truth), ROUGH_OUTLINE_WEIGHT, weights)

@@ -7,8 +7,11 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from bundled_weights.clips.layers import Size
+from bundled_weights.clips.library import pick
 from bundled_weights.decoder.prompts import Proposals
-from bundled_weights.decoder.samples import Batch, make_sample
+from bundled_weights.decoder.samples import Batch, make_sample, make_segment_sample
+from bundled_weights.decoder.segments import Segments
 from bundled_weights.samples import Samples
 from bundled_weights.views import StoredViews, ViewStage, size_of
 from gsanet.data.prompts import click_on_errors, draw_clicks
@@ -23,6 +26,9 @@ from gsanet.utils.types import ImageArray
 HIDDEN = 0.06
 """Share of the pairs whose second view is of another clip."""
 
+SEGMENTS = 0.25
+"""Share of the samples in which a user shows a segment of the background."""
+
 NOISE = 0.2
 """Standard deviation of the noise in the features, which have 1. The same views come again in each epoch."""
 
@@ -31,15 +37,33 @@ REMEMBERED_IOU = 0.6
 
 
 class DecoderStage(ViewStage):
-    """Trains on the *views*, with the *proposals* of the trained head."""
+    """Trains on the *views*, with the *proposals* of the trained head. The first clips have *segments*, too."""
 
-    def __init__(self, recipe: TrainingConfig, views: Samples[StoredViews], proposals: Samples[Proposals]) -> None:
+    def __init__(
+        self,
+        recipe: TrainingConfig,
+        views: Samples[StoredViews],
+        proposals: Samples[Proposals],
+        segments: Samples[Segments],
+    ) -> None:
         super().__init__(recipe, views)
-        self._proposals = proposals
+        self._proposals, self._segments = proposals, segments
+        self._with_segments = [number for number in range(len(segments)) for _ in segments[number].masks]
+        """The number of the clip of each segment."""
+
+    def draw(self, rng: np.random.Generator, step: int, index: int, size: Size) -> SampleSpec:
+        """Two clips, or one whose sample is a segment."""
+        spec = super().draw(rng, step, index, size)
+        numbers = [own for own in self._with_segments if own >= self.validation_parts and size_of(own) == spec.size]
+        if numbers and rng.random() < SEGMENTS:
+            return SampleSpec(spec.seed, (pick(rng, numbers),), spec.size)
+        return spec
 
     def __getitem__(self, spec: SampleSpec) -> Batch:
-        rng, (number, other) = np.random.default_rng(spec.seed), spec.items
+        rng, number, other = np.random.default_rng(spec.seed), spec.items[0], spec.items[-1]
         clip = (self.samples[number], self._proposals[number])
+        if len(spec.items) == 1:
+            return make_segment_sample(rng, clip, self._segments[number])
         is_hidden = other != number and rng.random() < HIDDEN
         return make_sample(rng, clip, (self.samples[other], self._proposals[other]) if is_hidden else clip)
 
@@ -61,7 +85,11 @@ class DecoderStage(ViewStage):
         """IoU by task without a memory, and with it. The photographs of these clips are also in others."""
         batch = self._held_out(part)
         first, second = (float(own) for own in map(_iou, segment_pairs(model, batch), batch.truth.unbind(1)))
-        return {"score": (first + second) / 2, Task(int(batch.task[0, 0])).name.lower(): first, "memory": second}
+        scores = {"score": (first + second) / 2, Task(int(batch.task[0, 0])).name.lower(): first, "memory": second}
+        if part in self._with_segments:
+            batch = self[SampleSpec((part,), (part,), size_of(part))]
+            scores["segment"] = float(_iou(_segment(model, batch, 0, batch.clicks), batch.truth[:, 0]))
+        return scores
 
     def image_grid(self, model: Any) -> ImageArray:
         """Image, soft mask, true mask and result of both views."""

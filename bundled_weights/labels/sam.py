@@ -63,7 +63,7 @@ class Sam:
         for point in (np.mgrid[:GRID, :GRID].reshape(2, -1).T + 0.5) / GRID:
             if taken[int(point[1] * self._size[0]), int(point[0] * self._size[1])]:
                 continue
-            masks = [mask for mask in self._certain_masks(self._side * point) if taken[mask].mean() < 0.15]
+            masks = [mask for mask in self.masks_at(point) if taken[mask].mean() < 0.15]
             mask = max(masks, key=np.count_nonzero, default=None)
             if mask is None:
                 continue
@@ -72,10 +72,12 @@ class Sam:
             taken |= mask
         return things
 
-    def _certain_masks(self, point: np.ndarray) -> list[Mask]:
+    @torch.inference_mode()
+    def masks_at(self, point: np.ndarray) -> list[Mask]:
+        """The certain ones of the three masks (H,W) at a *point*: x and y, from 0 to 1."""
         output = self._model(
             image_embeddings=self._features,
-            input_points=torch.from_numpy(point).float()[None, None, None],
+            input_points=torch.from_numpy(self._side * point).float()[None, None, None],
             input_labels=torch.ones(1, 1, 1, dtype=torch.long),
         )
         logits = output.pred_masks[0, 0]

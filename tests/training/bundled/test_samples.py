@@ -1,6 +1,7 @@
 """The samples of each stage, and their folder."""
 
 from collections import Counter
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -8,6 +9,7 @@ import torch
 
 from bundled_weights.decoder import samples as decoder
 from bundled_weights.decoder.prompts import Proposals, Target, expected_map
+from bundled_weights.decoder.segments import Segments, find_segments
 from bundled_weights.labels.photographs import UNLABELLED, Instance
 from bundled_weights.matting.loss import loss_of
 from bundled_weights.matting.samples import FramePair, random_crop
@@ -85,6 +87,30 @@ def test_each_task_of_the_decoder_has_its_object(view, clip):
     assert seen[Task.OBJECT, 1] and seen[Task.OBJECT, 1, 2] and seen[Task.OBJECT, 2] and seen[Task.CLICKS, 3]
     assert seen[Task.SUBJECT, 1, 2] and seen[Task.CLICKS, 1, 2]
     assert not seen[Task.SUBJECT, 1] and not seen[Task.CLICKS, 1]
+
+
+def test_a_segment_is_the_largest_mask_that_lies_in_the_background(view, clip, monkeypatch):
+    wall, stain, with_person, everything = masks = np.zeros((4, *view.ids.shape), bool)
+    wall[:, 82:], stain[:10, 100:], with_person[:, 42:84], everything[:] = True, True, True, True
+    sam = SimpleNamespace(set_image=lambda _: None, masks_at=lambda _: [*masks])
+    monkeypatch.setattr("bundled_weights.decoder.segments.load_sam", lambda: sam)
+    (found,) = find_segments(np.random.default_rng(0), clip[0]).masks
+    np.testing.assert_array_equal(found, wall & (view.ids == 0))
+    sam.masks_at = lambda _: []
+    assert find_segments(np.random.default_rng(0), clip[0]).masks.shape == (0, *view.ids.shape)
+
+
+def test_a_click_or_a_box_shows_a_segment(view, clip):
+    wall, clicked = np.zeros(view.ids.shape, bool), set()
+    wall[:60, 84:] = True
+    for seed in range(10):
+        batch = decoder.make_segment_sample(np.random.default_rng(seed), clip, Segments(wall[None]))
+        clicks, mask = batch.clicks[0, 0].numpy(), batch.image[0, 0, 3].numpy()
+        clicked.add(clicks.any())
+        assert batch.task.tolist() == [[Task.CLICKS, Task.OBJECT]]
+        np.testing.assert_array_equal(batch.truth[0, :, 0], [wall[::2, ::2]] * 2)
+        assert wall[clicks > 0 if clicks.any() else mask > 0].mean() > 0.5
+    assert clicked == {True, False}
 
 
 def test_the_object_is_hidden_in_another_clip(clip):
