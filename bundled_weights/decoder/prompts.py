@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
+import cv2
 import numpy as np
 from numpy.random import Generator
 from numpy.typing import NDArray
@@ -10,11 +11,12 @@ from numpy.typing import NDArray
 from bundled_weights.clips.library import pick
 from bundled_weights.labels.photographs import UNLABELLED, Instance, with_belongings
 from bundled_weights.views import StoredViews, View
-from gsanet.data.mask_errors import add_mask_errors, random_pixel
+from gsanet.data.mask_errors import add_mask_errors, random_ellipse, random_pixel
 from gsanet.data.prompts import add_click, click_on_errors, draw_box, less_certain, random_box
+from gsanet.model.mask_refiner import PATCH
 from gsanet.model.refiner_task import Task
 from gsanet.segment.networks.things import find_things
-from gsanet.utils.masks import distance_to, iou_at_least, object_mask
+from gsanet.utils.masks import distance_to, iou_at_least, large_components, object_mask
 from gsanet.utils.types import ProbMap
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import limit_size, resize
@@ -24,6 +26,12 @@ TASKS = {Task.OBJECT: 0.27, Task.SUBJECT: 0.28, Task.CLICKS: 0.45}
 
 REAL_ERRORS = 0.6
 """Share of the soft masks that come from the head and the first network, if these have found the object."""
+
+WITH_ROOM = 0.4
+"""Share of the soft masks of subjects that include a piece of the room.
+
+The first network adds such pieces to somebody who hardly moves. In rendered clips, it rarely does.
+"""
 
 NEW_OBJECT, BOX = 0.6, 0.45
 """Share of the clicks that show an object and correct no mask, and share of the boxes among these."""
@@ -91,7 +99,7 @@ def first_prompt(rng: Generator, view: View, proposals: NDArray[np.uint8], targe
         return np.zeros_like(unknown), no_clicks
     if target.task != Task.CLICKS:
         is_guessed = target.is_prominent and rng.random() < 0.2
-        return unknown if is_guessed else expected_map(rng, view, proposals, target), no_clicks
+        return unknown if is_guessed else _soft_mask(rng, view, proposals, target), no_clicks
     if rng.random() > NEW_OBJECT:
         mask = _with_other_thing(rng, view, truth, target.ids)
         if np.array_equal(mask, truth) or rng.random() < 0.4:
@@ -113,10 +121,36 @@ def later_prompt(rng: Generator, view: View, proposals: NDArray[np.uint8], targe
     """Soft mask (H,W) for a key frame with a memory. It is less certain, as in clips."""
     if rng.random() < UNKNOWN:
         return np.full(view.ids.shape, 0.5, np.float32)
-    mask = expected_map(rng, view, proposals, target)
+    mask = _soft_mask(rng, view, proposals, target)
     if rng.random() < MOSTLY_LOST:
         mask = mask * resize(rng.uniform(-2.5, 1.5, (5, 5)).astype(np.float32), mask.shape[:2]).clip(0, 1)
     return less_certain(mask) if rng.random() < 0.8 else mask
+
+
+def _soft_mask(rng: Generator, view: View, proposals: NDArray[np.uint8], target: Target) -> ProbMap:
+    """The :func:`expected_map` (H,W). That of a subject may include a piece of the room."""
+    mask, truth = expected_map(rng, view, proposals, target), np.isin(view.ids, target.ids)
+    if target.task != Task.SUBJECT or not truth.any() or rng.random() >= WITH_ROOM:
+        return mask
+    piece = piece_of_room(rng, view, truth) * np.float32(rng.uniform(0.7, 1))
+    return np.maximum(mask, cv2.GaussianBlur(piece, (0, 0), rng.uniform(0.7, 3)))
+
+
+def piece_of_room(rng: Generator, view: View, subject: Mask) -> Mask:
+    """Background (H,W) at a *subject* (H,W): a gap, as between chin and arm, or a region with similar features."""
+    room, hull = view.ids == 0, np.zeros(subject.shape, np.uint8)
+    cv2.fillConvexPoly(hull, cv2.convexHull(cv2.findNonZero(subject.view(np.uint8))), 1)
+    side, distance = float(np.sqrt(subject.sum())), distance_to(subject)
+    gaps = large_components((hull > 0) & room, 0.2)
+    if gaps and rng.random() < 0.4:
+        return room & (distance_to(pick(rng, gaps)) <= rng.uniform(0, 0.1) * side)
+    if not (near := room & (distance > PATCH / 2) & (distance < PATCH + 0.1 * side)).any():
+        return near
+    row, column = center = random_pixel(rng, near)
+    features = view.features / np.linalg.norm(view.features, axis=2, keepdims=True)
+    similarity = resize(features @ features[row // PATCH, column // PATCH], room.shape[:2])
+    is_similar = similarity > rng.uniform(0.5, 0.8) * similarity[center]
+    return room & is_similar & random_ellipse(rng, room.shape, center, rng.uniform(0.4, 0.9) * side)
 
 
 def expected_map(rng: Generator, view: View, proposals: NDArray[np.uint8], target: Target) -> ProbMap:

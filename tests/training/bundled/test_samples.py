@@ -8,7 +8,7 @@ import pytest
 import torch
 
 from bundled_weights.decoder import samples as decoder
-from bundled_weights.decoder.prompts import Proposals, Target, expected_map
+from bundled_weights.decoder.prompts import Proposals, Target, expected_map, piece_of_room
 from bundled_weights.decoder.segments import Segments, find_segments
 from bundled_weights.labels.photographs import UNLABELLED, Instance
 from bundled_weights.matting.loss import loss_of
@@ -20,6 +20,7 @@ from bundled_weights.views import StoredViews, View
 from gsanet.model.refiner_task import Task
 from gsanet.segment.networks.things import Kind
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.masks import dilated
 
 THINGS = {1: Instance(Kind.PERSON, 0, 1, True), 2: Instance(Kind.OTHER, 1, 1, True), 3: Instance(Kind.ANIMAL, 0, 0)}
 
@@ -122,6 +123,16 @@ def test_soft_masks_have_the_errors_of_the_head(view, clip, monkeypatch):
     monkeypatch.setattr("bundled_weights.decoder.prompts.REAL_ERRORS", 1)
     mask = expected_map(np.random.default_rng(0), view, clip[1].first, Target(Task.SUBJECT, [1, 2], [1], True))
     assert mask[view.ids == 1].mean() > 0.8 and mask[view.ids > 1].mean() < 0.1
+
+
+def test_a_piece_of_the_room_lies_at_the_subject_and_covers_no_thing(view):
+    subject = np.isin(view.ids, [1, 2])
+    pieces = np.array([piece_of_room(np.random.default_rng(seed), view, subject) for seed in range(40)])
+    assert not pieces[:, view.ids > 0].any()
+    assert (pieces & dilated(subject, 19)).any((1, 2)).all()
+    assert pieces[:, 43:70, 71].all(1).any(), "the long gap below the held thing"
+    without_room = view._replace(ids=np.maximum(view.ids, 1))
+    assert not piece_of_room(np.random.default_rng(0), without_room, subject).any()
 
 
 def test_an_error_that_moves_with_the_object_is_no_flicker():
