@@ -19,9 +19,6 @@ from gsanet.video.images.io import Mask
 if TYPE_CHECKING:
     from bundled_weights.labels.sam import Sam
 
-SIDE = 512
-"""Of the input of SAM. At 384, it is certain of fewer masks."""
-
 POINTS = 6
 """Prompts in a view, at most."""
 
@@ -65,4 +62,4 @@ def load_sam() -> "Sam":
     """SAM 2.1. Only this part of a run needs ``transformers``."""
     from bundled_weights.labels.sam import Sam
 
-    return Sam(SIDE)
+    return Sam()

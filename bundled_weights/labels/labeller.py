@@ -50,7 +50,7 @@ class Labeller:
 
     def __init__(self) -> None:
         self._detector = Detector(DETR_REPOSITORY)
-        self._sam = Sam(512)
+        self._sam = Sam()
 
     def __call__(self, data: Path, job: Job) -> Record:
         """The labels of an image in the folder *data*."""

@@ -12,6 +12,9 @@ from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize
 from gsanet.weights.packaged import SAM2_REPOSITORY
 
+SIDE = 512
+"""Of the input. At 384, SAM is certain of fewer masks."""
+
 MIN_FIT = 0.6
 """IoU of a box with the box of its mask."""
 
@@ -26,22 +29,21 @@ GRID = 5
 
 
 class Sam:
-    """SAM 2.1 tiny for inputs with this *side*. Call :meth:`set_image` first."""
+    """SAM 2.1 tiny. Call :meth:`set_image` first."""
 
-    def __init__(self, side: int) -> None:
+    def __init__(self) -> None:
         config = Sam2Config.from_pretrained(SAM2_REPOSITORY)
-        config.prompt_encoder_config.image_size = side
-        config.vision_config.backbone_feature_sizes = [[side // stride] * 2 for stride in (4, 8, 16)]
+        config.prompt_encoder_config.image_size = SIDE
+        config.vision_config.backbone_feature_sizes = [[SIDE // stride] * 2 for stride in (4, 8, 16)]
         self._model = Sam2Model.from_pretrained(SAM2_REPOSITORY, config=config).eval()
-        self._side = side
 
     @torch.inference_mode()
     def set_image(self, image: ImageArray) -> None:
         """Encodes an *image* (H,W,3)."""
-        pixels = torch.from_numpy(normalized_input(image, (self._side, self._side)))
+        pixels = torch.from_numpy(normalized_input(image, (SIDE, SIDE)))
         self._features = self._model.get_image_embeddings(pixels)
         self._size = (image.shape[0], image.shape[1])
-        self._scale = self._side / torch.tensor(self._size[::-1])
+        self._scale = SIDE / torch.tensor(self._size[::-1])
 
     @torch.inference_mode()
     def outline(self, box: Box) -> Mask | None:
@@ -77,7 +79,7 @@ class Sam:
         """The certain ones of the three masks (H,W) at a *point*: x and y, from 0 to 1."""
         output = self._model(
             image_embeddings=self._features,
-            input_points=torch.from_numpy(self._side * point).float()[None, None, None],
+            input_points=torch.from_numpy(SIDE * point).float()[None, None, None],
             input_labels=torch.ones(1, 1, 1, dtype=torch.long),
         )
         logits = output.pred_masks[0, 0]
