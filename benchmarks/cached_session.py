@@ -10,6 +10,9 @@ import onnxruntime
 
 from gsanet.utils.files import atomic_write
 
+CACHE_BYTES = 12 * 10**9
+"""Room for one run of all sets. Each trial with other weights adds some GB."""
+
 
 class CachedSession(onnxruntime.InferenceSession):
     """Stores each output on disk, by the hash of the model and the input."""
@@ -33,4 +36,14 @@ class CachedSession(onnxruntime.InferenceSession):
         if not file.is_file():
             with atomic_write(file, parents=True) as temporary:
                 temporary.write_bytes(pickle.dumps(super().run(names, inputs)))
+        file.touch()
         return pickle.loads(file.read_bytes())
+
+
+def prune_cache(cache: Path) -> None:
+    """Deletes the outputs that were used least recently, until the others fit into :data:`CACHE_BYTES`."""
+    total = 0
+    for file in sorted(cache.glob("*/*"), key=lambda file: file.stat().st_mtime, reverse=True):
+        total += file.stat().st_size
+        if total > CACHE_BYTES:
+            file.unlink()

@@ -18,7 +18,7 @@ The sets are in `../shared`, or in the folder GSANET_SHARED:
 - davis: J&F of 15 videos of DAVIS train.
 
 The last five use networks that have not seen these videos. The outputs of the large networks stay in `runs/quality`,
-so a second run computes only what has changed.
+so a second run computes only what has changed. Before each set, that folder is cut to 12 GB.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ import numpy as np
 import objects
 import onnxruntime
 from belongings import Faults, Label, find_faults, find_owners, render_owner
-from cached_session import CachedSession
+from cached_session import CachedSession, prune_cache
 from objects import ObjectSequence, load_sequence, render_clip
 from rooms import FPS, ROOMS, render_room, room_files
 
@@ -334,6 +334,7 @@ def main() -> None:
     onnxruntime.InferenceSession = CachedSession
     print("| set | clip | score | lowest | difference |\n|---|---|---|---|---|")
     for name in arguments.sets.split(","):
+        prune_cache(arguments.cache)
         model = HELD_OUT_MODEL if name in ("scenes", "ids", "rooms", "dissolves", "davis") else "lite"
         with find_weights(model) as weights:
             CachedSession.folder = arguments.cache / hashlib.sha1(weights.read_bytes()).hexdigest()
