@@ -27,7 +27,7 @@ from gsanet.video.resize import limit_size, resize, resize_mask
 SIZES = ((196, 364), (280, 280), (224, 336), (336, 224), (224, 336), (280, 280), (364, 196))
 """Of the views of consecutive clips. The engine gives the head about as many pixels."""
 
-STYLE = Style(photographs=0.55, videos=0.12, sides=(0.25, 1.5), arms=0.1)
+STYLE = Style(photographs=0.55, videos=0.12, sides=(0.25, 1.5), arms=0.1, titles=0.025)
 
 FRAME_SCALE = 1.75
 """Sides of the frames relative to those of the views."""

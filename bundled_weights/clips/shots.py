@@ -1,4 +1,4 @@
-"""Draws random clips. There are three kinds of shots: a photograph that bends, a composite and a real video."""
+"""Draws random clips. The kinds of shots are a photograph that bends, a composite, a real video and a title."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -10,10 +10,11 @@ from numpy.random import Generator
 from bundled_weights.clips import backdrops
 from bundled_weights.clips.cutouts import NATURAL, PLAIN, as_drawing, cut_out, mirrored, with_prop
 from bundled_weights.clips.layers import Clip, Frame, Layer, Size, Sprite
+from bundled_weights.clips.lettering import render_lettering
 from bundled_weights.clips.library import Library, pick
 from bundled_weights.clips.motion import Bend, Motion, Vector
 from bundled_weights.clips.scene import Figure, Scene, center_of, part_of
-from bundled_weights.labels.photographs import Photograph, read_prominent, with_belongings
+from bundled_weights.labels.photographs import Instance, Photograph, read_prominent, with_belongings
 from bundled_weights.matting.natural_edges import has_plain_background
 from gsanet.data.shadows import match_colors
 from gsanet.segment.networks.things import Kind
@@ -42,6 +43,8 @@ class Style:
     """Share of the subjects that hardly move."""
     has_passers: bool = True
     """Whether people may pass the subject."""
+    titles: float = 0
+    """Share of the shots with lettering in place of a composite."""
 
 
 def draw_clip(rng: Generator, library: Library, size: Size, style: Style) -> Clip:
@@ -49,6 +52,8 @@ def draw_clip(rng: Generator, library: Library, size: Size, style: Style) -> Cli
     shot, kind = _Shot(rng, library, size, style), rng.random()
     if kind < style.videos:
         return shot.video()
+    if kind > 1 - style.titles:
+        return shot.title()
     return shot.photograph() if kind < style.videos + style.photographs else shot.composite()
 
 
@@ -134,6 +139,17 @@ class _Shot:
 
         scene.layers.append(Layer(window, Motion(np.zeros(2), np.zeros(2)), fills_frame=True))
         return scene.film(1, 0)
+
+    def title(self) -> Clip:
+        """Lettering on a plain backdrop. Unlike other things, it has wide gaps."""
+        rng, scene, id = self._rng, self._scene, 1
+        backdrop = backdrops.plain_backdrop(rng, scene.size)
+        scene.set_backdrop(Sprite.of_photograph(Photograph.without_things(backdrop)), 1, scene.extent / 2)
+        scene.things[id] = Instance(Kind.OTHER, prominent=1, is_exact=True)
+        sprite = render_lettering(rng, backdrop.mean((0, 1)), id)
+        sprite = sprite.scaled(rng.uniform(0.45, 0.9) * min(scene.extent / sprite.extent))
+        scene.add_resting(sprite, id, scene.extent * rng.uniform(0.4, 0.6, 2), 0)
+        return scene.film(id, self._speed)
 
     def _vary(self, photograph: Photograph, id: int) -> tuple[Photograph, int]:
         rng = self._rng

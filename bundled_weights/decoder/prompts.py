@@ -39,6 +39,9 @@ NEW_OBJECT, BOX = 0.6, 0.45
 UNKNOWN, MOSTLY_LOST = 0.15, 0.12
 """Shares of the later key frames without a soft mask, and with little of it. The memory shows the object."""
 
+SEARCHED = 0.55
+"""Share of the key frames with a hidden object that have no soft mask. The engine then searches the whole frame."""
+
 MIN_PIXELS = 80
 """Of an object in a view."""
 
@@ -117,9 +120,15 @@ def show_object(rng: Generator, view: View, target: Target) -> tuple[ProbMap, Cl
     return np.full(size, 0.5, np.float32), _click_inside(rng, main)
 
 
-def later_prompt(rng: Generator, view: View, proposals: NDArray[np.uint8], target: Target) -> ProbMap:
-    """Soft mask (H,W) for a key frame with a memory. It is less certain, as in clips."""
-    if rng.random() < UNKNOWN:
+def later_prompt(
+    rng: Generator, view: View, proposals: NDArray[np.uint8], target: Target, *, is_hidden: bool = False
+) -> ProbMap:
+    """Soft mask (H,W) for a key frame with a memory. It is less certain, as in clips.
+
+    Args:
+        is_hidden: whether the remembered object is hidden, and the *target* is another one.
+    """
+    if rng.random() < (SEARCHED if is_hidden else UNKNOWN):
         return np.full(view.ids.shape, 0.5, np.float32)
     mask = _soft_mask(rng, view, proposals, target)
     if rng.random() < MOSTLY_LOST:

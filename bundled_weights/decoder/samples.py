@@ -72,9 +72,10 @@ def make_sample(rng: Generator, clip: tuple[StoredViews, Proposals], other: tupl
     first, second, things = stored.view(start), other[0].view(1 - start), stored.things
     target = choose_target(rng, things, first, int(stored.focus))
     mask, clicks = first_prompt(rng, first, proposals[start], target)
-    shown = target if other is clip else choose_target(rng, other[0].things, second, int(other[0].focus))
-    masks = (mask, later_prompt(rng, second, other[1][1 - start], shown))
-    return _to_batch(rng, (first, second), masks, clicks, things, target, is_hidden=other is not clip)
+    is_hidden = other is not clip
+    shown = choose_target(rng, other[0].things, second, int(other[0].focus)) if is_hidden else target
+    masks = (mask, later_prompt(rng, second, other[1][1 - start], shown, is_hidden=is_hidden))
+    return _to_batch(rng, (first, second), masks, clicks, things, target, is_hidden=is_hidden)
 
 
 def make_segment_sample(rng: Generator, clip: tuple[StoredViews, Proposals], segments: Segments) -> Batch:

@@ -23,7 +23,7 @@ from gsanet.training.log import image_grid
 from gsanet.training.losses import mask_loss, outline_importance, score_loss
 from gsanet.utils.types import ImageArray
 
-HIDDEN = 0.06
+HIDDEN = 0.12
 """Share of the pairs whose second view is of another clip."""
 
 SEGMENTS = 0.25

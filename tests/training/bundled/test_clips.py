@@ -10,6 +10,7 @@ from bundled_weights.clips.motion import Motion
 from bundled_weights.clips.shots import Style, draw_clip
 from bundled_weights.labels.photographs import Instance
 from gsanet.segment.networks.things import Kind
+from gsanet.utils.masks import bounding_box
 
 SIZE, ORIGIN = (96, 128), np.zeros(2)
 
@@ -67,3 +68,12 @@ def test_random_clips_show_a_moving_subject_and_depend_only_on_the_seed(library,
         shown += np.mean(first.ids() == clip.subject) > 0.01
         moved += np.abs(first.alpha([clip.subject]) - later.alpha([clip.subject])).max() > 0.3
     assert shown >= 18 and moved >= 12
+
+
+def test_the_subject_of_a_title_is_its_letters_without_the_gaps(library):
+    for seed in range(10):
+        clip = draw_clip(np.random.default_rng(seed), library, (360, 640), Style(0, 0, (0.4, 1), titles=1))
+        frame = clip.render(0)
+        letters = frame.ids() == clip.subject
+        assert 0.03 < letters[bounding_box(letters)].mean() < 0.8
+        assert np.abs(frame.image[letters].mean(0) - frame.image[~letters].mean(0)).max() > 25

@@ -114,9 +114,13 @@ def test_a_click_or_a_box_shows_a_segment(view, clip):
     assert clicked == {True, False}
 
 
-def test_the_object_is_hidden_in_another_clip(clip):
-    batch = decoder.make_sample(np.random.default_rng(0), clip, (clip[0], clip[1]))
-    assert batch.truth[0, 0].any() and not batch.truth[0, 1].any()
+def test_the_object_is_hidden_in_another_clip_with_and_without_a_soft_mask(clip):
+    searched = 0
+    for seed in range(40):
+        batch = decoder.make_sample(np.random.default_rng(seed), clip, (clip[0], clip[1]))
+        assert batch.truth[0, 0].any() and not batch.truth[0, 1].any()
+        searched += bool((batch.image[0, 1, 3] == 128).all())
+    assert 14 < searched < 30
 
 
 def test_soft_masks_have_the_errors_of_the_head(view, clip, monkeypatch):
