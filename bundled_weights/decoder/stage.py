@@ -1,5 +1,6 @@
 """Loss and validation of the decoder."""
 
+from enum import IntEnum
 from typing import Any
 
 import numpy as np
@@ -26,8 +27,8 @@ from gsanet.utils.types import ImageArray
 HIDDEN = 0.12
 """Share of the pairs whose second view is of another clip."""
 
-SEGMENTS = 0.25
-"""Share of the samples in which a user shows a segment of the background."""
+SEGMENTS, TITLES = 0.25, 0.04
+"""Shares of the samples in which a user shows a segment of the background, and of those with lettering."""
 
 NOISE = 0.2
 """Standard deviation of the noise in the features, which have 1. The same views come again in each epoch."""
@@ -36,8 +37,19 @@ REMEMBERED_IOU = 0.6
 """The network's own mask joins the memory from this IoU on. The engine remembers only good masks, too."""
 
 
+class Source(IntEnum):
+    """What the object of a sample is. It is the first item of a :class:`SampleSpec`; the numbers of clips follow."""
+
+    THING = 0
+    SEGMENT = 1
+    TITLE = 2
+
+
 class DecoderStage(ViewStage):
-    """Trains on the *views*, with the *proposals* of the trained head. The first clips have *segments*, too."""
+    """Trains on the *views*, with the *proposals* of the trained head. The first clips have *segments*, too.
+
+    The *titles* have no proposals, because the head does not learn lettering.
+    """
 
     def __init__(
         self,
@@ -45,24 +57,35 @@ class DecoderStage(ViewStage):
         views: Samples[StoredViews],
         proposals: Samples[Proposals],
         segments: Samples[Segments],
+        titles: Samples[StoredViews],
     ) -> None:
         super().__init__(recipe, views)
-        self._proposals, self._segments = proposals, segments
+        self._proposals, self._segments, self._titles = proposals, segments, titles
         self._with_segments = [number for number in range(len(segments)) for _ in segments[number].masks]
         """The number of the clip of each segment."""
 
     def draw(self, rng: np.random.Generator, step: int, index: int, size: Size) -> SampleSpec:
-        """Two clips, or one whose sample is a segment."""
-        spec = super().draw(rng, step, index, size)
-        numbers = [own for own in self._with_segments if own >= self.validation_parts and size_of(own) == spec.size]
-        if numbers and rng.random() < SEGMENTS:
-            return SampleSpec(spec.seed, (pick(rng, numbers),), spec.size)
-        return spec
+        """A segment, a title, or two clips with things."""
+        spec, choice = super().draw(rng, step, index, size), rng.random()
+        segments = [own for own in self._with_segments if own >= self.validation_parts and size_of(own) == spec.size]
+        titles = [own for own in range(len(self._titles)) if size_of(own) == spec.size]
+        if segments and choice < SEGMENTS:
+            return SampleSpec(spec.seed, (Source.SEGMENT, pick(rng, segments)), spec.size)
+        if titles and choice > 1 - TITLES:
+            return SampleSpec(spec.seed, (Source.TITLE, pick(rng, titles)), spec.size)
+        return SampleSpec(spec.seed, (Source.THING, *spec.items), spec.size)
+
+    def describe(self, spec: SampleSpec) -> str:
+        return f"{Source(spec.items[0]).name.lower()} of clip {spec.items[1]}"
 
     def __getitem__(self, spec: SampleSpec) -> Batch:
-        rng, number, other = np.random.default_rng(spec.seed), spec.items[0], spec.items[-1]
+        rng, source, number, other = np.random.default_rng(spec.seed), *spec.items[:2], spec.items[-1]
+        if source == Source.TITLE:
+            nothing = np.zeros((0, 1, 1), np.uint8)
+            title = (self._titles[number], Proposals(nothing, nothing))
+            return make_sample(rng, title, title)
         clip = (self.samples[number], self._proposals[number])
-        if len(spec.items) == 1:
+        if source == Source.SEGMENT:
             return make_segment_sample(rng, clip, self._segments[number])
         is_hidden = other != number and rng.random() < HIDDEN
         return make_sample(rng, clip, (self.samples[other], self._proposals[other]) if is_hidden else clip)
@@ -87,7 +110,7 @@ class DecoderStage(ViewStage):
         first, second = (float(own) for own in map(_iou, segment_pairs(model, batch), batch.truth.unbind(1)))
         scores = {"score": (first + second) / 2, Task(int(batch.task[0, 0])).name.lower(): first, "memory": second}
         if part in self._with_segments:
-            batch = self[SampleSpec((part,), (part,), size_of(part))]
+            batch = self[SampleSpec((part,), (Source.SEGMENT, part), size_of(part))]
             scores["segment"] = float(_iou(_segment(model, batch, 0, batch.clicks), batch.truth[:, 0]))
         return scores
 
@@ -102,7 +125,7 @@ class DecoderStage(ViewStage):
         return image_grid(rows)
 
     def _held_out(self, part: int) -> Batch:
-        return self[SampleSpec((part,), (part, part), size_of(part))]
+        return self[SampleSpec((part,), (Source.THING, part), size_of(part))]
 
 
 def segment_pairs(model: MaskRefiner, batch: Batch) -> tuple[RefinerOutput, RefinerOutput]:
