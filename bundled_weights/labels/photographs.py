@@ -25,6 +25,9 @@ UNLABELLED = 255
 UNKNOWN = -1
 """Kind of a mask that may hold several things of any kind."""
 
+OWNERS = (Kind.PERSON, Kind.ANIMAL)
+"""The kinds of things that have belongings."""
+
 _BAGS = (2, 33, 56)
 """Bag, purse and wallet, in the labels of the street photographs."""
 
@@ -100,13 +103,17 @@ def with_drawn_outline(photograph: Photograph, prominent: Mask, kind: int) -> Ph
 
 
 def _with_owners(ids: Ids, things: dict[int, Instance]) -> dict[int, Instance]:
-    """A prominent thing belongs to the prominent person whom it touches, unless it is much larger."""
+    """A prominent thing belongs to the prominent person or animal that it touches, unless it is much larger.
+
+    If it touches both, it belongs to the person.
+    """
     owned = dict(things)
-    for person in (id for id, thing in things.items() if thing.kind == Kind.PERSON and thing.prominent):
-        body = ids == person
+    owners = [id for id, thing in things.items() if thing.kind in OWNERS and thing.prominent]
+    for owner in sorted(owners, key=lambda id: things[id].kind == Kind.PERSON):
+        body = ids == owner
         for id in things.keys() & np.unique(ids[distance_to(body) <= 2]).tolist():
             if things[id].kind == Kind.OTHER and things[id].prominent and np.sum(ids == id) < 3 * body.sum():
-                owned[id] = things[id]._replace(owner=person)
+                owned[id] = things[id]._replace(owner=owner)
     return owned
 
 

@@ -51,6 +51,14 @@ def test_the_drawn_outline_replaces_that_of_the_model():
     assert things[3].owner == 1
 
 
+@pytest.mark.parametrize("kinds", [(Kind.ANIMAL, Kind.OTHER), (Kind.PERSON, Kind.ANIMAL)])
+def test_a_prominent_thing_belongs_to_an_animal_unless_a_person_touches_it(kinds):
+    ids = (rectangle(10, 50, 10, 40) + 2 * rectangle(10, 50, 60, 90) + 3 * rectangle(20, 30, 40, 60)).astype(np.uint8)
+    things = dict(enumerate(map(Instance, (*kinds, Kind.OTHER)), 1))
+    photograph = with_drawn_outline(Photograph(np.zeros((*SIZE, 3), np.uint8), ids, things), ids > 0, Kind.OTHER)
+    assert [thing.owner for thing in photograph.things.values()] == [0, 0, 1]
+
+
 def test_a_stopped_run_keeps_its_finished_records(data, tmp_path):
     records = read_records(data / "labels.jsonl")
     (tmp_path / "cut.jsonl").write_bytes((data / "labels.jsonl").read_bytes()[:-5])
