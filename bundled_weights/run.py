@@ -11,7 +11,6 @@ import torch
 from bundled_weights import export
 from bundled_weights.choice import Examples, draw_examples, fit_weights
 from bundled_weights.clips.library import Library
-from bundled_weights.clips.shots import Style
 from bundled_weights.decoder.prompts import Proposals, propose
 from bundled_weights.decoder.segments import Segments, find_segments
 from bundled_weights.decoder.stage import DecoderStage
@@ -29,7 +28,7 @@ from bundled_weights.stage import WEIGHTS
 from bundled_weights.things.network import ThingsHead
 from bundled_weights.things.stage import ThingsStage
 from bundled_weights.things.validation import EncodedPhotograph, encode_photograph
-from bundled_weights.views import STYLE, TITLES, StoredViews, draw_views, size_of
+from bundled_weights.views import StoredViews, draw_views, size_of
 from gsanet.model.mask_refiner import MaskRefiner
 from gsanet.runtime.onnx.metadata import part_file, subject_weights_file
 from gsanet.runtime.onnx.session import new_session
@@ -59,7 +58,6 @@ class Run:
         self._head, self._propagation = part_file(self.refiner, "things"), part_file(self.refiner, "propagation")
         self._matting, self._choice = self.refiner.with_name("matting.onnx"), subject_weights_file(self.refiner)
         self._views = Samples(self.out / "views" / "clips", StoredViews, self.recipe.clips("views"))
-        self._titles = Samples(self.out / "views" / "titles", StoredViews, self.recipe.clips("titles"))
 
     def labels(self) -> None:
         """Checks that the data has all labelled images."""
@@ -69,12 +67,10 @@ class Run:
     def views(self) -> None:
         """Renders and encodes the key frames for the head and the decoder."""
 
-        def draw(style: Style, number: int) -> StoredViews:
-            rng = np.random.default_rng((*self._seed("views"), number))
-            return draw_views(rng, self._library, size_of(number), style)
+        def draw(number: int) -> StoredViews:
+            return draw_views(np.random.default_rng((*self._seed("views"), number)), self._library, size_of(number))
 
-        self._views.write(partial(draw, STYLE), [self.labels_file])
-        self._titles.write(partial(draw, TITLES), [])
+        self._views.write(draw, [self.labels_file])
 
     def head(self) -> None:
         """Trains the head for whole things."""
@@ -98,7 +94,7 @@ class Run:
         torch.manual_seed(recipe.seed)
         decoder = MaskRefiner(recipe.model)
         del decoder.backbone  # the views are encoded, so the checkpoints can be small
-        DecoderStage(recipe, self._views, proposals, segments, self._titles).fit(
+        DecoderStage(recipe, self._views, proposals, segments).fit(
             decoder, self.out / "decoder", export.export_decoder, self.refiner
         )
 

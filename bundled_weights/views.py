@@ -27,8 +27,7 @@ from gsanet.video.resize import limit_size, resize, resize_mask
 SIZES = ((196, 364), (280, 280), (224, 336), (336, 224), (224, 336), (280, 280), (364, 196))
 """Of the views of consecutive clips. The engine gives the head about as many pixels."""
 
-STYLE = Style(photographs=0.55, videos=0.12, sides=(0.25, 1.5), arms=0.1)
-TITLES = Style(photographs=0, videos=0, sides=STYLE.sides, titles=1)
+STYLE = Style(photographs=0.55, videos=0.12, sides=(0.25, 1.5), arms=0.1, titles=0.03)
 
 FRAME_SCALE = 1.75
 """Sides of the frames relative to those of the views."""
@@ -104,9 +103,9 @@ def size_of(number: int) -> Size:
     return SIZES[number % len(SIZES)]
 
 
-def draw_views(rng: Generator, library: Library, size: Size, style: Style = STYLE) -> StoredViews:
+def draw_views(rng: Generator, library: Library, size: Size) -> StoredViews:
     """Renders and encodes two views of a new clip."""
-    clip = draw_clip(rng, library, (round(FRAME_SCALE * size[0]), round(FRAME_SCALE * size[1])), style)
+    clip = draw_clip(rng, library, (round(FRAME_SCALE * size[0]), round(FRAME_SCALE * size[1])), STYLE)
     times = (0, int(rng.choice([4, 8, 8, 16, 24])))
     frames = [clip.render(time) for time in times]
     ids = [frame.ids() for frame in frames]

@@ -14,7 +14,7 @@ from bundled_weights.clips.lettering import render_lettering
 from bundled_weights.clips.library import Library, pick
 from bundled_weights.clips.motion import Bend, Motion, Vector
 from bundled_weights.clips.scene import Figure, Scene, center_of, part_of
-from bundled_weights.labels.photographs import Instance, Photograph, read_prominent, with_belongings
+from bundled_weights.labels.photographs import OWNERS, UNKNOWN, Instance, Photograph, read_prominent, with_belongings
 from bundled_weights.matting.natural_edges import has_plain_background
 from gsanet.data.shadows import match_colors
 from gsanet.segment.networks.things import Kind
@@ -141,11 +141,14 @@ class _Shot:
         return scene.film(1, 0)
 
     def title(self) -> Clip:
-        """Lettering on a plain backdrop. Unlike other things, it has wide gaps."""
+        """Lettering on a plain backdrop. Unlike other things, it has wide gaps.
+
+        Its kind is unknown, so the head does not learn to propose captions and logos.
+        """
         rng, scene, id = self._rng, self._scene, 1
         backdrop = backdrops.plain_backdrop(rng, scene.size)
         scene.set_backdrop(Sprite.of_photograph(Photograph.without_things(backdrop)), 1, scene.extent / 2)
-        scene.things[id] = Instance(Kind.OTHER, prominent=1, is_exact=True)
+        scene.things[id] = Instance(UNKNOWN, prominent=1, is_exact=True)
         sprite = render_lettering(rng, backdrop.mean((0, 1)), id)
         sprite = sprite.scaled(rng.uniform(0.45, 0.9) * min(scene.extent / sprite.extent))
         scene.add_resting(sprite, id, scene.extent * rng.uniform(0.4, 0.6, 2), 0)
@@ -200,9 +203,9 @@ class _Shot:
         return rgb
 
     def _give_thing(self, holder: Figure) -> None:
-        """A person holds a cut-out."""
+        """A person or an animal holds a cut-out."""
         rng, things = self._rng, self._scene.things
-        if things[holder.id].kind == Kind.PERSON:
+        if things[holder.id].kind in OWNERS:
             side = holder.side * rng.uniform(0.12, 0.4)
             sprite, id = self._cut_out(*self._library.subject(rng, Kind.OTHER), side, things[holder.id].prominent)
             things[id] = things[id]._replace(owner=holder.id)

@@ -21,7 +21,7 @@ from gsanet.utils.types import ProbMap
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import limit_size, resize
 
-TASKS = {Task.OBJECT: 0.27, Task.SUBJECT: 0.28, Task.CLICKS: 0.45}
+TASKS = {Task.OBJECT: 0.2, Task.SUBJECT: 0.27, Task.CLICKS: 0.53}
 """Their shares in the first key frame. After clicks, the object is followed like any other."""
 
 REAL_ERRORS = 0.6
@@ -76,9 +76,13 @@ class Target(NamedTuple):
     """Whether it is all that the clip is about. The first network finds such an object."""
 
 
-def choose_target(rng: Generator, things: dict[int, Instance], view: View, focus: int) -> Target:
-    """A task, and an object that is visible in the *view*, unless nothing is."""
-    task = Task(rng.choice([*TASKS], p=[*TASKS.values()]))
+def choose_task(rng: Generator) -> Task:
+    """One of the :data:`TASKS`."""
+    return Task(rng.choice([*TASKS], p=[*TASKS.values()]))
+
+
+def choose_target(rng: Generator, task: Task, things: dict[int, Instance], view: View, focus: int) -> Target:
+    """An object that is visible in the *view*, unless nothing is."""
     areas = np.bincount(view.ids.ravel(), minlength=UNLABELLED + 1)
     visible = [id for id in things if areas[id] >= MIN_PIXELS] or [focus]
     prominent = [id for id in visible if things[id].prominent == 1]

@@ -66,14 +66,16 @@ class Batch(NamedTuple):
     """(B,)"""
 
 
-def make_sample(rng: Generator, clip: tuple[StoredViews, Proposals], other: tuple[StoredViews, Proposals]) -> Batch:
+def make_sample(
+    rng: Generator, task: Task, clip: tuple[StoredViews, Proposals], other: tuple[StoredViews, Proposals]
+) -> Batch:
     """A batch of one pair. The second view is of the *other* clip. Unless that is the same, the object is hidden."""
     (stored, proposals), start = clip, int(rng.integers(2))
     first, second, things = stored.view(start), other[0].view(1 - start), stored.things
-    target = choose_target(rng, things, first, int(stored.focus))
+    target = choose_target(rng, task, things, first, int(stored.focus))
     mask, clicks = first_prompt(rng, first, proposals[start], target)
     is_hidden = other is not clip
-    shown = choose_target(rng, other[0].things, second, int(other[0].focus)) if is_hidden else target
+    shown = choose_target(rng, task, other[0].things, second, int(other[0].focus)) if is_hidden else target
     masks = (mask, later_prompt(rng, second, other[1][1 - start], shown, is_hidden=is_hidden))
     return _to_batch(rng, (first, second), masks, clicks, things, target, is_hidden=is_hidden)
 

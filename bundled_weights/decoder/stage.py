@@ -10,7 +10,7 @@ from torch import Tensor
 
 from bundled_weights.clips.layers import Size
 from bundled_weights.clips.library import pick
-from bundled_weights.decoder.prompts import Proposals
+from bundled_weights.decoder.prompts import Proposals, choose_task
 from bundled_weights.decoder.samples import Batch, make_sample, make_segment_sample
 from bundled_weights.decoder.segments import Segments
 from bundled_weights.samples import Samples
@@ -27,8 +27,11 @@ from gsanet.utils.types import ImageArray
 HIDDEN = 0.12
 """Share of the pairs whose second view is of another clip."""
 
-SEGMENTS, TITLES = 0.25, 0.04
-"""Shares of the samples in which a user shows a segment of the background, and of those with lettering."""
+SEGMENTS = 0.22
+"""Share of the samples in which a user shows a segment of the background."""
+
+OWNERS = 0.17
+"""Share of the samples that are drawn among the subjects with belongings. Without them, the decoder drops half."""
 
 NOISE = 0.2
 """Standard deviation of the noise in the features, which have 1. The same views come again in each epoch."""
@@ -42,14 +45,11 @@ class Source(IntEnum):
 
     THING = 0
     SEGMENT = 1
-    TITLE = 2
+    OWNER = 2
 
 
 class DecoderStage(ViewStage):
-    """Trains on the *views*, with the *proposals* of the trained head. The first clips have *segments*, too.
-
-    The *titles* have no proposals, because the head does not learn lettering.
-    """
+    """Trains on the *views*, with the *proposals* of the trained head. The first clips have *segments*, too."""
 
     def __init__(
         self,
@@ -57,22 +57,22 @@ class DecoderStage(ViewStage):
         views: Samples[StoredViews],
         proposals: Samples[Proposals],
         segments: Samples[Segments],
-        titles: Samples[StoredViews],
     ) -> None:
         super().__init__(recipe, views)
-        self._proposals, self._segments, self._titles = proposals, segments, titles
+        self._proposals, self._segments = proposals, segments
         self._with_segments = [number for number in range(len(segments)) for _ in segments[number].masks]
         """The number of the clip of each segment."""
+        self._with_owner = [number for number in self.sample_names if _has_owner(views[number])]
 
     def draw(self, rng: np.random.Generator, step: int, index: int, size: Size) -> SampleSpec:
-        """A segment, a title, or two clips with things."""
+        """A segment, a subject with belongings, or two clips with things."""
         spec, choice = super().draw(rng, step, index, size), rng.random()
         segments = [own for own in self._with_segments if own >= self.validation_parts and size_of(own) == spec.size]
-        titles = [own for own in range(len(self._titles)) if size_of(own) == spec.size]
+        owners = [own for own in self._with_owner if size_of(own) == spec.size]
         if segments and choice < SEGMENTS:
             return SampleSpec(spec.seed, (Source.SEGMENT, pick(rng, segments)), spec.size)
-        if titles and choice > 1 - TITLES:
-            return SampleSpec(spec.seed, (Source.TITLE, pick(rng, titles)), spec.size)
+        if owners and choice > 1 - OWNERS:
+            return SampleSpec(spec.seed, (Source.OWNER, pick(rng, owners)), spec.size)
         return SampleSpec(spec.seed, (Source.THING, *spec.items), spec.size)
 
     def describe(self, spec: SampleSpec) -> str:
@@ -80,15 +80,14 @@ class DecoderStage(ViewStage):
 
     def __getitem__(self, spec: SampleSpec) -> Batch:
         rng, source, number, other = np.random.default_rng(spec.seed), *spec.items[:2], spec.items[-1]
-        if source == Source.TITLE:
-            nothing = np.zeros((0, 1, 1), np.uint8)
-            title = (self._titles[number], Proposals(nothing, nothing))
-            return make_sample(rng, title, title)
         clip = (self.samples[number], self._proposals[number])
         if source == Source.SEGMENT:
             return make_segment_sample(rng, clip, self._segments[number])
+        if source == Source.OWNER:
+            return make_sample(rng, Task.SUBJECT, clip, clip)
         is_hidden = other != number and rng.random() < HIDDEN
-        return make_sample(rng, clip, (self.samples[other], self._proposals[other]) if is_hidden else clip)
+        second = (self.samples[other], self._proposals[other]) if is_hidden else clip
+        return make_sample(rng, choose_task(rng), clip, second)
 
     def loss(self, model: Any, batch: Any) -> tuple[Tensor, dict[str, Tensor]]:
         """The mean loss of both views."""
@@ -126,6 +125,11 @@ class DecoderStage(ViewStage):
 
     def _held_out(self, part: int) -> Batch:
         return self[SampleSpec((part,), (Source.THING, part), size_of(part))]
+
+
+def _has_owner(stored: StoredViews) -> bool:
+    """Whether the thing in the middle of the crop has belongings."""
+    return any(thing.owner == stored.focus for thing in stored.things.values())
 
 
 def segment_pairs(model: MaskRefiner, batch: Batch) -> tuple[RefinerOutput, RefinerOutput]:

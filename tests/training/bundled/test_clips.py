@@ -8,7 +8,7 @@ import pytest
 from bundled_weights.clips.layers import Clip, Layer, Sprite
 from bundled_weights.clips.motion import Motion
 from bundled_weights.clips.shots import Style, draw_clip
-from bundled_weights.labels.photographs import Instance
+from bundled_weights.labels.photographs import UNKNOWN, Instance
 from gsanet.segment.networks.things import Kind
 from gsanet.utils.masks import bounding_box
 
@@ -75,5 +75,6 @@ def test_the_subject_of_a_title_is_its_letters_without_the_gaps(library):
         clip = draw_clip(np.random.default_rng(seed), library, (360, 640), Style(0, 0, (0.4, 1), titles=1))
         frame = clip.render(0)
         letters = frame.ids() == clip.subject
+        assert clip.things[clip.subject].kind == UNKNOWN
         assert 0.03 < letters[bounding_box(letters)].mean() < 0.8
         assert np.abs(frame.image[letters].mean(0) - frame.image[~letters].mean(0)).max() > 25

@@ -28,14 +28,7 @@ from gsanet.utils.files import write_text
 pytestmark = pytest.mark.process
 
 SHORT = [
-    *(
-        "loop.log_every=1",
-        "views.clips=4",
-        "segments.clips=4",
-        "titles.clips=2",
-        "propagation.clips=2",
-        "edges.clips=2",
-    ),
+    *("loop.log_every=1", "views.clips=4", "segments.clips=4", "propagation.clips=2", "edges.clips=2"),
     *(f"{stage}.{change}" for stage in STAGES[2:6] for change in ("steps=2", "batch=2", "validate_frames=1")),
 ]
 

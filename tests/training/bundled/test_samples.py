@@ -8,8 +8,9 @@ import pytest
 import torch
 
 from bundled_weights.decoder import samples as decoder
-from bundled_weights.decoder.prompts import Proposals, Target, expected_map, piece_of_room
+from bundled_weights.decoder.prompts import Proposals, Target, choose_task, expected_map, piece_of_room
 from bundled_weights.decoder.segments import Segments, find_segments
+from bundled_weights.decoder.stage import OWNERS, DecoderStage, Source
 from bundled_weights.labels.photographs import UNLABELLED, Instance
 from bundled_weights.matting.loss import loss_of
 from bundled_weights.matting.samples import FramePair, random_crop
@@ -76,7 +77,8 @@ def test_the_head_learns_a_held_thing_on_its_own(view):
 def test_each_task_of_the_decoder_has_its_object(view, clip):
     seen = Counter()
     for seed in range(150):
-        batch = decoder.make_sample(np.random.default_rng(seed), clip, clip)
+        rng = np.random.default_rng(seed)
+        batch = decoder.make_sample(rng, choose_task(rng), clip, clip)
         clicks, mask = batch.clicks[0, 0], batch.image[0, 0, 3]
         truth = batch.truth[0, 0, 0].repeat_interleave(2, 0).repeat_interleave(2, 1) > 0.5
         task = Task(int(batch.task[0, 0]))
@@ -88,6 +90,18 @@ def test_each_task_of_the_decoder_has_its_object(view, clip):
     assert seen[Task.OBJECT, 1] and seen[Task.OBJECT, 1, 2] and seen[Task.OBJECT, 2] and seen[Task.CLICKS, 3]
     assert seen[Task.SUBJECT, 1, 2] and seen[Task.CLICKS, 1, 2]
     assert not seen[Task.SUBJECT, 1] and not seen[Task.CLICKS, 1]
+
+
+def test_the_decoder_draws_more_subjects_with_belongings(view, clip, monkeypatch):
+    monkeypatch.setattr("bundled_weights.views.SIZES", (view.ids.shape,))
+    held_out, animal, person = clip[0], StoredViews.pack([view, view], THINGS, 3), clip[0]
+    recipe = Recipe(changes=["decoder.validate_frames=1"]).training("decoder")
+    stage = DecoderStage(recipe, [held_out, animal, person], [clip[1]] * 3, [])
+    specs = [stage.draw(np.random.default_rng(step), step, 0, (0, 0)) for step in range(400)]
+    owners = [spec for spec in specs if spec.items[0] == Source.OWNER]
+    assert len(owners) / len(specs) == pytest.approx(OWNERS, abs=0.05)
+    assert {spec.items[1] for spec in owners} == {2}
+    assert all(stage[spec].task.tolist() == [[Task.SUBJECT] * 2] for spec in owners[:10])
 
 
 def test_a_segment_is_the_largest_mask_that_lies_in_the_background(view, clip, monkeypatch):
@@ -117,7 +131,8 @@ def test_a_click_or_a_box_shows_a_segment(view, clip):
 def test_the_object_is_hidden_in_another_clip_with_and_without_a_soft_mask(clip):
     searched = 0
     for seed in range(40):
-        batch = decoder.make_sample(np.random.default_rng(seed), clip, (clip[0], clip[1]))
+        rng = np.random.default_rng(seed)
+        batch = decoder.make_sample(rng, choose_task(rng), clip, (clip[0], clip[1]))
         assert batch.truth[0, 0].any() and not batch.truth[0, 1].any()
         searched += bool((batch.image[0, 1, 3] == 128).all())
     assert 14 < searched < 30
