@@ -150,6 +150,15 @@ def test_a_belonging_is_whole_or_out_and_has_the_id_of_its_owner(rows, expected)
         assert_shows(masks, {1: expected})
 
 
+def test_a_broken_belonging_is_followed_although_its_map_is_unsure():
+    class Unsure(Biting):
+        def predict(self, crop, mask, clicks=(), memory=()):
+            return super().predict(crop, mask, clicks, memory)._replace(iou=0.9 if crop.evidence else 0.5)
+
+    state = frame(0, {RED: HERE, GREEN: BESIDE}, [HERE], others=[(Choice.BELONGING, BESIDE)])
+    assert_shows(follow(state, network=Unsure(16))[0], {1: HERE | BESIDE})
+
+
 def test_a_neighbor_keeps_its_pixels_out_of_the_subject():
     state = frame(0, {RED: HERE, GREEN: BESIDE}, [HERE], others=[(Choice.NEIGHBOR, BESIDE)])
     assert_shows(follow(state, network=Biting(32))[0], {1: HERE})
@@ -214,6 +223,13 @@ def test_the_first_crop_widens_for_a_part_that_was_not_found():
     mug = HERE.copy()
     mug[40:50, 52:72] = True
     assert follow(frame(0, {RED: mug}, found=HERE))[0][1][45, 70]
+
+
+def test_a_moving_piece_that_is_larger_than_a_person_stays_out():
+    text = box(90, 60)
+    state = frame(0, {RED: HERE, GREEN: text}, [HERE], found=text)
+    state.evidence = state.evidence._replace(changed=text.astype(np.float32))
+    assert_shows(follow(state)[0], {1: HERE})
 
 
 @pytest.mark.parametrize(("changed", "expected"), [(HERE, HERE), (THERE, HERE | THERE)])

@@ -9,13 +9,16 @@ from gsanet.segment.engine.association import Masks, around, lacks_parts, share_
 from gsanet.segment.engine.follower import Hint, Hints, MapsByObject
 from gsanet.segment.engine.objects import ClipObject, Role
 from gsanet.segment.motion.frames import Choice, FrameState
-from gsanet.utils.masks import THRESHOLD, object_mask
+from gsanet.utils.masks import THRESHOLD, distance_to, large_components, object_mask
 from gsanet.video.images.io import Mask
 
 
 def subject_hint(frame: FrameState, item: ClipObject, region: Mask) -> Hint:
     """What was found and chosen in the *region* (h,w) of a subject. The other subjects are its background."""
-    found, evidence = frame.get_found() * region, frame.evidence
+    evidence = frame.evidence
+    if evidence is not None and item.role is Role.LIVING:
+        region = _without_larger_pieces(region, object_mask(frame.get_found()), object_mask(evidence.subjects))
+    found = frame.get_found() * region
     if evidence is not None and item.role is Role.THING:
         # The weights for subjects know only people and animals as whole. Of a thing, they drop the parts that rest.
         moves_whole = evidence.subjects[region].any() and not lacks_parts(object_mask(evidence.found), found)
@@ -27,6 +30,18 @@ def subject_hint(frame: FrameState, item: ClipObject, region: Mask) -> Hint:
             background=np.maximum(evidence.background, frame.get_found() - found),
         )
     return Hint(less_certain(found) if item.memory else found, evidence, region)
+
+
+def _without_larger_pieces(region: Mask, found: Mask, detected: Mask) -> Mask:
+    """The *region* of a subject without the *found* pieces that lie apart from its detection, and are larger.
+
+    A thrown ball is smaller. The weights for subjects would take a larger piece instead of the subject.
+    """
+    area = np.count_nonzero(detected & region)
+    for piece in large_components(found & region, 0) if area else ():
+        if piece.sum() > area and not detected[piece].any():
+            region = region & (distance_to(piece) > distance_to(detected))
+    return region
 
 
 def belonging_hints(frame: FrameState, expected: MapsByObject, regions: Masks) -> Hints:

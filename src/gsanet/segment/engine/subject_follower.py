@@ -165,8 +165,7 @@ class SubjectFollower(ObjectFollower):
             is_added = bool(masks[item].any())
             if item.owner is not None:
                 owned = np.any([masks[other] for other in self._objects if other.subject is item.owner], axis=0)
-                is_broken = SETTINGS.covered < share_in(masks[item], owned) < SETTINGS.whole_object
-                is_added = is_broken and objects[item].iou >= SETTINGS.certain
+                is_added = SETTINGS.covered < share_in(masks[item], owned) < SETTINGS.whole_object
             if is_added:
                 self._objects.add(item).last_seen = time
 
