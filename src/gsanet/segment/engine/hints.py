@@ -39,7 +39,7 @@ def _without_larger_pieces(region: Mask, found: Mask, detected: Mask) -> Mask:
     """
     area = np.count_nonzero(detected & region)
     for piece in large_components(found & region, 0) if area else ():
-        if piece.sum() > area and not detected[piece].any():
+        if piece.sum() > area and not around(detected)[piece].any():
             region = region & (distance_to(piece) > distance_to(detected))
     return region
 
