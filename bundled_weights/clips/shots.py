@@ -14,7 +14,14 @@ from bundled_weights.clips.lettering import render_lettering
 from bundled_weights.clips.library import Library, pick
 from bundled_weights.clips.motion import Bend, Motion, Vector
 from bundled_weights.clips.scene import Figure, Scene, center_of, part_of
-from bundled_weights.labels.photographs import OWNERS, UNKNOWN, Instance, Photograph, read_prominent, with_belongings
+from bundled_weights.labels.photographs import (
+    OWNER_KINDS,
+    UNKNOWN,
+    Instance,
+    Photograph,
+    read_prominent,
+    with_belongings,
+)
 from bundled_weights.matting.natural_edges import has_plain_background
 from gsanet.data.shadows import match_colors
 from gsanet.segment.networks.things import Kind
@@ -205,7 +212,7 @@ class _Shot:
     def _give_thing(self, holder: Figure) -> None:
         """A person or an animal holds a cut-out."""
         rng, things = self._rng, self._scene.things
-        if things[holder.id].kind in OWNERS:
+        if things[holder.id].kind in OWNER_KINDS:
             side = holder.side * rng.uniform(0.12, 0.4)
             sprite, id = self._cut_out(*self._library.subject(rng, Kind.OTHER), side, things[holder.id].prominent)
             things[id] = things[id]._replace(owner=holder.id)

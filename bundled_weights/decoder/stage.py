@@ -62,13 +62,13 @@ class DecoderStage(ViewStage):
         self._proposals, self._segments = proposals, segments
         self._with_segments = [number for number in range(len(segments)) for _ in segments[number].masks]
         """The number of the clip of each segment."""
-        self._with_owner = [number for number in self.sample_names if _has_owner(views[number])]
+        self._with_belongings = [number for number in self.sample_names if _has_belongings(views[number])]
 
     def draw(self, rng: np.random.Generator, step: int, index: int, size: Size) -> SampleSpec:
         """A segment, a subject with belongings, or two clips with things."""
         spec, choice = super().draw(rng, step, index, size), rng.random()
         segments = [own for own in self._with_segments if own >= self.validation_parts and size_of(own) == spec.size]
-        owners = [own for own in self._with_owner if size_of(own) == spec.size]
+        owners = [own for own in self._with_belongings if size_of(own) == spec.size]
         if segments and choice < SEGMENTS:
             return SampleSpec(spec.seed, (Source.SEGMENT, pick(rng, segments)), spec.size)
         if owners and choice > 1 - OWNERS:
@@ -127,7 +127,7 @@ class DecoderStage(ViewStage):
         return self[SampleSpec((part,), (Source.THING, part), size_of(part))]
 
 
-def _has_owner(stored: StoredViews) -> bool:
+def _has_belongings(stored: StoredViews) -> bool:
     """Whether the thing in the middle of the crop has belongings."""
     return any(thing.owner == stored.focus for thing in stored.things.values())
 

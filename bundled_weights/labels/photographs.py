@@ -25,7 +25,7 @@ UNLABELLED = 255
 UNKNOWN = -1
 """Kind of a mask that may hold several things of any kind."""
 
-OWNERS = (Kind.PERSON, Kind.ANIMAL)
+OWNER_KINDS = (Kind.PERSON, Kind.ANIMAL)
 """The kinds of things that have belongings."""
 
 _BAGS = (2, 33, 56)
@@ -108,7 +108,7 @@ def _with_owners(ids: Ids, things: dict[int, Instance]) -> dict[int, Instance]:
     If it touches both, it belongs to the person.
     """
     owned = dict(things)
-    owners = [id for id, thing in things.items() if thing.kind in OWNERS and thing.prominent]
+    owners = [id for id, thing in things.items() if thing.kind in OWNER_KINDS and thing.prominent]
     for owner in sorted(owners, key=lambda id: things[id].kind == Kind.PERSON):
         body = ids == owner
         for id in things.keys() & np.unique(ids[distance_to(body) <= 2]).tolist():
