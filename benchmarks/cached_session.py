@@ -13,6 +13,9 @@ from gsanet.utils.files import atomic_write
 CACHE_BYTES = 12 * 10**9
 """Room for one run of all sets. Each trial with other weights adds some GB."""
 
+_SHA1 = "[0-9a-f]" * 40
+"""Pattern of the names of the folders and the outputs. Other files in the cache folder are the user's."""
+
 
 class CachedSession(onnxruntime.InferenceSession):
     """Stores each output on disk, by the hash of the model and the input."""
@@ -43,7 +46,7 @@ class CachedSession(onnxruntime.InferenceSession):
 def prune_cache(cache: Path) -> None:
     """Deletes the outputs that were used least recently, until the others fit into :data:`CACHE_BYTES`."""
     total = 0
-    for file in sorted(cache.glob("*/*"), key=lambda file: file.stat().st_mtime, reverse=True):
+    for file in sorted(cache.glob(f"{_SHA1}/{_SHA1}"), key=lambda file: file.stat().st_mtime, reverse=True):
         total += file.stat().st_size
         if total > CACHE_BYTES:
             file.unlink()
