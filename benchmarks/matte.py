@@ -104,8 +104,6 @@ def main() -> None:
         if overlap < FOUND:
             print(clip.stem, f"left out, overlap {overlap:.2f}", flush=True)
             continue
-        for result in results[:-2]:
-            METHODS["gsanet"](result)  # alpha starts from that of the frame before
         scores = measure(results[-2:], truths[-2:])
         rows[edge].append(list(scores.values()))
         print(clip.stem, edge, *(f"{name} {error:.3f}" for name, (error, _) in scores.items()), sep="  ", flush=True)
