@@ -1,4 +1,4 @@
-"""Draws random clips. The kinds of shots are a photograph that bends, a composite, a real video and a title."""
+"""Draws random clips. The kinds of shots are a photograph that bends, a composite, a pan, a real video and a title."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -51,7 +51,8 @@ class Style:
     has_passers: bool = True
     """Whether people may pass the subject."""
     titles: float = 0
-    """Share of the shots with lettering in place of a composite."""
+    pans: float = 0
+    """Shares of the shots with lettering, and with a fast subject. Both take the place of composites."""
 
 
 def draw_clip(rng: Generator, library: Library, size: Size, style: Style) -> Clip:
@@ -61,6 +62,8 @@ def draw_clip(rng: Generator, library: Library, size: Size, style: Style) -> Cli
         return shot.video()
     if kind > 1 - style.titles:
         return shot.title()
+    if kind > 1 - style.titles - style.pans:
+        return shot.pan()
     return shot.photograph() if kind < style.videos + style.photographs else shot.composite()
 
 
@@ -120,6 +123,19 @@ class _Shot:
             scene.add_reflection(subject)
         self._add_obstacles(subject, backdrop, 0.15)
         return scene.film(id, self._speed)
+
+    def pan(self) -> Clip:
+        """The camera follows a fast cut-out. The backdrop passes by, and often posts and people, too."""
+        rng, scene, speed = self._rng, self._scene, self._rng.uniform(0.25, 0.7)
+        photograph, id = self._vary(*self._library.subject(rng))
+        backdrop = self._add_backdrop(photograph.rgb[photograph.ids == id].mean(0))
+        velocity = np.array([rng.choice([-1, 1]) * rng.uniform(3, 26), rng.normal(0, 2)])
+        scene.layers[0] = replace(scene.layers[0], motion=replace(scene.layers[0].motion, velocity=velocity))
+        sprite, id = self._cut_out(photograph, id, self._side, 1)
+        position = scene.extent * rng.uniform(0.4, 0.6, 2)
+        subject = scene.add_figure(sprite, id, position, speed, arms=min(3, rng.poisson(self._style.arms)))
+        self._add_obstacles(subject, backdrop, 0.5)
+        return scene.film(id, speed)
 
     def video(self) -> Clip:
         """Real motion, forwards or backwards. The mask of the data set is the only thing."""

@@ -27,7 +27,9 @@ FRAMES = 4
 SIZE, SIDE = (256, 320), 224
 """Of the frames, and of the crop around the object."""
 
-STYLE = Style(0.15, 0.25, (0.38, 0.9), exact_outlines=True, edges=(*[PLAIN] * 21, "hair", "fur", "thin"), arms=1.5)
+EDGES = (*[PLAIN] * 21, "hair", "fur", "thin")
+
+STYLE = Style(0.15, 0.25, (0.38, 0.9), exact_outlines=True, edges=EDGES, arms=1.5, pans=0.25)
 
 FEATURE_STEPS = 24
 """Features are stored as int8, with this many steps for 1."""

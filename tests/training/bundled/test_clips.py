@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from bundled_weights.clips.layers import Clip, Layer, Sprite
-from bundled_weights.clips.motion import Motion
+from bundled_weights.clips.motion import Motion, transform
 from bundled_weights.clips.shots import Style, draw_clip
 from bundled_weights.labels.photographs import UNKNOWN, Instance
 from gsanet.segment.networks.things import Kind
@@ -18,6 +18,7 @@ SHOTS = {
     "photograph": Style(1, 0, (0.4, 1)),
     "video": Style(0, 1, (0.4, 1)),
     "composite": Style(0, 0, (0.4, 1), arms=1),
+    "pan": Style(0, 0, (0.4, 1), arms=1, pans=1),
 }
 
 
@@ -62,12 +63,20 @@ def test_random_clips_show_a_moving_subject_and_depend_only_on_the_seed(library,
         clip, again = (draw_clip(np.random.default_rng(seed), library, SIZE, SHOTS[shot]) for _ in range(2))
         first, later = clip.render(0), clip.render(3)
         np.testing.assert_array_equal(later.image, again.render(3).image)
-        assert clip.is_composite == (shot == "composite")
+        assert clip.is_composite == (shot in ("composite", "pan"))
         assert all(thing.owner in (0, *clip.things) for thing in clip.things.values())
         assert np.sum([*later.alphas.values()], axis=0).max() <= 255 + 8
         shown += np.mean(first.ids() == clip.subject) > 0.01
         moved += np.abs(first.alpha([clip.subject]) - later.alpha([clip.subject])).max() > 0.3
     assert shown >= 18 and moved >= 12
+
+
+def test_in_a_pan_the_backdrop_passes_and_the_subject_stays_in_the_frame(library):
+    for seed in range(10):
+        clip = draw_clip(np.random.default_rng(seed), library, SIZE, SHOTS["pan"])
+        first, later = (transform(clip.layers[0].motion.pose(time), ORIGIN) for time in (0, 60))
+        assert abs(later[0] - first[0]) > SIZE[1]
+        assert clip.render(60).alpha([clip.subject]).max() > 0.5
 
 
 def test_the_subject_of_a_title_is_its_letters_without_the_gaps(library):
