@@ -33,7 +33,7 @@ class ModuleStage(Stage, Dataset[Any], Generic[Sample]):
     """
 
     name = "train"
-    optimizer: type[torch.optim.AdamW] = Muon
+    optimizer = Muon
 
     def __init__(self, recipe: TrainingConfig, samples: Samples[Sample]) -> None:
         super().__init__(recipe)

@@ -18,8 +18,8 @@ from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.networks.second_network import SecondNetwork
 from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.segment.propagation.propagator import Propagator
-from gsanet.utils.types import ImageArray
-from gsanet.video.resize import resize
+from gsanet.utils.types import ImageArray, Place
+from gsanet.video.resize import limit_size, resize
 
 SIZE = (448, 448)
 """Of a clip. It stands for a part of a frame of 1280x720 pixels."""
@@ -30,6 +30,15 @@ STYLE = Style(0.15, 0, (0.55, 1.2), exact_outlines=True, edges=EDGES, arms=0.4, 
 
 PROPAGATION_SIDES = (160, 224, 288)
 """A subject that fills the frame gets the fewest pixels for this part of it."""
+
+MAX_REDUCTION = 8
+"""Of the resolution of a map. In real clips, subjects are larger than here, so their maps have wider outlines.
+
+Without the reduction, the network takes each wide outline for fur.
+"""
+
+ENLARGED = 0.4
+"""Share of the crops of composites that are enlarged. The engine enlarges frames below 720p up to twice."""
 
 BAND = np.ones((25, 25), np.uint8)
 """Shape of the neighborhood of a pixel that has the outline."""
@@ -91,13 +100,12 @@ def _frame_state(image: ImageArray) -> FrameState:
 
 
 def random_crop(rng: Generator, pair: FramePair, size: tuple[int, int]) -> Batch:
-    """A batch of one crop at the outline. It may be mirrored, and have other colors."""
-    outline = np.argwhere(_near_outline(pair.alphas[1, ::4, ::4].copy(), np.ones((3, 3), np.uint8)))
-    middle = 4 * outline[rng.integers(len(outline))] if len(outline) else np.zeros(2)
-    top, left = (middle - rng.uniform(0.2, 0.8, 2) * size).clip(0, np.subtract(pair.alphas.shape[1:], size)).astype(int)
+    """A batch of one crop at the outline. It may be mirrored and enlarged, and have other colors and coarser maps."""
+    zoom = rng.uniform(1.3, 2) if pair.is_composite and rng.random() < ENLARGED else 1
+    rows, columns = _place_at_outline(rng, pair.alphas[1], np.divide(size, zoom).astype(int))
     down, across = rng.choice([-1, 1], 2)
     images, probabilities, alphas = (
-        values[:, top : top + size[0], left : left + size[1]][:, ::down, ::across].copy() for values in pair[:3]
+        np.stack([resize(own[rows, columns][::down, ::across].copy(), size) for own in values]) for values in pair[:3]
     )
     if rng.random() < 0.5:
         images = (images[..., rng.permutation(3)] * rng.uniform(0.6, 1, 3)).astype(np.uint8)
@@ -109,9 +117,19 @@ def random_crop(rng: Generator, pair: FramePair, size: tuple[int, int]) -> Batch
         blur = rng.uniform(0.1, 0.9)  # small frames are enlarged
         masks = ((probabilities if kind < STORED else alphas) > 127) * np.uint8(255)
         probabilities = np.stack([cv2.GaussianBlur(mask, (0, 0), blur) for mask in masks])
+    else:
+        reduced = round(max(size) / rng.uniform(1, MAX_REDUCTION))
+        probabilities = np.stack([resize(limit_size(own, reduced), size) for own in probabilities])
     flow = _flow(*(cv2.cvtColor(alpha, cv2.COLOR_GRAY2RGB) for alpha in alphas[::-1])).transpose(2, 0, 1)
     arrays = (images, probabilities / np.float32(255), alphas / np.float32(255), weights, flow)
     return Batch._make(torch.from_numpy(np.ascontiguousarray(array))[None] for array in arrays)
+
+
+def _place_at_outline(rng: Generator, alpha: ImageArray, size: NDArray[np.intp]) -> Place:
+    outline = np.argwhere(_near_outline(alpha[::4, ::4].copy(), np.ones((3, 3), np.uint8)))
+    middle = 4 * outline[rng.integers(len(outline))] if len(outline) else np.zeros(2)
+    top, left = (middle - rng.uniform(0.2, 0.8, 2) * size).clip(0, alpha.shape - size).astype(int).tolist()
+    return np.s_[top : top + size[0], left : left + size[1]]
 
 
 def _near_outline(alpha: ImageArray, neighborhood: ImageArray) -> NDArray[np.bool_]:

@@ -3,7 +3,6 @@
 from typing import Any
 
 import numpy as np
-import torch
 from torch import Tensor
 
 from bundled_weights.matting.loss import loss_of, predict
@@ -16,8 +15,6 @@ from gsanet.utils.types import ImageArray
 
 class MattingStage(ModuleStage[FramePair]):
     """Trains on crops of the stored pairs of frames."""
-
-    optimizer = torch.optim.AdamW
 
     def __getitem__(self, spec: SampleSpec) -> Batch:
         return random_crop(np.random.default_rng(spec.seed), self.samples[spec.items[0]], spec.size)

@@ -167,6 +167,30 @@ def test_an_error_that_moves_with_the_object_is_no_flicker():
     assert flicker(0.5, 0.5) < 0.1 * flicker(1, 0.5)
 
 
+def test_a_hard_edge_gets_maps_with_narrow_and_with_wide_outlines():
+    alphas = np.zeros((2, 96, 96), np.uint8)
+    alphas[..., 47:] = 255
+    pair, widths = FramePair(np.stack([alphas] * 3, -1), alphas, alphas, np.array(False)), []
+    for seed in range(30):
+        batch = random_crop(np.random.default_rng(seed), pair, (96, 96))
+        row, truth = batch.probabilities[0, 0, 48], batch.alphas[0, 0, 48]
+        assert truth.unique().tolist() == [0, 1] and ((row > 0.5) != truth).sum() <= 1
+        widths.append(int(((row > 0.05) & (row < 0.95)).sum()))
+    assert min(widths) <= 2 and max(widths) >= 8
+
+
+def test_an_enlarged_crop_keeps_its_image_and_alpha_aligned():
+    alphas = np.zeros((2, 96, 96), np.uint8)
+    alphas[..., 40:56] = 255
+    pair, widths = FramePair(np.stack([alphas] * 3, -1), alphas, alphas, np.array(True)), set()
+    for seed in range(30):
+        batch = random_crop(np.random.default_rng(seed), pair, (96, 96))
+        red, truth = batch.images[0, ..., 0], batch.alphas[0]
+        np.testing.assert_allclose(red / red.max(), truth, atol=0.01)
+        widths.add(round(float(truth[0, 48].sum())))
+    assert 16 in widths and 24 < max(widths) <= 32
+
+
 def test_a_trial_scales_the_recipe():
     full, trial = Recipe(), Recipe(changes=["edges.steps=7"], scale=0.1)
     assert trial.clips("views") == full.clips("views") // 10
