@@ -17,7 +17,9 @@ def subject_hint(frame: FrameState, item: ClipObject, region: Mask) -> Hint:
     """What was found and chosen in the *region* (h,w) of a subject. The other subjects are its background."""
     evidence = frame.evidence
     if evidence is not None and item.role is Role.LIVING:
-        region = _without_larger_components(region, object_mask(frame.get_found()), object_mask(evidence.subjects))
+        region = _drop_pieces_larger_than_subject(
+            region, object_mask(frame.get_found()), object_mask(evidence.subjects)
+        )
     found = frame.get_found() * region
     if evidence is not None and item.role is Role.THING:
         # The weights for subjects know only people and animals as whole. Of a thing, they drop the parts that rest.
@@ -32,7 +34,7 @@ def subject_hint(frame: FrameState, item: ClipObject, region: Mask) -> Hint:
     return Hint(less_certain(found) if item.memory else found, evidence, region)
 
 
-def _without_larger_components(region: Mask, found: Mask, detected: Mask) -> Mask:
+def _drop_pieces_larger_than_subject(region: Mask, found: Mask, detected: Mask) -> Mask:
     """The *region* of a subject without the *found* pieces that lie apart from its detection, and are larger.
 
     A thrown ball is smaller. The weights for subjects would take a larger piece instead of the subject.
