@@ -13,13 +13,14 @@ from bundled_weights.clips.cutouts import NATURAL, PLAIN
 from bundled_weights.clips.library import Library
 from bundled_weights.clips.shots import Style, draw_clip
 from bundled_weights.keyframes import is_same_object, render_target, segment_keyframe
+from bundled_weights.matting.map_errors import add_map_errors
 from gsanet.flow.dis import DISFlow
 from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.networks.second_network import SecondNetwork
 from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.segment.propagation.propagator import Propagator
 from gsanet.utils.types import ImageArray, Place
-from gsanet.video.resize import limit_size, resize
+from gsanet.video.resize import resize
 
 SIZE = (448, 448)
 """Of a clip. It stands for a part of a frame of 1280x720 pixels."""
@@ -30,12 +31,6 @@ STYLE = Style(0.15, 0, (0.55, 1.2), exact_outlines=True, edges=EDGES, arms=0.4, 
 
 PROPAGATION_SIDES = (160, 224, 288)
 """A subject that fills the frame gets the fewest pixels for this part of it."""
-
-MAX_REDUCTION = 8
-"""Of the resolution of a map. In real clips, subjects are larger than here, so their maps have wider outlines.
-
-Without the reduction, the network takes each wide outline for fur.
-"""
 
 ENLARGED = 0.4
 """Share of the crops of composites that are enlarged. The engine enlarges frames below 720p up to twice."""
@@ -72,7 +67,7 @@ class Batch(NamedTuple):
     """(N,2,H,W)"""
     alphas: Tensor
     weights: Tensor
-    """Of the pixels in the loss: highest near the outline, and 0 where alpha is unknown."""
+    """Of the pixels in the loss: highest near the outlines of alpha and of the map, and 0 where alpha is unknown."""
     flow: Tensor
     """Of alpha, from the second frame to the first, (N,2,H,W)."""
 
@@ -100,7 +95,7 @@ def _frame_state(image: ImageArray) -> FrameState:
 
 
 def random_crop(rng: Generator, pair: FramePair, size: tuple[int, int]) -> Batch:
-    """A batch of one crop at the outline. It may be mirrored and enlarged, and have other colors and coarser maps."""
+    """A batch of one crop at the outline. It may be mirrored and enlarged, and have other colors and worse maps."""
     zoom = rng.uniform(1.3, 2) if pair.is_composite and rng.random() < ENLARGED else 1
     rows, columns = _place_at_outline(rng, pair.alphas[1], np.divide(size, zoom).astype(int))
     down, across = rng.choice([-1, 1], 2)
@@ -109,28 +104,28 @@ def random_crop(rng: Generator, pair: FramePair, size: tuple[int, int]) -> Batch
     )
     if rng.random() < 0.5:
         images = (images[..., rng.permutation(3)] * rng.uniform(0.6, 1, 3)).astype(np.uint8)
-    weights = np.stack([_near_outline(alpha, BAND) + np.float32(0.1) for alpha in alphas])
-    if not pair.is_composite:
-        weights[np.stack([_near_outline(alpha, ANNOTATION_ERROR) for alpha in alphas])] = 0
     kind = rng.random()
     if kind < STORED + EXACT * pair.is_composite:
         blur = rng.uniform(0.1, 0.9)  # small frames are enlarged
         masks = ((probabilities if kind < STORED else alphas) > 127) * np.uint8(255)
         probabilities = np.stack([cv2.GaussianBlur(mask, (0, 0), blur) for mask in masks])
     else:
-        reduced = round(max(size) / rng.uniform(1, MAX_REDUCTION))
-        probabilities = np.stack([resize(limit_size(own, reduced), size) for own in probabilities])
+        probabilities = add_map_errors(rng, images, probabilities)
+    weights = (_near_outlines(alphas, BAND) | _near_outlines(probabilities, BAND)) + np.float32(0.1)
+    if not pair.is_composite:
+        weights[_near_outlines(alphas, ANNOTATION_ERROR)] = 0
     flow = _flow(*(cv2.cvtColor(alpha, cv2.COLOR_GRAY2RGB) for alpha in alphas[::-1])).transpose(2, 0, 1)
     arrays = (images, probabilities / np.float32(255), alphas / np.float32(255), weights, flow)
     return Batch._make(torch.from_numpy(np.ascontiguousarray(array))[None] for array in arrays)
 
 
 def _place_at_outline(rng: Generator, alpha: ImageArray, size: NDArray[np.intp]) -> Place:
-    outline = np.argwhere(_near_outline(alpha[::4, ::4].copy(), np.ones((3, 3), np.uint8)))
+    outline = np.argwhere(_near_outlines(alpha[None, ::4, ::4].copy(), np.ones((3, 3), np.uint8))[0])
     middle = 4 * outline[rng.integers(len(outline))] if len(outline) else np.zeros(2)
     top, left = (middle - rng.uniform(0.2, 0.8, 2) * size).clip(0, alpha.shape - size).astype(int).tolist()
     return np.s_[top : top + size[0], left : left + size[1]]
 
 
-def _near_outline(alpha: ImageArray, neighborhood: ImageArray) -> NDArray[np.bool_]:
-    return (cv2.dilate(alpha, neighborhood) > 50) & (cv2.erode(alpha, neighborhood) < 128)
+def _near_outlines(maps: ImageArray, neighborhood: ImageArray) -> NDArray[np.bool_]:
+    """The pixels of *maps* (N,H,W) that have an outline in their *neighborhood*."""
+    return np.stack([(cv2.dilate(own, neighborhood) > 50) & (cv2.erode(own, neighborhood) < 128) for own in maps])

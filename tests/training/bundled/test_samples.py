@@ -13,6 +13,7 @@ from bundled_weights.decoder.segments import Segments, find_segments
 from bundled_weights.decoder.stage import OWNERS, DecoderStage, Source
 from bundled_weights.labels.photographs import UNLABELLED, Instance
 from bundled_weights.matting.loss import loss_of
+from bundled_weights.matting.map_errors import with_false_gap
 from bundled_weights.matting.samples import FramePair, random_crop
 from bundled_weights.recipe import Recipe
 from bundled_weights.samples import Samples
@@ -167,7 +168,8 @@ def test_an_error_that_moves_with_the_object_is_no_flicker():
     assert flicker(0.5, 0.5) < 0.1 * flicker(1, 0.5)
 
 
-def test_a_hard_edge_gets_maps_with_narrow_and_with_wide_outlines():
+def test_a_hard_edge_gets_maps_with_narrow_and_with_wide_outlines(monkeypatch):
+    monkeypatch.setattr("bundled_weights.matting.map_errors.FALSE_GAPS", 0)
     alphas = np.zeros((2, 96, 96), np.uint8)
     alphas[..., 47:] = 255
     pair, widths = FramePair(np.stack([alphas] * 3, -1), alphas, alphas, np.array(False)), []
@@ -177,6 +179,26 @@ def test_a_hard_edge_gets_maps_with_narrow_and_with_wide_outlines():
         assert truth.unique().tolist() == [0, 1] and ((row > 0.5) != truth).sum() <= 1
         widths.append(int(((row > 0.05) & (row < 0.95)).sum()))
     assert min(widths) <= 2 and max(widths) >= 8
+
+
+def test_a_false_gap_is_in_the_map_alone_and_counts_like_an_outline():
+    alphas = np.full((2, 96, 96), 255, np.uint8)
+    pair = FramePair(np.stack([alphas] * 3, -1), alphas, alphas, np.array(True))
+    batches = [random_crop(np.random.default_rng(seed), pair, (96, 96)) for seed in range(30)]
+    assert all((batch.alphas == 1).all() for batch in batches)
+    with_gap = [batch for batch in batches if (batch.probabilities < 0.5).any()]
+    assert 5 <= len(with_gap) <= 20
+    assert all(batch.weights[batch.probabilities < 0.5].median() > 1 for batch in with_gap)
+
+
+def test_a_false_gap_keeps_to_one_color():
+    image = np.zeros((40, 40, 3), np.uint8)
+    image[:, 20:] = 255
+    whole = np.ones((40, 40), np.float32)
+    gaps = np.stack([with_false_gap(np.random.default_rng(seed), image, whole) < 1 for seed in range(20)])
+    on_black, on_white = gaps[..., :19].any((1, 2)), gaps[..., 21:].any((1, 2))
+    assert on_black.any() and on_white.any() and not (on_black & on_white).any()
+    assert not with_false_gap(np.random.default_rng(0), image, 0 * whole).any()
 
 
 def test_an_enlarged_crop_keeps_its_image_and_alpha_aligned():
