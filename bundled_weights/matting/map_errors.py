@@ -4,7 +4,7 @@ import cv2
 import numpy as np
 from numpy.random import Generator
 
-from gsanet.data.mask_errors import random_ellipse, random_pixel
+from gsanet.data.mask_errors import random_ellipse, random_pixel, same_color
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.resize import limit_size, resize
 
@@ -39,7 +39,7 @@ def with_false_gap(rng: Generator, image: ImageArray, probability: ProbMap) -> P
     if not (inside := probability > 0.9).any():
         return probability
     center, colors = random_pixel(rng, inside), cv2.blur(image, (3, 3)).astype(np.float32)
-    is_similar = np.abs(colors - colors[center]).sum(2) < rng.uniform(20, 70)
+    is_similar = same_color(rng, colors, center)
     gap = is_similar & random_ellipse(rng, inside.shape, center, rng.uniform(*GAP_RADII), (0.1, 1.2))
     depth = cv2.blur(gap * np.float32(rng.uniform(0.5, 1)), (3, 3))
     return np.asarray(probability * (1 - depth), np.float32)

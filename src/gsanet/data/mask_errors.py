@@ -32,7 +32,7 @@ def add_mask_errors(rng: np.random.Generator, image: ImageArray, probability: Ma
             center = random_pixel(rng, outside)
             added = random_ellipse(rng, mask.shape, center, side * rng.uniform(0.1, 0.5))
             if rng.random() < 0.6:
-                added &= _same_color(rng, colors, center)
+                added &= same_color(rng, colors, center)
             soft[added & ~mask] = rng.uniform(0.5, 1)
     return _blur(rng, _change_outline(rng, soft, side), side)
 
@@ -46,7 +46,7 @@ def _part_of_object(rng: np.random.Generator, colors: NDArray[np.float32], mask:
     if kind < 0.35:
         return random_ellipse(rng, mask.shape, center, side * rng.uniform(0.1, 0.5))
     if kind < 0.75:
-        return _same_color(rng, colors, center) & random_ellipse(rng, mask.shape, center, side * rng.uniform(0.3, 1.2))
+        return same_color(rng, colors, center) & random_ellipse(rng, mask.shape, center, side * rng.uniform(0.3, 1.2))
     angle = rng.uniform(0, 2 * np.pi)
     y, x = np.ogrid[: mask.shape[0], : mask.shape[1]]
     return (y - center[0]) * np.sin(angle) + (x - center[1]) * np.cos(angle) > 0
@@ -83,7 +83,8 @@ def _limb(rng: np.random.Generator, mask: Mask, side: float) -> Mask:
     return labels == labels[random_pixel(rng, limbs)]
 
 
-def _same_color(rng: np.random.Generator, colors: NDArray[np.float32], center: tuple[int, int]) -> Mask:
+def same_color(rng: np.random.Generator, colors: NDArray[np.float32], center: tuple[int, int]) -> Mask:
+    """The pixels whose *colors* (h,w,3) are within a random distance of the one at *center*."""
     return np.abs(colors - colors[center]) @ np.ones(3, np.float32) < rng.uniform(20, 70)  # faster than sum()
 
 
