@@ -14,7 +14,7 @@ SEEDS = 20
 """Patches of each view that propose a thing."""
 
 BACKGROUND_SEEDS = 0.12
-"""Share of the seeds that lie on no thing. They learn a score of 0."""
+"""Share of the seeds that lie on no thing. They learn an empty mask and a score of 0."""
 
 NOISE = 0.3
 """Standard deviation of the noise in the features, which have 1. The same views come again in each epoch."""
@@ -60,11 +60,9 @@ def loss_of(head: ThingsHead, batch: Batch) -> Tensor:
         entropy = (F.binary_cross_entropy_with_logits(logits, truth, reduction="none") * valid).mean((2, 3))
         probability = logits.sigmoid() * valid
         dice = 1 - (2 * (probability * truth).sum((2, 3)) + 1) / ((probability**2 + truth**2).sum((2, 3)) + 1)
-        loss += _mean(3 * entropy + dice, on_thing)
-    # A seed beside a thing may propose it well, so the score is the IoU with any thing.
-    found, true = ((proposals.masks > 0) * valid).flatten(2), (masks > 0.5).flatten(2).float()
-    shared = found @ true.transpose(1, 2)
-    iou = (shared / (found.sum(2)[:, :, None] + true.sum(2)[:, None] - shared).clip(1)).amax(2)
+        loss += (3 * entropy + dice).mean()
+    found, true = (proposals.masks > 0) * valid, (truth > 0.5).float()
+    iou = (found * true).sum((2, 3)) / torch.maximum(found, true).sum((2, 3)).clip(1)
     loss += F.binary_cross_entropy_with_logits(proposals.scores, iou)
     loss += 0.5 * _mean(
         F.cross_entropy(proposals.kinds.transpose(1, 2), kinds[rows, owners], reduction="none"), on_thing
