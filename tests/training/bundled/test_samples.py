@@ -17,7 +17,9 @@ from bundled_weights.matting.map_errors import with_false_gap
 from bundled_weights.matting.samples import FramePair, random_crop
 from bundled_weights.recipe import Recipe
 from bundled_weights.samples import Samples
+from bundled_weights.things import loss as head_loss
 from bundled_weights.things import stage as head
+from bundled_weights.things.network import ThingsHead
 from bundled_weights.views import StoredViews, View
 from gsanet.model.refiner_task import Task
 from gsanet.segment.networks.things import Kind
@@ -73,6 +75,17 @@ def test_the_head_learns_a_held_thing_on_its_own(view):
     assert batch.kinds[0, :3].tolist() == [Kind.PERSON, Kind.ANIMAL, Kind.OTHER]
     assert batch.importance[0, :3].tolist() == [1, 1, head.HELD_IMPORTANCE]
     assert float(batch.valid.sum()) == pytest.approx(12 * 16 - 4)
+
+
+def test_a_seed_on_the_background_learns_to_propose_nothing(view, monkeypatch):
+    batch, network = head.make_sample(view, THINGS), ThingsHead()
+    background, patch = torch.tensor([[batch.masks.shape[1] - 1]]), torch.tensor([[7]])
+    monkeypatch.setattr(head_loss, "draw_seeds", lambda *_: (background, patch))
+    person, score = (8 * batch.masks[:, :1] - 4).requires_grad_(), torch.zeros(1, 1, requires_grad=True)
+    propose = network.propose
+    monkeypatch.setattr(network, "propose", lambda *inputs: propose(*inputs)._replace(masks=person, scores=score))
+    head_loss.loss_of(network, batch).backward()
+    assert score.grad > 0 and (person.grad[person > 0] > 0).all()
 
 
 def test_each_task_of_the_decoder_has_its_object(view, clip):
