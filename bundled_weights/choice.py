@@ -28,6 +28,9 @@ STYLE = Style(photographs=0.7, videos=0.15, sides=(0.2, 1), still=0.3, has_passe
 FALSE_COST = 2.0
 """Of a wrong subject, relative to a missed one. The engine can still find that one in later frames."""
 
+PENALTY = 0.01
+"""Of the squared weights. Features with a narrow range, such as the predicted IoU, need large weights."""
+
 
 class Examples(NamedTuple):
     """The K things in a frame."""
@@ -38,21 +41,21 @@ class Examples(NamedTuple):
     """(K,F)"""
     is_subject: NDArray[np.bool_]
     added: Maps
-    """Share of the frame that a thing adds to the map of the first network. 0 for a scrap, or without a label."""
+    """Share of the frame that a thing adds to the map of the first network. 0 without a label."""
 
 
 def draw_examples(library: Library, network: SecondNetwork, rng: Generator) -> Examples:
     """The things that the head finds in a new clip. A subject lies mostly on what the clip is about."""
     clip = draw_clip(rng, library, SIZES[rng.integers(len(SIZES))], STYLE)
     frame = clip.render(0)
-    things = FrameFeatures(network, frame.image).things
+    things = [thing for thing in FrameFeatures(network, frame.image).things if thing.is_candidate]
     found, flow = find_moving(clip, 0, frame.image)
     features = subject_features(things, found, frame.image, flow) if things else {}
     own = clip.subject_with_belongings
     others = {id: thing for id, thing in clip.things.items() if id not in own}
     subjects = [*own, *(id for id, thing in others.items() if thing.prominent == 1)]
     unknown = [id for id, thing in others.items() if math.isnan(thing.prominent) and thing.kind != Kind.OTHER]
-    areas = np.array([thing.probability.mean() * thing.is_candidate for thing in things], np.float32)
+    areas = np.array([thing.probability.mean() for thing in things], np.float32)
     return Examples(
         np.array([*features], str),
         np.array([*features.values()], np.float32).T,
@@ -73,7 +76,7 @@ def fit_weights(samples: Samples[Examples]) -> dict[str, float]:
     _, features, is_subject, added = map(np.concatenate, zip(*examples, strict=True))
     costs = np.sqrt(added.clip(0)) * np.where(is_subject, 1, FALSE_COST)
     costs /= costs[costs > 0].mean()
-    model = LogisticRegression(fit_intercept=False, max_iter=1000).fit(features, is_subject, costs)
+    model = LogisticRegression(C=1 / PENALTY, fit_intercept=False, max_iter=1000).fit(features, is_subject, costs)
     accuracy = model.score(features, is_subject, costs)
     print(f"{100 * accuracy:.1f} % of the {np.count_nonzero(costs)} fitted choices are right")
     return dict(zip(examples[0].names.tolist(), model.coef_[0].astype(float).round(2).tolist(), strict=True))

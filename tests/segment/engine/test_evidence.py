@@ -1,4 +1,4 @@
-"""The evidence of motion in a key frame."""
+"""The evidence for subjects in a key frame."""
 
 from types import SimpleNamespace
 
@@ -64,3 +64,15 @@ def test_nothing_moves_without_a_flow_in_pixels():
     flow[50:110, 150:210] = 1
     assert not motion_votes({}).any()
     assert not motion_votes({FlowKey("forward"): flow}, in_pixels=False).any()
+
+
+@pytest.mark.parametrize(("score", "vote"), [(0.35, 0), (0.9, -1)])
+def test_a_scrap_that_the_first_network_finds_does_not_lower_a_vote(score, vote):
+    person, other = np.zeros((2, *SIZE), np.float32)
+    person[50:110, 30:90] = other[50:110, 150:210] = 1
+    network = SimpleNamespace(
+        find_things=lambda _: [Thing(person, Kind.PERSON, 0.9, 0), Thing(other, Kind.OTHER, score, 0)],
+        subject_weights=dict.fromkeys(SUBJECT_WEIGHTS, 0) | {"other_found": -1},
+    )
+    info = FrameInfo(0, 0, "", SIZE, texture(0, SIZE, 0, 160))
+    assert Evidence(FrameState(info, None, found=other), network).votes[0] == pytest.approx(vote, abs=0.01)

@@ -70,16 +70,15 @@ class Evidence:
     def __init__(self, frame: FrameState, network: SecondNetwork) -> None:
         assert frame.found is not None
         self.info, self.time = replace(frame.info, image=None), frame.info.time
-        self.found, things = frame.found, FrameFeatures.of(frame, network).things
+        self.found = frame.found
+        self.things = [thing for thing in FrameFeatures.of(frame, network).things if thing.is_candidate]
         size = (self.found.shape[0], self.found.shape[1])
         self.image = resize(frame.image, size)
-        self._network, logits = network, np.zeros(len(things))
-        if things:
+        self._network, self.votes = network, np.zeros(len(self.things))
+        if self.things:
             flow = frame.inputs.computed_flow() if frame.inputs else None
-            for name, values in subject_features(things, self.found, self.image, flow).items():
-                logits += np.multiply(network.subject_weights[name], values)
-        is_kept = [thing.is_candidate for thing in things]
-        self.things, self.votes = [*compress(things, is_kept)], logits[is_kept]
+            for name, values in subject_features(self.things, self.found, self.image, flow).items():
+                self.votes += np.multiply(network.subject_weights[name], values)
         self._is_living = np.array([thing.kind != Kind.OTHER for thing in self.things], bool)
         self.strength = float(self.votes[self._is_living].clip(0).sum())
         subjects = (thing.probability for thing in compress(self.things, self._is_living & (self.votes > 0)))
