@@ -147,7 +147,6 @@ SUBJECT_WEIGHTS = {
     "motion": 0.0,
     "motion_beside_main": 0.0,
     "size_beside_main": 0.01,
-    "off_center": -0.1,
     "cut_by_frame": -4.43,
     "predicted_iou": 5.94,
     "living": 0.0,

@@ -76,3 +76,29 @@ def test_a_scrap_that_the_first_network_finds_does_not_lower_a_vote(score, vote)
     )
     info = FrameInfo(0, 0, "", SIZE, texture(0, SIZE, 0, 160))
     assert Evidence(FrameState(info, None, found=other), network).votes[0] == pytest.approx(vote, abs=0.01)
+
+
+def vote_beside_a_sharp_square(found):
+    """The vote for a blurred person, by the sharpness alone. *found* makes the map of the first network."""
+    person, square = np.zeros((2, *SIZE), np.float32)
+    person[50:110, 30:90] = square[50:110, 150:210] = 1
+    image = np.full((*SIZE, 3), 128, np.uint8)
+    image[50:110:2, 150:210] = 255
+    network = SimpleNamespace(
+        find_things=lambda _: [Thing(person, Kind.PERSON, 0.9, 0), Thing(square, Kind.OTHER, 0.9, 0)],
+        subject_weights=dict.fromkeys(SUBJECT_WEIGHTS, 0) | {"sharpness_beside_main": 1},
+    )
+    frame = FrameState(FrameInfo(0, 0, "", SIZE, image), None, found=found(person, square))
+    return Evidence(frame, network).votes[0]
+
+
+def test_a_thing_with_little_of_the_found_map_hardly_lowers_a_vote():
+    beside_main = vote_beside_a_sharp_square(lambda person, square: square)
+    assert beside_main < -3
+    assert beside_main / 4 < vote_beside_a_sharp_square(lambda person, square: 1 - person) < 0
+
+
+def test_a_vote_does_not_jump_when_another_thing_has_most_of_the_found_map():
+    less = vote_beside_a_sharp_square(lambda person, square: 0.9 * person + 0.89 * square)
+    more = vote_beside_a_sharp_square(lambda person, square: 0.9 * person + 0.91 * square)
+    assert more < less < 0 and more == pytest.approx(less, rel=0.02)

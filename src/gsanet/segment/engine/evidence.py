@@ -27,22 +27,25 @@ from gsanet.video.resize import limit_size, limited_size, resize
 _SIDE = 384
 """Long side at which sharpness and speeds are measured."""
 
+_EXPLAINED = 0.5
+"""Share of the first network's map that has to lie on things, for comparisons with them to count fully."""
+
 
 def subject_features(
     things: Sequence[Thing], found: ProbMap, image: ImageArray, flow: Flow | None
 ) -> dict[str, ArrayLike]:
     """Evidence that each of K *things* in an *image* is a subject, (K,) by name.
 
-    The first network has *found* (h,w), with a *flow* of any size. The thing with most of it is the main one.
+    The first network has *found* (h,w), with a *flow* of any size. Each thing is compared with the main ones, which
+    count by their shares of that map. A pointer on a text that was found has a small share, so it decides nothing.
     """
     maps = np.stack([thing.probability for thing in things])
     found = resize(found, (maps.shape[1], maps.shape[2]))
     areas, found_on = maps.sum((1, 2)), (maps * found).sum((1, 2))
-    rows, columns = np.meshgrid(*(np.linspace(-1, 1, side, dtype=np.float32) for side in found.shape), indexing="ij")
     share, mean = found_on / (found.sum() + 1), found_on / areas
     edges = np.abs(cv2.Laplacian(cv2.cvtColor(limit_size(image, _SIDE), cv2.COLOR_RGB2GRAY), cv2.CV_32F))
     sharpness = np.log1p((maps * resize(edges, found.shape)).sum((1, 2)) / areas)
-    main = found_on.argmax()
+    main = share / max(share.sum(), _EXPLAINED)
     moved = np.zeros_like(found)
     if flow is not None:
         moved = resize(residual_motion(resize_flow(flow, limited_size(flow.shape[:2], _SIDE))), found.shape)
@@ -52,16 +55,20 @@ def subject_features(
         "share_of_found": share,
         "prominence": [thing.prominence for thing in things],
         "motion": speeds / (speeds + 1 + 2 * np.median(moved)),  # parallax moves the background, too
-        "motion_beside_main": np.log((speeds + 0.2) / (speeds[main] + 0.2)).clip(-2, 1),
-        "size_beside_main": np.log(areas / areas[main]).clip(max=0),
-        "off_center": [np.hypot(weighted_mean(rows, own), weighted_mean(columns, own)) for own in maps],
+        "motion_beside_main": _differences(np.log(speeds + 0.2)).clip(-2, 1) @ main,
+        "size_beside_main": _differences(np.log(areas)).clip(max=0) @ main,
         "cut_by_frame": np.concatenate([maps[:, 0], maps[:, -1], maps[:, :, 0], maps[:, :, -1]], 1).mean(1),
         "predicted_iou": [thing.score for thing in things],
         "living": [thing.kind != Kind.OTHER for thing in things],
-        "other_found": mean[main] * (1 - share),
-        "sharpness_beside_main": (sharpness - sharpness[main]).clip(max=0),
+        "other_found": (mean @ main) * (1 - share),
+        "sharpness_beside_main": _differences(sharpness).clip(max=0) @ main,
         "bias": np.ones(len(things)),
     }
+
+
+def _differences(values: np.ndarray) -> np.ndarray:
+    """Each of K *values* minus each other one, (K,K)."""
+    return np.subtract.outer(values, values)
 
 
 class Evidence:
