@@ -48,6 +48,8 @@ class Style:
     """Mean number of its rendered arms."""
     still: float = 0.15
     """Share of the subjects that hardly move."""
+    speeds: tuple[float, float] = (0.12, 0.55)
+    """Range of the others, in radians of their swing per frame."""
     has_passers: bool = True
     """Whether people may pass the subject."""
     titles: float = 0
@@ -70,7 +72,7 @@ def draw_clip(rng: Generator, library: Library, size: Size, style: Style) -> Cli
 class _Shot:
     def __init__(self, rng: Generator, library: Library, size: Size, style: Style) -> None:
         self._rng, self._library, self._style, self._scene = rng, library, style, Scene(rng, size)
-        self._speed = rng.uniform(0.003, 0.06) if self._chance(style.still) else rng.uniform(0.12, 0.55)
+        self._speed = rng.uniform(0.003, 0.06) if self._chance(style.still) else rng.uniform(*style.speeds)
         self._side = float(np.sqrt(size[0] * size[1]) * np.exp(rng.uniform(*np.log(style.sides))))
 
     def photograph(self) -> Clip:

@@ -19,6 +19,7 @@ from gsanet.segment.propagation.inputs import PLATE_MASK, Context
 from gsanet.segment.propagation.memory import centroid, remember
 from gsanet.segment.propagation.network import MULTIPLE, Encoder
 from gsanet.utils.types import Place
+from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize
 
 FRAMES = 4
@@ -29,7 +30,8 @@ SIZE, SIDE = (256, 320), 224
 
 EDGES = (*[PLAIN] * 21, "hair", "fur", "thin")
 
-STYLE = Style(0.15, 0.25, (0.38, 0.9), exact_outlines=True, edges=EDGES, arms=1.5, pans=0.25)
+STYLE = Style(0.1, 0.25, (0.38, 0.9), exact_outlines=True, edges=EDGES, arms=2, speeds=(0.25, 0.9), pans=0.25)
+"""The limbs are fast, because the network has to find what the flow loses."""
 
 FEATURE_STEPS = 24
 """Features are stored as int8, with this many steps for 1."""
@@ -123,10 +125,10 @@ def _imitate_errors(rng: np.random.Generator, frame: MaskedImage) -> MaskedImage
 
 
 def random_window(rng: np.random.Generator, stored: ClipSample, size: tuple[int, int]) -> ClipSample:
-    """Tensors of a window at the outline of a *stored* sample."""
+    """Tensors of a window of a *stored* sample, around an error of the warped maps."""
     *maps, memory, positions = sample = ClipSample(*map(torch.from_numpy, stored))
-    changes = (sample.truth[0, -1, ..., 0] > 127) != (sample.start[0, 0, ..., 0] > 127)
-    center = random_pixel(rng, changes.numpy()) if changes.any() else (SIDE // 2, SIDE // 2)
+    errors = _warping_errors(stored)
+    center = random_pixel(rng, errors) if errors.any() else (SIDE // 2, SIDE // 2)
     corner = (center - rng.uniform(0.3, 0.7, 2) * size).clip(0, np.subtract(SIDE, size))
     top, left = (MULTIPLE * np.rint(corner / MULTIPLE).astype(int)).tolist()
 
@@ -136,6 +138,16 @@ def random_window(rng: np.random.Generator, stored: ClipSample, size: tuple[int,
 
     sample = ClipSample(*[*map(window, maps), memory, positions - torch.tensor([left, top])])
     return _change_subject(rng, sample) if rng.random() < _CHANGES else sample
+
+
+def _warping_errors(stored: ClipSample) -> Mask:
+    """Where the flow leads to a wrong map in any frame, (H,W). Thin errors count only if there are no wide ones."""
+    truths = stored.truth[0, 1:, ..., 0]
+    before = (stored.start[0, 0, ..., 0], *truths[:-1])
+    flows = (resize(flow.astype(np.float32), (SIDE, SIDE)) for flow in stored.flow[0])
+    errors = (np.stack([*map(warp, before, flows)]) > 127) != (truths > 127)
+    wide = np.any([cv2.erode(own.view(np.uint8), np.ones((3, 3), np.uint8)) for own in errors], 0)
+    return np.asarray(wide if wide.any() else errors.any(0))
 
 
 def _change_subject(rng: np.random.Generator, sample: ClipSample) -> ClipSample:

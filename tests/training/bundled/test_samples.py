@@ -15,6 +15,7 @@ from bundled_weights.labels.photographs import UNLABELLED, Instance
 from bundled_weights.matting.loss import loss_of
 from bundled_weights.matting.map_errors import with_false_gap
 from bundled_weights.matting.samples import FramePair, random_crop
+from bundled_weights.propagation.samples import FRAMES, SIDE, ClipSample, random_window
 from bundled_weights.recipe import Recipe
 from bundled_weights.samples import Samples
 from bundled_weights.things import loss as head_loss
@@ -86,6 +87,19 @@ def test_a_seed_on_the_background_learns_to_propose_nothing(view, monkeypatch):
     monkeypatch.setattr(network, "propose", lambda *inputs: propose(*inputs)._replace(masks=person, scores=score))
     head_loss.loss_of(network, batch).backward()
     assert score.grad > 0 and (person.grad[person > 0] > 0).all()
+
+
+def test_a_window_shows_the_hand_that_the_flow_loses_and_not_the_body_that_it_follows():
+    truth = np.zeros((1, FRAMES + 1, SIDE, SIDE, 1), np.uint8)
+    for time in range(FRAMES + 1):
+        truth[0, time, 10:90, 10 + 8 * time : 60 + 8 * time] = 255
+    truth[0, 2, 190:200, 190:200] = 255
+    flow = np.full((1, FRAMES, SIDE // 2, SIDE // 2, 2), (-8, 0), np.float16)
+    planes, cells = np.zeros((1, FRAMES, SIDE, SIDE, 15), np.uint8), np.zeros((1, 2, 2, 1, 2), np.float32)
+    stored = ClipSample(planes, flow, planes, planes, planes, truth[:, :1], truth, cells, cells)
+    for seed in range(10):
+        window = random_window(np.random.default_rng(seed), stored, (128, 128))
+        assert int(window.truth.count_nonzero()) == 100
 
 
 def test_each_task_of_the_decoder_has_its_object(view, clip):
