@@ -152,6 +152,6 @@ SUBJECT_WEIGHTS = {
     "living": 0.0,
     "other_found": -1.65,
     "sharpness_beside_main": 1.23,
-    "bias": -5.33,
+    "bias": -5.39,
 }
 """Of the logistic regression that chooses subjects, for a head that has no weights of its own beside it."""
