@@ -10,7 +10,7 @@ import argparse
 
 import cv2
 import numpy as np
-from quality import BETWEEN, IGNORED, SHARED
+from quality_sets import BETWEEN, IGNORED, SHARED
 
 from gsanet import Options, open_clip
 from gsanet.segment.networks.load import load_mask_network
