@@ -26,17 +26,18 @@ SAME_LAYER = {("training", "evaluation")}
 INSIDE = {
     "segment.prompts": {
         *("segment.selection", "segment.engine", "segment.networks", "segment.motion"),
-        *("segment.object_choice", "segment.options", "segment.result", "segment.settings"),
+        *("segment.label_images", "segment.object_choice", "segment.options", "segment.result", "segment.settings"),
     },
     "segment.selection": {
         *("segment.engine", "segment.networks", "segment.motion"),
-        *("segment.object_choice", "segment.options", "segment.result", "segment.settings"),
+        *("segment.label_images", "segment.object_choice", "segment.options", "segment.result", "segment.settings"),
     },
     "segment.engine": {
         "segment.backdrop",
         "segment.propagation",
         "segment.networks",
         "segment.motion",
+        "segment.label_images",
         "segment.options",
         "segment.result",
         "segment.settings",

@@ -12,8 +12,8 @@ from scipy.io import loadmat  # type: ignore[import-untyped]
 from bundled_weights.labels.records import Record, decode_mask
 from bundled_weights.labels.sources import DAVIS, DUTS, image_file, is_animal_class, mask_file
 from gsanet.data.mask_rules import read_mask_annotation
+from gsanet.segment.label_images import nearest_label
 from gsanet.segment.networks.things import Kind, kind_of
-from gsanet.segment.result import nearest_label
 from gsanet.utils.masks import distance_to, large_components
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask, read_rgb

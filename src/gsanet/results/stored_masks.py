@@ -10,7 +10,8 @@ from numpy.typing import NDArray
 
 from gsanet.data.mask_file import list_masks, raw_mask, read_raw
 from gsanet.data.mask_rules import to_binary, to_object_ids
-from gsanet.segment.result import FrameResult, nearest_label, result_from_masks
+from gsanet.segment.label_images import nearest_label
+from gsanet.segment.result import FrameResult, result_from_masks
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.types import ProbMap
 from gsanet.video.clip import Frame

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
 from copy import copy
 from dataclasses import dataclass
 from importlib import import_module
@@ -17,6 +16,7 @@ from PIL import Image
 
 from gsanet.segment.backdrop.finder import BackdropFinder
 from gsanet.segment.backdrop.surface import Backdrop
+from gsanet.segment.label_images import Ids, nearest_label, visible_ids
 from gsanet.segment.matting import overlay
 from gsanet.segment.matting.alpha import AnyRegion, estimate_alpha, limit_alpha, matte
 from gsanet.segment.matting.colors import cutout
@@ -34,9 +34,6 @@ from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.clip import Frame
 from gsanet.video.color.yuv import Pixels, YuvImage
 from gsanet.video.resize import resize
-
-Ids = NDArray[np.uint16]
-"""Label image: the ID of the object at each pixel, 0 for none."""
 
 _TRANSPARENT_FORMATS = frozenset(("PNG", "WEBP", "TIFF", "AVIF", "JPEG2000"))
 """Image formats, by PIL's names, that store transparency."""
@@ -61,37 +58,9 @@ class TrackedObject(NamedTuple):
         return cls(id, int(np.count_nonzero(where)), (left, top, width, height))
 
 
-def visible_ids(ids: NDArray[np.integer]) -> list[int]:
-    """The IDs in a label image (H,W), in ascending order."""
-    return [id for id in np.flatnonzero(np.bincount(ids.ravel())).tolist() if id]
-
-
 def list_objects(ids: NDArray[np.integer]) -> tuple[TrackedObject, ...]:
     """The objects of a label image (H,W), by ID. 0 is the background."""
     return tuple(TrackedObject.of(id, ids == id) for id in visible_ids(ids))
-
-
-def nearest_label(labels: NDArray[np.uint16]) -> NDArray[np.uint16]:
-    """For each pixel (H,W) the nearest label that is not 0. At least one pixel must have a label."""
-    _, regions = cv2.distanceTransformWithLabels(
-        (labels == 0).view(np.uint8), cv2.DIST_L2, cv2.DIST_MASK_5, labelType=cv2.DIST_LABEL_PIXEL
-    )
-    table = np.zeros(int(regions.max()) + 1, np.uint16)
-    labeled = labels > 0
-    table[regions[labeled]] = labels[labeled]
-    return table[regions]
-
-
-def label_pixels(mask: NDArray[np.bool_], maps: Mapping[int, ProbMap]) -> Ids:
-    """For each pixel of a *mask* (H,W), the ID of the highest of the *maps* (h,w). Outside them, the nearest one."""
-    if len(maps) < 2:
-        return mask * np.uint16(min(maps, default=1))
-    stacked = np.stack([resize(probability, (mask.shape[0], mask.shape[1])) for probability in maps.values()])
-    ids = np.array([*maps], np.uint16)[stacked.argmax(0)]
-    is_known = object_mask(stacked.sum(0))
-    if is_known.any() and not is_known[mask].all():
-        ids = nearest_label(ids * is_known)
-    return ids * mask
 
 
 class _Part(NamedTuple):
@@ -142,7 +111,7 @@ class FrameResult:
     """Slot maps by name (:meth:`gsanet.model.GSANetOutput.slot_maps`), each (h/16,w/16); empty unless requested."""
     size: tuple[int, int] | None = None
     """(H,W) of the frame. A smaller probability map is enlarged to it."""
-    ids: NDArray[np.uint16] | None = None
+    ids: Ids | None = None
     """ID of the object at each pixel, 0 for none, (H,W). None without tracking
     (:attr:`gsanet.segment.options.Options.object`)."""
     objects: tuple[TrackedObject, ...] = ()
@@ -345,7 +314,7 @@ FrameResult.__init__ = renamed_arguments(picture="image", map="probability", dra
 
 
 def result_from_masks(
-    frame: Frame, probability: ProbMap, nearest_ids: NDArray[np.uint16] | None = None, threshold: float = THRESHOLD
+    frame: Frame, probability: ProbMap, nearest_ids: Ids | None = None, threshold: float = THRESHOLD
 ) -> FrameResult:
     """Result of a frame whose masks are given or stored. It has no flow image.
 

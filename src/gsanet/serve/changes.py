@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from gsanet.segment.result import Ids, visible_ids
+from gsanet.segment.label_images import Ids, visible_ids
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import distance_to, large_components, overlapping_components, wide_parts
 from gsanet.video.images.io import Mask

@@ -12,10 +12,11 @@ import numpy as np
 
 from gsanet.segment import FrameResult, Segmenter
 from gsanet.segment.engine.objects import ObjectManager
+from gsanet.segment.label_images import Ids, nearest_label, visible_ids
 from gsanet.segment.motion.frames import FrameInfo
 from gsanet.segment.networks.load import load_mask_network
 from gsanet.segment.prompts.follow import OTHER, follow_objects, link_frames, with_removed
-from gsanet.segment.result import Ids, nearest_label, result_from_masks, visible_ids
+from gsanet.segment.result import result_from_masks
 from gsanet.serve.changes import ClickedChanges
 from gsanet.serve.clicks import corrected_ids, features_for_clicks
 from gsanet.serve.drafts import Drafts

@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 
 from gsanet.results.edits import Box
 from gsanet.segment import FrameResult
-from gsanet.segment.result import nearest_label
+from gsanet.segment.label_images import nearest_label
 from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ImageArray
 from gsanet.video.resize import limit_size, limited_size, resize

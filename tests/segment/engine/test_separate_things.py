@@ -4,7 +4,7 @@ import numpy as np
 
 from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.engine.separate_things import SeparateThings
-from gsanet.segment.result import label_pixels
+from gsanet.segment.label_images import label_pixels
 
 
 def box(left, right):

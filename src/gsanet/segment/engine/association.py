@@ -6,8 +6,8 @@ from typing import TypeAlias
 import numpy as np
 
 from gsanet.segment.engine.objects import ClipObject, Role
+from gsanet.segment.label_images import nearest_label
 from gsanet.segment.motion.frames import DetectedThing
-from gsanet.segment.result import nearest_label
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import THRESHOLD, distance_to, iou_at_least, large_components, object_mask, wide_parts
 from gsanet.utils.types import ProbMap

@@ -24,6 +24,7 @@ from gsanet.segment.engine.separate_things import SeparateThings
 from gsanet.segment.engine.smoothing import LOOKAHEAD, smooth_over_time
 from gsanet.segment.engine.subject_follower import SubjectFollower
 from gsanet.segment.engine.subjects import choose_subjects, with_mask_of
+from gsanet.segment.label_images import Ids, label_pixels
 from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
 from gsanet.segment.motion.frames import FrameInfo, FrameState, ObjectMaps
 from gsanet.segment.motion.large_frames import NETWORK_SIDE, reread_images
@@ -48,7 +49,7 @@ from gsanet.segment.networks.references import (
 )
 from gsanet.segment.networks.second_network import FrameFeatures, SecondNetwork
 from gsanet.segment.options import NO_BACKDROP, Options
-from gsanet.segment.result import FrameResult, Ids, label_pixels, list_objects, no_image
+from gsanet.segment.result import FrameResult, list_objects, no_image
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.limits import MAX_REFINE_SIDE

@@ -17,8 +17,9 @@ from math import ceil
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet.segment.label_images import nearest_label
 from gsanet.segment.object_choice import ALL, LARGEST, ObjectChoice, PointOrBox
-from gsanet.segment.result import FrameResult, nearest_label
+from gsanet.segment.result import FrameResult
 from gsanet.segment.selection.result_buffer import ResultBuffer
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.errors import GsanetError

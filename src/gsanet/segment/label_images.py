@@ -1,0 +1,42 @@
+"""Label images, which have the ID of an object at each pixel."""
+
+from collections.abc import Mapping
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from gsanet.utils.masks import object_mask
+from gsanet.utils.types import ProbMap
+from gsanet.video.resize import resize
+
+Ids = NDArray[np.uint16]
+"""Label image: the ID of the object at each pixel, 0 for none."""
+
+
+def visible_ids(ids: NDArray[np.integer]) -> list[int]:
+    """The IDs in a label image (H,W), in ascending order."""
+    return [id for id in np.flatnonzero(np.bincount(ids.ravel())).tolist() if id]
+
+
+def nearest_label(labels: Ids) -> Ids:
+    """For each pixel (H,W) the nearest label that is not 0. At least one pixel must have a label."""
+    _, regions = cv2.distanceTransformWithLabels(
+        (labels == 0).view(np.uint8), cv2.DIST_L2, cv2.DIST_MASK_5, labelType=cv2.DIST_LABEL_PIXEL
+    )
+    table = np.zeros(int(regions.max()) + 1, np.uint16)
+    labeled = labels > 0
+    table[regions[labeled]] = labels[labeled]
+    return table[regions]
+
+
+def label_pixels(mask: NDArray[np.bool_], maps: Mapping[int, ProbMap]) -> Ids:
+    """For each pixel of a *mask* (H,W), the ID of the highest of the *maps* (h,w). Outside them, the nearest one."""
+    if len(maps) < 2:
+        return mask * np.uint16(min(maps, default=1))
+    stacked = np.stack([resize(probability, (mask.shape[0], mask.shape[1])) for probability in maps.values()])
+    ids = np.array([*maps], np.uint16)[stacked.argmax(0)]
+    is_known = object_mask(stacked.sum(0))
+    if is_known.any() and not is_known[mask].all():
+        ids = nearest_label(ids * is_known)
+    return ids * mask
