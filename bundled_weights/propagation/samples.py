@@ -18,6 +18,7 @@ from gsanet.segment.propagation.background import MaskedImage, align_plate, upda
 from gsanet.segment.propagation.inputs import PLATE_MASK, Context
 from gsanet.segment.propagation.memory import centroid, remember
 from gsanet.segment.propagation.network import MULTIPLE, Encoder
+from gsanet.utils.masks import eroded
 from gsanet.utils.types import Place
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize
@@ -146,7 +147,7 @@ def _warping_errors(stored: ClipSample) -> Mask:
     before = (stored.start[0, 0, ..., 0], *truths[:-1])
     flows = (resize(flow.astype(np.float32), (SIDE, SIDE)) for flow in stored.flow[0])
     errors = (np.stack([*map(warp, before, flows)]) > 127) != (truths > 127)
-    wide = np.any([cv2.erode(own.view(np.uint8), np.ones((3, 3), np.uint8)) for own in errors], 0)
+    wide = np.any([eroded(own, 1) for own in errors], 0)
     return np.asarray(wide if wide.any() else errors.any(0))
 
 

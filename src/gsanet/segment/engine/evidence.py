@@ -37,7 +37,7 @@ def subject_features(
     """Evidence that each of K *things* in an *image* is a subject, (K,) by name.
 
     The first network has *found* (h,w), with a *flow* of any size. Each thing is compared with the main ones, which
-    count by their shares of that map. A pointer on a text that was found has a small share, so it decides nothing.
+    count by their shares of that map.
     """
     maps = np.stack([thing.probability for thing in things])
     found = resize(found, (maps.shape[1], maps.shape[2]))
@@ -55,18 +55,18 @@ def subject_features(
         "share_of_found": share,
         "prominence": [thing.prominence for thing in things],
         "motion": speeds / (speeds + 1 + 2 * np.median(moved)),  # parallax moves the background, too
-        "motion_beside_main": _differences(np.log(speeds + 0.2)).clip(-2, 1) @ main,
-        "size_beside_main": _differences(np.log(areas)).clip(max=0) @ main,
+        "motion_beside_main": _pairwise_differences(np.log(speeds + 0.2)).clip(-2, 1) @ main,
+        "size_beside_main": _pairwise_differences(np.log(areas)).clip(max=0) @ main,
         "cut_by_frame": np.concatenate([maps[:, 0], maps[:, -1], maps[:, :, 0], maps[:, :, -1]], 1).mean(1),
         "predicted_iou": [thing.score for thing in things],
         "living": [thing.kind != Kind.OTHER for thing in things],
         "other_found": (mean @ main) * (1 - share),
-        "sharpness_beside_main": _differences(sharpness).clip(max=0) @ main,
+        "sharpness_beside_main": _pairwise_differences(sharpness).clip(max=0) @ main,
         "bias": np.ones(len(things)),
     }
 
 
-def _differences(values: np.ndarray) -> np.ndarray:
+def _pairwise_differences(values: np.ndarray) -> np.ndarray:
     """Each of K *values* minus each other one, (K,K)."""
     return np.subtract.outer(values, values)
 
