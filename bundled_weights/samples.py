@@ -16,7 +16,10 @@ Sample = TypeVar("Sample", bound=tuple[Any, ...])
 
 
 class Samples(Generic[Sample]):
-    """A *folder* with one compressed file for each of *count* samples. Their *kind* is a named tuple of arrays."""
+    """A *folder* with one file for each of *count* samples. Their *kind* is a named tuple of arrays.
+
+    The files are not compressed, because decompression would take up to a fifth of a training step.
+    """
 
     def __init__(self, folder: Path, kind: type[Sample], count: int) -> None:
         self.folder, self._kind, self._count = folder, kind, count
@@ -44,7 +47,7 @@ class Samples(Generic[Sample]):
         for number in range(self._count):
             if not self._file(number).exists():
                 with atomic_write(self._file(number)) as temporary, temporary.open("wb") as stream:
-                    np.savez_compressed(stream, *make(number))
+                    np.savez(stream, *make(number))
                 if (number + 1) % 100 == 0:
                     print(f"{self.folder}: {number + 1} of {self._count}", flush=True)
 
