@@ -27,9 +27,6 @@ from gsanet.video.resize import limit_size, limited_size, resize
 _SIDE = 384
 """Long side at which sharpness and speeds are measured."""
 
-_EXPLAINED = 0.5
-"""Share of the first network's map that has to lie on things, for comparisons with them to count fully."""
-
 
 def subject_features(
     things: Sequence[Thing], found: ProbMap, image: ImageArray, flow: Flow | None
@@ -45,7 +42,6 @@ def subject_features(
     share, mean = found_on / (found.sum() + 1), found_on / areas
     edges = np.abs(cv2.Laplacian(cv2.cvtColor(limit_size(image, _SIDE), cv2.COLOR_RGB2GRAY), cv2.CV_32F))
     sharpness = np.log1p((maps * resize(edges, found.shape)).sum((1, 2)) / areas)
-    main = share / max(share.sum(), _EXPLAINED)
     moved = np.zeros_like(found)
     if flow is not None:
         moved = resize(residual_motion(resize_flow(flow, limited_size(flow.shape[:2], _SIDE))), found.shape)
@@ -55,13 +51,13 @@ def subject_features(
         "share_of_found": share,
         "prominence": [thing.prominence for thing in things],
         "motion": speeds / (speeds + 1 + 2 * np.median(moved)),  # parallax moves the background, too
-        "motion_beside_main": _pairwise_differences(np.log(speeds + 0.2)).clip(-2, 1) @ main,
-        "size_beside_main": _pairwise_differences(np.log(areas)).clip(max=0) @ main,
+        "motion_beside_main": _pairwise_differences(np.log(speeds + 0.2)).clip(-2, 1) @ share,
+        "size_beside_main": _pairwise_differences(np.log(areas)).clip(max=0) @ share,
         "cut_by_frame": np.concatenate([maps[:, 0], maps[:, -1], maps[:, :, 0], maps[:, :, -1]], 1).mean(1),
         "predicted_iou": [thing.score for thing in things],
         "living": [thing.kind != Kind.OTHER for thing in things],
-        "other_found": (mean @ main) * (1 - share),
-        "sharpness_beside_main": _pairwise_differences(sharpness).clip(max=0) @ main,
+        "other_found": (mean @ share) * (1 - share),
+        "sharpness_beside_main": _pairwise_differences(sharpness).clip(max=0) @ share,
         "bias": np.ones(len(things)),
     }
 
