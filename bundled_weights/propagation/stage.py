@@ -13,10 +13,14 @@ from bundled_weights.propagation.samples import FEATURE_STEPS, FRAMES, SIDE, Cli
 from bundled_weights.stage import ModuleStage, warp
 from gsanet.data.sample import SampleSpec
 from gsanet.segment.propagation.inputs import KEY_MASK
+from gsanet.utils.masks import distance_to
 from gsanet.utils.types import ImageArray
 
-_WEIGHTS = {"entropy": 1.0, "error": 1.0, "flicker": 0.5, "matches": 0.15}
+_WEIGHTS = {"entropy": 1.0, "error": 1.0, "flicker": 0.5, "matches": 0.4}
 """Of the terms of the loss."""
+
+_INSIDE = 5
+"""Weight of the pixels that lie this deep in the object, or deeper. A hole spoils more than a rough outline."""
 
 
 class _Prediction(NamedTuple):
@@ -37,10 +41,10 @@ class PropagationStage(ModuleStage[ClipSample]):
 
     def loss(self, model: PropagationUNet, batch: ClipSample) -> tuple[Tensor, dict[str, Tensor]]:
         logits, matches, truth, last_error = (torch.cat(own) for own in zip(*_predict(model, batch), strict=True))
-        error = logits.sigmoid() - truth
+        error, importance = logits.sigmoid() - truth, pixel_importance(truth)
         terms = {
-            "entropy": F.binary_cross_entropy_with_logits(logits, truth),
-            "error": error.abs().mean(),
+            "entropy": F.binary_cross_entropy_with_logits(logits, truth, importance),
+            "error": (importance * error.abs()).mean(),
             # The errors of the given map are to be mended at once.
             "flicker": (error - last_error)[len(batch.start) :].abs().mean(),
             "matches": F.binary_cross_entropy_with_logits(matches, F.avg_pool2d(truth, 4)),
@@ -69,6 +73,12 @@ class PropagationStage(ModuleStage[ClipSample]):
     def _held_out(self, model: PropagationUNet, part: int) -> ClipSample:
         sample = self[SampleSpec((0,), (part,), (SIDE, SIDE))]
         return ClipSample(*(tensor.to(model.head.weight.device) for tensor in sample))
+
+
+def pixel_importance(truth: Tensor) -> Tensor:
+    """Weights (N,1,H,W) of the pixels: 1 beside the object of the *truth*, and more the deeper they lie in it."""
+    depths = np.stack([distance_to(background) for background in truth[:, 0].cpu().numpy() <= 0.5])
+    return torch.from_numpy(depths.clip(1, _INSIDE)[:, None]).to(truth)
 
 
 def _predict(model: PropagationUNet, batch: ClipSample) -> Iterator[_Prediction]:

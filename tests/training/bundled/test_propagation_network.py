@@ -6,6 +6,7 @@ import torch
 
 from bundled_weights.export import export_propagation, export_propagation_encoder
 from bundled_weights.propagation.network import FrozenEncoder, Matcher, PropagationUNet
+from bundled_weights.propagation.stage import pixel_importance
 from bundled_weights.run import PROPAGATION_ENCODER
 from gsanet.runtime.onnx.metadata import part_file
 from gsanet.segment.motion.camera import CameraTracker
@@ -41,3 +42,11 @@ def test_training_finds_the_same_matches_as_inference():
     levels = [torch.randn(2, channels, side, side) for channels, side in ((24, 8), (48, 4), (120, 2), (3, 8))]
     matcher, inputs = Matcher(), (levels, torch.randn(2, 2, 2, 192, 195), 32 * torch.rand(2, 2, 2, 192, 2))
     torch.testing.assert_close(matcher.train()(*inputs), matcher.eval()(*inputs), atol=1e-3, rtol=0)
+
+
+def test_a_hole_counts_more_than_an_error_of_the_outline():
+    truth = torch.zeros(3, 1, 16, 16)
+    truth[1, ..., 8:] = truth[2] = 1
+    empty, half, full = pixel_importance(truth)[:, 0]
+    assert half[8].tolist() == [1] * 8 + [1, 2, 3, 4, 5, 5, 5, 5]
+    assert (empty == 1).all() and (full == 5).all()
