@@ -19,7 +19,7 @@ from gsanet.utils.types import ImageArray
 _WEIGHTS = {"entropy": 1.0, "error": 1.0, "flicker": 0.5, "matches": 0.4}
 """Of the terms of the loss."""
 
-_INSIDE = 5
+_MAX_IMPORTANCE = 5
 """Weight of the pixels that lie this deep in the object, or deeper. A hole spoils more than a rough outline."""
 
 
@@ -78,7 +78,7 @@ class PropagationStage(ModuleStage[ClipSample]):
 def pixel_importance(truth: Tensor) -> Tensor:
     """Weights (N,1,H,W) of the pixels: 1 beside the object of the *truth*, and more the deeper they lie in it."""
     depths = np.stack([distance_to(background) for background in truth[:, 0].cpu().numpy() <= 0.5])
-    return torch.from_numpy(depths.clip(1, _INSIDE)[:, None]).to(truth)
+    return torch.from_numpy(depths.clip(1, _MAX_IMPORTANCE)[:, None]).to(truth)
 
 
 def _predict(model: PropagationUNet, batch: ClipSample) -> Iterator[_Prediction]:
