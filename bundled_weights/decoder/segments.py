@@ -10,6 +10,7 @@ import numpy as np
 from numpy.random import Generator
 from numpy.typing import NDArray
 
+from bundled_weights.precision import mixed_precision
 from bundled_weights.views import StoredViews
 from gsanet.data.mask_errors import random_pixel
 from gsanet.segment.backdrop.things import border_of
@@ -36,6 +37,7 @@ class Segments(NamedTuple):
     """(K,H,W). K may be 0."""
 
 
+@mixed_precision()
 def find_segments(rng: Generator, stored: StoredViews) -> Segments:
     """The largest certain mask at each of some random points in the background of the first view."""
     view, sam = stored.view(0), load_sam()

@@ -13,6 +13,7 @@ from bundled_weights.clips.library import pick
 from bundled_weights.decoder.prompts import Proposals, choose_task
 from bundled_weights.decoder.samples import Batch, make_sample, make_segment_sample
 from bundled_weights.decoder.segments import Segments
+from bundled_weights.precision import mixed_precision
 from bundled_weights.samples import Samples
 from bundled_weights.views import StoredViews, ViewStage, size_of
 from gsanet.data.prompts import click_on_errors, draw_clicks
@@ -147,7 +148,9 @@ def _segment(
     """Without clicks and without a memory, their layers add zeros. So they can be left out."""
     inputs = model.normalize(batch.image[:, view]).contiguous(memory_format=torch.channels_last)
     clicks = None if clicks is None else clicks.float()
-    return model.segment(inputs, batch.features[:, view], clicks, memory, task=batch.task[:, view])
+    with mixed_precision():
+        output = model.segment(inputs, batch.features[:, view], clicks, memory, task=batch.task[:, view])
+    return RefinerOutput._make(logits.float() for logits in output)
 
 
 def _iou(output: RefinerOutput, truth: Tensor) -> Tensor:

@@ -6,8 +6,8 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from bundled_weights.precision import mixed_precision
 from bundled_weights.things.network import FEATURES, Patches, ThingsHead, coordinates
-from gsanet.runtime.precision import choose_precision
 from gsanet.segment.networks.things import Kind
 
 SEEDS = 20
@@ -41,7 +41,7 @@ def loss_of(head: ThingsHead, batch: Batch) -> Tensor:
     """The loss of a batch."""
     features, masks, valid, kinds, prominent, importance = batch
     noise = NOISE * (torch.randn(len(features), 1, 1, FEATURES) + torch.randn(features.shape[1:])) / 2**0.5
-    with torch.autocast("cpu", enabled=choose_precision("auto", features.device) == "bfloat16"):
+    with mixed_precision():
         patches = Patches(*(tensor.float() for tensor in head.embed(features + noise)))
     background = (1 - masks.sum(1, keepdim=True)).clip(0)
     by_kind = torch.einsum("bkc,bkhw->bchw", F.one_hot(kinds, len(Kind)).float(), masks)
