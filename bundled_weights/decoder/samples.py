@@ -37,7 +37,10 @@ SECOND_PASS = 0.35
 """Share of the samples with clicks or a box in which the network corrects its own mask."""
 
 BELONGING_WEIGHT = 3.0
-"""Of a subject's belongings in the loss. They are small, but a hole in them spoils a cut-out."""
+"""Of belongings in the loss. They are small, but a hole in them spoils a cut-out.
+
+The other things around a subject have the same weight. Otherwise, the loss would favor taking them, too.
+"""
 
 ROUGH_OUTLINE_WEIGHT = 0.3
 """Of the pixels beside an outline that may be off by some pixels."""
@@ -106,10 +109,11 @@ def _to_batch(
     masks = (draw_clicks(masks[0], clicks), masks[1])
     truths = (np.isin(first.ids, target.ids), np.isin(second.ids, target.ids) & (not is_hidden))
     belongings = [id for id in target.ids if things[id].owner in target.ids]
+    others = [id for id in things if id not in target.ids] if target.task == Task.SUBJECT else []
     is_exact = all(things[id].is_exact for id in target.ids)
     rows = []
     for view, mask, truth in zip(views, masks, truths, strict=True):
-        weights = np.where(truth & np.isin(view.ids, belongings), BELONGING_WEIGHT, 1)
+        weights = np.where((truth & np.isin(view.ids, belongings)) | np.isin(view.ids, others), BELONGING_WEIGHT, 1)
         if not is_exact:
             weights = np.where(_near_outline(truth), ROUGH_OUTLINE_WEIGHT, weights)
         image = np.dstack([view.rgb, np.rint(255 * mask).astype(np.uint8)]).transpose(2, 0, 1)

@@ -120,6 +120,14 @@ def test_each_task_of_the_decoder_has_its_object(view, clip):
     assert not seen[Task.SUBJECT, 1] and not seen[Task.CLICKS, 1]
 
 
+def test_taking_a_neighbor_costs_as_much_as_dropping_a_belonging(view, clip):
+    batches = (decoder.make_sample(np.random.default_rng(seed), Task.SUBJECT, clip, clip) for seed in range(20))
+    ids = torch.from_numpy(view.ids[::2, ::2])
+    of_person = next(batch for batch in batches if batch.truth[0, 0, 0, ids == 1].all())
+    room, person, belonging, neighbor = (of_person.weights[0, 0, 0, ids == id].unique().item() for id in range(4))
+    assert room == person == 1 and belonging == neighbor == decoder.BELONGING_WEIGHT
+
+
 def test_the_decoder_draws_more_subjects_with_belongings(view, clip, monkeypatch):
     monkeypatch.setattr("bundled_weights.views.SIZES", (view.ids.shape,))
     held_out, animal, person = clip[0], StoredViews.pack([view, view], THINGS, 3), clip[0]
