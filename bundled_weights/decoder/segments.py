@@ -37,11 +37,11 @@ class Segments(NamedTuple):
     """(K,H,W). K may be 0."""
 
 
-@mixed_precision()
 def find_segments(rng: Generator, stored: StoredViews) -> Segments:
     """The largest certain mask at each of some random points in the background of the first view."""
     view, sam = stored.view(0), load_sam()
-    sam.set_image(view.rgb)
+    with mixed_precision():
+        sam.set_image(view.rgb)
     free, untried = view.ids == 0, view.ids == 0
     masks: list[Mask] = []
     for _ in range(POINTS):
@@ -49,7 +49,8 @@ def find_segments(rng: Generator, stored: StoredViews) -> Segments:
             break
         depth = distance_to(~untried | border_of(free.shape))
         row, column = random_pixel(rng, depth >= 0.2 * depth.max())
-        candidates = sam.masks_at(np.array([column / free.shape[1], row / free.shape[0]]))
+        with mixed_precision():
+            candidates = sam.masks_at(np.array([column / free.shape[1], row / free.shape[0]]))
         fitting = [own for own in candidates if MIN_AREA <= own.mean() <= MAX_AREA and free[own].mean() >= MIN_FREE]
         if fitting:
             masks.append(max(fitting, key=np.count_nonzero) & free)
