@@ -107,13 +107,15 @@ def _to_batch(
     """A batch of two *views* with their soft *masks*. The first has the *clicks*."""
     first, second = views
     masks = (draw_clicks(masks[0], clicks), masks[1])
-    truths = (np.isin(first.ids, target.ids), np.isin(second.ids, target.ids) & (not is_hidden))
+    if is_hidden:  # the IDs of the other clip mean other things
+        second = second._replace(ids=np.zeros_like(second.ids))
+    truths = (np.isin(first.ids, target.ids), np.isin(second.ids, target.ids))
     belongings = [id for id in target.ids if things[id].owner in target.ids]
     others = [id for id in things if id not in target.ids] if target.task == Task.SUBJECT else []
     is_exact = all(things[id].is_exact for id in target.ids)
     rows = []
-    for view, mask, truth in zip(views, masks, truths, strict=True):
-        weights = np.where((truth & np.isin(view.ids, belongings)) | np.isin(view.ids, others), BELONGING_WEIGHT, 1)
+    for view, mask, truth in zip((first, second), masks, truths, strict=True):
+        weights = np.where(np.isin(view.ids, belongings + others), BELONGING_WEIGHT, 1)
         if not is_exact:
             weights = np.where(_near_outline(truth), ROUGH_OUTLINE_WEIGHT, weights)
         image = np.dstack([view.rgb, np.rint(255 * mask).astype(np.uint8)]).transpose(2, 0, 1)

@@ -170,6 +170,7 @@ def test_the_object_is_hidden_in_another_clip_with_and_without_a_soft_mask(clip)
         rng = np.random.default_rng(seed)
         batch = decoder.make_sample(rng, choose_task(rng), clip, (clip[0], clip[1]))
         assert batch.truth[0, 0].any() and not batch.truth[0, 1].any()
+        assert (batch.weights[0, 1] == 1).all(), "the IDs of the other clip mean other things"
         searched += bool((batch.image[0, 1, 3] == 128).all())
     assert 14 < searched < 30
 
