@@ -25,13 +25,9 @@ def evidence(camera, left):
 
 
 def test_only_the_motion_against_the_room_counts():
-    for motion in evidence(0, 120).motion(evidence(5, 126)):
-        assert motion[60:100, 130:170].mean() > 0.4
-        assert motion[20:140, 20:80].mean() < 0.1
-
-
-def test_a_single_key_frame_shows_no_motion():
-    assert not np.any(evidence(0, 120).motion(None))
+    changed = evidence(0, 120).changed(evidence(5, 126))
+    assert changed[60:100, 130:170].mean() > 0.4
+    assert changed[20:140, 20:80].mean() < 0.1
 
 
 def motion_votes(flows, in_pixels=True):

@@ -7,7 +7,6 @@ from states import moving
 
 from gsanet.segment.engine.objects import ObjectMemory
 from gsanet.segment.engine.prompt_follower import KnownFrame, PromptFollower
-from gsanet.segment.motion.evidence_maps import NO_EVIDENCE
 from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.networks.second_network import FULL_FRAME, ScoredMap
 
@@ -95,16 +94,13 @@ def test_the_memory_is_spread_over_the_shot():
     assert max(np.diff(times)) <= 20
 
 
-class RecordingEvidence(Network):
+class RecordingDetected(Network):
     def segment(self, crop, mask, clicks=(), memory=()):
-        self.evidence = crop.evidence
+        self.detected = crop.detected
         return super().segment(crop, mask)
 
 
-EVIDENCE = NO_EVIDENCE._replace(found=HERE[0])
-
-
-def test_an_object_of_a_user_gets_no_evidence():
-    network = RecordingEvidence()
-    with_prompt(network, KnownFrame(IMAGE, HERE)).step(frame(1, evidence=EVIDENCE))
-    assert network.evidence is None
+def test_an_object_of_a_user_is_no_subject():
+    network = RecordingDetected()
+    with_prompt(network, KnownFrame(IMAGE, HERE)).step(frame(1, subjects=HERE[0]))
+    assert network.detected is None

@@ -6,7 +6,6 @@ from follow_network import SIZE, Network, overlap
 from states import moving
 
 from gsanet.segment.engine.subject_follower import SubjectFollower
-from gsanet.segment.motion.evidence_maps import NO_EVIDENCE
 from gsanet.segment.motion.frames import Choice, DetectedThing, FrameInfo, FrameState
 from gsanet.segment.networks.second_network import ScoredMap
 
@@ -23,7 +22,7 @@ HERE, BESIDE, THERE = box(20), box(52, 24), box(110, 28)
 
 
 class ByColor(Network):
-    """Takes the colors in the memory. With evidence or without a memory, it takes the colors of the soft mask."""
+    """Takes the colors in the memory. For a subject or without a memory, it takes the colors of the soft mask."""
 
     def __init__(self):
         super().__init__()
@@ -41,7 +40,7 @@ class ByColor(Network):
 
     def predict(self, crop, mask, clicks=(), memory=()):
         self.memories.append([*memory])
-        wanted = set().union(*memory) if memory and crop.evidence is None else self._colors_in(crop, mask)
+        wanted = set().union(*memory) if memory and crop.detected is None else self._colors_in(crop, mask)
         probability = np.isin(self._colors(crop), [*wanted]).astype(np.float32)
         return ScoredMap(probability, 0.9, float(probability.any()))
 
@@ -63,11 +62,9 @@ def frame(index, things, subjects=(), *, found=None, others=(), is_cut=False, **
     found = chosen if found is None else np.maximum(chosen, found)
     detections = [DetectedThing(mask.astype(np.float32), Choice.SUBJECT, True) for mask in subjects]
     detections += [DetectedThing(mask.astype(np.float32), choice, False) for choice, mask in others]
-    nothing = np.zeros(SIZE, np.float32)
-    evidence = NO_EVIDENCE._make([found, chosen, nothing, nothing, nothing])
     link = None if is_cut or not index else moving(0)
     info = FrameInfo(index, index / 5, "", SIZE, image)
-    return FrameState(info, None, link, found=found, detections=detections, evidence=evidence, **fields)
+    return FrameState(info, None, link, found=found, detections=detections, subjects=chosen, **fields)
 
 
 def follow(*frames, network=None, with_ids=True):
@@ -130,7 +127,7 @@ def test_a_subject_that_returns_gets_its_id_back_and_a_stranger_a_new_one(color,
 
 
 class Biting(ByColor):
-    """With evidence, it takes the upper *rows* of everything green, too."""
+    """For a subject, it takes the upper *rows* of everything green, too."""
 
     def __init__(self, rows):
         super().__init__()
@@ -138,7 +135,7 @@ class Biting(ByColor):
 
     def predict(self, crop, mask, clicks=(), memory=()):
         found = super().predict(crop, mask, clicks, memory)
-        bite = crop.take(self.bite.astype(np.float32)) * (crop.evidence is not None)
+        bite = crop.take(self.bite.astype(np.float32)) * (crop.detected is not None)
         return found._replace(probability=np.maximum(found.probability, bite))
 
 
@@ -153,7 +150,7 @@ def test_a_belonging_is_whole_or_out_and_has_the_id_of_its_owner(rows, expected)
 def test_a_broken_belonging_is_followed_although_its_map_is_unsure():
     class Unsure(Biting):
         def predict(self, crop, mask, clicks=(), memory=()):
-            return super().predict(crop, mask, clicks, memory)._replace(iou=0.9 if crop.evidence else 0.5)
+            return super().predict(crop, mask, clicks, memory)._replace(iou=0.5 if crop.detected is None else 0.9)
 
     state = frame(0, {RED: HERE, GREEN: BESIDE}, [HERE], others=[(Choice.BELONGING, BESIDE)])
     assert_shows(follow(state, network=Unsure(16))[0], {1: HERE | BESIDE})
@@ -227,13 +224,30 @@ def test_the_first_crop_widens_for_a_part_that_was_not_found():
 
 def test_a_moving_piece_that_is_larger_than_a_person_stays_out():
     text = box(90, 60)
-    state = frame(0, {RED: HERE, GREEN: text}, [HERE], found=text)
-    state.evidence = state.evidence._replace(changed=text.astype(np.float32))
+    state = frame(0, {RED: HERE, GREEN: text}, [HERE], found=text, changed=text.astype(np.float32))
     assert_shows(follow(state)[0], {1: HERE})
 
 
 @pytest.mark.parametrize(("changed", "expected"), [(HERE, HERE), (THERE, HERE | THERE)])
 def test_a_loose_piece_of_a_person_stays_only_if_it_moves(changed, expected):
-    state = frame(0, {RED: HERE, GREEN: THERE}, [HERE], found=THERE)
-    state.evidence = state.evidence._replace(changed=changed.astype(np.float32))
+    state = frame(0, {RED: HERE, GREEN: THERE}, [HERE], found=THERE, changed=changed.astype(np.float32))
     assert_shows(follow(state)[0], {1: expected})
+
+
+@pytest.mark.parametrize(("piece", "stays"), [(THERE, True), (box(90, 60), False)], ids=["small", "large"])
+def test_in_a_photograph_only_the_size_of_a_loose_piece_counts(piece, stays):
+    state = frame(0, {RED: HERE, GREEN: piece}, [HERE], found=piece)
+    assert_shows(follow(state)[0], {1: HERE | (piece & stays)})
+
+
+@pytest.mark.parametrize("is_living", [True, False])
+def test_only_a_person_or_an_animal_gets_the_map_of_the_head(is_living):
+    class Recording(ByColor):
+        def predict(self, crop, mask, clicks=(), memory=()):
+            self.detected = crop.detected
+            return super().predict(crop, mask, clicks, memory)
+
+    state, network = frame(0, {RED: HERE, GREEN: BESIDE}, [HERE], found=BESIDE), Recording()
+    state.detections = [state.detections[0]._replace(is_living=is_living)]
+    follow(state, network=network)
+    np.testing.assert_array_equal(network.detected, HERE & is_living)

@@ -111,6 +111,12 @@ def test_a_room_is_empty_until_its_subject_enters():
     assert not np.any(chosen[:10]) and all(shows(found, MAN.probability) for found in chosen[10:])
 
 
+@pytest.mark.parametrize(("start", "has_previews"), [(CUSHION, False), (NOTHING, True)], ids=["furniture", "missed"])
+def test_an_empty_room_gets_no_memory_of_later_frames(start, has_previews):
+    first, *_ = decide([[]] * 2 + [[MAN]] * 20, [start] * 2 + [MAN.probability] * 20)
+    assert not first.found.any() and bool(first.previews) == has_previews
+
+
 def test_a_still_object_stays_if_the_shot_has_no_subject():
     np.testing.assert_array_equal(choose([[]] * 30, [CUSHION] * 30), [CUSHION] * 30)
 

@@ -9,7 +9,6 @@ import numpy as np
 import pytest
 
 from gsanet.model.refiner_task import TASK_INPUT, Task
-from gsanet.segment.motion.evidence_maps import NO_EVIDENCE
 from gsanet.segment.networks import load as refinement
 from gsanet.segment.networks.mask_network import MaskNetwork
 from gsanet.segment.networks.second_network import FULL_FRAME, Click, EncodedCrop, FrameFeatures
@@ -31,10 +30,10 @@ def test_weights_for_clicks_replace_the_others_only_where_there_are_clicks(tmp_p
 
 
 @pytest.mark.parametrize(
-    ("clicks", "evidence", "task"),
-    [([], None, Task.OBJECT), ([], NO_EVIDENCE, Task.SUBJECT), ([Click(9, 9)], None, Task.CLICKS)],
+    ("clicks", "detected", "task"),
+    [([], None, Task.OBJECT), ([], np.eye(28), Task.SUBJECT), ([Click(9, 9)], None, Task.CLICKS)],
 )
-def test_a_single_decoder_is_told_its_task(clicks, evidence, task):
+def test_a_single_decoder_is_told_its_task(clicks, detected, task):
     tasks, mask = [], np.zeros((28, 28), np.float32)
     session = SimpleNamespace(
         get_providers=lambda: ["CPUExecutionProvider"],
@@ -42,7 +41,7 @@ def test_a_single_decoder_is_told_its_task(clicks, evidence, task):
     )
     rgb, features = np.zeros((28, 28, 3), np.uint8), np.zeros((2, 2, 8), np.float32)
     MaskNetwork(session, None, has_tasks=True).segment(
-        EncodedCrop(FULL_FRAME, (28, 28), rgb, features, evidence), mask, clicks
+        EncodedCrop(FULL_FRAME, (28, 28), rgb, features, detected), mask, clicks
     )
     assert tasks == [task]
 

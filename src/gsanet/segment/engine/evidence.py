@@ -14,7 +14,6 @@ from gsanet.flow.dis import DISFlow
 from gsanet.flow.residual_motion import residual_motion
 from gsanet.flow.resize import resize_flow
 from gsanet.flow.warping import photometric_similarity
-from gsanet.segment.motion.evidence_maps import motion_maps, same_colors
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.networks.recognition import Appearance
 from gsanet.segment.networks.second_network import FrameFeatures, SecondNetwork
@@ -67,6 +66,11 @@ def _pairwise_differences(values: np.ndarray) -> np.ndarray:
     return np.subtract.outer(values, values)
 
 
+def _same_colors(image: ImageArray, other: ImageArray) -> ProbMap:
+    """How much each pixel of an *image* (h,w,3) equals that of an *other* one, from 0 to 1."""
+    return photometric_similarity(image, other, np.zeros((*image.shape[:2], 2), np.float32))
+
+
 class Evidence:
     """The things of a key frame. Each has a vote, which is positive for a subject."""
 
@@ -110,13 +114,11 @@ class Evidence:
 
     def unchanged(self, other: "Evidence") -> ProbMap:
         """How much each pixel (h,w) equals that of an *other* frame, from 0 to 1."""
-        return same_colors(self.image, other.image)
+        return _same_colors(self.image, other.image)
 
-    def motion(self, other: "Evidence | None") -> tuple[ProbMap, ProbMap]:
-        """The pixels (h,w) that have changed, and those that have moved, in an *other* frame. Zeros without one."""
-        if other is None:
-            return np.zeros_like(self.found), np.zeros_like(self.found)
-        return motion_maps(self.image, self._align(other).image)
+    def changed(self, other: "Evidence") -> ProbMap:
+        """How much each pixel (h,w) differs from that of an *other* frame after the camera's motion, from 0 to 1."""
+        return 1 - _same_colors(self.image, self._align(other).image)
 
     def background(self, others: Sequence["Evidence"]) -> ProbMap:
         """The pixels (h,w) that look the same in another frame, in which a subject is found and they are not.
@@ -124,7 +126,7 @@ class Evidence:
         The camera may have moved in between.
         """
         aligned = (self._align(other) for other in others if other.strength and other is not self)
-        maps = (same_colors(self.image, image) * (1 - foreground) for image, foreground in aligned)
+        maps = (_same_colors(self.image, image) * (1 - foreground) for image, foreground in aligned)
         return reduce(np.maximum, maps, np.zeros_like(self.found))
 
     def _align(self, other: "Evidence") -> MaskedImage:

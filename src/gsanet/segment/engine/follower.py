@@ -9,7 +9,6 @@ import numpy as np
 
 from gsanet.data.prompts import less_certain
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, Role
-from gsanet.segment.motion.evidence_maps import EvidenceMaps
 from gsanet.segment.motion.frames import FrameState, ObjectMaps
 from gsanet.segment.networks.crops import on_grid, touches_crop_edge
 from gsanet.segment.networks.second_network import (
@@ -55,8 +54,8 @@ class Hint(NamedTuple):
 
     mask: ProbMap
     """Soft mask (h,w) of the full frame."""
-    evidence: EvidenceMaps | None = None
-    """With it, the object includes what it holds or wears."""
+    detected: ProbMap | None = None
+    """As :attr:`EncodedCrop.detected`. With it, the object includes what it holds or wears."""
     reach: Mask | None = None
     """The pixels (h,w) that the object may have. None: all."""
 
@@ -168,7 +167,7 @@ class ObjectFollower(Follower):
                 mask = reduce(np.minimum, others, np.full(crop.rgb.shape[:2], 0.5, np.float32))
                 found, minimum = self._network.predict(crop, mask, memory=memory), SETTINGS.returned
             else:
-                found = self._network.predict(crop._replace(evidence=hint.evidence), crop.take(hint.mask), (), memory)
+                found = self._network.predict(crop._replace(detected=hint.detected), crop.take(hint.mask), (), memory)
                 minimum = SETTINGS.visible if item.memory else 0  # a new object is always visible
             if hint.reach is not None:
                 found = found._replace(probability=found.probability * crop.take(hint.reach.astype(np.float32)))

@@ -5,45 +5,22 @@ from collections.abc import Sequence
 import numpy as np
 
 from gsanet.data.prompts import less_certain
-from gsanet.segment.engine.association import Masks, around, lacks_parts, share_in
+from gsanet.segment.engine.association import Masks, around, share_in
 from gsanet.segment.engine.follower import Hint, Hints, MapsByObject
 from gsanet.segment.engine.objects import ClipObject, Role
 from gsanet.segment.motion.frames import Choice, FrameState
-from gsanet.utils.masks import THRESHOLD, distance_to, large_components, object_mask
+from gsanet.utils.masks import THRESHOLD, object_mask
 from gsanet.video.images.io import Mask
 
 
 def subject_hint(frame: FrameState, item: ClipObject, region: Mask) -> Hint:
-    """What was found and chosen in the *region* (h,w) of a subject. The other subjects are its background."""
-    evidence = frame.evidence
-    if evidence is not None and item.role is Role.LIVING:
-        region = _drop_pieces_larger_than_subject(
-            region, object_mask(frame.get_found()), object_mask(evidence.subjects)
-        )
-    found = frame.get_found() * region
-    if evidence is not None and item.role is Role.THING:
-        # The weights for subjects know only people and animals as whole. Of a thing, they drop the parts that rest.
-        moves_whole = evidence.subjects[region].any() and not lacks_parts(object_mask(evidence.found), found)
-        evidence = evidence._replace(found=found, subjects=0 * found) if moves_whole else None
-    if evidence is not None:
-        evidence = evidence._replace(
-            found=evidence.found * region,
-            subjects=evidence.subjects * region,
-            background=np.maximum(evidence.background, frame.get_found() - found),
-        )
-    return Hint(less_certain(found) if item.memory else found, evidence, region)
+    """What was found and chosen in the *region* (h,w) of a subject.
 
-
-def _drop_pieces_larger_than_subject(region: Mask, found: Mask, detected: Mask) -> Mask:
-    """The *region* of a subject without the *found* pieces that lie apart from its detection, and are larger.
-
-    A thrown ball is smaller. The weights for subjects would take a larger piece instead of the subject.
+    A thing does not get the head's map, which would leave out a hand or a person that the head has missed.
     """
-    area = np.count_nonzero(detected & region)
-    for piece in large_components(found & region, 0) if area else ():
-        if piece.sum() > area and not around(detected)[piece].any():
-            region = region & (distance_to(piece) > distance_to(detected))
-    return region
+    found = frame.get_found() * region
+    detected = None if frame.subjects is None else frame.subjects * (region & (item.role is not Role.THING))
+    return Hint(less_certain(found) if item.memory else found, detected, region)
 
 
 def belonging_hints(frame: FrameState, expected: MapsByObject, regions: Masks) -> Hints:

@@ -10,7 +10,6 @@ from gsanet.segment.engine.association import Masks, associate, divide_frame, sh
 from gsanet.segment.engine.follower import Hint, MapsByObject, ObjectFollower, Predictions, compete, with_belongings
 from gsanet.segment.engine.hints import belonging_hints, distractor_hints, subject_hint
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, Role
-from gsanet.segment.motion.evidence_maps import NO_EVIDENCE
 from gsanet.segment.motion.frames import Choice, FrameState, ObjectMaps
 from gsanet.segment.networks.recognition import Appearance
 from gsanet.segment.networks.second_network import INPUT_SIDE, EncodedCrop, ScoredMap, SecondNetwork
@@ -116,16 +115,16 @@ class SubjectFollower(ObjectFollower):
         hints = {
             item: subject_hint(frame, item, region)
             for item, region in regions.items()
-            if frame.evidence is not None or item not in recalled
+            if frame.subjects is not None or item not in recalled
         }
         hints |= belonging_hints(frame, expected, regions)
         hints |= distractor_hints(frame, expected, [own for item, own in subjects.items() if item not in regions])
         hints |= {item: Hint(expected[item]) for item in subjects if item not in regions and item not in recalled}
         objects = recalled | self._predict(frame, crop, hints)
-        if frame.evidence is not None:
-            changed = crop.take(frame.evidence.changed)
+        if frame.subjects is not None:
+            changed = None if frame.changed is None else crop.take(frame.changed)
             for item, region in regions.items():
-                objects[item] = _without_room(objects[item], crop.take(frame.evidence.subjects * region), changed)
+                objects[item] = _without_room(objects[item], item.role, crop.take(frame.subjects * region), changed)
         for item, own in recalled.items():
             if objects[item].iou:  # the weights for subjects score a mask low if it leaves out other subjects
                 objects[item] = objects[item]._replace(iou=max(own.iou, objects[item].iou))
@@ -183,16 +182,21 @@ class SubjectFollower(ObjectFollower):
         return item.subject.id if self._with_ids else int(item.role is not Role.DISTRACTOR)
 
     def _hint_between(self, item: ClipObject, expected: ProbMap) -> Hint:
-        return Hint(less_certain(expected), NO_EVIDENCE if item.is_subject else None)
+        return Hint(less_certain(expected), np.zeros_like(expected) if item.is_subject else None)
 
 
-def _without_room(found: ScoredMap, detected: ProbMap, changed: ProbMap) -> ScoredMap:
-    """Drops the pieces that do not touch the *detected* subject and have not *changed*. All maps are of one crop."""
+def _without_room(found: ScoredMap, role: Role, detected: ProbMap, changed: ProbMap | None) -> ScoredMap:
+    """Drops the pieces that lie apart from the *detected* subject, unless they may be thrown. All maps are of one crop.
+
+    A thrown ball has *changed*, and is smaller than its person or animal. A scrolling text is larger.
+    """
     mask, kept = object_mask(found.probability), object_mask(detected)
-    if not (changed.any() and kept.any()):
+    if not (area := np.count_nonzero(kept)):
         return found
     for piece in large_components(mask | kept, 0):
-        if kept[piece].any() or 1 - changed[piece].mean() < SETTINGS.still:
+        rests = changed is not None and 1 - changed[piece].mean() >= SETTINGS.still
+        is_too_large = role is Role.LIVING and piece.sum() > area
+        if kept[piece].any() or not (rests or is_too_large):
             kept |= piece
     if not (loose := mask & ~kept).any():
         return found

@@ -15,7 +15,6 @@ import numpy as np
 
 from gsanet.segment.engine.association import around, lacks_parts, match_masks, share_in
 from gsanet.segment.engine.evidence import Evidence
-from gsanet.segment.motion.evidence_maps import EvidenceMaps
 from gsanet.segment.motion.frames import Choice, DetectedThing, FlowLink, FrameInfo, FrameState
 from gsanet.segment.motion.keyframes import continue_flow
 from gsanet.segment.motion.links import CUT
@@ -79,6 +78,8 @@ class _Shot:
         """The key frame with the highest votes, as soon as there is one."""
         self._samples: list[Evidence] = []
         self._sampled = -np.inf
+        self.begins_empty = False
+        """Whether its first frame shows an empty room. :meth:`with_subjects` finds that out."""
 
     def add(self, frame: FrameState) -> _KeyFrame | None:
         """Adds the next frame. Returns None unless it is a key frame."""
@@ -137,55 +138,34 @@ class _Shot:
             elif _is_owner(thing, votes):
                 subjects = np.minimum(subjects + thing.probability, 1)
                 has_owner |= thing.is_living
-        changed, moved = evidence.motion(neighbor)
-        maps = EvidenceMaps(found, subjects, np.zeros_like(found), changed, moved)
+        # A thing that only one of several key frames shows may be an error of the head.
+        confirmed = [(thing, votes) for thing, votes in things if votes.count > 1 or neighbor is None]
         detections = [
             DetectedThing(thing.probability, choice, thing.is_living)
-            for thing, votes in things
-            # A thing that only one of several key frames shows may be an error of the head.
-            if (votes.count > 1 or neighbor is None) and (choice := self._choose(thing, votes, evidence.time, maps))
+            for thing, votes in confirmed
+            if (choice := _choose(thing, votes, evidence.time, found, subjects))
         ]
-        for own in detections:
-            if own.choice is Choice.SUBJECT:
-                maps = maps._replace(subjects=np.maximum(maps.subjects, own.probability))
-        maps = self._without_room(evidence, maps, has_owner=has_owner)
-        found = np.maximum(maps.subjects, maps.found)
-        detections = [own for own in detections if _remains(own, found, maps.background)]
-        return replace(frame, found=found, detections=detections, evidence=maps)
+        subjects = np.max([subjects, *(own.probability for own in detections if own.choice is Choice.SUBJECT)], axis=0)
+        changed, room = None if neighbor is None else evidence.changed(neighbor), np.zeros_like(found)
+        if self._kind is not None:
+            found = subjects
+        elif not has_owner and self._is_furniture(evidence, object_mask(subjects if subjects.any() else found)):
+            found, subjects = np.zeros_like(found), np.zeros_like(found)
+            self.begins_empty |= frame.link is None
+        elif subjects.any():
+            room = self._find_room(evidence, subjects, found if changed is None else np.maximum(found, changed))
+        found, subjects = np.maximum(found, subjects) * (1 - room), subjects * (1 - room)
+        detections = [own for own in detections if _remains(own, found, room)]
+        return replace(frame, found=found, detections=detections, subjects=subjects, changed=changed)
 
-    def _choose(self, thing: Thing, votes: Votes, time: float, maps: EvidenceMaps) -> Choice | None:
-        """The decision about a thing. None leaves its pixels to the second network.
+    def _find_room(self, evidence: Evidence, subjects: ProbMap, active: ProbMap) -> ProbMap:
+        """The pixels (h,w) of a key frame that other frames show as background.
 
         Args:
-            maps: their subjects are the chosen people and animals.
+            active: what was found or has changed. Another part of the *subjects* may rest, or belong to the room.
         """
-        mask, owners = object_mask(thing.probability), object_mask(maps.subjects)
-        is_chosen = votes.score > 0 and time >= votes.passes_until
-        touches = bool((around(owners) & mask).any())
-        if thing.kind == Kind.OTHER and touches and (is_chosen or votes.held > 0):
-            return Choice.BELONGING
-        if thing.score < SETTINGS.reliable:
-            return None
-        if is_chosen:
-            return Choice.SUBJECT
-        is_found = weighted_mean(maps.found, thing.probability) > SETTINGS.covered
-        return Choice.NEIGHBOR if touches and not is_found else None
-
-    def _without_room(self, evidence: Evidence, maps: EvidenceMaps, *, has_owner: bool) -> EvidenceMaps:
-        """The *maps* of a key frame without what other frames show to be its background."""
-        found, subjects = maps.found, maps.subjects
-        if self._kind is not None:
-            return maps._replace(found=subjects)
-        if not has_owner and self._is_furniture(evidence, object_mask(subjects if subjects.any() else found)):
-            return maps._replace(found=0 * found, subjects=0 * found)
-        if not subjects.any():
-            return maps
-        # A part of a subject that is not found and has not changed may rest, or belong to the room.
-        is_in_doubt = lacks_parts(object_mask(np.maximum(found, maps.changed)), subjects)
-        samples = self._current_samples() if is_in_doubt else self._samples
-        background = evidence.background([*self._clearest, *samples])
-        found, subjects = found * (1 - background), subjects * (1 - background)
-        return maps._replace(found=found, subjects=subjects, background=background)
+        samples = self._current_samples() if lacks_parts(object_mask(active), subjects) else self._samples
+        return evidence.background([*self._clearest, *samples])
 
     def _review(self, votes: Votes) -> None:
         """Lets later frames vote: a newcomer may only pass by, and somebody who rests may act later."""
@@ -253,7 +233,7 @@ def choose_subjects(
 
     def pop() -> FrameState:
         oldest = shot.with_subjects(*waiting.popleft())
-        if oldest.link is None:
+        if oldest.link is None and not shot.begins_empty:  # a memory of later frames might bring the furniture back
             oldest.previews = [shot.with_subjects(later, key) for later, key in waiting if key]
         return oldest
 
@@ -269,6 +249,25 @@ def choose_subjects(
     while waiting:
         yield pop()
     source.raise_deferred()
+
+
+def _choose(thing: Thing, votes: Votes, time: float, found: ProbMap, owners: ProbMap) -> Choice | None:
+    """The decision about a thing. None leaves its pixels to the second network.
+
+    Args:
+        found: the map (h,w) of the first network.
+        owners: that of the chosen people and animals.
+    """
+    is_chosen = votes.score > 0 and time >= votes.passes_until
+    touches = bool((around(object_mask(owners)) & object_mask(thing.probability)).any())
+    if thing.kind == Kind.OTHER and touches and (is_chosen or votes.held > 0):
+        return Choice.BELONGING
+    if thing.score < SETTINGS.reliable:
+        return None
+    if is_chosen:
+        return Choice.SUBJECT
+    is_found = weighted_mean(found, thing.probability) > SETTINGS.covered
+    return Choice.NEIGHBOR if touches and not is_found else None
 
 
 def _is_owner(thing: Thing, votes: Votes) -> bool:

@@ -11,7 +11,6 @@ from gsanet.flow.color_wheel import Flow
 from gsanet.flow.warping import AccumulatedFlow
 from gsanet.runtime.interface import Reference
 from gsanet.segment.motion.camera import CameraTracker
-from gsanet.segment.motion.evidence_maps import EvidenceMaps
 from gsanet.segment.motion.inputs import FrameInputs
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.clip import Frame
@@ -116,8 +115,10 @@ class FrameState:
     found: ProbMap | None = None
     """What the first network finds, if it was asked, with the chosen subjects."""
     detections: Sequence[DetectedThing] = ()
-    evidence: EvidenceMaps | None = None
-    """What tells the belongings of the subjects from the room."""
+    subjects: ProbMap | None = None
+    """The chosen things alone, also those that are too unsure for a detection. None if no choice was made."""
+    changed: ProbMap | None = None
+    """The pixels that have another color in a neighboring key frame, after the camera's motion. None without one."""
     previews: Sequence[FrameState] = ()
     """Of the first frame of a shot: the next key frames."""
     maps: ObjectMaps = field(default_factory=dict)
@@ -180,6 +181,6 @@ class FrameState:
     def finish(self, probability: ProbMap) -> None:
         """Stores the map and frees what only further predictions would need."""
         self.probability = probability
-        self.inputs = self.found = self.evidence = self.to_keyframe = None
+        self.inputs = self.found = self.subjects = self.changed = self.to_keyframe = None
         self._rgb = self.features = self._camera = None
         self.references = self.detections = self.previews = ()

@@ -127,11 +127,11 @@ class MaskNetwork(SecondNetwork):
         inputs: tuple[NDArray[Any], ...] = (crop.rgb, known, drawn.astype(np.float32), crop.features, *earlier)
         named = {name: value[None] for name, value in zip(REFINER_INPUTS, inputs, strict=True)}
         session = self._click_session if clicks else self._session
-        if crop.evidence is not None and self._subjects_session is not None:
-            session = self._subjects_session
-            named[EVIDENCE_INPUT] = np.stack([*map(crop.take, crop.evidence)])[None]
+        if crop.detected is not None and self._subjects_session is not None:
+            session, unknown = self._subjects_session, np.zeros((3, *mask.shape), np.float32)
+            named[EVIDENCE_INPUT] = np.stack([mask, crop.take(crop.detected), *unknown])[None]
         if self._has_tasks and session is self._session:
-            task = Task.CLICKS if clicks else Task.OBJECT if crop.evidence is None else Task.SUBJECT
+            task = Task.CLICKS if clicks else Task.OBJECT if crop.detected is None else Task.SUBJECT
             named[TASK_INPUT] = np.array([task], np.int64)
         (probability,), *scores = run_session(session, named)
         return ScoredMap(probability, *scores[0][0].tolist()) if scores else ScoredMap.of(probability)

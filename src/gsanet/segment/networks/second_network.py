@@ -9,7 +9,6 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.data.prompts import add_click
-from gsanet.segment.motion.evidence_maps import EvidenceMaps
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.crops import covers, crop_around, object_box, paste_crop
@@ -69,8 +68,8 @@ class EncodedCrop(NamedTuple):
     """(h,w,3)"""
     features: Any
     """(h/14,w/14,2C). Those of SAM 2 are in a session of ``transformers``."""
-    evidence: EvidenceMaps | None = None
-    """If the object is the subjects of a clip, with all that belongs to them."""
+    detected: ProbMap | None = None
+    """If the object is a subject with its belongings: the head's map of it in the full frame. It may be empty."""
 
     @property
     def patch_features(self) -> Features:
