@@ -33,6 +33,9 @@ WITH_ROOM = 0.4
 The first network adds such pieces to somebody who hardly moves. In rendered clips, it rarely does.
 """
 
+UNDETECTED, DETECTED_ROOM = 0.2, 0.2
+"""Share of the subjects without a map of the head, and share of the pieces of the room that this map includes, too."""
+
 NEW_OBJECT, BOX = 0.6, 0.45
 """Share of the clicks that show an object and correct no mask, and share of the boxes among these."""
 
@@ -76,6 +79,25 @@ class Target(NamedTuple):
     """Whether it is all that the clip is about. The first network finds such an object."""
 
 
+class Prompt(NamedTuple):
+    """For one view, (H,W) each."""
+
+    mask: ProbMap
+    clicks: Clicks
+    detected: ProbMap
+    """The head's map of a subject. The soft mask includes it."""
+
+    @classmethod
+    def of(cls, mask: ProbMap) -> "Prompt":
+        """A soft *mask* alone."""
+        return cls(mask, np.zeros(mask.shape, np.int8), np.zeros_like(mask))
+
+    @classmethod
+    def unknown(cls, view: View) -> "Prompt":
+        """It says nothing about the object."""
+        return cls.of(np.full(view.ids.shape, 0.5, np.float32))
+
+
 def choose_task(rng: Generator) -> Task:
     """One of the :data:`TASKS`."""
     return Task(rng.choice([*TASKS], p=[*TASKS.values()]))
@@ -98,55 +120,70 @@ def choose_target(rng: Generator, task: Task, things: dict[int, Instance], view:
     return Target(task, ids, chosen, bool(prominent) and set(prominent) == set(ids) & set(visible))
 
 
-def first_prompt(rng: Generator, view: View, proposals: NDArray[np.uint8], target: Target) -> tuple[ProbMap, Clicks]:
-    """Soft mask and clicks (H,W) for a key frame without a memory."""
-    truth, no_clicks = np.isin(view.ids, target.ids), np.zeros(view.ids.shape, np.int8)
-    unknown = np.full(truth.shape, 0.5, np.float32)
+def first_prompt(rng: Generator, view: View, proposals: NDArray[np.uint8], target: Target) -> Prompt:
+    """For a key frame without a memory."""
+    truth = np.isin(view.ids, target.ids)
     if not truth.any():
-        return np.zeros_like(unknown), no_clicks
+        return Prompt.of(truth.astype(np.float32))
     if target.task != Task.CLICKS:
         is_guessed = target.is_prominent and rng.random() < 0.2
-        return unknown if is_guessed else _soft_mask(rng, view, proposals, target), no_clicks
+        return Prompt.unknown(view) if is_guessed else _found_object(rng, view, proposals, target)
     if rng.random() > NEW_OBJECT:
         mask = _with_other_thing(rng, view, truth, target.ids)
         if np.array_equal(mask, truth) or rng.random() < 0.4:
             mask = object_mask(add_mask_errors(rng, view.rgb, truth))
-        return mask.astype(np.float32), click_on_errors(rng, mask.astype(np.float32), truth)
+        wrong = Prompt.of(mask.astype(np.float32))
+        return wrong._replace(clicks=click_on_errors(rng, wrong.mask, truth))
     return show_object(rng, view, target)
 
 
-def show_object(rng: Generator, view: View, target: Target) -> tuple[ProbMap, Clicks]:
-    """Soft mask and clicks (H,W) of a user who shows a new object, by a box or a click."""
-    size = view.ids.shape
+def show_object(rng: Generator, view: View, target: Target) -> Prompt:
+    """Of a user who shows a new object, by a box or a click."""
     if rng.random() < BOX:
-        return draw_box(random_box(rng, np.isin(view.ids, target.ids)), size), np.zeros(size, np.int8)
+        return Prompt.of(draw_box(random_box(rng, np.isin(view.ids, target.ids)), view.ids.shape))
     main = max((view.ids == id for id in target.ids), key=np.count_nonzero)  # a click on a held thing means that thing
-    return np.full(size, 0.5, np.float32), _click_inside(rng, main)
+    return Prompt.unknown(view)._replace(clicks=_click_inside(rng, main))
 
 
 def later_prompt(
     rng: Generator, view: View, proposals: NDArray[np.uint8], target: Target, *, is_hidden: bool = False
-) -> ProbMap:
-    """Soft mask (H,W) for a key frame with a memory. It is less certain, as in clips.
+) -> Prompt:
+    """For a key frame with a memory. The soft mask is less certain, as in clips.
 
     Args:
         is_hidden: whether the remembered object is hidden, and the *target* is another one.
     """
     if rng.random() < (SEARCHED if is_hidden else UNKNOWN):
-        return np.full(view.ids.shape, 0.5, np.float32)
-    mask = _soft_mask(rng, view, proposals, target)
+        return Prompt.unknown(view)
+    mask, clicks, detected = _found_object(rng, view, proposals, target)
     if rng.random() < MOSTLY_LOST:
-        mask = mask * resize(rng.uniform(-2.5, 1.5, (5, 5)).astype(np.float32), mask.shape[:2]).clip(0, 1)
-    return less_certain(mask) if rng.random() < 0.8 else mask
+        kept = resize(rng.uniform(-2.5, 1.5, (5, 5)).astype(np.float32), mask.shape[:2]).clip(0, 1)
+        mask, detected = mask * kept, detected * kept
+    return Prompt(less_certain(mask) if rng.random() < 0.8 else mask, clicks, detected)
 
 
-def _soft_mask(rng: Generator, view: View, proposals: NDArray[np.uint8], target: Target) -> ProbMap:
-    """The :func:`expected_map` (H,W). That of a subject may include a piece of the room."""
-    mask, truth = expected_map(rng, view, proposals, target), np.isin(view.ids, target.ids)
-    if target.task != Task.SUBJECT or not truth.any() or rng.random() >= WITH_ROOM:
-        return mask
-    piece = piece_of_room(rng, view, truth) * np.float32(rng.uniform(0.7, 1))
-    return np.maximum(mask, cv2.GaussianBlur(piece, (0, 0), rng.uniform(0.7, 3)))
+def _found_object(rng: Generator, view: View, proposals: NDArray[np.uint8], target: Target) -> Prompt:
+    """The :func:`expected_map`. A subject also has the map of the head, and may include a piece of the room."""
+    mask, clicks, detected = Prompt.of(expected_map(rng, view, proposals, target))
+    truth = np.isin(view.ids, target.ids)
+    if target.task != Task.SUBJECT or not truth.any():
+        return Prompt(mask, clicks, detected)
+    if rng.random() >= UNDETECTED:
+        detected = _head_map(rng, view, proposals, target)
+    if rng.random() < WITH_ROOM:
+        piece = piece_of_room(rng, view, truth) * np.float32(rng.uniform(0.7, 1))
+        piece = cv2.GaussianBlur(piece, (0, 0), rng.uniform(0.7, 3))
+        mask, detected = np.maximum(mask, piece), np.maximum(detected, piece * (rng.random() < DETECTED_ROOM))
+    return Prompt(np.maximum(mask, detected), clicks, detected)
+
+
+def _head_map(rng: Generator, view: View, proposals: NDArray[np.uint8], target: Target) -> ProbMap:
+    """The *proposals* that lie on the chosen things, as one map (H,W)."""
+    chosen = resize(np.isin(view.ids, target.chosen).astype(np.float32), proposals.shape[1:3])
+    on_target = (proposals * chosen).sum((1, 2)) > 0.5 * proposals.sum((1, 2))
+    coarse = proposals[on_target].max(0, initial=0) / np.float32(255)
+    # In the engine, the head sees the whole frame. So the map of a small object has few cells.
+    return resize(limit_size(coarse, int(rng.integers(12, 70))), view.ids.shape[:2])
 
 
 def piece_of_room(rng: Generator, view: View, subject: Mask) -> Mask:
@@ -170,11 +207,7 @@ def expected_map(rng: Generator, view: View, proposals: NDArray[np.uint8], targe
     """The map (H,W) of the *target*, with the real errors of the head and the first network, or with imitated ones."""
     size, truth = view.ids.shape[:2], np.isin(view.ids, target.ids)
     if rng.random() < REAL_ERRORS:
-        chosen = resize(np.isin(view.ids, target.chosen).astype(np.float32), proposals.shape[1:3])
-        on_target = (proposals * chosen).sum((1, 2)) > 0.5 * proposals.sum((1, 2))
-        coarse = proposals[on_target].max(0, initial=0) / np.float32(255)
-        # In the engine, the head sees the whole frame. So the map of a small object has few cells.
-        real = resize(limit_size(coarse, int(rng.integers(12, 70))), size)
+        real = _head_map(rng, view, proposals, target)
         if target.is_prominent and view.found.any():
             real = np.maximum(resize(view.found, size), real * (rng.random() < 0.7))
         if iou_at_least(object_mask(real), truth, 0.35):

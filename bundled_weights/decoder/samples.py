@@ -10,7 +10,7 @@ from torch import Tensor
 
 from bundled_weights.clips.library import pick
 from bundled_weights.decoder.prompts import (
-    Clicks,
+    Prompt,
     Proposals,
     Target,
     choose_target,
@@ -53,6 +53,8 @@ class Batch(NamedTuple):
     """uint8 (B,2,4,H,W): RGB and the soft mask."""
     features: Tensor
     """(B,2,n,2C)"""
+    detected: Tensor
+    """The head's map of a subject, (B,2,1,H/2,W/2)."""
     task: Tensor
     """(B,2)"""
     truth: Tensor
@@ -76,11 +78,11 @@ def make_sample(
     (stored, proposals), start = clip, int(rng.integers(2))
     first, second, things = stored.view(start), other[0].view(1 - start), stored.things
     target = choose_target(rng, task, things, first, int(stored.focus))
-    mask, clicks = first_prompt(rng, first, proposals[start], target)
+    prompt = first_prompt(rng, first, proposals[start], target)
     is_hidden = other is not clip
     shown = choose_target(rng, task, other[0].things, second, int(other[0].focus)) if is_hidden else target
-    masks = (mask, later_prompt(rng, second, other[1][1 - start], shown, is_hidden=is_hidden))
-    return _to_batch(rng, (first, second), masks, clicks, things, target, is_hidden=is_hidden)
+    prompts = (prompt, later_prompt(rng, second, other[1][1 - start], shown, is_hidden=is_hidden))
+    return _to_batch(rng, (first, second), prompts, things, target, is_hidden=is_hidden)
 
 
 def make_segment_sample(rng: Generator, clip: tuple[StoredViews, Proposals], segments: Segments) -> Batch:
@@ -89,24 +91,21 @@ def make_segment_sample(rng: Generator, clip: tuple[StoredViews, Proposals], seg
     view, id = stored.view(0), len(stored.things) + 1
     view = view._replace(ids=np.where(pick(rng, [*segments.masks]), np.uint8(id), view.ids))
     target = Target(Task.CLICKS, [id], [id], is_prominent=False)
-    mask, clicks = show_object(rng, view, target)
-    masks = (mask, later_prompt(rng, view, proposals.first, target))
-    return _to_batch(rng, (view, view), masks, clicks, {id: Instance(Kind.OTHER)}, target, is_hidden=False)
+    prompts = (show_object(rng, view, target), later_prompt(rng, view, proposals.first, target))
+    return _to_batch(rng, (view, view), prompts, {id: Instance(Kind.OTHER)}, target, is_hidden=False)
 
 
 def _to_batch(
     rng: Generator,
     views: tuple[View, View],
-    masks: tuple[ProbMap, ProbMap],
-    clicks: Clicks,
+    prompts: tuple[Prompt, Prompt],
     things: dict[int, Instance],
     target: Target,
     *,
     is_hidden: bool,
 ) -> Batch:
-    """A batch of two *views* with their soft *masks*. The first has the *clicks*."""
+    """A batch of two *views* with their *prompts*. Only the first may have clicks."""
     first, second = views
-    masks = (draw_clicks(masks[0], clicks), masks[1])
     if is_hidden:  # the IDs of the other clip mean other things
         second = second._replace(ids=np.zeros_like(second.ids))
     truths = (np.isin(first.ids, target.ids), np.isin(second.ids, target.ids))
@@ -114,17 +113,20 @@ def _to_batch(
     others = [id for id in things if id not in target.ids] if target.task == Task.SUBJECT else []
     is_exact = all(things[id].is_exact for id in target.ids)
     rows = []
-    for view, mask, truth in zip((first, second), masks, truths, strict=True):
+    for view, prompt, truth in zip((first, second), prompts, truths, strict=True):
         weights = np.where(np.isin(view.ids, belongings + others), BELONGING_WEIGHT, 1)
         if not is_exact:
             weights = np.where(_near_outline(truth), ROUGH_OUTLINE_WEIGHT, weights)
-        image = np.dstack([view.rgb, np.rint(255 * mask).astype(np.uint8)]).transpose(2, 0, 1)
-        rows.append((image, view.features.reshape(-1, view.features.shape[-1]), _halved(truth), _halved(weights)))
-    image, features, truth, weights = map(np.stack, zip(*rows, strict=True))
+        mask = np.rint(255 * draw_clicks(prompt.mask, prompt.clicks)).astype(np.uint8)
+        features = view.features.reshape(-1, view.features.shape[-1])
+        image = np.dstack([view.rgb, mask]).transpose(2, 0, 1)
+        rows.append((image, features, *map(_halved, (prompt.detected, truth, weights))))
+    image, features, detected, truth, weights = map(np.stack, zip(*rows, strict=True))
     tasks = np.array([target.task, Task.OBJECT if target.task == Task.CLICKS else target.task])
     remembered = truths[0] if rng.random() < 0.7 else object_mask(add_mask_errors(rng, first.rgb, truths[0]))
     flags = (rng.random() < OWN_MEMORY, target.task == Task.CLICKS and rng.random() < SECOND_PASS)
-    arrays = (image, features, tasks, truth, weights, clicks[None], remembered[None].astype(np.float32), *flags)
+    of_first = (prompts[0].clicks[None], remembered[None].astype(np.float32))
+    arrays = (image, features, detected, tasks, truth, weights, *of_first, *flags)
     return Batch._make(torch.as_tensor(array)[None] for array in arrays)
 
 

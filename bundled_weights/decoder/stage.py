@@ -149,7 +149,9 @@ def _segment(
     inputs = model.normalize(batch.image[:, view]).contiguous(memory_format=torch.channels_last)
     clicks = None if clicks is None else clicks.float()
     with mixed_precision():
-        output = model.segment(inputs, batch.features[:, view], clicks, memory, task=batch.task[:, view])
+        output = model.segment(
+            inputs, batch.features[:, view], clicks, memory, batch.detected[:, view], batch.task[:, view]
+        )
     return RefinerOutput._make(logits.float() for logits in output)
 
 

@@ -21,7 +21,18 @@ from gsanet.model.refiner_task import Task
 PATCH = REFINER_MULTIPLE // 2
 """Side of DINOv2's patches in pixels."""
 
-ADDED = ("key.", "sharpness", "recall.", "clicks.", "blocks.2.", "around_clicks.", "neighbors.", "scores.", "tasks")
+ADDED = (
+    "key.",
+    "sharpness",
+    "recall.",
+    "clicks.",
+    "blocks.2.",
+    "around_clicks.",
+    "neighbors.",
+    "scores.",
+    "tasks",
+    "detected.",
+)
 """Beginnings of the names of all tensors that networks of earlier releases lack. Initial values change no mask."""
 
 _SHARPNESS = (10.0, 20.0, 40.0)
@@ -90,10 +101,12 @@ class MaskRefiner(nn.Module):
         self.last = nn.Conv2d(fine, 1, 3, padding=1)
         self.scores = nn.Sequential(nn.Linear(2 * width + 3, 64), nn.GELU(), nn.Linear(64, 2))
         self.tasks = nn.Parameter(torch.zeros(len(Task) - 1, width))  # differences from the first task
+        self.detected = nn.Conv2d(1, width, PATCH, PATCH, bias=False)
         nn.init.eye_(self.key.weight)  # features of DINOv2 can be compared as they are
         # Without training, these layers change nothing, so networks without them can be loaded (:data:`ADDED`).
         of_last_block = map(self.blocks[-1].get_submodule, ("attn.proj", "mlp.fc2"))
-        for layer in (self.recall, self.clicks, self.around_clicks, self.neighbors, self.scores[-1], *of_last_block):
+        of_inputs = (self.recall, self.clicks, self.around_clicks, self.detected)
+        for layer in (*of_inputs, self.neighbors, self.scores[-1], *of_last_block):
             for parameter in layer.parameters():
                 nn.init.zeros_(parameter)
 
@@ -140,7 +153,7 @@ class MaskRefiner(nn.Module):
         features: Tensor,
         clicks: Tensor | None = None,
         memory: Memory | None = None,
-        embedding: Tensor | None = None,
+        detected: Tensor | None = None,
         task: Tensor | None = None,
     ) -> RefinerOutput:
         """Segments the object that a mask, clicks or the memory show.
@@ -150,15 +163,14 @@ class MaskRefiner(nn.Module):
             features: of the images, from :meth:`encode`.
             clicks: (B,1,H,W): 1 at clicks on the object, -1 at clicks beside it, and 0 elsewhere.
             memory: earlier frames with the object.
-            embedding: of further inputs, (B,h*w,channels). It is added to the patches.
+            detected: the head's map of a subject, from 0 to 1, (B,1,h,w) of any size. None: 0.
             task: a :class:`Task` for each image, (B,). None: the first one.
         """
-        mask = self.mask(inputs[:, 3:])
+        detected = torch.zeros_like(inputs[:, 3:]) if detected is None else _resize_like(detected, inputs)
+        mask = self.mask(inputs[:, 3:]) + self.detected(detected)
         size = (mask.shape[-2], mask.shape[-1])
         tasks = F.pad(self.tasks, (0, 0, 1, 0))[:, None]
         tokens = self.project(features) + _tokens(mask) + (tasks[0] if task is None else tasks[task])
-        if embedding is not None:
-            tokens = tokens + embedding
         if clicks is not None:
             tokens = tokens + _tokens(self.clicks(clicks))
             tokens = tokens + self.around_clicks(_click_features(last_block(features), clicks))

@@ -5,6 +5,12 @@ from enum import IntEnum
 TASK_INPUT = "task"
 """Optional input of an exported decoder: int64 (1,), by default :attr:`Task.OBJECT`. Earlier releases lack it."""
 
+DETECTED_INPUT = "detected"
+"""The next optional input: the head's map of a subject in the crop, float32 (1,h,w) of any size. By default it is 0.
+
+The soft mask includes this map. Its other parts are from the first network alone, and may be the room.
+"""
+
 
 class Task(IntEnum):
     """What the soft mask, the clicks and the memory stand for."""

@@ -35,7 +35,7 @@ class ImageEncoder(nn.Module):
 
 
 class MaskDecoder(nn.Module):
-    """Image, mask, clicks, features and memory as in :data:`REFINER_INPUTS`, and task -> mask (1,H,W), scores (1,2)."""
+    """The :data:`REFINER_INPUTS`, the task and the head's map -> mask (1,H,W), scores (1,2)."""
 
     def __init__(self, model: MaskRefiner) -> None:
         super().__init__()
@@ -50,9 +50,11 @@ class MaskDecoder(nn.Module):
         memory: Tensor,
         masks: Tensor,
         task: Tensor | None = None,
+        detected: Tensor | None = None,
     ) -> tuple[Tensor, Tensor]:
         inputs = self.model.normalize(torch.cat([rgb.permute(0, 3, 1, 2).float(), 255 * mask[:, None]], dim=1))
-        output = self.model.segment(inputs, features.flatten(1, 2), clicks[:, None], Memory(memory, masks), task=task)
+        earlier, detected = Memory(memory, masks), None if detected is None else detected[:, None]
+        output = self.model.segment(inputs, features.flatten(1, 2), clicks[:, None], earlier, detected, task)
         return output.logits.sigmoid()[:, 0], output.scores.sigmoid()
 
 

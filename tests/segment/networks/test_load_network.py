@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 
-from gsanet.model.refiner_task import TASK_INPUT, Task
+from gsanet.model.refiner_task import DETECTED_INPUT, TASK_INPUT, Task
 from gsanet.segment.networks import load as refinement
 from gsanet.segment.networks.mask_network import MaskNetwork
 from gsanet.segment.networks.second_network import FULL_FRAME, Click, EncodedCrop, FrameFeatures
@@ -31,19 +31,19 @@ def test_weights_for_clicks_replace_the_others_only_where_there_are_clicks(tmp_p
 
 @pytest.mark.parametrize(
     ("clicks", "detected", "task"),
-    [([], None, Task.OBJECT), ([], np.eye(28), Task.SUBJECT), ([Click(9, 9)], None, Task.CLICKS)],
+    [([], None, Task.OBJECT), ([], np.eye(28, dtype=np.float32), Task.SUBJECT), ([Click(9, 9)], None, Task.CLICKS)],
 )
-def test_a_single_decoder_is_told_its_task(clicks, detected, task):
-    tasks, mask = [], np.zeros((28, 28), np.float32)
+def test_a_single_decoder_is_told_its_task_and_the_map_of_the_head(clicks, detected, task):
+    given, mask = {}, np.zeros((28, 28), np.float32)
     session = SimpleNamespace(
-        get_providers=lambda: ["CPUExecutionProvider"],
-        run=lambda _, inputs: tasks.extend(inputs[TASK_INPUT]) or [mask[None]],
+        get_providers=lambda: ["CPUExecutionProvider"], run=lambda _, inputs: given.update(inputs) or [mask[None]]
     )
     rgb, features = np.zeros((28, 28, 3), np.uint8), np.zeros((2, 2, 8), np.float32)
     MaskNetwork(session, None, has_tasks=True).segment(
         EncodedCrop(FULL_FRAME, (28, 28), rgb, features, detected), mask, clicks
     )
-    assert tasks == [task]
+    assert given[TASK_INPUT].tolist() == [task]
+    np.testing.assert_array_equal(given.get(DETECTED_INPUT, [None])[0], detected)
 
 
 @pytest.mark.parametrize(("device", "used"), [("cpu", "cpu"), ("cuda:1", "cuda:1"), ("coreml", "cpu"), ("mps", "mps")])

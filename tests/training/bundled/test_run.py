@@ -17,7 +17,7 @@ from bundled_weights.run import STAGES, Run
 from bundled_weights.samples import sha256
 from gsanet import Segmenter
 from gsanet.model.mask_refiner import MaskRefiner
-from gsanet.model.refiner_task import TASK_INPUT, Task
+from gsanet.model.refiner_task import DETECTED_INPUT, TASK_INPUT, Task
 from gsanet.runtime.onnx.export_refiner import decoder_inputs
 from gsanet.runtime.onnx.metadata import REFINER_INPUTS
 from gsanet.runtime.onnx.session import new_session
@@ -114,7 +114,9 @@ def test_the_files_of_a_whole_run_work_in_the_engine(make_run, tmp_path, tiny_fr
     }
     session, (on_gpu, _) = new_session(str(run.refiner), "the decoder"), open_refiner(run.refiner, "cpu")
     by_task = [inputs | {TASK_INPUT: np.array([task])} for task in Task]
+    by_task.append(by_task[Task.SUBJECT] | {DETECTED_INPUT: inputs["mask"]})
     masks = [session.run(None, own)[0] for own in by_task]
     np.testing.assert_array_equal(session.run(None, inputs)[0], masks[Task.OBJECT])
     assert not np.array_equal(masks[Task.OBJECT], masks[Task.SUBJECT])
+    assert not np.array_equal(masks[Task.SUBJECT], masks[-1])
     np.testing.assert_allclose([on_gpu.run(None, own)[0] for own in by_task], masks, atol=1e-3)

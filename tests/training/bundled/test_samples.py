@@ -181,6 +181,18 @@ def test_soft_masks_have_the_errors_of_the_head(view, clip, monkeypatch):
     assert mask[view.ids == 1].mean() > 0.8 and mask[view.ids > 1].mean() < 0.1
 
 
+def test_only_a_subject_has_the_map_of_the_head_and_its_soft_mask_includes_it(view, clip):
+    ids, with_map = torch.from_numpy(view.ids[::2, ::2]), 0
+    for seed in range(60):
+        rng = np.random.default_rng(seed)
+        batch = decoder.make_sample(rng, choose_task(rng), clip, clip)
+        mask, detected = torch.nn.functional.avg_pool2d(batch.image[0, 0, 3:] / 255, 2)[0], batch.detected[0, 0, 0]
+        assert batch.task[0, 0] == Task.SUBJECT or not batch.detected.any()
+        assert (mask > detected - 0.01).all() and detected[ids == 2].mean() < 0.5, "the head has missed the held thing"
+        with_map += bool(detected[ids == 1].mean() > 0.8)
+    assert with_map > 3
+
+
 def test_a_piece_of_the_room_lies_at_the_subject_and_covers_no_thing(view):
     subject = np.isin(view.ids, [1, 2])
     pieces = np.array([piece_of_room(np.random.default_rng(seed), view, subject) for seed in range(40)])

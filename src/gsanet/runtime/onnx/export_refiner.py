@@ -9,7 +9,7 @@ import torch
 
 from gsanet.model.input_size import REFINER_MULTIPLE
 from gsanet.model.mask_refiner import PATCH, MaskRefiner
-from gsanet.model.refiner_task import TASK_INPUT, Task
+from gsanet.model.refiner_task import DETECTED_INPUT, TASK_INPUT, Task
 from gsanet.runtime.onnx.metadata import (
     ENCODER_INPUTS,
     PROBABILITY,
@@ -72,12 +72,15 @@ def _trace_decoder(model: MaskRefiner, encoder_names: dict[str, str]) -> Any:
     import onnx_ir as ir
 
     example, sizes = decoder_inputs(model)
-    task, inputs = torch.tensor([Task.OBJECT]), (*REFINER_INPUTS, TASK_INPUT)
-    decoder = export_module(MaskDecoder(model), (*example, task), (*sizes, {}), inputs, [PROBABILITY, "scores"])
+    defaults = {TASK_INPUT: torch.tensor([Task.OBJECT]), DETECTED_INPUT: torch.zeros(1, 5, 7)}
+    any_size = {axis: torch.export.Dim(f"detected_{axis}", min=2, max=2**14) for axis in (1, 2)}
+    example, sizes = (*example, *defaults.values()), (*sizes, {}, any_size)
+    decoder = export_module(MaskDecoder(model), example, sizes, (*REFINER_INPUTS, *defaults), [PROBABILITY, "scores"])
     names = encoder_names | _store_weights(decoder.graph, model, of_encoder=False)
     # An input with an initializer is optional, so callers that know no tasks can run the file.
-    decoder.graph.inputs[-1].const_value = ir.tensor(task.numpy())
-    decoder.graph.register_initializer(decoder.graph.inputs[-1])
+    for value in decoder.graph.inputs[len(REFINER_INPUTS) :]:
+        value.const_value = ir.tensor(defaults[value.name].numpy())
+        decoder.graph.register_initializer(value)
     decoder.metadata_props[REFINER_KEY] = json.dumps(model.config.to_dict())
     decoder.metadata_props[REFINER_WEIGHTS_KEY] = json.dumps(names)
     return decoder

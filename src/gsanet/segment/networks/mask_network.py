@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 
 from gsanet.data.prompts import draw_clicks
 from gsanet.model.input_size import REFINER_MULTIPLE
-from gsanet.model.refiner_task import TASK_INPUT, Task
+from gsanet.model.refiner_task import DETECTED_INPUT, TASK_INPUT, Task
 from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, EVIDENCE_INPUT, REFINER_INPUTS, part_file, subject_weights_file
 from gsanet.runtime.onnx.providers import device_of
 from gsanet.runtime.onnx.session import new_session, run_session
@@ -64,7 +64,8 @@ class MaskNetwork(SecondNetwork):
         session: of ONNX Runtime.
         encoder: session of the encoder.
         can_merge: whether patches can share a token. In files of earlier releases, they cannot.
-        has_tasks: whether the *session* takes a :class:`Task`. Earlier releases have a file for each task instead.
+        has_tasks: whether the *session* takes a :class:`Task` and the head's map. Earlier releases have a file for
+            each task instead.
         file: of the *session*. Files beside it may have weights for clicks, subjects and things. They run on the
             CPU.
     """
@@ -133,6 +134,8 @@ class MaskNetwork(SecondNetwork):
         if self._has_tasks and session is self._session:
             task = Task.CLICKS if clicks else Task.OBJECT if crop.detected is None else Task.SUBJECT
             named[TASK_INPUT] = np.array([task], np.int64)
+            if crop.detected is not None:
+                named[DETECTED_INPUT] = crop.take(crop.detected)[None]
         (probability,), *scores = run_session(session, named)
         return ScoredMap(probability, *scores[0][0].tolist()) if scores else ScoredMap.of(probability)
 
