@@ -25,7 +25,7 @@ def evidence(camera, left):
 
 
 def test_only_the_motion_against_the_room_counts():
-    changed = evidence(0, 120).changed(evidence(5, 126))
+    changed = evidence(0, 120).difference(evidence(5, 126))
     assert changed[60:100, 130:170].mean() > 0.4
     assert changed[20:140, 20:80].mean() < 0.1
 

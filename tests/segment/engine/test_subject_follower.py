@@ -224,13 +224,13 @@ def test_the_first_crop_widens_for_a_part_that_was_not_found():
 
 def test_a_moving_piece_that_is_larger_than_a_person_stays_out():
     text = box(90, 60)
-    state = frame(0, {RED: HERE, GREEN: text}, [HERE], found=text, changed=text.astype(np.float32))
+    state = frame(0, {RED: HERE, GREEN: text}, [HERE], found=text, frame_difference=text.astype(np.float32))
     assert_shows(follow(state)[0], {1: HERE})
 
 
 @pytest.mark.parametrize(("changed", "expected"), [(HERE, HERE), (THERE, HERE | THERE)])
 def test_a_loose_piece_of_a_person_stays_only_if_it_moves(changed, expected):
-    state = frame(0, {RED: HERE, GREEN: THERE}, [HERE], found=THERE, changed=changed.astype(np.float32))
+    state = frame(0, {RED: HERE, GREEN: THERE}, [HERE], found=THERE, frame_difference=changed.astype(np.float32))
     assert_shows(follow(state)[0], {1: expected})
 
 

@@ -66,7 +66,7 @@ def _pairwise_differences(values: np.ndarray) -> np.ndarray:
     return np.subtract.outer(values, values)
 
 
-def _same_colors(image: ImageArray, other: ImageArray) -> ProbMap:
+def _color_similarity(image: ImageArray, other: ImageArray) -> ProbMap:
     """How much each pixel of an *image* (h,w,3) equals that of an *other* one, from 0 to 1."""
     return photometric_similarity(image, other, np.zeros((*image.shape[:2], 2), np.float32))
 
@@ -114,11 +114,11 @@ class Evidence:
 
     def unchanged(self, other: "Evidence") -> ProbMap:
         """How much each pixel (h,w) equals that of an *other* frame, from 0 to 1."""
-        return _same_colors(self.image, other.image)
+        return _color_similarity(self.image, other.image)
 
-    def changed(self, other: "Evidence") -> ProbMap:
+    def difference(self, other: "Evidence") -> ProbMap:
         """How much each pixel (h,w) differs from that of an *other* frame after the camera's motion, from 0 to 1."""
-        return 1 - _same_colors(self.image, self._align(other).image)
+        return 1 - _color_similarity(self.image, self._align(other).image)
 
     def background(self, others: Sequence["Evidence"]) -> ProbMap:
         """The pixels (h,w) that look the same in another frame, in which a subject is found and they are not.
@@ -126,7 +126,7 @@ class Evidence:
         The camera may have moved in between.
         """
         aligned = (self._align(other) for other in others if other.strength and other is not self)
-        maps = (_same_colors(self.image, image) * (1 - foreground) for image, foreground in aligned)
+        maps = (_color_similarity(self.image, image) * (1 - foreground) for image, foreground in aligned)
         return reduce(np.maximum, maps, np.zeros_like(self.found))
 
     def _align(self, other: "Evidence") -> MaskedImage:

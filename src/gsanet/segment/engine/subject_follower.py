@@ -122,9 +122,10 @@ class SubjectFollower(ObjectFollower):
         hints |= {item: Hint(expected[item]) for item in subjects if item not in regions and item not in recalled}
         objects = recalled | self._predict(frame, crop, hints)
         if frame.subjects is not None:
-            changed = None if frame.changed is None else crop.take(frame.changed)
+            difference = None if frame.frame_difference is None else crop.take(frame.frame_difference)
             for item, region in regions.items():
-                objects[item] = _without_room(objects[item], item.role, crop.take(frame.subjects * region), changed)
+                detected = crop.take(frame.subjects * region)
+                objects[item] = _drop_loose_pieces(objects[item], item.role, detected, difference)
         for item, own in recalled.items():
             if objects[item].iou:  # the weights for subjects score a mask low if it leaves out other subjects
                 objects[item] = objects[item]._replace(iou=max(own.iou, objects[item].iou))
@@ -185,18 +186,22 @@ class SubjectFollower(ObjectFollower):
         return Hint(less_certain(expected), np.zeros_like(expected) if item.is_subject else None)
 
 
-def _without_room(found: ScoredMap, role: Role, detected: ProbMap, changed: ProbMap | None) -> ScoredMap:
+def _drop_loose_pieces(found: ScoredMap, role: Role, detected: ProbMap, difference: ProbMap | None) -> ScoredMap:
     """Drops the pieces that lie apart from the *detected* subject, unless they may be thrown. All maps are of one crop.
 
-    A thrown ball has *changed*, and is smaller than its person or animal. A scrolling text is larger.
+    A thrown ball shows in the frame *difference*, and is smaller than its person or animal. A scrolling text is larger.
     """
     mask, kept = object_mask(found.probability), object_mask(detected)
     if not (area := np.count_nonzero(kept)):
         return found
-    for piece in large_components(mask | kept, 0):
-        rests = changed is not None and 1 - changed[piece].mean() >= SETTINGS.still
+
+    def may_be_thrown(piece: Mask) -> bool:
+        rests = difference is not None and 1 - difference[piece].mean() >= SETTINGS.still
         is_too_large = role is Role.LIVING and piece.sum() > area
-        if kept[piece].any() or not (rests or is_too_large):
+        return not (rests or is_too_large)
+
+    for piece in large_components(mask | kept, 0):
+        if kept[piece].any() or may_be_thrown(piece):
             kept |= piece
     if not (loose := mask & ~kept).any():
         return found

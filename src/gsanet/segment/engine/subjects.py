@@ -143,22 +143,24 @@ class _Shot:
         detections = [
             DetectedThing(thing.probability, choice, thing.is_living)
             for thing, votes in confirmed
-            if (choice := _choose(thing, votes, evidence.time, found, subjects))
+            if (choice := _classify_thing(thing, votes, evidence.time, found, subjects))
         ]
         subjects = np.max([subjects, *(own.probability for own in detections if own.choice is Choice.SUBJECT)], axis=0)
-        changed, room = None if neighbor is None else evidence.changed(neighbor), np.zeros_like(found)
+        difference = None if neighbor is None else evidence.difference(neighbor)
+        background = np.zeros_like(found)
         if self._kind is not None:
             found = subjects
         elif not has_owner and self._is_furniture(evidence, object_mask(subjects if subjects.any() else found)):
             found, subjects = np.zeros_like(found), np.zeros_like(found)
             self.begins_empty |= frame.link is None
         elif subjects.any():
-            room = self._find_room(evidence, subjects, found if changed is None else np.maximum(found, changed))
-        found, subjects = np.maximum(found, subjects) * (1 - room), subjects * (1 - room)
-        detections = [own for own in detections if _remains(own, found, room)]
-        return replace(frame, found=found, detections=detections, subjects=subjects, changed=changed)
+            active = found if difference is None else np.maximum(found, difference)
+            background = self._find_background(evidence, subjects, active)
+        found, subjects = np.maximum(found, subjects) * (1 - background), subjects * (1 - background)
+        detections = [own for own in detections if _remains(own, found, background)]
+        return replace(frame, found=found, detections=detections, subjects=subjects, frame_difference=difference)
 
-    def _find_room(self, evidence: Evidence, subjects: ProbMap, active: ProbMap) -> ProbMap:
+    def _find_background(self, evidence: Evidence, subjects: ProbMap, active: ProbMap) -> ProbMap:
         """The pixels (h,w) of a key frame that other frames show as background.
 
         Args:
@@ -251,7 +253,7 @@ def choose_subjects(
     source.raise_deferred()
 
 
-def _choose(thing: Thing, votes: Votes, time: float, found: ProbMap, owners: ProbMap) -> Choice | None:
+def _classify_thing(thing: Thing, votes: Votes, time: float, found: ProbMap, owners: ProbMap) -> Choice | None:
     """The decision about a thing. None leaves its pixels to the second network.
 
     Args:

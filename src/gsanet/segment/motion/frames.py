@@ -117,7 +117,7 @@ class FrameState:
     detections: Sequence[DetectedThing] = ()
     subjects: ProbMap | None = None
     """The chosen things alone, also those that are too unsure for a detection. None if no choice was made."""
-    changed: ProbMap | None = None
+    frame_difference: ProbMap | None = None
     """The pixels that have another color in a neighboring key frame, after the camera's motion. None without one."""
     previews: Sequence[FrameState] = ()
     """Of the first frame of a shot: the next key frames."""
@@ -181,6 +181,6 @@ class FrameState:
     def finish(self, probability: ProbMap) -> None:
         """Stores the map and frees what only further predictions would need."""
         self.probability = probability
-        self.inputs = self.found = self.subjects = self.changed = self.to_keyframe = None
+        self.inputs = self.found = self.subjects = self.frame_difference = self.to_keyframe = None
         self._rgb = self.features = self._camera = None
         self.references = self.detections = self.previews = ()
