@@ -20,7 +20,7 @@ _load = cache(load_runtime)
 
 def find_moving(clip: Clip, time: int, image: ImageArray) -> tuple[ProbMap, Flow]:
     """The map (h,w) of the *image* that a *clip* has at a *time*, and the flow that the network got."""
-    network = _load("lite")
+    network = _load("lite", device="cpu", precision="int8")
     size = network_size(*clip.size, network.config, SIDE)
     image = resize(image, size)
     flow = flow_method("dis-sharp")(image, resize(clip.render(time + 1).image, size))

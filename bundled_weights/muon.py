@@ -35,5 +35,5 @@ def _orthogonalize(matrix: Tensor) -> Tensor:
     matrix = (matrix / (matrix.norm() + 1e-12)).to(getattr(torch, choose_precision("auto", matrix.device)))
     for _ in range(5):
         gram = matrix @ matrix.T
-        matrix = 3.4445 * matrix + (2.0315 * gram @ gram - 4.775 * gram) @ matrix
+        matrix = torch.addmm(matrix, torch.addmm(gram, gram, gram, beta=-4.775, alpha=2.0315), matrix, beta=3.4445)
     return matrix

@@ -13,6 +13,7 @@ from torch import Tensor, nn
 from torch.utils.data import Dataset
 
 from bundled_weights.muon import Muon
+from bundled_weights.precision import unfuse_attention
 from bundled_weights.samples import Sample, Samples
 from gsanet.data.sample import SampleSpec
 from gsanet.training.config import TrainingConfig
@@ -61,6 +62,7 @@ class ModuleStage(Stage, Dataset[Any], Generic[Sample]):
         progress = out / "run.json"
         if not progress.exists() or json.loads(progress.read_text())["step"] < self.config.steps:
             file.unlink(missing_ok=True)
+        unfuse_attention(model)
         train_model(self, model, out)
         if not file.exists():
             model.load_state_dict(load_file(out / WEIGHTS))

@@ -1,5 +1,7 @@
 """Two key frames of each clip, encoded once by the frozen DINOv2. The head and the decoder both train on them."""
 
+from collections.abc import Sequence
+from functools import cached_property
 from typing import NamedTuple
 
 import cv2
@@ -10,14 +12,12 @@ from numpy.typing import NDArray
 from bundled_weights.clips.layers import Size
 from bundled_weights.clips.library import Library, pick
 from bundled_weights.clips.shots import Style, draw_clip
+from bundled_weights.encoder import encode_for_training
 from bundled_weights.first_network import find_moving
 from bundled_weights.labels.photographs import Ids, Instance, with_belongings
 from bundled_weights.stage import ModuleStage
 from gsanet.data.augment import Augmentation, color_jitter
 from gsanet.data.sample import SampleSpec
-from gsanet.segment.networks.load import load_mask_network
-from gsanet.segment.networks.mask_network import MaskNetwork
-from gsanet.segment.networks.merged_patches import single_patches
 from gsanet.segment.networks.second_network import MARGIN, WIDE_MARGIN
 from gsanet.utils.types import ImageArray, Maps, Place, ProbMap
 from gsanet.video.color.brightness import brighten_shadows
@@ -93,7 +93,8 @@ class StoredViews(NamedTuple):
 
     def view(self, number: int) -> View:
         """View 0 or 1."""
-        rgb = np.split(np.asarray(cv2.imdecode(self.jpeg, cv2.IMREAD_COLOR))[..., ::-1], 2)[number].copy()
+        bgr = np.split(np.asarray(cv2.imdecode(self.jpeg, cv2.IMREAD_COLOR)), 2)[number]
+        rgb = np.asarray(cv2.cvtColor(bgr, cv2.COLOR_BGR2RGB))
         features = self.features[number] * self.feature_scales[number]
         return View(rgb, self.ids[number], features, self.found[number] / np.float32(255))
 
@@ -101,6 +102,11 @@ class StoredViews(NamedTuple):
 def size_of(number: int) -> Size:
     """Of the views of the clip with this *number*."""
     return SIZES[number % len(SIZES)]
+
+
+def group_by_size(numbers: Sequence[int]) -> dict[Size, list[int]]:
+    """The *numbers* of clips, for each of the :data:`SIZES`."""
+    return {size: [number for number in numbers if size_of(number) == size] for size in SIZES}
 
 
 def draw_views(rng: Generator, library: Library, size: Size) -> StoredViews:
@@ -120,15 +126,8 @@ def draw_views(rng: Generator, library: Library, size: Size) -> StoredViews:
         own_ids = resize_mask(own_ids[place], size)
         if time and rng.random() < CHANGED:
             rgb, own_ids, found = color_jitter(rng, rgb[:, ::-1].copy(), COLORS), own_ids[:, ::-1], found[:, ::-1]
-        views.append(View(rgb, own_ids, encode(rgb), found))
+        views.append(View(rgb, own_ids, encode_for_training(rgb), found))
     return StoredViews.pack(views, clip.things, focus)
-
-
-def encode(rgb: ImageArray) -> Maps:
-    """Features (H/14,W/14,2C) of an image (H,W,3), by the bundled DINOv2 in 8 bits, as in clips."""
-    network = load_mask_network(device="cpu")
-    assert isinstance(network, MaskNetwork)
-    return network.features(rgb, single_patches((rgb.shape[0], rgb.shape[1])))
 
 
 def _crop_around(rng: Generator, mask: Mask) -> Place:
@@ -145,8 +144,12 @@ def _crop_around(rng: Generator, mask: Mask) -> Place:
 class ViewStage(ModuleStage[StoredViews]):
     """Trains on stored views. The views of a step have one size."""
 
+    @cached_property
+    def _by_size(self) -> dict[Size, list[int]]:
+        return group_by_size(self.sample_names)
+
     def draw(self, rng: np.random.Generator, step: int, index: int, size: Size) -> SampleSpec:
         """Two clips of the same size."""
         size = size_of(pick(np.random.default_rng((self.recipe.seed, step)), self.sample_names))
-        numbers = [number for number in self.sample_names if size_of(number) == size]
+        numbers = self._by_size[size]
         return SampleSpec((self.recipe.seed, step, index), (pick(rng, numbers), pick(rng, numbers)), size)

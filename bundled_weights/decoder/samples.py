@@ -20,6 +20,7 @@ from bundled_weights.decoder.prompts import (
 )
 from bundled_weights.decoder.segments import Segments
 from bundled_weights.labels.photographs import Instance
+from bundled_weights.precision import lower_precision
 from bundled_weights.views import StoredViews, View
 from gsanet.data.mask_errors import add_mask_errors
 from gsanet.data.prompts import draw_clicks
@@ -118,10 +119,10 @@ def _to_batch(
         if not is_exact:
             weights = np.where(_near_outline(truth), ROUGH_OUTLINE_WEIGHT, weights)
         mask = np.rint(255 * draw_clicks(prompt.mask, prompt.clicks)).astype(np.uint8)
-        features = view.features.reshape(-1, view.features.shape[-1])
         image = np.dstack([view.rgb, mask]).transpose(2, 0, 1)
-        rows.append((image, features, *map(_halved, (prompt.detected, truth, weights))))
-    image, features, detected, truth, weights = map(np.stack, zip(*rows, strict=True))
+        rows.append((image, *map(_halved, (prompt.detected, truth, weights))))
+    image, detected, truth, weights = map(np.stack, zip(*rows, strict=True))
+    features = torch.stack([lower_precision(torch.from_numpy(view.features)).flatten(0, 1) for view in views])
     tasks = np.array([target.task, Task.OBJECT if target.task == Task.CLICKS else target.task])
     remembered = truths[0] if rng.random() < 0.7 else object_mask(add_mask_errors(rng, first.rgb, truths[0]))
     flags = (rng.random() < OWN_MEMORY, target.task == Task.CLICKS and rng.random() < SECOND_PASS)

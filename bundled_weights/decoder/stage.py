@@ -13,9 +13,9 @@ from bundled_weights.clips.library import pick
 from bundled_weights.decoder.prompts import Proposals, choose_task
 from bundled_weights.decoder.samples import Batch, make_sample, make_segment_sample
 from bundled_weights.decoder.segments import Segments
-from bundled_weights.precision import mixed_precision
+from bundled_weights.precision import lower_precision, mixed_precision
 from bundled_weights.samples import Samples
-from bundled_weights.views import StoredViews, ViewStage, size_of
+from bundled_weights.views import StoredViews, ViewStage, group_by_size, size_of
 from gsanet.data.prompts import click_on_errors, draw_clicks
 from gsanet.data.sample import SampleSpec
 from gsanet.model.mask_refiner import MaskRefiner, Memory, RefinerOutput, last_block, patch_masks
@@ -61,15 +61,15 @@ class DecoderStage(ViewStage):
     ) -> None:
         super().__init__(recipe, views)
         self._proposals, self._segments = proposals, segments
-        self._with_segments = [number for number in range(len(segments)) for _ in segments[number].masks]
+        numbers = range(self.validation_parts, len(segments))
+        self._with_segments = group_by_size([number for number in numbers for _ in segments[number].masks])
         """The number of the clip of each segment."""
-        self._with_belongings = [number for number in self.sample_names if _has_belongings(views[number])]
+        self._with_belongings = group_by_size([own for own in self.sample_names if _has_belongings(views[own])])
 
     def draw(self, rng: np.random.Generator, step: int, index: int, size: Size) -> SampleSpec:
         """A segment, a subject with belongings, or two clips with things."""
         spec, choice = super().draw(rng, step, index, size), rng.random()
-        segments = [own for own in self._with_segments if own >= self.validation_parts and size_of(own) == spec.size]
-        owners = [own for own in self._with_belongings if size_of(own) == spec.size]
+        segments, owners = self._with_segments[spec.size], self._with_belongings[spec.size]
         if segments and choice < SEGMENTS:
             return SampleSpec(spec.seed, (Source.SEGMENT, pick(rng, segments)), spec.size)
         if owners and choice > 1 - OWNERS:
@@ -95,7 +95,7 @@ class DecoderStage(ViewStage):
         if batch.has_second_pass.any():
             _prepare_second_pass(model, batch)
         noise = NOISE * torch.randn(batch.features.shape[1:], device=batch.features.device)
-        outputs = segment_pairs(model, batch._replace(features=batch.features + noise))
+        outputs = segment_pairs(model, batch._replace(features=batch.features + lower_precision(noise)))
         first, second = map(self._loss_of, outputs, batch.truth.unbind(1), batch.weights.unbind(1))
         return (first + second) / 2, {"without_memory": first.detach(), "with_memory": second.detach()}
 
@@ -109,7 +109,7 @@ class DecoderStage(ViewStage):
         batch = self._held_out(part)
         first, second = (float(own) for own in map(_iou, segment_pairs(model, batch), batch.truth.unbind(1)))
         scores = {"score": (first + second) / 2, Task(int(batch.task[0, 0])).name.lower(): first, "memory": second}
-        if part in self._with_segments:
+        if part < len(self._segments) and len(self._segments[part].masks):
             batch = self[SampleSpec((part,), (Source.SEGMENT, part), size_of(part))]
             scores["segment"] = float(_iou(_segment(model, batch, 0, batch.clicks), batch.truth[:, 0]))
         return scores

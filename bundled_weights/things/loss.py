@@ -6,7 +6,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from bundled_weights.precision import mixed_precision
+from bundled_weights.precision import lower_precision, mixed_precision
 from bundled_weights.things.network import FEATURES, Patches, ThingsHead, coordinates
 from gsanet.segment.networks.things import Kind
 
@@ -40,9 +40,10 @@ class Batch(NamedTuple):
 def loss_of(head: ThingsHead, batch: Batch) -> Tensor:
     """The loss of a batch."""
     features, masks, valid, kinds, prominent, importance = batch
-    noise = NOISE * (torch.randn(len(features), 1, 1, FEATURES) + torch.randn(features.shape[1:])) / 2**0.5
+    for shape in ((len(features), 1, 1, FEATURES), features.shape[1:]):  # noise of each view, and of each patch
+        features = features + lower_precision(NOISE / 2**0.5 * torch.randn(shape))
     with mixed_precision():
-        patches = Patches(*(tensor.float() for tensor in head.embed(features + noise)))
+        patches = Patches(*(tensor.float() for tensor in head.embed(features)))
     background = (1 - masks.sum(1, keepdim=True)).clip(0)
     by_kind = torch.einsum("bkc,bkhw->bchw", F.one_hot(kinds, len(Kind)).float(), masks)
     loss = (F.cross_entropy(patches.kinds, torch.cat([by_kind, background], 1), reduction="none") * valid[:, 0]).mean()

@@ -9,6 +9,7 @@ import torch
 from torch import Tensor
 
 from bundled_weights.labels.photographs import UNKNOWN, UNLABELLED, Instance
+from bundled_weights.precision import lower_precision
 from bundled_weights.samples import Samples
 from bundled_weights.things.loss import Batch, loss_of
 from bundled_weights.things.network import ThingsHead
@@ -80,7 +81,7 @@ def make_sample(view: View, things: dict[int, Instance]) -> Batch:
     valid = resize(np.isin(view.ids, [0, *chosen]).astype(np.float32), cells)
     padded = [things[id] for id in chosen] + [Instance(Kind.OTHER, prominent=math.nan)] * (len(masks) - len(chosen))
     return Batch(
-        features=torch.from_numpy(view.features)[None],
+        features=lower_precision(torch.from_numpy(view.features))[None],
         masks=torch.from_numpy(masks)[None],
         valid=torch.from_numpy(valid)[None, None],
         kinds=torch.tensor([[thing.kind for thing in padded]]),

@@ -6,9 +6,9 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from bundled_weights.encoder import encode
 from bundled_weights.labels.photographs import Ids, read_labelled
 from bundled_weights.labels.records import Record
-from bundled_weights.views import encode
 from gsanet.model.input_size import REFINER_MULTIPLE
 from gsanet.segment.networks.crops import crop_input_size
 from gsanet.segment.networks.detr import box_area, box_iou, mask_box

@@ -67,6 +67,20 @@ class RefinerOutput(NamedTuple):
         return F.interpolate(self.mask, scale_factor=2.0, mode="bilinear")
 
 
+class _PatchEmbedding(nn.Conv2d):
+    """Embeds each patch of a map, (B,1,H,W) -> (B,C,H/14,W/14)."""
+
+    def __init__(self, channels: int, *, bias: bool) -> None:
+        super().__init__(1, channels, PATCH, PATCH, bias=bias)
+
+    def forward(self, input: Tensor) -> Tensor:
+        if not self.training:
+            return super().forward(input)
+        # The same result. On a CPU, the gradient of a matrix product is faster than that of such a large kernel.
+        patches = input[:, 0].unfold(1, PATCH, PATCH).unfold(2, PATCH, PATCH).flatten(3)
+        return F.linear(patches, self.weight.flatten(1), self.bias).permute(0, 3, 1, 2)
+
+
 class MaskRefiner(nn.Module):
     """Network that corrects masks. H and W are multiples of :data:`~gsanet.model.input_size.REFINER_MULTIPLE`.
 
@@ -85,8 +99,8 @@ class MaskRefiner(nn.Module):
         self.key = nn.Linear(features, features, bias=False)
         self.sharpness = nn.Parameter(torch.tensor(_SHARPNESS))
         self.recall = nn.Linear(5 * len(_SHARPNESS), width, bias=False)
-        self.mask = nn.Conv2d(1, width, PATCH, PATCH)
-        self.clicks = nn.Conv2d(1, width, PATCH, PATCH, bias=False)
+        self.mask = _PatchEmbedding(width, bias=True)
+        self.clicks = _PatchEmbedding(width, bias=False)
         self.around_clicks = nn.Linear(4, width, bias=False)
         self.blocks = nn.Sequential(*(Block(width, config.heads, mlp_ratio=2, qkv_bias=True) for _ in range(3)))
         self.neighbors = nn.ModuleList(nn.Conv2d(width, width, 3, padding=1, groups=width) for _ in self.blocks)
@@ -101,7 +115,7 @@ class MaskRefiner(nn.Module):
         self.last = nn.Conv2d(fine, 1, 3, padding=1)
         self.scores = nn.Sequential(nn.Linear(2 * width + 3, 64), nn.GELU(), nn.Linear(64, 2))
         self.tasks = nn.Parameter(torch.zeros(len(Task) - 1, width))  # differences from the first task
-        self.detected = nn.Conv2d(1, width, PATCH, PATCH, bias=False)
+        self.detected = _PatchEmbedding(width, bias=False)
         nn.init.eye_(self.key.weight)  # features of DINOv2 can be compared as they are
         # Without training, these layers change nothing, so networks without them can be loaded (:data:`ADDED`).
         of_last_block = map(self.blocks[-1].get_submodule, ("attn.proj", "mlp.fc2"))
