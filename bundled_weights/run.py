@@ -28,7 +28,7 @@ from bundled_weights.stage import WEIGHTS
 from bundled_weights.things.network import ThingsHead
 from bundled_weights.things.stage import ThingsStage
 from bundled_weights.things.validation import EncodedPhotograph, encode_photograph
-from bundled_weights.views import StoredViews, draw_views, size_of
+from bundled_weights.views import StoredViews, draw_views
 from gsanet.model.mask_refiner import MaskRefiner
 from gsanet.runtime.onnx.metadata import part_file, subject_weights_file
 from gsanet.runtime.onnx.session import new_session
@@ -68,7 +68,7 @@ class Run:
         """Renders and encodes the key frames for the head and the decoder."""
 
         def draw(number: int) -> StoredViews:
-            return draw_views(np.random.default_rng((*self._seed("views"), number)), self._library, size_of(number))
+            return draw_views(np.random.default_rng((*self._seed("views"), number)), self._library, number)
 
         self._views.write(draw, [self.labels_file])
 

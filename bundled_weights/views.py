@@ -29,6 +29,15 @@ SIZES = ((196, 364), (280, 280), (224, 336), (336, 224), (224, 336), (280, 280),
 
 STYLE = Style(photographs=0.55, videos=0.12, sides=(0.25, 1.5), arms=0.1, titles=0.03)
 
+MISLEADING = (
+    Style(photographs=0.5, videos=0, sides=(0.7, 1.5), still=1),
+    Style(photographs=0, videos=0, sides=(0.3, 0.6), still=0, has_glossy_floor=True),
+)
+"""Clips in which the first network finds too much: the room around a resting subject, and a reflection."""
+
+STYLES = (*[STYLE] * 14, *MISLEADING)
+"""Of consecutive clips."""
+
 FRAME_SCALE = 1.75
 """Sides of the frames relative to those of the views."""
 
@@ -39,7 +48,7 @@ CHANGED, COLORS = 0.6, Augmentation(jitter=0.25, grey=0, blur=0.25)
 """Share of the second views that are mirrored, with other colors. Real objects change more than bent photographs."""
 
 WITH_FIRST_NETWORK = 0.4
-"""Share of the clips on which it runs. It takes as long as the encoder."""
+"""Share of the ordinary clips on which it runs. It takes as long as the encoder."""
 
 
 class View(NamedTuple):
@@ -109,16 +118,21 @@ def group_by_size(numbers: Sequence[int]) -> dict[Size, list[int]]:
     return {size: [number for number in numbers if size_of(number) == size] for size in SIZES}
 
 
-def draw_views(rng: Generator, library: Library, size: Size) -> StoredViews:
-    """Renders and encodes two views of a new clip."""
-    clip = draw_clip(rng, library, (round(FRAME_SCALE * size[0]), round(FRAME_SCALE * size[1])), STYLE)
+def draw_views(rng: Generator, library: Library, number: int) -> StoredViews:
+    """Renders and encodes two views of the clip with this *number*."""
+    size, style = size_of(number), STYLES[number % len(STYLES)]
+    clip = draw_clip(rng, library, (round(FRAME_SCALE * size[0]), round(FRAME_SCALE * size[1])), style)
     times = (0, int(rng.choice([4, 8, 8, 16, 24])))
     frames = [clip.render(time) for time in times]
     ids = [frame.ids() for frame in frames]
     visible = [id for id in clip.things if min(np.mean(own == id) for own in ids) > 0.002]
-    focus = pick(rng, visible) if visible and rng.random() < 0.25 else clip.subject
-    places = (np.s_[:, :], _crop_around(rng, np.isin(ids[1], with_belongings(clip.things, [focus]))))
-    has_found, views = rng.random() < WITH_FIRST_NETWORK, []
+    is_misleading = style in MISLEADING
+    focus = pick(rng, visible) if visible and not is_misleading and rng.random() < 0.25 else clip.subject
+    shown = np.isin(ids[1], with_belongings(clip.things, [focus]))
+    if style.has_glossy_floor:  # the engine's crop would include the reflection
+        shown = np.logical_or.accumulate(shown)
+    places = (np.s_[:, :], _crop_around(rng, shown))
+    has_found, views = is_misleading or rng.random() < WITH_FIRST_NETWORK, []
     for time, (image, _), own_ids, place in zip(times, frames, ids, places, strict=True):
         rgb = brighten_shadows(resize(image[place], size), limit_size(image, max(size)))
         found = find_moving(clip, time, image)[0] if has_found else np.zeros((2, 2), np.float32)

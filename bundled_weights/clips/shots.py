@@ -52,6 +52,8 @@ class Style:
     """Range of the others, in radians of their swing per frame."""
     has_passers: bool = True
     """Whether people may pass the subject."""
+    has_glossy_floor: bool = False
+    """Whether the subject of each composite stands high in the frame, above its reflection."""
     titles: float = 0
     pans: float = 0
     """Shares of the shots with lettering, and with a fast subject. Both take the place of composites."""
@@ -110,7 +112,9 @@ class _Shot:
         sprite, id = self._cut_out(photograph, id, self._side, 1, edge)
         position = scene.extent * rng.uniform(0.35, 0.65, 2)
         position[1] = max(position[1], 0.45 * sprite.extent[1])
-        if sprite.rgba[-2:, :, 3].any():  # the photograph has cut it off
+        if self._style.has_glossy_floor:
+            position[1] = rng.uniform(0, 0.15) * scene.size[0] + 0.5 * sprite.extent[1]
+        elif sprite.rgba[-2:, :, 3].any():  # the photograph has cut it off
             position[1] = max(position[1], scene.size[0] - 0.42 * sprite.extent[1])
         if self._chance(0.5 if scene.things[id].kind == Kind.OTHER else 0.1):
             subject = scene.add_resting(sprite, id, position, self._speed)
@@ -121,7 +125,7 @@ class _Shot:
         self._add_neighbors(subject)
         if self._chance(0.3):
             scene.add_shadow(subject)
-        if self._chance(0.15):
+        if self._style.has_glossy_floor or self._chance(0.15):
             scene.add_reflection(subject)
         self._add_obstacles(subject, backdrop, 0.15)
         return scene.film(id, self._speed)

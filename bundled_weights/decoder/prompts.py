@@ -9,7 +9,7 @@ from numpy.random import Generator
 from numpy.typing import NDArray
 
 from bundled_weights.clips.library import pick
-from bundled_weights.labels.photographs import UNLABELLED, Instance, with_belongings
+from bundled_weights.labels.photographs import OWNER_KINDS, UNLABELLED, Instance, with_belongings
 from bundled_weights.views import StoredViews, View
 from gsanet.data.mask_errors import add_mask_errors, random_ellipse, random_pixel
 from gsanet.data.prompts import add_click, click_on_errors, draw_box, less_certain, random_box
@@ -26,6 +26,9 @@ TASKS = {Task.OBJECT: 0.2, Task.SUBJECT: 0.27, Task.CLICKS: 0.53}
 
 REAL_ERRORS = 0.6
 """Share of the soft masks that come from the head and the first network, if these have found the object."""
+
+REAL_SUBJECTS = 0.9
+"""The same for subjects in clips on which the first network has run. In the engine, a subject always has its map."""
 
 WITH_ROOM = 0.4
 """Share of the soft masks of subjects that include a piece of the room.
@@ -77,6 +80,8 @@ class Target(NamedTuple):
     """Those that the engine has chosen. A subject also includes their belongings."""
     is_prominent: bool
     """Whether it is all that the clip is about. The first network finds such an object."""
+    other_subjects: Sequence[int] = ()
+    """People and animals beside it. The engine gives each of them its own part of the first network's map."""
 
 
 class Prompt(NamedTuple):
@@ -117,7 +122,9 @@ def choose_target(rng: Generator, task: Task, things: dict[int, Instance], view:
     if task == Task.CLICKS or (task == Task.OBJECT and rng.random() < 0.25):  # a user means all of a person
         chosen = with_belongings(things, chosen)
     ids = with_belongings(things, chosen) if task == Task.SUBJECT else chosen
-    return Target(task, ids, chosen, bool(prominent) and set(prominent) == set(ids) & set(visible))
+    others = [id for id, own in things.items() if id not in ids and own.kind in OWNER_KINDS and own.prominent != 0]
+    is_prominent = bool(prominent) and set(prominent) == set(ids) & set(visible)
+    return Target(task, ids, chosen, is_prominent, others)
 
 
 def first_prompt(rng: Generator, view: View, proposals: NDArray[np.uint8], target: Target) -> Prompt:
@@ -206,10 +213,12 @@ def piece_of_room(rng: Generator, view: View, subject: Mask) -> Mask:
 def expected_map(rng: Generator, view: View, proposals: NDArray[np.uint8], target: Target) -> ProbMap:
     """The map (H,W) of the *target*, with the real errors of the head and the first network, or with imitated ones."""
     size, truth = view.ids.shape[:2], np.isin(view.ids, target.ids)
-    if rng.random() < REAL_ERRORS:
+    is_found_subject = target.task == Task.SUBJECT and view.found.any()
+    if rng.random() < (REAL_SUBJECTS if is_found_subject else REAL_ERRORS):
         real = _head_map(rng, view, proposals, target)
-        if target.is_prominent and view.found.any():
-            real = np.maximum(resize(view.found, size), real * (rng.random() < 0.7))
+        if is_found_subject or (target.is_prominent and view.found.any()):
+            found = resize(view.found, size) * ~np.isin(view.ids, target.other_subjects)
+            real = np.maximum(found, real * (rng.random() < 0.7))
         if iou_at_least(object_mask(real), truth, 0.35):
             return real
     soft = np.isin(view.ids, target.chosen if rng.random() < 0.5 else target.ids).astype(np.float32)

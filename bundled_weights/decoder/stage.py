@@ -34,6 +34,9 @@ SEGMENTS = 0.22
 OWNERS = 0.17
 """Share of the samples that are drawn among the subjects with belongings. Without them, the decoder drops half."""
 
+MISLED, FALSE_AREA = 0.13, 0.1
+"""Share of those among the subjects to which the first network adds background, and its least area relative to them."""
+
 NOISE = 0.2
 """Standard deviation of the noise in the features, which have 1. The same views come again in each epoch."""
 
@@ -46,7 +49,7 @@ class Source(IntEnum):
 
     THING = 0
     SEGMENT = 1
-    OWNER = 2
+    SUBJECT = 2
 
 
 class DecoderStage(ViewStage):
@@ -65,15 +68,19 @@ class DecoderStage(ViewStage):
         self._with_segments = group_by_size([number for number in numbers for _ in segments[number].masks])
         """The number of the clip of each segment."""
         self._with_belongings = group_by_size([own for own in self.sample_names if _has_belongings(views[own])])
+        self._misled = group_by_size([own for own in self.sample_names if _has_false_positives(views[own])])
 
     def draw(self, rng: np.random.Generator, step: int, index: int, size: Size) -> SampleSpec:
-        """A segment, a subject with belongings, or two clips with things."""
+        """A segment, a subject with belongings or with a misleading map, or two clips with things."""
         spec, choice = super().draw(rng, step, index, size), rng.random()
-        segments, owners = self._with_segments[spec.size], self._with_belongings[spec.size]
-        if segments and choice < SEGMENTS:
-            return SampleSpec(spec.seed, (Source.SEGMENT, pick(rng, segments)), spec.size)
-        if owners and choice > 1 - OWNERS:
-            return SampleSpec(spec.seed, (Source.OWNER, pick(rng, owners)), spec.size)
+        for share, source, numbers in (
+            (SEGMENTS, Source.SEGMENT, self._with_segments[spec.size]),
+            (OWNERS, Source.SUBJECT, self._with_belongings[spec.size]),
+            (MISLED, Source.SUBJECT, self._misled[spec.size]),
+        ):
+            if numbers and 0 <= choice < share:
+                return SampleSpec(spec.seed, (source, pick(rng, numbers)), spec.size)
+            choice -= share
         return SampleSpec(spec.seed, (Source.THING, *spec.items), spec.size)
 
     def describe(self, spec: SampleSpec) -> str:
@@ -84,7 +91,7 @@ class DecoderStage(ViewStage):
         clip = (self.samples[number], self._proposals[number])
         if source == Source.SEGMENT:
             return make_segment_sample(rng, clip, self._segments[number])
-        if source == Source.OWNER:
+        if source == Source.SUBJECT:
             return make_sample(rng, Task.SUBJECT, clip, clip)
         is_hidden = other != number and rng.random() < HIDDEN
         second = (self.samples[other], self._proposals[other]) if is_hidden else clip
@@ -131,6 +138,13 @@ class DecoderStage(ViewStage):
 def _has_belongings(stored: StoredViews) -> bool:
     """Whether the thing in the middle of the crop has belongings."""
     return any(thing.owner == stored.focus for thing in stored.things.values())
+
+
+def _has_false_positives(stored: StoredViews) -> bool:
+    """Whether the first network adds much background to the thing in the middle of the crop, unless that is held."""
+    ids = stored.ids[:, ::2, ::2]
+    false_area = np.count_nonzero(stored.found[ids == 0] > 127)
+    return not stored.things[int(stored.focus)].owner and bool(false_area > FALSE_AREA * np.sum(ids == stored.focus))
 
 
 def segment_pairs(model: MaskRefiner, batch: Batch) -> tuple[RefinerOutput, RefinerOutput]:

@@ -87,3 +87,12 @@ def test_the_subject_of_a_title_is_its_letters_without_the_gaps(library):
         assert clip.things[clip.subject].kind == UNKNOWN
         assert 0.03 < letters[bounding_box(letters)].mean() < 0.8
         assert np.abs(frame.image[letters].mean(0) - frame.image[~letters].mean(0)).max() > 25
+
+
+def test_a_glossy_floor_shows_the_reflection_below_the_subject(library):
+    for seed in range(10):
+        clip = draw_clip(np.random.default_rng(seed), library, SIZE, Style(0, 0, (0.3, 0.4), has_glossy_floor=True))
+        light = next(layer for layer in clip.layers if layer.is_light and layer.sprite.rgba[..., :3].any())
+        (rows, _), reflection = light.render(0, SIZE, 0)
+        reflected_rows = rows.start + np.nonzero(reflection.rgba[..., 3])[0]
+        assert reflected_rows.mean() > np.nonzero(clip.render(0).alpha([clip.subject]))[0].mean()

@@ -8,9 +8,9 @@ import pytest
 import torch
 
 from bundled_weights.decoder import samples as decoder
-from bundled_weights.decoder.prompts import Proposals, Target, choose_task, expected_map, piece_of_room
+from bundled_weights.decoder.prompts import Proposals, Target, choose_target, choose_task, expected_map, piece_of_room
 from bundled_weights.decoder.segments import Segments, find_segments
-from bundled_weights.decoder.stage import OWNERS, DecoderStage, Source
+from bundled_weights.decoder.stage import MISLED, OWNERS, DecoderStage, Source
 from bundled_weights.labels.photographs import UNLABELLED, Instance
 from bundled_weights.matting.loss import loss_of
 from bundled_weights.matting.map_errors import with_false_gap
@@ -134,10 +134,20 @@ def test_the_decoder_draws_more_subjects_with_belongings(view, clip, monkeypatch
     recipe = Recipe(changes=["decoder.validate_frames=1"]).training("decoder")
     stage = DecoderStage(recipe, [held_out, animal, person], [clip[1]] * 3, [])
     specs = [stage.draw(np.random.default_rng(step), step, 0, (0, 0)) for step in range(400)]
-    owners = [spec for spec in specs if spec.items[0] == Source.OWNER]
+    owners = [spec for spec in specs if spec.items[0] == Source.SUBJECT]
     assert len(owners) / len(specs) == pytest.approx(OWNERS, abs=0.05)
     assert {spec.items[1] for spec in owners} == {2}
     assert all(stage[spec].task.tolist() == [[Task.SUBJECT] * 2] for spec in owners[:10])
+
+
+def test_the_decoder_draws_more_subjects_to_which_the_first_network_adds_background(view, clip, monkeypatch):
+    monkeypatch.setattr("bundled_weights.views.SIZES", (view.ids.shape,))
+    right, wrong = (view._replace(found=np.isin(view.ids[::2, ::2], ids).astype(np.float32)) for ids in ([3], [0, 3]))
+    clips = [StoredViews.pack([own, own], THINGS, 3) for own in (wrong, right, wrong)]
+    stage = DecoderStage(Recipe(changes=["decoder.validate_frames=1"]).training("decoder"), clips, [clip[1]] * 3, [])
+    specs = [stage.draw(np.random.default_rng(step), step, 0, (0, 0)) for step in range(400)]
+    misled = [spec.items[1] for spec in specs if spec.items[0] == Source.SUBJECT]
+    assert set(misled) == {2} and len(misled) / len(specs) == pytest.approx(MISLED, abs=0.05)
 
 
 def test_a_segment_is_the_largest_mask_that_lies_in_the_background(view, clip, monkeypatch):
@@ -179,6 +189,18 @@ def test_soft_masks_have_the_errors_of_the_head(view, clip, monkeypatch):
     monkeypatch.setattr("bundled_weights.decoder.prompts.REAL_ERRORS", 1)
     mask = expected_map(np.random.default_rng(0), view, clip[1].first, Target(Task.SUBJECT, [1, 2], [1], True))
     assert mask[view.ids == 1].mean() > 0.8 and mask[view.ids > 1].mean() < 0.1
+
+
+def test_a_subject_of_unknown_prominence_gets_its_part_of_the_map_of_the_first_network(view, clip, monkeypatch):
+    monkeypatch.setattr("bundled_weights.decoder.prompts.REAL_SUBJECTS", 1)
+    found = np.isin(view.ids[::2, ::2], [1, 2, 3]).astype(np.float32)
+    found[30:, 35:45] = 1
+    as_in_coco = {id: thing._replace(prominent=np.nan) for id, thing in THINGS.items()}
+    target = choose_target(np.random.default_rng(0), Task.SUBJECT, as_in_coco, view, 1)
+    mask = expected_map(np.random.default_rng(0), view._replace(found=found), clip[1].first, target)
+    assert target.ids == [1, 2] and mask[view.ids == 2].mean() > 0.8
+    assert mask[70, 80] == 1, "the piece of the room"
+    assert not mask[view.ids == 3].any(), "the animal would be another subject"
 
 
 def test_only_a_subject_has_the_map_of_the_head_and_its_soft_mask_includes_it(view, clip):
