@@ -39,6 +39,9 @@ The first network adds such pieces to somebody who hardly moves. In rendered cli
 UNDETECTED, DETECTED_ROOM = 0.2, 0.2
 """Share of the subjects without a map of the head, and share of the pieces of the room that this map includes, too."""
 
+MISSED_PART = 0.35
+"""Share of the head's maps that lack a part of the subject. The head misses few parts in its own training views."""
+
 NEW_OBJECT, BOX = 0.6, 0.45
 """Share of the clicks that show an object and correct no mask, and share of the boxes among these."""
 
@@ -163,6 +166,8 @@ def later_prompt(
     if rng.random() < (SEARCHED if is_hidden else UNKNOWN):
         return Prompt.unknown(view)
     mask, clicks, detected = _found_object(rng, view, proposals, target)
+    if is_hidden:  # a detected subject is visible, also if it has turned and differs from its memory
+        detected = np.zeros_like(detected)
     if rng.random() < MOSTLY_LOST:
         kept = resize(rng.uniform(-2.5, 1.5, (5, 5)).astype(np.float32), mask.shape[:2]).clip(0, 1)
         mask, detected = mask * kept, detected * kept
@@ -177,6 +182,10 @@ def _found_object(rng: Generator, view: View, proposals: NDArray[np.uint8], targ
         return Prompt(mask, clicks, detected)
     if rng.random() >= UNDETECTED:
         detected = _head_map(rng, view, proposals, target)
+        if rng.random() < MISSED_PART:
+            radius = rng.uniform(0.15, 0.5) * np.sqrt(truth.sum())
+            part = random_ellipse(rng, truth.shape, random_pixel(rng, truth), radius)
+            detected = detected * (1 - cv2.blur(part.astype(np.float32), (PATCH, PATCH)))
     if rng.random() < WITH_ROOM:
         piece = piece_of_room(rng, view, truth) * np.float32(rng.uniform(0.7, 1))
         piece = cv2.GaussianBlur(piece, (0, 0), rng.uniform(0.7, 3))

@@ -8,7 +8,15 @@ import pytest
 import torch
 
 from bundled_weights.decoder import samples as decoder
-from bundled_weights.decoder.prompts import Proposals, Target, choose_target, choose_task, expected_map, piece_of_room
+from bundled_weights.decoder.prompts import (
+    Proposals,
+    Target,
+    choose_target,
+    choose_task,
+    expected_map,
+    first_prompt,
+    piece_of_room,
+)
 from bundled_weights.decoder.segments import Segments, find_segments
 from bundled_weights.decoder.stage import MISLED, OWNERS, DecoderStage, Source
 from bundled_weights.labels.photographs import UNLABELLED, Instance
@@ -181,6 +189,7 @@ def test_the_object_is_hidden_in_another_clip_with_and_without_a_soft_mask(clip)
         batch = decoder.make_sample(rng, choose_task(rng), clip, (clip[0], clip[1]))
         assert batch.truth[0, 0].any() and not batch.truth[0, 1].any()
         assert (batch.weights[0, 1] == 1).all(), "the IDs of the other clip mean other things"
+        assert not batch.detected[0, 1].any(), "a detected subject is never hidden"
         searched += bool((batch.image[0, 1, 3] == 128).all())
     assert 14 < searched < 30
 
@@ -213,6 +222,16 @@ def test_only_a_subject_has_the_map_of_the_head_and_its_soft_mask_includes_it(vi
         assert (mask > detected - 0.01).all() and detected[ids == 2].mean() < 0.5, "the head has missed the held thing"
         with_map += bool(detected[ids == 1].mean() > 0.8)
     assert with_map > 3
+
+
+@pytest.mark.parametrize("share", [0, 1])
+def test_the_map_of_the_head_may_lack_a_part_of_the_subject(view, clip, monkeypatch, share):
+    monkeypatch.setattr("bundled_weights.decoder.prompts.UNDETECTED", 0)
+    monkeypatch.setattr("bundled_weights.decoder.prompts.MISSED_PART", share)
+    target = Target(Task.SUBJECT, [1], [1], is_prominent=False)
+    maps = [first_prompt(np.random.default_rng(seed), view, clip[1].first, target).detected for seed in range(20)]
+    missed = np.mean([own[view.ids == 1] < 0.5 for own in maps])
+    assert 0.1 < missed < 0.5 if share else missed < 0.03
 
 
 def test_a_piece_of_the_room_lies_at_the_subject_and_covers_no_thing(view):
