@@ -28,7 +28,7 @@ def encode_for_training(rgb: ImageArray) -> Maps:
         return encode(rgb)
     model = _load_in_bfloat16()
     image = normalize(torch.from_numpy(rgb).permute(2, 0, 1)[None], model.config)
-    return model.encode(image.bfloat16())[0].unflatten(0, (len(rgb) // PATCH, -1)).float().numpy()
+    return model.encode(image.bfloat16()).reshape(rgb.shape[0] // PATCH, rgb.shape[1] // PATCH, -1).float().numpy()
 
 
 @cache
