@@ -15,6 +15,7 @@ from gsanet.data.mask_errors import add_mask_errors, random_ellipse, random_pixe
 from gsanet.data.prompts import add_click, click_on_errors, draw_box, less_certain, random_box
 from gsanet.model.mask_refiner import PATCH
 from gsanet.model.refiner_task import Task
+from gsanet.segment.label_images import nearest_label
 from gsanet.segment.networks.things import find_things
 from gsanet.utils.masks import distance_to, iou_at_least, large_components, object_mask
 from gsanet.utils.types import ProbMap
@@ -194,8 +195,9 @@ def _found_object(rng: Generator, view: View, proposals: NDArray[np.uint8], targ
 
 
 def _head_map(rng: Generator, view: View, proposals: NDArray[np.uint8], target: Target) -> ProbMap:
-    """The *proposals* that lie on the chosen things, as one map (H,W)."""
-    chosen = resize(np.isin(view.ids, target.chosen).astype(np.float32), proposals.shape[1:3])
+    """The *proposals* that lie on the chosen things, as one map (H,W). The engine also chooses some belongings."""
+    ids = target.ids if rng.random() < 0.5 else target.chosen
+    chosen = resize(np.isin(view.ids, ids).astype(np.float32), proposals.shape[1:3])
     on_target = (proposals * chosen).sum((1, 2)) > 0.5 * proposals.sum((1, 2))
     coarse = proposals[on_target].max(0, initial=0) / np.float32(255)
     # In the engine, the head sees the whole frame. So the map of a small object has few cells.
@@ -226,7 +228,7 @@ def expected_map(rng: Generator, view: View, proposals: NDArray[np.uint8], targe
     if rng.random() < (REAL_SUBJECTS if is_found_subject else REAL_ERRORS):
         real = _head_map(rng, view, proposals, target)
         if is_found_subject or (target.is_prominent and view.found.any()):
-            found = resize(view.found, size) * ~np.isin(view.ids, target.other_subjects)
+            found = resize(view.found, size) * _region(rng, view, target)
             real = np.maximum(found, real * (rng.random() < 0.7))
         if iou_at_least(object_mask(real), truth, 0.35):
             return real
@@ -235,6 +237,17 @@ def expected_map(rng: Generator, view: View, proposals: NDArray[np.uint8], targe
         wrong = _with_other_thing(rng, view, truth, target.ids)
         soft = np.where(wrong != truth, np.float32(rng.uniform(0.25, 0.75)), soft)
     return add_mask_errors(rng, view.rgb, soft)
+
+
+def _region(rng: Generator, view: View, target: Target) -> Mask:
+    """The pixels (H,W) that are nearer to the *target* than to other subjects.
+
+    As in the engine, the border follows coarse maps. The true outline would give the answer away.
+    """
+    masks = np.dstack([np.isin(view.ids, target.ids), np.isin(view.ids, target.other_subjects)])
+    coarse = resize(limit_size(masks.astype(np.float32), int(rng.integers(10, 30))), view.ids.shape[:2])
+    labels = (coarse > rng.uniform(0.5, 0.9, 2)) @ np.array([1, 2], np.uint16)
+    return nearest_label(labels) == 1 if (labels == 1).any() else np.ones(labels.shape, bool)
 
 
 def _with_other_thing(rng: Generator, view: View, truth: Mask, ids: Sequence[int]) -> Mask:

@@ -67,8 +67,14 @@ class DecoderStage(ViewStage):
         numbers = range(self.validation_parts, len(segments))
         self._with_segments = group_by_size([number for number in numbers for _ in segments[number].masks])
         """The number of the clip of each segment."""
-        self._with_belongings = group_by_size([own for own in self.sample_names if _has_belongings(views[own])])
-        self._misled = group_by_size([own for own in self.sample_names if _has_false_positives(views[own])])
+        with_belongings, misled = [], []
+        for number in self.sample_names:
+            stored = views[number]
+            if _has_belongings(stored):
+                with_belongings.append(number)
+            if _has_false_positives(stored):
+                misled.append(number)
+        self._with_belongings, self._misled = group_by_size(with_belongings), group_by_size(misled)
 
     def draw(self, rng: np.random.Generator, step: int, index: int, size: Size) -> SampleSpec:
         """A segment, a subject with belongings or with a misleading map, or two clips with things."""
