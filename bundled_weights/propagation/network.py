@@ -1,6 +1,7 @@
 """The propagation network. :mod:`gsanet.segment.propagation.network` runs its ONNX files."""
 
 from collections.abc import Sequence
+from contextlib import nullcontext
 from itertools import pairwise
 from pathlib import Path
 
@@ -9,6 +10,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
+from bundled_weights.precision import mixed_precision
 from gsanet.segment.propagation.inputs import CHANNELS, KEY_MASK
 from gsanet.segment.propagation.memory import CELLS, STRIDE
 from gsanet.weights.checkpoint import load_model
@@ -118,17 +120,22 @@ class PropagationUNet(nn.Module):
         matches = self.matcher([fine, middle, coarse, cells[:, :3]], memory, positions)
         fine, middle, coarse = (self.dropout(level) for level in (fine, middle, coarse))
         levels = (torch.cat([fine, matches, cells[:, -1:]], 1), middle, coarse)
+        with mixed_precision() if self.training else nullcontext():
+            head = self._u_net(pixels, levels).float()
+        smooth, of_last, of_key = _enlarge(head[:, 4:7].contiguous(), 2).chunk(3, 1)
+        key = planes[:, KEY_MASK : KEY_MASK + 1].float() / 255
+        copied = of_last.sigmoid() * _logit(last) + of_key.sigmoid() * _logit(key)
+        return copied + 2 * smooth + F.pixel_shuffle(head[:, :4], 2), 3 * matches[:, :1]
+
+    def _u_net(self, pixels: Tensor, levels: Sequence[Tensor]) -> Tensor:
+        """(N,8,H/2,W/2): four pixels, a logit and two gates. The eighth channel only fills a SIMD block."""
         x, skips = torch.relu(self.stem(pixels)), []
         for level, down, lateral, encode in zip(levels, self.down, self.lateral, self.encode, strict=True):
             skips.append(x)
             x = encode(torch.relu(down(x) + lateral(level)))
         for skip, up, decode in reversed(list(zip(skips, self.up, self.decode, strict=True))):
             x = decode(torch.relu(skip + _enlarge(up(x), 2)))
-        head = self.head(x)  # four pixels, a logit and two gates; the eighth channel only fills a SIMD block
-        smooth, of_last, of_key = _enlarge(head[:, 4:7].contiguous(), 2).chunk(3, 1)
-        key = planes[:, KEY_MASK : KEY_MASK + 1].float() / 255
-        copied = of_last.sigmoid() * _logit(last) + of_key.sigmoid() * _logit(key)
-        return copied + 2 * smooth + F.pixel_shuffle(head[:, :4], 2), 3 * matches[:, :1]
+        return self.head(x)
 
 
 class _Residual(nn.Conv2d):
