@@ -46,6 +46,9 @@ MISSED_PART = 0.35
 NEW_OBJECT, BOX = 0.6, 0.45
 """Share of the clicks that show an object and correct no mask, and share of the boxes among these."""
 
+EXCLUDED = 0.2
+"""Share of the clicks on a new object that come with a click beside it."""
+
 UNKNOWN, MOSTLY_LOST = 0.15, 0.12
 """Shares of the later key frames without a soft mask, and with little of it. The memory shows the object."""
 
@@ -153,7 +156,10 @@ def show_object(rng: Generator, view: View, target: Target) -> Prompt:
     if rng.random() < BOX:
         return Prompt.of(draw_box(random_box(rng, np.isin(view.ids, target.ids)), view.ids.shape))
     main = max((view.ids == id for id in target.ids), key=np.count_nonzero)  # a click on a held thing means that thing
-    return Prompt.unknown(view)._replace(clicks=_click_inside(rng, main))
+    clicks = _click_inside(rng, main)
+    if rng.random() < EXCLUDED and (beside := distance_to(np.isin(view.ids, target.ids)) > PATCH).any():
+        add_click(clicks, *random_pixel(rng, beside), on_object=False)
+    return Prompt.unknown(view)._replace(clicks=clicks)
 
 
 def later_prompt(
