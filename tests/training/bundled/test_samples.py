@@ -16,6 +16,7 @@ from bundled_weights.decoder.prompts import (
     expected_map,
     first_prompt,
     piece_of_room,
+    show_object,
 )
 from bundled_weights.decoder.segments import Segments, find_segments
 from bundled_weights.decoder.stage import MISLED, OWNERS, DecoderStage, Source
@@ -210,6 +211,21 @@ def test_a_subject_of_unknown_prominence_gets_its_part_of_the_map_of_the_first_n
     assert target.ids == [1, 2] and mask[view.ids == 2].mean() > 0.8
     assert mask[70, 80] == 1, "the piece of the room"
     assert not mask[view.ids == 3].any(), "the animal would be another subject"
+
+
+def test_the_soft_mask_does_not_show_the_true_outline_of_another_subject(view, clip, monkeypatch):
+    monkeypatch.setattr("bundled_weights.decoder.prompts.REAL_SUBJECTS", 1)
+    view.ids[68:70, 28:60] = 3  # a thin leg before the person
+    view = view._replace(found=np.isin(view.ids[::2, ::2], [1, 2, 3]).astype(np.float32))
+    target = Target(Task.SUBJECT, [1, 2], [1], True, [3])
+    mask = expected_map(np.random.default_rng(0), view, clip[1].first[:0], target)
+    assert mask[68, 55] == 1 and mask[68, 10] == 0
+
+
+def test_some_new_objects_have_a_click_beside_them(view):
+    target = Target(Task.CLICKS, [1, 2], [1, 2], True)
+    beside = np.stack([show_object(np.random.default_rng(seed), view, target).clicks < 0 for seed in range(100)])
+    assert 3 < beside.any((1, 2)).sum() < 25 and not beside[:, np.isin(view.ids, target.ids)].any()
 
 
 def test_only_a_subject_has_the_map_of_the_head_and_its_soft_mask_includes_it(view, clip):
