@@ -35,6 +35,9 @@ PROPAGATION_SIDES = (160, 224, 288)
 ENLARGED = 0.4
 """Share of the crops of composites that are enlarged. The engine enlarges frames below 720p up to twice."""
 
+DEFOCUSED = 0.12
+"""Share of those that are out of focus. Without them, the network makes a wide, soft edge too hard."""
+
 BAND = np.ones((25, 25), np.uint8)
 """Shape of the neighborhood of a pixel that has the outline."""
 
@@ -102,6 +105,9 @@ def random_crop(rng: Generator, pair: FramePair, size: tuple[int, int]) -> Batch
     images, probabilities, alphas = (
         np.stack([resize(own[rows, columns][::down, ::across].copy(), size) for own in values]) for values in pair[:3]
     )
+    if pair.is_composite and rng.random() < DEFOCUSED:
+        sigma = rng.uniform(1, 6)
+        images, alphas = (np.stack([cv2.GaussianBlur(own, (0, 0), sigma) for own in both]) for both in (images, alphas))
     if rng.random() < 0.5:
         images = (images[..., rng.permutation(3)] * rng.uniform(0.6, 1, 3)).astype(np.uint8)
     kind = rng.random()
