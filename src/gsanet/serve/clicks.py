@@ -108,7 +108,7 @@ def answer_clicks(pipe: Connection, device: str, free_weights: bool = False) -> 
 
 def features_for_clicks(network: SecondNetwork, image: ImageArray) -> FrameFeatures:
     """The features of an image (H,W,3), with the full frame. It serves most clicks, so that the client hardly waits."""
-    features = FrameFeatures(network, image, _CLICK_SIDE, _MIN_SHARE)
+    features = FrameFeatures(network.unquantized(), image, _CLICK_SIDE, _MIN_SHARE)
     features.encode(FULL_FRAME)
     return features
 

@@ -16,7 +16,7 @@ from gsanet.runtime.onnx.session import new_session
 from gsanet.runtime.onnx.weights import find_encoder
 from gsanet.segment.matting.network import PACKAGED, matting_name
 from gsanet.segment.networks.image_network import ImageNetwork
-from gsanet.segment.networks.mask_network import MaskNetwork
+from gsanet.segment.networks.mask_network import MaskNetwork, QuantizedMaskNetwork
 from gsanet.segment.networks.second_network import SecondNetwork
 from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.utils.errors import GsanetError
@@ -127,15 +127,14 @@ def _open_network(name_or_file: str, device: str) -> MaskNetwork | ImageRefiner:
                 return MaskNetwork(*open_refiner(file, device), has_tasks=True, file=file)
             except GsanetError as error:
                 log.warning("%s: running the second network on the CPU", error)
-        encoder, content = find_encoder(file), None
-        if session.get_providers() == [CPU] and encoder == find_encoder(find_refiner(REFINER)):
-            content = multiply_in_int8(encoder.read_bytes())
-        opened = open_session(encoder, content)
-        del content
+        encoder = find_encoder(file)
+        is_quantized = session.get_providers() == [CPU] and encoder == find_encoder(find_refiner(REFINER))
+        opened = open_session(encoder, multiply_in_int8(encoder.read_bytes()) if is_quantized else None)
         give_back_freed_memory()  # opening has left several copies of the weights
         can_merge = len(opened.get_inputs()) == len(ENCODER_INPUTS)
         has_tasks = any(value.name == TASK_INPUT for value in session.get_overridable_initializers())
-        return MaskNetwork(session, opened, can_merge=can_merge, has_tasks=has_tasks, file=file)
+        kind = QuantizedMaskNetwork if is_quantized else MaskNetwork
+        return kind(session, opened, can_merge=can_merge, has_tasks=has_tasks, file=file)
     if inputs == REFINER_INPUTS[:2]:
         return CorrectionNetwork(session)
     return ImageNetwork(file, session)

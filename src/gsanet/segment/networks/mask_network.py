@@ -40,6 +40,7 @@ from gsanet.utils.timing import timed
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.color.brightness import brighten_shadows
 from gsanet.video.resize import limit_size, resize
+from gsanet.weights.packaged import PACKAGED_REFINER
 
 _THINGS_SIDE = 280
 """Size of the input where the network looks for whole things, as in their training."""
@@ -66,8 +67,7 @@ class MaskNetwork(SecondNetwork):
         can_merge: whether patches can share a token. In files of earlier releases, they cannot.
         has_tasks: whether the *session* takes a :class:`Task` and the head's map. Earlier releases have a file for
             each task instead.
-        file: of the *session*. Files beside it may have weights for clicks, subjects and things. They run on the
-            CPU.
+        file: of the *session*. The head for things lies beside it, as do those files for tasks. They run on the CPU.
     """
 
     def __init__(
@@ -151,6 +151,20 @@ class MaskNetwork(SecondNetwork):
         patches = quarters.reshape(height // 2, 2, width // 2, 2).transpose(0, 2, 1, 3)
         features = crop.patch_features
         return MemoryFrame(features.reshape(-1, features.shape[-1]), patches.reshape(-1, 4))
+
+
+class QuantizedMaskNetwork(MaskNetwork):
+    """A :class:`MaskNetwork` whose encoder is the packaged one, and multiplies in 8 bits on the CPU."""
+
+    def unquantized(self) -> MaskNetwork:
+        return self._in_float32
+
+    @cached_property
+    def _in_float32(self) -> MaskNetwork:
+        """Only prompts need it, so other runs save its memory."""
+        file = str(part_file(PACKAGED_REFINER, "encoder"))
+        encoder = new_session(file, file, thread_count())
+        return MaskNetwork(self._session, encoder, has_tasks=self._has_tasks, file=self.file)
 
 
 def _read_subject_weights(file: Path) -> dict[str, float]:

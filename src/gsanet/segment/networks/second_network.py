@@ -153,6 +153,10 @@ class SecondNetwork(Protocol):
             expected: maps of the full frame, (K,h,w). The network may see less detail where they are certain.
         """
 
+    def unquantized(self) -> "SecondNetwork":
+        """The same network without products in 8 bits. Both can segment the crops of each other."""
+        return self
+
     def can_reuse(self, crop: EncodedCrop, box: CropBox, side: int, min_share: float) -> bool:
         """Whether an encoded *crop* can replace a new one of the same frame, which fills at least *min_share* of it."""
         fits = covers(crop.box, box, MARGIN) and box.area >= min_share * crop.box.area
@@ -228,17 +232,24 @@ class FrameFeatures:
 
     def crop(self, box: CropBox, side: int = INPUT_SIDE, expected: Maps | None = None) -> EncodedCrop:
         """Like :meth:`encode`, unless an earlier crop can replace the new one. It may have another box and size."""
+        return self._earlier_crop(box, side) or self.encode(box, side, expected)
+
+    def _earlier_crop(self, box: CropBox, side: int) -> EncodedCrop | None:
         earlier = [crop for crop in self._crops if self.network.can_reuse(crop, box, side, self._min_share)]
-        return max(earlier, key=lambda crop: crop.detail) if earlier else self.encode(box, side, expected)
+        return max(earlier, key=lambda crop: crop.detail, default=None)
 
     def refine(self, probability: ProbMap, clicks: Sequence[Click] = (), box: CropBox | None = None) -> ProbMap:
         """Corrects the map *probability* (H,W) of an object.
+
+        A new crop is encoded in float32. Without a memory, rounding to 8 bits would decide about doubtful parts.
 
         Args:
             clicks: as for :meth:`SecondNetwork.segment`.
             box: the part of the image to segment. None: around the object and the clicks.
         """
-        crop = self.crop(box or box_around([probability], clicks, self.size), self._side)
+        box = box or box_around([probability], clicks, self.size)
+        if (crop := self._earlier_crop(box, self._side)) is None:
+            self._crops.append(crop := self.network.unquantized().encode(self.image, box, self._side))
         corrected = probability.copy()
         paste_crop(corrected, self.network.segment(crop, crop.take(probability), clicks), crop.box)
         return corrected
