@@ -159,3 +159,12 @@ def test_a_late_key_frame_removes_a_former_subject_and_keeps_a_moving_hand():
     mask = interpolator.propagate(states[4])[1] > 0.5
     assert region_similarity(before[1] > 0.5, truth[3].any(0)) > 0.9
     assert region_similarity(mask, truth[4, 0] > 0) > 0.9 and mask[hands[4]]
+
+
+def test_an_object_that_enters_far_from_its_place_in_the_key_frame_is_found_at_once():
+    truth = np.zeros((FRAMES, 1, HEIGHT, WIDTH), np.uint8)
+    for index in range(1, FRAMES):
+        cv2.circle(truth[index, 0], (30 * index - 10, 70), 18, 1, -1)
+    frames = np.where(truth[:, 0, ..., None], texture(2, (60, 70, 190)), texture(0, (90, 130, 90)))
+    masks = segment(frames, Oracle(truth), overlap=0.5)[:, 0]
+    assert masks.any((1, 2)).tolist() == [False] + [True] * 8

@@ -93,8 +93,13 @@ class Propagator:
 
     @property
     def doubt(self) -> float:
-        """The share of the last mask that is uncertain. It follows from the expected error away from the outline."""
+        """The share of the last mask that is uncertain. It follows from the expected error away from the outline.
+
+        An object that only this mask or only the key frame has is entering or leaving, perhaps outside the crop.
+        """
         probability = self._last.probability
+        if object_mask(probability).any() != object_mask(self._context.keyframe.probability).any():
+            return 1.0
         errors = cv2.morphologyEx(np.minimum(probability, 1 - probability), cv2.MORPH_OPEN, np.ones((3, 3), np.uint8))
         return float(errors.sum()) / max(1, float(probability.sum())) / SETTINGS.max_doubt
 
