@@ -17,7 +17,7 @@ from gsanet.model.mask_refiner import PATCH
 from gsanet.model.refiner_task import Task
 from gsanet.segment.label_images import nearest_label
 from gsanet.segment.networks.things import find_things
-from gsanet.utils.masks import distance_to, iou_at_least, large_components, object_mask
+from gsanet.utils.masks import convex_hull, distance_to, iou_at_least, large_components, object_mask
 from gsanet.utils.types import ProbMap
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import limit_size, resize
@@ -212,10 +212,9 @@ def _head_map(rng: Generator, view: View, proposals: NDArray[np.uint8], target: 
 
 def piece_of_room(rng: Generator, view: View, subject: Mask) -> Mask:
     """Background (H,W) at a *subject* (H,W): a gap, as between chin and arm, or a region with similar features."""
-    room, hull = view.ids == 0, np.zeros(subject.shape, np.uint8)
-    cv2.fillConvexPoly(hull, cv2.convexHull(cv2.findNonZero(subject.view(np.uint8))), 1)
+    room = view.ids == 0
     side, distance = float(np.sqrt(subject.sum())), distance_to(subject)
-    gaps = large_components((hull > 0) & room, 0.2)
+    gaps = large_components(convex_hull(subject) & room, 0.2)
     if gaps and rng.random() < 0.4:
         return room & (distance_to(pick(rng, gaps)) <= rng.uniform(0, 0.1) * side)
     if not (near := room & (distance > PATCH / 2) & (distance < PATCH + 0.1 * side)).any():
@@ -252,7 +251,7 @@ def _region(rng: Generator, view: View, target: Target) -> Mask:
     """
     masks = np.dstack([np.isin(view.ids, target.ids), np.isin(view.ids, target.other_subjects)])
     coarse = resize(limit_size(masks.astype(np.float32), int(rng.integers(10, 30))), view.ids.shape[:2])
-    labels = (coarse > rng.uniform(0.5, 0.9, 2)) @ np.array([1, 2], np.uint16)
+    labels = (coarse > rng.uniform(0.5, 0.9, 2)).astype(np.uint16) @ np.array([1, 2], np.uint16)
     return nearest_label(labels) == 1 if (labels == 1).any() else np.ones(labels.shape, bool)
 
 

@@ -15,7 +15,7 @@ import gsanet
 from gsanet.segment.matting.overlay import overlay
 
 END = ("--start", "4.2")
-"""The part of the clip in which `fast` fills the gap between the ears."""
+"""The part of the clip in which `fast` cuts into an ear."""
 STANDING = ("--start", "2", "--duration", "0.2")
 HEAD, LEFT = (slice(30, 150), slice(130, 330)), (slice(60, 320), slice(0, 400))
 STONE = (slice(175, 295), slice(0, 180))
@@ -46,7 +46,7 @@ def main(folder: Path) -> None:
     segment(folder, "best", "--quality", "best", *END)
     segment(folder, "default", *STANDING)
     segment(folder, "hint", "--hint", "80,255@2", *STANDING)
-    segment(folder, "click", "--hint", "80,255@2", "--exclude", "116,205@2", *STANDING)
+    segment(folder, "click", "--hint", "80,255@2", "--exclude", "121,233@2", *STANDING)
     draw(folder, "wrong-preset.jpg", ("fast", "best"), 124, HEAD)
     draw(folder, "wrong-hint.jpg", ("default", "hint"), 50, LEFT)
     draw(folder, "wrong-click.jpg", ("hint", "click"), 50, STONE)

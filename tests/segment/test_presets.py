@@ -82,11 +82,13 @@ def earlier_masks():
         ("74_game_sky/clip.mp4", {}, 0, [(305, 245)], [(100, 100), (550, 100)]),
         ("76_glossy_floor/clip.mp4", {}, 0, [(200, 100)], [(200, 300), (200, 340)]),
         ("75_turntable_handle/clip.mp4", {}, 0, [(469, 199)], []),
+        ("82_print_on_shirt/picture.mp4", {}, 0, [(269, 233)], []),
         ("83_facecam/clip.mp4", {}, 0, [(419, 206)], [(151, 124)]),
         ("84_first_frame/print.mp4", {}, 11, [(261, 235)], []),
         ("85_room_kept/desk.mp4", {}, 0, [], [(143, 273)]),
         ("84_first_frame/armchair.mp4", {}, 0, [(79, 156)], []),
         ("85_room_kept/gap.mp4", {}, 5, [], [(273, 181)]),
+        ("102_cups/clip.mp4", {}, 0, [(192, 210), (332, 230), (472, 230)], []),
     ],
     ids=lambda value: value[:2] if isinstance(value, str) else "",
 )

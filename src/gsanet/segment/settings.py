@@ -48,8 +48,8 @@ class EngineSettings:
     """Minimum width of a part of an object, relative to the frame. Narrower differences are of the outline."""
     missing: float = 0.1
     """The first network lacks a part of a thing if it misses this share of it, apart from the outline."""
-    covered: float = 0.2
-    """A thing with a smaller share in a mask is no part of it."""
+    in_hull: float = 0.3
+    """A thing with this share in the convex hull of a person or an animal belongs to it."""
     searched: float = 1.5
     """Time for which the network searches for a missing object beside others. Then it is away."""
 
@@ -66,8 +66,8 @@ class EngineSettings:
     """Minimum predicted IoU of a thing."""
     reliable: float = 0.7
     """Minimum score of a thing that a user can choose."""
-    reliable_other: float = 0.5
-    """Minimum score of a thing that is neither a person nor an animal. Similar ones lower each other's."""
+    candidate: float = 0.5
+    """Minimum score at which a chosen person or animal is an object of its own, and any other thing gets votes."""
     listed_area: float = 0.003
     """Minimum share of the frame of a thing that the page lists."""
     whole_object: float = 0.8
@@ -150,8 +150,9 @@ SUBJECT_WEIGHTS = {
     "cut_by_frame": -4.43,
     "predicted_iou": 5.94,
     "living": 0.0,
+    "living_iou": 0.0,
     "other_found": -1.65,
     "sharpness_beside_main": 1.23,
     "bias": -5.39,
 }
-"""Of the logistic regression that chooses subjects, for a head that has no weights of its own beside it."""
+"""Of the logistic regression that chooses subjects, for a head without its own beside it, as in earlier releases."""

@@ -51,7 +51,7 @@ def segment_things(frame: FrameFeatures, *, clear: bool = True) -> Iterator[tupl
     taken = np.zeros(crop.rgb.shape[:2], bool)
     for thing in frame.things:
         coarse, is_other = crop.take(thing.probability), thing.kind == Kind.OTHER
-        is_reliable = thing.score >= (SETTINGS.reliable_other if is_other else SETTINGS.reliable)
+        is_reliable = thing.score >= (SETTINGS.candidate if is_other else SETTINGS.reliable)
         whole = overlapping_components(object_mask(frame.network.segment(crop, coarse)) & ~taken, object_mask(coarse))
         for mask in large_components(whole, SETTINGS.own_thing) if is_other else [whole]:
             if not clear or (is_reliable and mask.mean() >= SETTINGS.listed_area):

@@ -40,6 +40,20 @@ def bounding_box(mask: NDArray[np.bool_], margin: int = 0) -> tuple[slice, slice
     return rows, slice(max(0, left - margin), min(mask.shape[1], left + width + margin))
 
 
+def convex_hull(mask: NDArray[np.bool_]) -> NDArray[np.bool_]:
+    """The filled convex hull of a *mask* (h,w)."""
+    hull = np.zeros(mask.shape, np.uint8)
+    if mask.any():
+        cv2.fillConvexPoly(hull, cv2.convexHull(cv2.findNonZero(mask.view(np.uint8))), 1)
+    return hull > 0
+
+
+def fill_holes(mask: NDArray[np.bool_]) -> NDArray[np.bool_]:
+    """A *mask* (h,w) with all pixels that it encloses."""
+    outlines, _ = cv2.findContours(mask.view(np.uint8), cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)
+    return cv2.drawContours(np.zeros(mask.shape, np.uint8), outlines, -1, 1, cv2.FILLED) > 0
+
+
 def distance_to(mask: NDArray[np.bool_]) -> NDArray[np.float32]:
     """Distance of each pixel to the nearest pixel of *mask* (h,w)."""
     return cv2.distanceTransform((~mask).view("uint8"), cv2.DIST_L2, cv2.DIST_MASK_5)

@@ -55,11 +55,20 @@ def test_an_unknown_vector_of_a_flow_file_is_no_motion(unknown):
     np.testing.assert_allclose(motion_votes({FlowKey("forward"): flow}), [0, 0.8], atol=0.01)
 
 
-def test_nothing_moves_without_a_flow_in_pixels():
+def test_motion_is_unknown_without_a_flow_in_pixels():
     flow = np.zeros((*SIZE, 2), np.float32)
     flow[50:110, 150:210] = 1
-    assert not motion_votes({}).any()
-    assert not motion_votes({FlowKey("forward"): flow}, in_pixels=False).any()
+    assert motion_votes({}).tolist() == [0.5, 0.5]
+    assert motion_votes({FlowKey("forward"): flow}, in_pixels=False).tolist() == [0.5, 0.5]
+    assert motion_votes({FlowKey("forward"): 0 * flow}).tolist() == [0.5, 0.5], "as in a photograph"
+
+
+def test_a_thing_between_the_arms_belongs_to_a_person_and_one_beside_them_does_not():
+    person, between, beside = np.zeros((3, *SIZE), np.float32)
+    person[10:60, 20:80] = between[40:80, 40:60] = beside[40:80, 80:100] = 1
+    person[40:, 30:70] = 0
+    votes = [evidence(0, 160).vote_for_belonging(Thing(own, Kind.OTHER, 0.9, 0), [person]) for own in (between, beside)]
+    assert votes[0] > 0 > votes[1]
 
 
 @pytest.mark.parametrize(("score", "vote"), [(0.35, 0), (0.9, -1)])

@@ -27,14 +27,6 @@ def test_an_object_that_returns_uses_up_no_id():
     assert [enter(objects, look, 5).id for look in (0, 1, 0)] == [1, 2, 3]
 
 
-def test_belongings_leave_with_their_owner():
-    objects = ObjectManager()
-    owner, other = enter(objects, 0, 0), enter(objects, 1, 0)
-    assert objects.add(ClipObject(Role.BELONGING, owner=owner)).subject.id == 1
-    objects.retire(owner)
-    assert [*objects] == [other]
-
-
 def test_the_oldest_absent_objects_are_forgotten():
     objects, count = ObjectManager(), SETTINGS.recognized + 1
     for number in range(count):

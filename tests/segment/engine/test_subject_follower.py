@@ -6,7 +6,7 @@ from follow_network import SIZE, Network, overlap
 from states import moving
 
 from gsanet.segment.engine.subject_follower import SubjectFollower
-from gsanet.segment.motion.frames import Choice, DetectedThing, FrameInfo, FrameState
+from gsanet.segment.motion.frames import DetectedThing, FrameInfo, FrameState
 from gsanet.segment.networks.second_network import ScoredMap
 
 RED, GREEN, BLUE = (255, 0, 0), (0, 255, 0), (0, 0, 255)
@@ -53,15 +53,14 @@ class ByColor(Network):
         return {color for color in (1, 2, 4) if (colors == color).any() and mask[colors == color].mean() > 0.5}
 
 
-def frame(index, things, subjects=(), *, found=None, others=(), is_cut=False, **fields):
+def frame(index, things, subjects=(), *, found=None, is_cut=False, **fields):
     """A key frame with *things*, which are masks by color. Key frames are 0.2 seconds apart."""
     image = np.full((*SIZE, 3), 128, np.uint8)
     for color, mask in things.items():
         image[mask] = color
     chosen = np.any([np.zeros(SIZE, bool), *subjects], axis=0).astype(np.float32)
     found = chosen if found is None else np.maximum(chosen, found)
-    detections = [DetectedThing(mask.astype(np.float32), Choice.SUBJECT, True) for mask in subjects]
-    detections += [DetectedThing(mask.astype(np.float32), choice, False) for choice, mask in others]
+    detections = [DetectedThing(mask.astype(np.float32), True) for mask in subjects]
     link = None if is_cut or not index else moving(0)
     info = FrameInfo(index, index / 5, "", SIZE, image)
     return FrameState(info, None, link, found=found, detections=detections, subjects=chosen, **fields)
@@ -112,7 +111,7 @@ def test_the_memory_keeps_the_ids_where_the_flow_fails():
 
 def test_a_subject_stays_while_it_rests_beside_another_one():
     both = {RED: HERE, GREEN: THERE}
-    resting = (frame(index, both, [HERE], others=[(Choice.NEIGHBOR, THERE)]) for index in range(1, 12))
+    resting = (frame(index, both, [HERE]) for index in range(1, 12))
     assert_shows(follow(frame(0, both, [HERE, THERE]), *resting)[-1], {1: HERE, 2: THERE})
 
 
@@ -126,39 +125,10 @@ def test_a_subject_that_returns_gets_its_id_back_and_a_stranger_a_new_one(color,
     assert_shows(masks[-1], {1: HERE, id: THERE})
 
 
-class Biting(ByColor):
-    """For a subject, it takes the upper *rows* of everything green, too."""
-
-    def __init__(self, rows):
-        super().__init__()
-        self.bite = BESIDE & (np.arange(SIZE[0]) < 30 + rows)[:, None]
-
-    def predict(self, crop, mask, clicks=(), memory=()):
-        found = super().predict(crop, mask, clicks, memory)
-        bite = crop.take(self.bite.astype(np.float32)) * (crop.detected is not None)
-        return found._replace(probability=np.maximum(found.probability, bite))
-
-
-@pytest.mark.parametrize(("rows", "expected"), [(16, HERE | BESIDE), (0, HERE)])
-def test_a_belonging_is_whole_or_out_and_has_the_id_of_its_owner(rows, expected):
-    things = {RED: HERE, GREEN: BESIDE}
-    frames = frame(0, things, [HERE], others=[(Choice.BELONGING, BESIDE)]), frame(1, things, [HERE])
-    for masks in follow(*frames, network=Biting(rows)):
-        assert_shows(masks, {1: expected})
-
-
-def test_a_broken_belonging_is_followed_although_its_map_is_unsure():
-    class Unsure(Biting):
-        def predict(self, crop, mask, clicks=(), memory=()):
-            return super().predict(crop, mask, clicks, memory)._replace(iou=0.5 if crop.detected is None else 0.9)
-
-    state = frame(0, {RED: HERE, GREEN: BESIDE}, [HERE], others=[(Choice.BELONGING, BESIDE)])
-    assert_shows(follow(state, network=Unsure(16))[0], {1: HERE | BESIDE})
-
-
-def test_a_neighbor_keeps_its_pixels_out_of_the_subject():
-    state = frame(0, {RED: HERE, GREEN: BESIDE}, [HERE], others=[(Choice.NEIGHBOR, BESIDE)])
-    assert_shows(follow(state, network=Biting(32))[0], {1: HERE})
+def test_a_belonging_has_the_id_of_its_owner():
+    state = frame(0, {RED: HERE, GREEN: BESIDE}, [HERE], found=BESIDE)
+    state.subjects = state.found
+    assert_shows(follow(state)[0], {1: HERE | BESIDE})
 
 
 def test_separate_unknown_things_are_objects_too():

@@ -9,7 +9,7 @@ from movers import texture
 from states import SHAPE, moving, square
 
 from gsanet.segment.engine.subjects import choose_subjects
-from gsanet.segment.motion.frames import Choice, FrameInfo, FrameState
+from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.networks.mask_network import MaskNetwork
 from gsanet.segment.networks.recognition import Appearance
 from gsanet.segment.networks.things import Kind, Thing, find_things
@@ -162,29 +162,44 @@ def test_a_part_of_a_subject_is_left_out_if_a_later_frame_shows_it_as_background
     assert shows(first, MAN.probability) and shows(first, CUSHION) == is_in
 
 
-def choices(frames):
-    return [[thing.choice for thing in frame.detections] for frame in frames]
+def detected_kinds(frames):
+    return [["living" if thing.is_living else "other" for thing in frame.detections] for frame in frames]
 
 
 def test_a_lid_gets_its_box():
     box = MAN._replace(kind=Kind.OTHER)
     frames = decide([[box]] * 3, [box.probability * (np.arange(SHAPE[0]) < 8)[:, None]] * 3)
-    assert choices(frames) == [[Choice.SUBJECT]] * 3
+    assert detected_kinds(frames) == [["other"]] * 3
     np.testing.assert_array_equal(frames[0].found, box.probability)
 
 
-@pytest.mark.parametrize(("moves", "choice"), [([0, 1, 1], Choice.BELONGING), ([0, 0, 0], Choice.NEIGHBOR)])
-def test_a_thing_beside_a_subject_gets_one_decision_from_all_frames(moves, choice):
+@pytest.mark.parametrize(("moves", "is_in"), [([0, 1, 1], True), ([0, 0, 0], False)])
+def test_a_thing_beside_a_subject_gets_one_decision_from_all_frames(moves, is_in):
     cup = Thing(square(14), Kind.OTHER, 0.8, -5)
     found = [MAN.probability + own * cup.probability for own in moves]
     images = [draw([MAN, cup]) + np.uint8(60 * t) * (cup.probability[..., None] > 0) for t in range(3)]
-    assert choices(decide([[MAN, cup]] * 3, found, images=images)) == [[Choice.SUBJECT, choice]] * 3
+    frames = decide([[MAN, cup]] * 3, found, images=images)
+    assert detected_kinds(frames) == [["living"]] * 3
+    assert [shows(frame.subjects, cup.probability) for frame in frames] == [is_in] * 3
 
 
 def test_a_thing_of_a_single_key_frame_is_no_detection():
     cup = Thing(square(14), Kind.OTHER, 0.8, 5)
     frames = decide([[MAN], [MAN, cup], [MAN]], [MAN.probability + cup.probability] * 3)
-    assert choices(frames) == [[Choice.SUBJECT]] * 3
+    assert detected_kinds(frames) == [["living"]] * 3
+    assert not any(shows(frame.subjects, cup.probability) for frame in frames)
+
+
+def test_a_reliable_person_of_a_single_key_frame_is_a_detection():
+    frames = decide([[MAN, WOMAN], [MAN], [MAN]], [MAN.probability + WOMAN.probability] * 3)
+    assert detected_kinds(frames)[0] == ["living", "living"]
+
+
+def test_the_proposals_of_one_thing_vote_for_its_map():
+    masks, scores = np.stack([square(8), square(9), square(9)]), np.array([0.9, 0.8, 0.8])
+    outputs = [array[None] for array in (masks, np.eye(3)[[0, 0, 0]], scores, scores)]
+    (thing,) = find_things(SimpleNamespace(run=lambda *_: outputs), NOTHING)
+    np.testing.assert_array_equal(thing.probability > 0.5, square(9) > 0)
 
 
 def test_a_held_thing_is_found_inside_its_holder():

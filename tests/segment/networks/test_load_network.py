@@ -9,24 +9,59 @@ import numpy as np
 import pytest
 
 from gsanet.model.refiner_task import DETECTED_INPUT, TASK_INPUT, Task
+from gsanet.runtime.onnx.metadata import EVIDENCE_INPUT, part_file
 from gsanet.segment.networks import load as refinement
+from gsanet.segment.networks import mask_network
 from gsanet.segment.networks.mask_network import MaskNetwork
 from gsanet.segment.networks.second_network import FULL_FRAME, Click, EncodedCrop, FrameFeatures
-from gsanet.weights.packaged import REFINER, find_refiner
+
+MASK = np.full((28, 28), 0.25, np.float32)
+CROP = EncodedCrop(FULL_FRAME, (28, 28), np.zeros((28, 28, 3), np.uint8), np.zeros((2, 2, 8), np.float32))
+
+
+@pytest.fixture
+def image_and_mask():
+    image = np.full((84, 112, 3), 40, np.uint8)
+    image[30:60, 40:80] = 200
+    return image, np.full((84, 112), 0.5, np.float32)
+
+
+def recording_session(given):
+    return SimpleNamespace(
+        get_providers=lambda: ["CPUExecutionProvider"], run=lambda _, inputs: given.update(inputs) or [MASK[None]]
+    )
+
+
+def test_the_file_for_subjects_of_an_earlier_release_segments_subjects(tmp_path, monkeypatch):
+    for_objects, for_subjects, detected = {}, {}, np.eye(28, dtype=np.float32)
+    (tmp_path / "copy.subjects.onnx").touch()
+    monkeypatch.setattr(mask_network, "new_session", lambda *_: recording_session(for_subjects))
+    network = MaskNetwork(recording_session(for_objects), None, file=tmp_path / "copy.onnx")
+    network.segment(CROP, MASK)
+    assert for_objects and not for_subjects
+    network.segment(CROP._replace(detected=detected), MASK)
+    np.testing.assert_array_equal(for_subjects[EVIDENCE_INPUT][0], [MASK, detected, *[0 * MASK] * 3])
 
 
 @pytest.mark.process
-def test_weights_for_clicks_replace_the_others_only_where_there_are_clicks(tmp_path):
-    alone = shutil.copy(find_refiner(REFINER), tmp_path / "alone.onnx")
-    image, mask = np.full((84, 112, 3), 40, np.uint8), np.full((84, 112), 0.5, np.float32)
-    image[30:60, 40:80] = 200
-    packaged, without = (
-        FrameFeatures(refinement.load_refinement_network(name), image) for name in (REFINER, str(alone))
+def test_weights_for_clicks_replace_the_others_only_where_there_are_clicks(shared, image_and_mask, tmp_path):
+    released = shared / "released/2815c0c9/refiner.onnx"
+    alone = shutil.copy(released, tmp_path / "alone.onnx")
+    shutil.copy(part_file(released, "encoder"), part_file(alone, "encoder"))
+    image, mask = image_and_mask
+    with_clicks, without = (
+        FrameFeatures(refinement.load_refinement_network(str(file)), image) for file in (released, alone)
     )
-    assert np.array_equal(packaged.refine(mask), without.refine(mask))
-    clicked = [frame.refine(mask, [Click(60, 45)], box=FULL_FRAME) for frame in (packaged, without)]
+    assert np.array_equal(with_clicks.refine(mask), without.refine(mask))
+    clicked = [frame.refine(mask, [Click(60, 45)], box=FULL_FRAME) for frame in (with_clicks, without)]
     assert not np.array_equal(*clicked)
-    assert clicked[0][40, 50] > 0.5 > clicked[0][10, 10]
+
+
+@pytest.mark.process
+def test_the_packaged_decoder_finds_what_is_clicked(image_and_mask):
+    image, mask = image_and_mask
+    clicked = FrameFeatures(refinement.load_mask_network(), image).refine(mask, [Click(60, 45)], box=FULL_FRAME)
+    assert clicked[40, 50] > 0.5 > clicked[10, 10]
 
 
 @pytest.mark.parametrize(
@@ -34,14 +69,8 @@ def test_weights_for_clicks_replace_the_others_only_where_there_are_clicks(tmp_p
     [([], None, Task.OBJECT), ([], np.eye(28, dtype=np.float32), Task.SUBJECT), ([Click(9, 9)], None, Task.CLICKS)],
 )
 def test_a_single_decoder_is_told_its_task_and_the_map_of_the_head(clicks, detected, task):
-    given, mask = {}, np.zeros((28, 28), np.float32)
-    session = SimpleNamespace(
-        get_providers=lambda: ["CPUExecutionProvider"], run=lambda _, inputs: given.update(inputs) or [mask[None]]
-    )
-    rgb, features = np.zeros((28, 28, 3), np.uint8), np.zeros((2, 2, 8), np.float32)
-    MaskNetwork(session, None, has_tasks=True).segment(
-        EncodedCrop(FULL_FRAME, (28, 28), rgb, features, detected), mask, clicks
-    )
+    given = {}
+    MaskNetwork(recording_session(given), None, has_tasks=True).segment(CROP._replace(detected=detected), MASK, clicks)
     assert given[TASK_INPUT].tolist() == [task]
     np.testing.assert_array_equal(given.get(DETECTED_INPUT, [None])[0], detected)
 

@@ -62,8 +62,9 @@ def test_one_crop_holds_the_subject_of_all_frames(segmenter, clip, tmp_path):
     assert steady_box([], (64, 96), Edits()) == (0, 0, 96, 64)
 
 
-def test_an_outline_has_its_color_and_width_and_fits_into_the_crop(segmenter):
-    image = np.full((64, 96, 3), 200, np.uint8)
+def test_an_outline_has_its_color_and_width_and_fits_into_the_crop(segmenter, clip):
+    image = np.full((64, 96, 3), 40, np.uint8)
+    image[next(segmenter.stream(clip)).mask] = 200
     sticker = remove(image, segmenter=segmenter, outline="#0000ff", outline_width=6, crop=True)
     row, plain = sticker[len(sticker) // 2], remove(image, segmenter=segmenter)[30, :, 3]
     assert not sticker[[0, -1], :, 3].any() and (row[:, 3] > 127).sum() == (plain > 127).sum() + 12

@@ -36,7 +36,7 @@ REFINER_INPUTS = ("rgb", "mask", "clicks", "features", "memory", "memory_masks")
 and ``memory_masks`` (1,M,4) the object's share of each quarter of these patches."""
 
 EVIDENCE_INPUT = "evidence"
-"""Further input of its weights for subjects, (1,5,H,W): the soft mask, the head's map, and three maps of 0."""
+"""Further input of the file for subjects of 235186f8, (1,5,H,W): the soft mask, the head's map, three maps of 0."""
 
 REFINER_KEY = "gsanet_refiner"
 """Name of the entry in the metadata of this network that holds its configuration, in JSON."""

@@ -19,7 +19,8 @@ from gsanet.segment.networks.recognition import Appearance
 from gsanet.segment.networks.second_network import FrameFeatures, SecondNetwork
 from gsanet.segment.networks.things import Kind, Thing
 from gsanet.segment.propagation.background import MaskedImage
-from gsanet.utils.masks import CERTAIN, object_mask, weighted_mean
+from gsanet.segment.settings import SETTINGS
+from gsanet.utils.masks import CERTAIN, THRESHOLD, convex_hull, object_mask, weighted_mean
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.resize import limit_size, limited_size, resize
 
@@ -45,16 +46,20 @@ def subject_features(
     if flow is not None:
         moved = resize(residual_motion(resize_flow(flow, limited_size(flow.shape[:2], _SIDE))), found.shape)
     speeds = (maps * moved).sum((1, 2)) / areas
+    motion = speeds / (speeds + 1 + 2 * np.median(moved))  # parallax moves the background, too
+    if flow is None or not flow.any():  # a photograph does not show that its things rest
+        motion = np.full(len(things), 0.5)
     return {
         "found": mean,
         "share_of_found": share,
         "prominence": [thing.prominence for thing in things],
-        "motion": speeds / (speeds + 1 + 2 * np.median(moved)),  # parallax moves the background, too
+        "motion": motion,
         "motion_beside_main": _pairwise_differences(np.log(speeds + 0.2)).clip(-2, 1) @ share,
         "size_beside_main": _pairwise_differences(np.log(areas)).clip(max=0) @ share,
         "cut_by_frame": np.concatenate([maps[:, 0], maps[:, -1], maps[:, :, 0], maps[:, :, -1]], 1).mean(1),
         "predicted_iou": [thing.score for thing in things],
         "living": [thing.kind != Kind.OTHER for thing in things],
+        "living_iou": [thing.score * (thing.kind != Kind.OTHER) for thing in things],
         "other_found": (mean @ share) * (1 - share),
         "sharpness_beside_main": _pairwise_differences(sharpness).clip(max=0) @ share,
         "bias": np.ones(len(things)),
@@ -88,7 +93,9 @@ class Evidence:
                 self.votes += np.multiply(network.subject_weights[name], values)
         self._is_living = np.array([thing.kind != Kind.OTHER for thing in self.things], bool)
         self.strength = float(self.votes[self._is_living].clip(0).sum())
-        subjects = (thing.probability for thing in compress(self.things, self._is_living & (self.votes > 0)))
+        # Somebody who rests in this frame may be a subject by the votes of other frames.
+        may_be_subject = (self._is_living & (self.votes > 0)) | np.array([own.is_living for own in self.things], bool)
+        subjects = (thing.probability for thing in compress(self.things, may_be_subject))
         self._foreground = reduce(np.maximum, (resize(own, size) > CERTAIN for own in subjects), self.found)
         """What was found, with all that may be a part of a subject, (h,w)."""
         self._camera = frame.camera(self._foreground)
@@ -103,10 +110,12 @@ class Evidence:
         rows = ([own.similarity(view) for view in other.appearances] for own in self.appearances)
         return [vote for vote, row in zip(self.votes, rows, strict=True) if row[number] == max(*row, minimum)]
 
-    def share_with(self, thing: Thing, owners: Sequence[ProbMap]) -> float:
-        """The share of a *thing* that the head gives to its *owners*, or that the first network finds."""
-        covered = np.max([*owners, resize(self.found, thing.probability.shape[:2])], axis=0)
-        return weighted_mean(covered, thing.probability * object_mask(thing.probability))
+    def vote_for_belonging(self, thing: Thing, owners: Sequence[ProbMap]) -> float:
+        """Positive if the first network finds most of a *thing*, or if it reaches into one of its *owners*."""
+        weights = thing.probability * object_mask(thing.probability)
+        found = weighted_mean(resize(self.found, weights.shape[:2]), weights)
+        in_hull = max(weighted_mean(convex_hull(object_mask(own)).astype(np.float32), weights) for own in owners)
+        return max(found - THRESHOLD, in_hull - SETTINGS.in_hull)
 
     def overlap(self, other: "Evidence") -> float:
         """The share of this frame that the optical flow finds in an *other* one."""

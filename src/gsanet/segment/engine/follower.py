@@ -108,7 +108,7 @@ class ObjectFollower(Follower):
 
     def _result_id(self, item: ClipObject) -> int:
         """The ID of an object in the results. 0 if they leave it out."""
-        return item.subject.id
+        return item.id
 
     def _segment(self, frame: FrameState, hints: Hints, certain: Maps | None = None) -> CropPrediction:
         """Segments a crop around the *hints*, or the full frame if an object is lost.
@@ -180,12 +180,7 @@ class ObjectFollower(Follower):
         side = max(crop.frame_size) * len(crop.rgb) / (crop.frame_size[0] * (crop.box.bottom - crop.box.top))
         size = limited_size(crop.frame_size, int(np.clip(side, *_MAP_SIDES)))
         maps = compete({item: found.probability for item, found in objects.items()})
-        whole = {
-            item: objects[item]._replace(probability=own)
-            for item, own in with_belongings(maps).items()
-            if item in objects
-        }
-        frame.predicted_iou = _predicted_iou(whole)
+        frame.predicted_iou = _predicted_iou({item: objects[item]._replace(probability=maps[item]) for item in maps})
         return {item: crop.paste(probability, size) for item, probability in maps.items()}
 
     def _finish_keyframe(self, frame: FrameState, segmented: CropPrediction) -> MapsByObject:
@@ -200,8 +195,8 @@ class ObjectFollower(Follower):
     def _by_id(self, maps: MapsByObject) -> ObjectMaps:
         """The *maps* of the objects as those of the results."""
         by_id: ObjectMaps = {}
-        for subject, probability in with_belongings(maps).items():
-            if id := self._result_id(subject):
+        for item, probability in maps.items():
+            if id := self._result_id(item):
                 by_id[id] = add_maps(by_id[id], probability) if id in by_id else probability
         return by_id
 
@@ -236,20 +231,9 @@ def add_maps(first: ProbMap, second: ProbMap) -> ProbMap:
     return np.minimum(first + second, 1)
 
 
-def with_belongings(maps: MapsByObject) -> MapsByObject:
-    """The *maps* (h,w) of all objects but belongings, each joined with those of its belongings."""
-    joined: MapsByObject = {}
-    for item, probability in maps.items():
-        joined[item.subject] = np.maximum(joined.get(item.subject, 0), probability)
-    return joined
-
-
 def compete(maps: MapsByObject) -> MapsByObject:
-    """The *maps* (h,w) after :func:`separate_objects`. An object does not compete with its belongings."""
-    if not (joined := with_belongings(maps)):
-        return {}
-    separate = dict(zip(joined, separate_objects(np.stack([*joined.values()])), strict=True))
-    return {item: np.minimum(probability, separate[item.subject]) for item, probability in maps.items()}
+    """The *maps* (h,w) after :func:`separate_objects`."""
+    return dict(zip(maps, separate_objects(np.stack([*maps.values()])), strict=True)) if maps else {}
 
 
 def separate_objects(maps: Maps) -> Maps:

@@ -29,10 +29,8 @@ class Role(Enum):
     """Another thing that the shot is about."""
     UNKNOWN = auto()
     """The first network finds it, and no whole thing explains it."""
-    BELONGING = auto()
-    """A subject holds, wears, rides or moves it."""
     DISTRACTOR = auto()
-    """The neighbors that stay out. They are followed, so that the other objects cannot take their pixels."""
+    """The neighbors of a user's objects. They are followed, so that these cannot take their pixels."""
 
 
 class ObjectMemory:
@@ -72,9 +70,7 @@ class ClipObject:
 
     role: Role
     id: int = 0
-    """0 until a result shows it. A belonging has none of its own."""
-    owner: "ClipObject | None" = None
-    """Of a belonging."""
+    """0 until a result shows it."""
     probability: ProbMap = field(default_factory=lambda: np.zeros((1, 1), np.float32))
     """Its map (h,w) in the last key frame."""
     memory: ObjectMemory = field(default_factory=ObjectMemory)
@@ -88,11 +84,6 @@ class ClipObject:
     def is_subject(self) -> bool:
         """Whether the engine has chosen it for its own sake."""
         return self.role in (Role.LIVING, Role.THING, Role.UNKNOWN)
-
-    @property
-    def subject(self) -> "ClipObject":
-        """The object under whose ID it appears in the results."""
-        return self.owner or self
 
 
 class ObjectManager:
@@ -123,8 +114,8 @@ class ObjectManager:
         return item
 
     def retire(self, item: ClipObject) -> None:
-        """Stops following an object and its belongings."""
-        self._followed = [other for other in self._followed if item not in (other, other.owner)]
+        """Stops following an object."""
+        self._followed = [other for other in self._followed if other is not item]
         if item.appearance is not None:
             away = ClipObject(item.role, item.id, appearance=item.appearance, last_seen=item.last_seen)
             self._away = [*self._away, away][-SETTINGS.recognized :]

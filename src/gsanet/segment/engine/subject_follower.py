@@ -6,15 +6,14 @@ import numpy as np
 
 from gsanet.data.prompts import less_certain
 from gsanet.flow.warping import AccumulatedFlow
-from gsanet.segment.engine.association import Masks, associate, divide_frame, share_in, unknown_objects
-from gsanet.segment.engine.follower import Hint, MapsByObject, ObjectFollower, Predictions, compete, with_belongings
-from gsanet.segment.engine.hints import belonging_hints, distractor_hints, subject_hint
+from gsanet.segment.engine.association import Masks, around, associate, divide_frame, share_in, unknown_objects
+from gsanet.segment.engine.follower import Hint, MapsByObject, ObjectFollower, Predictions, compete
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, Role
-from gsanet.segment.motion.frames import Choice, FrameState, ObjectMaps
+from gsanet.segment.motion.frames import FrameState, ObjectMaps
 from gsanet.segment.networks.recognition import Appearance
 from gsanet.segment.networks.second_network import INPUT_SIDE, EncodedCrop, ScoredMap, SecondNetwork
 from gsanet.segment.settings import SETTINGS
-from gsanet.utils.masks import THRESHOLD, distance_to, iou_at_least, large_components, object_mask
+from gsanet.utils.masks import THRESHOLD, distance_to, fill_holes, iou_at_least, large_components, object_mask
 from gsanet.utils.timing import timed
 from gsanet.utils.types import Maps, ProbMap
 from gsanet.video.images.io import Mask
@@ -90,9 +89,10 @@ class SubjectFollower(ObjectFollower):
         known, certain = _plan_crop(frame, expected, is_start=is_start)
         is_wide = is_start or not any(item.memory for item in expected)
         segmented = self._segment_around(frame, known, predict, certain, is_wide=is_wide)
-        new = [item for item in segmented.objects if item not in expected]
         self._end_objects(frame.info.time, segmented.objects, regions)
-        self._add_objects(frame.info.time, segmented.objects, new)
+        for item, own in segmented.objects.items():
+            if item not in expected and object_mask(own.probability).any():
+                self._objects.add(item).last_seen = frame.info.time
         followed = {item: segmented.objects[item] for item in self._objects if item in segmented.objects}
         return self._finish_keyframe(frame, segmented._replace(objects=followed))
 
@@ -100,8 +100,8 @@ class SubjectFollower(ObjectFollower):
         self, frame: FrameState, crop: EncodedCrop, expected: MapsByObject
     ) -> tuple[Predictions, Masks]:
         """Segments the followed objects and the new ones. Also returns the region of each subject that was found."""
-        foreground, detections = object_mask(frame.get_found()), frame.detected(Choice.SUBJECT)
-        subjects = {item: object_mask(own) for item, own in expected.items() if item.is_subject}
+        foreground, detections = object_mask(frame.get_found()), frame.detections
+        subjects = {item: object_mask(own) for item, own in expected.items()}
         recalled: Predictions = {}
         if len(detections) > 1 or not _follows_flow([*subjects.values()], foreground):  # the memory says who is where
             known = {item: Hint(less_certain(expected[item])) for item in subjects if item.memory}
@@ -113,12 +113,10 @@ class SubjectFollower(ObjectFollower):
             seeds |= unknown_objects(seeds, foreground)
         regions = divide_frame(seeds)
         hints = {
-            item: subject_hint(frame, item, region)
+            item: _subject_hint(frame, item, region)
             for item, region in regions.items()
             if frame.subjects is not None or item not in recalled
         }
-        hints |= belonging_hints(frame, expected, regions)
-        hints |= distractor_hints(frame, expected, [own for item, own in subjects.items() if item not in regions])
         hints |= {item: Hint(expected[item]) for item in subjects if item not in regions and item not in recalled}
         objects = recalled | self._predict(frame, crop, hints)
         if frame.subjects is not None:
@@ -127,7 +125,7 @@ class SubjectFollower(ObjectFollower):
                 detected = crop.take(frame.subjects * region)
                 objects[item] = _drop_loose_pieces(objects[item], item.role, detected, difference)
         for item, own in recalled.items():
-            if objects[item].iou:  # the weights for subjects score a mask low if it leaves out other subjects
+            if objects[item].iou:  # the mask of a subject gets a low score if it leaves out other subjects
                 objects[item] = objects[item]._replace(iou=max(own.iou, objects[item].iou))
         return objects, regions
 
@@ -141,13 +139,11 @@ class SubjectFollower(ObjectFollower):
 
         While no subject is found, the search for all objects goes on.
         """
-        found = {item: object_mask(objects[item].probability) for item in regions}
+        found = np.any([object_mask(objects[item].probability) for item in regions], axis=0)
         self._last_found = time if regions else self._last_found
         for item in self._objects:
             if item in objects and item not in regions:
-                others = np.any([mask for other, mask in found.items() if other is not item.owner], axis=0)
-                share = share_in(object_mask(objects[item].probability), others)
-                is_copy = item.role is not Role.DISTRACTOR and share > THRESHOLD
+                is_copy = share_in(object_mask(objects[item].probability), found) > THRESHOLD
                 minimum = SETTINGS.min_score if item.role is Role.UNKNOWN else SETTINGS.certain
                 if is_copy or objects[item].iou < minimum:
                     objects[item] = objects[item].hidden()
@@ -158,32 +154,36 @@ class SubjectFollower(ObjectFollower):
             elif time - item.last_seen >= SETTINGS.searched:
                 self._objects.retire(item)
 
-    def _add_objects(self, time: float, objects: Predictions, new: Sequence[ClipObject]) -> None:
-        """Follows the *new* ones of the *objects* from now on. A belonging needs it if its owner has a part of it."""
-        masks = {item: object_mask(own.probability) for item, own in objects.items()}
-        for item in new:
-            is_added = bool(masks[item].any())
-            if item.owner is not None:
-                owned = np.any([masks[other] for other in self._objects if other.subject is item.owner], axis=0)
-                is_added = SETTINGS.covered < share_in(masks[item], owned) < SETTINGS.whole_object
-            if is_added:
-                self._objects.add(item).last_seen = time
-
     def _identify(self, frame: FrameState, maps: MapsByObject) -> None:
         """Gives IDs to the new subjects in the *maps* of a key frame, the largest one first."""
         if not self._with_ids:
             return
-        time, masks = frame.info.time, {item: object_mask(own) for item, own in with_belongings(maps).items()}
+        time, masks = frame.info.time, {item: object_mask(own) for item, own in maps.items()}
         for item in sorted(masks, key=lambda own: -np.count_nonzero(masks[own])):
-            if item.is_subject and masks[item].any() and (not item.id or time - item.arrived <= SETTINGS.searched):
+            if masks[item].any() and (not item.id or time - item.arrived <= SETTINGS.searched):
                 view = Appearance.of(frame.image, _without_belongings(frame, masks[item]), self._network)
                 self._objects.identify(item, view, time)
 
     def _result_id(self, item: ClipObject) -> int:
-        return item.subject.id if self._with_ids else int(item.role is not Role.DISTRACTOR)
+        return item.id if self._with_ids else 1
 
     def _hint_between(self, item: ClipObject, expected: ProbMap) -> Hint:
-        return Hint(less_certain(expected), np.zeros_like(expected) if item.is_subject else None)
+        return Hint(less_certain(expected), np.zeros_like(expected))
+
+
+def _subject_hint(frame: FrameState, item: ClipObject, region: Mask) -> Hint:
+    """What was found and chosen in the *region* (h,w) of a subject.
+
+    A thing does not get the head's map, which would leave out a hand or a person that the head has missed.
+    That map is 1 away from its outer border. The decoder opens real gaps, but would keep a false one at a print.
+    """
+    found, detected = frame.get_found() * region, None
+    if frame.subjects is not None:
+        detected = frame.subjects * (region & (item.role is not Role.THING))
+        outside = ~fill_holes(object_mask(detected))
+        detected = np.maximum(detected, region & ~around(outside))
+        found = np.maximum(found, detected)
+    return Hint(less_certain(found) if item.memory else found, detected, region)
 
 
 def _drop_loose_pieces(found: ScoredMap, role: Role, detected: ProbMap, difference: ProbMap | None) -> ScoredMap:
@@ -210,7 +210,7 @@ def _drop_loose_pieces(found: ScoredMap, role: Role, detected: ProbMap, differen
 
 def _without_belongings(frame: FrameState, mask: Mask) -> Mask:
     """The part of a subject's *mask* (h,w) that its detection shows, if it has one. Belongings change between shots."""
-    things = [resize(thing.probability, mask.shape[:2]) for thing in frame.detected(Choice.SUBJECT)]
+    things = [resize(thing.probability, mask.shape[:2]) for thing in frame.detections]
     detected = mask & np.any([object_mask(own) for own in things], axis=0)
     return detected if share_in(mask, detected) >= SETTINGS.same_object else mask
 
@@ -223,14 +223,12 @@ def _follows_flow(expected: Sequence[Mask], foreground: Mask) -> bool:
 def _plan_crop(frame: FrameState, expected: MapsByObject, *, is_start: bool) -> tuple[list[ProbMap], Maps | None]:
     """The maps that the crop of a key frame covers, and those that are nearly final. The frame may have none."""
     found, foreground = frame.get_found(), object_mask(frame.get_found())
-    wanted = {item: own for item, own in expected.items() if item.role is not Role.DISTRACTOR}
-    known = [found, *(thing.probability for thing in frame.detected(Choice.SUBJECT))]
-    # At the start of a shot, the flow leads from later frames, and is too rough to place a subject.
-    placed = (own for item, own in wanted.items() if item.owner or not is_start)
-    known += [own for own in placed if share_in(object_mask(own), foreground) < THRESHOLD]
+    known = [found, *(thing.probability for thing in frame.detections)]
+    if not is_start:  # at the start of a shot, the flow leads from later frames, and is too rough to place a subject
+        known += [own for own in expected.values() if share_in(object_mask(own), foreground) < THRESHOLD]
     if is_start and frame.link is not None:
         return known, found[None]
-    together = np.max([0 * found, *wanted.values()], axis=0)
+    together = np.max([0 * found, *expected.values()], axis=0)
     if iou_at_least(object_mask(together), foreground, SETTINGS.same_object):
-        return known, np.stack([np.float32(0.5) * (together + found), *[*wanted.values()][1:]])
-    return known + [item.probability for item in wanted if not is_start], None  # a part may be missing
+        return known, np.stack([np.float32(0.5) * (together + found), *[*expected.values()][1:]])
+    return known + [item.probability for item in expected if not is_start], None  # a part may be missing

@@ -15,13 +15,13 @@ import numpy as np
 
 from gsanet.segment.engine.association import around, lacks_parts, match_masks, share_in
 from gsanet.segment.engine.evidence import Evidence
-from gsanet.segment.motion.frames import Choice, DetectedThing, FlowLink, FrameInfo, FrameState
+from gsanet.segment.motion.frames import DetectedThing, FlowLink, FrameInfo, FrameState
 from gsanet.segment.motion.keyframes import continue_flow
 from gsanet.segment.motion.links import CUT
 from gsanet.segment.networks.second_network import SecondNetwork
 from gsanet.segment.networks.things import Kind, Thing
 from gsanet.segment.settings import SETTINGS
-from gsanet.utils.masks import CERTAIN, THRESHOLD, object_mask, weighted_mean
+from gsanet.utils.masks import CERTAIN, THRESHOLD, object_mask
 from gsanet.utils.threads import DeferredErrors
 from gsanet.utils.types import ProbMap
 from gsanet.video.images.io import Mask
@@ -97,7 +97,7 @@ class _Shot:
             thing.probability for thing, votes in zip(evidence.things, linked, strict=True) if _is_owner(thing, votes)
         ]
         for votes, thing in zip(linked, evidence.things, strict=True) if owners else ():
-            votes.held += evidence.share_with(thing, owners) - THRESHOLD
+            votes.held += evidence.vote_for_belonging(thing, owners)
         self._clearest = [max([*self._clearest, evidence], key=lambda own: own.strength)]
         self._recent.append(_KeyFrame(evidence, linked))
         self._links = []
@@ -131,21 +131,18 @@ class _Shot:
         ]
         has_owner = False
         for thing, votes in things:
-            if self._kind is None and thing.kind != Kind.OTHER and not votes.is_reviewed:
+            if self._kind is None and thing.is_living and not votes.is_reviewed:
                 self._review(votes)
             if evidence.time < votes.passes_until:
                 found = found * (thing.probability < CERTAIN)
             elif _is_owner(thing, votes):
                 subjects = np.minimum(subjects + thing.probability, 1)
                 has_owner |= thing.is_living
-        # A thing that only one of several key frames shows may be an error of the head.
-        confirmed = [(thing, votes) for thing, votes in things if votes.count > 1 or neighbor is None]
-        detections = [
-            DetectedThing(thing.probability, choice, thing.is_living)
-            for thing, votes in confirmed
-            if (choice := _classify_thing(thing, votes, evidence.time, found, subjects))
-        ]
-        subjects = np.max([subjects, *(own.probability for own in detections if own.choice is Choice.SUBJECT)], axis=0)
+        # A thing that only one of several key frames shows may be an error, unless it is a reliable person or animal.
+        confirmed = [(own, votes) for own, votes in things if votes.count > 1 or own.is_living or neighbor is None]
+        belongings, detections = _sort_things(confirmed, evidence.time, subjects)
+        subjects = np.minimum(sum(belongings, subjects), 1)  # their maximum would have seams
+        subjects = np.max([subjects, *(own.probability for own in detections)], axis=0)
         difference = None if neighbor is None else evidence.difference(neighbor)
         background = np.zeros_like(found)
         if self._kind is not None:
@@ -157,7 +154,7 @@ class _Shot:
             active = found if difference is None else np.maximum(found, difference)
             background = self._find_background(evidence, subjects, active)
         found, subjects = np.maximum(found, subjects) * (1 - background), subjects * (1 - background)
-        detections = [own for own in detections if _remains(own, found, background)]
+        detections = [own for own in detections if _is_found(own, found)]
         return replace(frame, found=found, detections=detections, subjects=subjects, frame_difference=difference)
 
     def _find_background(self, evidence: Evidence, subjects: ProbMap, active: ProbMap) -> ProbMap:
@@ -253,23 +250,24 @@ def choose_subjects(
     source.raise_deferred()
 
 
-def _classify_thing(thing: Thing, votes: Votes, time: float, found: ProbMap, owners: ProbMap) -> Choice | None:
-    """The decision about a thing. None leaves its pixels to the second network.
+def _sort_things(
+    things: Iterable[tuple[Thing, Votes]], time: float, owners: ProbMap
+) -> tuple[list[ProbMap], list[DetectedThing]]:
+    """The maps of the belongings among the *things*, and the subjects. The decoder decides about all other pixels.
 
     Args:
-        found: the map (h,w) of the first network.
-        owners: that of the chosen people and animals.
+        owners: the map (h,w) of the chosen people and animals.
     """
-    is_chosen = votes.score > 0 and time >= votes.passes_until
-    touches = bool((around(object_mask(owners)) & object_mask(thing.probability)).any())
-    if thing.kind == Kind.OTHER and touches and (is_chosen or votes.held > 0):
-        return Choice.BELONGING
-    if thing.score < SETTINGS.reliable:
-        return None
-    if is_chosen:
-        return Choice.SUBJECT
-    is_found = weighted_mean(found, thing.probability) > SETTINGS.covered
-    return Choice.NEIGHBOR if touches and not is_found else None
+    belongings, subjects, near_owners = [], [], around(object_mask(owners))
+    for thing, votes in things:
+        is_living, is_chosen = thing.kind != Kind.OTHER, votes.score > 0 and time >= votes.passes_until
+        if thing.score < (SETTINGS.candidate if is_living else SETTINGS.reliable):
+            continue
+        if not is_living and (is_chosen or votes.held > 0) and near_owners[object_mask(thing.probability)].any():
+            belongings.append(thing.probability)
+        elif is_chosen:
+            subjects.append(DetectedThing(thing.probability, is_living))
+    return belongings, subjects
 
 
 def _is_owner(thing: Thing, votes: Votes) -> bool:
@@ -277,11 +275,9 @@ def _is_owner(thing: Thing, votes: Votes) -> bool:
     return thing.kind != Kind.OTHER and votes.score > 0
 
 
-def _remains(thing: DetectedThing, found: ProbMap, background: ProbMap) -> bool:
-    """Whether a detection still counts after the *background* has been taken from what was *found*, both (h,w)."""
-    if thing.choice is Choice.SUBJECT:
-        return share_in(object_mask(thing.probability), object_mask(found)) > THRESHOLD
-    return thing.choice is Choice.NEIGHBOR or weighted_mean(background, thing.probability) < THRESHOLD
+def _is_found(thing: DetectedThing, found: ProbMap) -> bool:
+    """Whether most of a *thing* lies in what was *found* (h,w)."""
+    return share_in(object_mask(thing.probability), object_mask(found)) > THRESHOLD
 
 
 def with_mask_of(frame: FrameState, find: Callable[[FrameState], ProbMap]) -> FrameState:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
-from enum import Enum, auto
 from typing import NamedTuple, TypeAlias
 
 from gsanet.flow.color_wheel import Flow
@@ -69,23 +68,11 @@ class FlowLink(NamedTuple):
         return AccumulatedFlow(self.backward_flow, self.backward_confidence)
 
 
-class Choice(Enum):
-    """The decision about a thing in a shot."""
-
-    SUBJECT = auto()
-    """The shot is about it."""
-    BELONGING = auto()
-    """A subject holds, wears, rides or moves it."""
-    NEIGHBOR = auto()
-    """It stays out."""
-
-
 class DetectedThing(NamedTuple):
-    """A whole thing in a key frame."""
+    """A subject in a key frame, without its belongings."""
 
     probability: ProbMap
     """Coarse map, with the size of :attr:`FrameState.found`."""
-    choice: Choice
     is_living: bool
 
 
@@ -116,7 +103,7 @@ class FrameState:
     """What the first network finds, if it was asked, with the chosen subjects."""
     detections: Sequence[DetectedThing] = ()
     subjects: ProbMap | None = None
-    """The chosen things alone, also those that are too unsure for a detection. None if no choice was made."""
+    """The chosen things with their belongings, also unsure ones without a detection. None if no choice was made."""
     frame_difference: ProbMap | None = None
     """The pixels that have another color in a neighboring key frame, after the camera's motion. None without one."""
     previews: Sequence[FrameState] = ()
@@ -154,10 +141,6 @@ class FrameState:
         if self._camera is None:
             self._camera = CameraTracker(self.pixels, foreground)
         return self._camera
-
-    def detected(self, choice: Choice) -> list[DetectedThing]:
-        """The detections with this *choice*."""
-        return [thing for thing in self.detections if thing.choice is choice]
 
     def from_keyframe(self, probability: ProbMap) -> ProbMap:
         """Warps a map (h,w) of the last key frame to this frame. At the start of a shot, it stays as it is."""

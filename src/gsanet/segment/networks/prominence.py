@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 import numpy as np
 
-from gsanet.segment.motion.frames import Choice, DetectedThing, FrameState
+from gsanet.segment.motion.frames import DetectedThing, FrameState
 from gsanet.segment.networks.second_network import FrameFeatures, SecondNetwork
 from gsanet.segment.networks.things import Kind, Thing
 from gsanet.segment.settings import SETTINGS
@@ -36,7 +36,7 @@ def with_prominent_subjects(frames: Iterable[FrameState], network: SecondNetwork
         if frame.is_keyframe and frame.found is not None:
             size = (frame.found.shape[0], frame.found.shape[1])
             frame.detections = [
-                DetectedThing(resize(thing.probability, size), Choice.SUBJECT, thing.kind != Kind.OTHER)
+                DetectedThing(resize(thing.probability, size), thing.kind != Kind.OTHER)
                 for thing in choose_prominent(FrameFeatures.of(frame, network).things)
             ]
         yield frame

@@ -57,7 +57,7 @@ class Thing(NamedTuple):
     @property
     def is_candidate(self) -> bool:
         """Whether the engine decides about it. Other things with a low score are mostly scraps."""
-        return self.kind != Kind.OTHER or self.score >= SETTINGS.reliable_other
+        return self.kind != Kind.OTHER or self.score >= SETTINGS.candidate
 
 
 def find_things(session: Any, features: NDArray[np.float32]) -> list[Thing]:
@@ -71,7 +71,10 @@ def find_things(session: Any, features: NDArray[np.float32]) -> list[Thing]:
 def suppress_overlaps(
     masks: Maps, kinds: NDArray[np.float32], scores: NDArray[np.float32], prominence: NDArray[np.float32]
 ) -> list[Thing]:
-    """The best of the n proposals of the head: *masks* (n,h,w), logits of *kinds* (n,3), and two values (n,)."""
+    """The best of the n proposals of the head: *masks* (n,h,w), logits of *kinds* (n,3), and two values (n,).
+
+    The map of a thing is the mean of the proposals that show it (mask voting).
+    """
     things: list[Thing] = []
     inside = object_mask(masks).reshape(len(masks), -1).astype(np.float32)
     areas, is_free = inside.sum(1), scores >= SETTINGS.min_score
@@ -81,11 +84,12 @@ def suppress_overlaps(
     while len(things) < MAX_THINGS and is_free.any():  # non-maximum suppression
         best = int((scores * is_free).argmax())
         layer, common = layers[best], inside @ inside[best]
-        probability = np.minimum(masks[best], 1 - taken[layer])
-        things.append(Thing(probability, Kind(kinds[best].argmax()), float(scores[best]), float(prominence[best])))
-        taken[layer] = np.maximum(taken[layer], masks[best])
-        is_covered = inside @ object_mask(taken[layer]).ravel().astype(np.float32) >= THRESHOLD * areas
         is_same = common >= THRESHOLD * (areas + areas[best] - common)
+        voted = np.average(masks[is_same], axis=0, weights=scores[is_same] ** 2)
+        probability = np.minimum(voted, 1 - taken[layer])
+        things.append(Thing(probability, Kind(kinds[best].argmax()), float(scores[best]), float(prominence[best])))
+        taken[layer] = np.maximum(taken[layer], voted)
+        is_covered = inside @ object_mask(taken[layer]).ravel().astype(np.float32) >= THRESHOLD * areas
         is_free &= ~is_same & ~(is_covered & (layers == layer))
     return things
 
