@@ -46,7 +46,7 @@ def main(folder: Path) -> None:
     segment(folder, "best", "--quality", "best", *END)
     segment(folder, "default", *STANDING)
     segment(folder, "hint", "--hint", "80,255@2", *STANDING)
-    segment(folder, "click", "--hint", "80,255@2", "--exclude", "121,233@2", *STANDING)
+    segment(folder, "click", "--hint", "80,255@2", "--exclude", "116,205@2", *STANDING)
     draw(folder, "wrong-preset.jpg", ("fast", "best"), 124, HEAD)
     draw(folder, "wrong-hint.jpg", ("default", "hint"), 50, LEFT)
     draw(folder, "wrong-click.jpg", ("hint", "click"), 50, STONE)
