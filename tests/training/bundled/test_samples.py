@@ -306,7 +306,19 @@ def test_a_false_gap_keeps_to_one_color():
     assert not with_false_gap(np.random.default_rng(0), image, 0 * whole).any()
 
 
-def test_an_enlarged_crop_keeps_its_image_and_alpha_aligned():
+def test_a_crop_out_of_focus_has_the_same_blur_in_image_and_alpha(monkeypatch):
+    monkeypatch.setattr("bundled_weights.matting.samples.DEFOCUSED", 1)
+    alphas = np.zeros((2, 96, 96), np.uint8)
+    alphas[..., 48:] = 255
+    pair = FramePair(np.stack([alphas] * 3, -1), alphas, alphas, np.array(True))
+    batch = random_crop(np.random.default_rng(0), pair, (96, 96))
+    red, truth = batch.images[0, ..., 0], batch.alphas[0]
+    np.testing.assert_allclose(red / red.max(), truth, atol=0.01)
+    assert ((truth[0, 48] > 0) & (truth[0, 48] < 1)).sum() > 4
+
+
+def test_an_enlarged_crop_keeps_its_image_and_alpha_aligned(monkeypatch):
+    monkeypatch.setattr("bundled_weights.matting.samples.DEFOCUSED", 0)
     alphas = np.zeros((2, 96, 96), np.uint8)
     alphas[..., 40:56] = 255
     pair, widths = FramePair(np.stack([alphas] * 3, -1), alphas, alphas, np.array(True)), set()
