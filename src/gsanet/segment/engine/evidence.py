@@ -39,7 +39,8 @@ def subject_features(
     maps = np.stack([thing.probability for thing in things])
     found = resize(found, (maps.shape[1], maps.shape[2]))
     areas, found_on = maps.sum((1, 2)), (maps * found).sum((1, 2))
-    share, mean = found_on / (found.sum() + 1), found_on / areas
+    total = max(found.sum(), found_on.sum())  # things may overlap
+    share, mean = found_on / (total + 1), found_on / areas
     edges = np.abs(cv2.Laplacian(cv2.cvtColor(limit_size(image, _SIDE), cv2.COLOR_RGB2GRAY), cv2.CV_32F))
     sharpness = np.log1p((maps * resize(edges, found.shape)).sum((1, 2)) / areas)
     moved = np.zeros_like(found)
