@@ -175,7 +175,7 @@ def _subject_hint(frame: FrameState, item: ClipObject, region: Mask) -> Hint:
     """What was found and chosen in the *region* (h,w) of a subject.
 
     A thing does not get the head's map, which would leave out a hand or a person that the head has missed.
-    That map is 1 away from its outer border. The decoder opens real gaps, but would keep a false one at a print.
+    The interior of that map is set to 1. The decoder opens real gaps, but would keep a false one at a print.
     """
     found, detected = frame.get_found() * region, None
     if frame.subjects is not None:

@@ -140,7 +140,7 @@ class _Shot:
                 has_owner |= thing.is_living
         # A thing that only one of several key frames shows may be an error, unless it is a reliable person or animal.
         confirmed = [(own, votes) for own, votes in things if votes.count > 1 or own.is_living or neighbor is None]
-        belongings, detections = _sort_things(confirmed, evidence.time, subjects)
+        belongings, detections = _belongings_and_subjects(confirmed, evidence.time, subjects)
         subjects = np.minimum(sum(belongings, subjects), 1)  # their maximum would have seams
         subjects = np.max([subjects, *(own.probability for own in detections)], axis=0)
         difference = None if neighbor is None else evidence.difference(neighbor)
@@ -250,7 +250,7 @@ def choose_subjects(
     source.raise_deferred()
 
 
-def _sort_things(
+def _belongings_and_subjects(
     things: Iterable[tuple[Thing, Votes]], time: float, owners: ProbMap
 ) -> tuple[list[ProbMap], list[DetectedThing]]:
     """The maps of the belongings among the *things*, and the subjects. The decoder decides about all other pixels.

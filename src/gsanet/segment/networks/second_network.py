@@ -232,9 +232,9 @@ class FrameFeatures:
 
     def crop(self, box: CropBox, side: int = INPUT_SIDE, expected: Maps | None = None) -> EncodedCrop:
         """Like :meth:`encode`, unless an earlier crop can replace the new one. It may have another box and size."""
-        return self._earlier_crop(box, side) or self.encode(box, side, expected)
+        return self._cached_crop(box, side) or self.encode(box, side, expected)
 
-    def _earlier_crop(self, box: CropBox, side: int) -> EncodedCrop | None:
+    def _cached_crop(self, box: CropBox, side: int) -> EncodedCrop | None:
         earlier = [crop for crop in self._crops if self.network.can_reuse(crop, box, side, self._min_share)]
         return max(earlier, key=lambda crop: crop.detail, default=None)
 
@@ -248,7 +248,7 @@ class FrameFeatures:
             box: the part of the image to segment. None: around the object and the clicks.
         """
         box = box or box_around([probability], clicks, self.size)
-        if (crop := self._earlier_crop(box, self._side)) is None:
+        if (crop := self._cached_crop(box, self._side)) is None:
             self._crops.append(crop := self.network.unquantized().encode(self.image, box, self._side))
         corrected = probability.copy()
         paste_crop(corrected, self.network.segment(crop, crop.take(probability), clicks), crop.box)
