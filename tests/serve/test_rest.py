@@ -205,8 +205,10 @@ def test_a_file_for_social_media_fits_into_its_megabytes(client):
         job = wait_for_job(client, answer.json()["id"])
         return job["results"][0]["bytes"], " ".join(job["warnings"])
 
-    size, warning = export(0.008, format="mp4", social=True)
-    assert size <= 8000 and "fewer than the 360 pixels" in warning
+    for limit in (8000, 6000):
+        size, warning = export(limit / 1e6, format="mp4", social=True)
+        assert size <= limit and "fewer than the 360 pixels" in warning
+    assert "the smallest possible file has" in export(0.0001, format="mp4", social=True)[1]
     assert "the smallest possible file has" in export(0.0001, format="jpg")[1]
 
 

@@ -123,24 +123,27 @@ def _write_cutout(
     path = folder / f"{name}.{'mov' if export.format == 'prores' else export.format}"
     crops = crops_around(job.views, export, (clip.height, clip.width), float(clip.pixel_aspect), float(clip.fps))
     size, start, max_bytes = (crops[0][3], crops[0][2]), 0.0, (export.max_megabytes or inf) * 1e6
-    side, open_file = min(export.size or inf, max(size)), partial(OutputFile, path)
-    social_side, with_sound = float(_MIN_SIDE), clip
+    side, social_side = min(export.size or inf, max(size)), float(_MIN_SIDE)
     if export.social:
         aspect = export.ratio or size[1] / size[0] * float(clip.pixel_aspect)
         size = social.frame_size(size[0], aspect, export.size or inf)
         side, start, end = max(size), job.views[0].time, job.views[-1].time + clip.last_duration
         social_side = max(social.frame_size(size[0], aspect, 1))  # of the smallest frame within the limits
-        fps, format = social.frame_rate(clip.fps), social.video_format(end - start, max_bytes)
-        open_file = partial(open_file, fps=fps, format=format, keep_aspect=False, min_seconds=social.MIN_SECONDS)
         with_sound = TrimmedClip(clip, TimeRange())  # a copy, whose file has the converted sound
         with_sound.path = Path(SOUND) if write_sound(job.clip, start, end) else None
+
+    def open_file(long_side: float) -> OutputFile:
+        if not export.social:
+            return OutputFile(path, clip)
+        fps, format = social.frame_rate(clip.fps), social.video_format(end - start, max_bytes, long_side / social_side)
+        return OutputFile(path, with_sound, fps=fps, format=format, keep_aspect=False, min_seconds=social.MIN_SECONDS)
 
     def write(long_side: float) -> int:
         text = job.background or export.background
         pixel_aspect = Fraction(1) if export.social else clip.pixel_aspect
         background = FrameBackground() if text == "original" else open_background(text, pixel_aspect, export.blur)
         source = SourceColors.of(clip) if export.format == "prores" else None
-        with open_file(with_sound) as file:
+        with open_file(long_side) as file:
             results = with_warnings(_results(job, export, clip, on_frame), clip)
             for result, crop in zip(results, crops, strict=False):
                 image = styled(result, export, background, crop, limited_size(size, int(long_side)), source)

@@ -40,10 +40,15 @@ def frame_size(height: int, aspect: float, max_side: float) -> tuple[int, int]:
     return int(rows), int(columns)
 
 
-def video_format(seconds: float, max_bytes: float) -> VideoFormat:
-    """H.264 without edit lists. Its bit rate is capped, so that a video of these *seconds* has at most *max_bytes*."""
+def video_format(seconds: float, max_bytes: float, scale: float = 1.0) -> VideoFormat:
+    """H.264 without edit lists. Its bit rate is capped, so that a video of these *seconds* has at most *max_bytes*.
+
+    Args:
+        scale: side of the frames relative to the minimum. Below 1, it lowers the cap. Smaller frames alone would save
+            nothing, because the encoder fills the cap at any size.
+    """
     fitting = 8 * min(max_bytes, _MAX_BYTES) / (max(seconds, MIN_SECONDS) + _BUFFER_SECONDS) - _OTHER_BITS
-    rate = int(np.clip(0.95 * fitting, *_BIT_RATES))
+    rate = int(np.clip(0.95 * fitting, *_BIT_RATES) * min(1, scale))
     # Without an edit list, B-frames and the priming samples of the sound would delay their streams.
     return replace(
         H264,
