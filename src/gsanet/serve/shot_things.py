@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 
 from gsanet.serve.job import ServedJob
 from gsanet.serve.previews import PreviewFrame, read_image
+from gsanet.utils.masks import convex_hull
 from gsanet.utils.types import ImageArray
 
 Thing = dict[str, Any]
@@ -43,7 +44,7 @@ class _View:
         """*image* is the frame at any size, and the thing has the coordinates of one with this *width*."""
         polygons = [(np.array(polygon) * image.shape[1] / width).astype(np.int32) for polygon in thing["outline"]]
         mask = cv2.fillPoly(np.zeros(image.shape[:2], np.uint8), polygons, 1)
-        hull = cv2.fillConvexPoly(np.zeros_like(mask), cv2.convexHull(np.concatenate(polygons)), 1)
+        hull = convex_hull(mask > 0)
         colors = cv2.calcHist([image], [0, 1, 2], mask, [_COLOR_BINS] * 3, [0, 256] * 3).astype(np.float32)
         return cls(thing, mask > 0, colors / max(1, colors.sum()), mask.sum() / max(1, hull.sum()))
 
