@@ -19,7 +19,7 @@ from gsanet.data.sample import SampleSpec
 from gsanet.training.config import TrainingConfig
 from gsanet.training.loop import train_model
 from gsanet.training.stage import Stage
-from gsanet.utils.files import atomic_write
+from gsanet.utils.files import atomic_write, write_text
 
 Model = TypeVar("Model", bound=nn.Module)
 
@@ -59,15 +59,14 @@ class ModuleStage(Stage, Dataset[Any], Generic[Sample]):
 
         A finished stage keeps its file. Another export may have other bytes, and later stages check its hash.
         """
-        progress = out / "run.json"
-        if not progress.exists() or json.loads(progress.read_text())["step"] < self.config.steps:
-            file.unlink(missing_ok=True)
         unfuse_attention(model)
         train_model(self, model, out)
-        if not file.exists():
+        stamp = out / "exported_step.txt"
+        if not (file.exists() and stamp.exists() and stamp.read_text() == str(self.config.steps)):
             model.load_state_dict(load_file(out / WEIGHTS))
             model.to("cpu", memory_format=torch.contiguous_format)  # type: ignore[call-overload]
             export(model.eval(), file)
+            write_text(stamp, str(self.config.steps))
 
 
 def warp(values: Tensor, flow: Tensor, padding: str = "border") -> Tensor:

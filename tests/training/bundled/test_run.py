@@ -23,12 +23,13 @@ from gsanet.runtime.onnx.metadata import REFINER_INPUTS
 from gsanet.runtime.onnx.session import new_session
 from gsanet.runtime.torch_refiner import open_refiner
 from gsanet.segment.networks.things import Kind, Thing
+from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import write_text
 
 pytestmark = pytest.mark.process
 
 SHORT = [
-    *("loop.log_every=1", "views.clips=4", "segments.clips=4", "propagation.clips=2", "edges.clips=2"),
+    *("loop.log_every=1", "views.clips=4", "segments.clips=4", "parts.clips=4", "propagation.clips=2", "edges.clips=2"),
     *(f"{stage}.{change}" for stage in STAGES[2:6] for change in ("steps=2", "batch=2", "validate_frames=1")),
 ]
 
@@ -41,6 +42,7 @@ def make_run(data, monkeypatch):
     monkeypatch.setattr("bundled_weights.keyframes.INPUT_SIDES", (84,))
     monkeypatch.setattr(edges, "STYLE", edges.Style(0.2, 0, (0.5, 1), edges=["fur"]))  # natural ones need pymatting
     monkeypatch.setattr(stages, "find_segments", lambda _, stored: Segments(stored.ids[:1] == 0))  # instead of SAM
+    monkeypatch.setattr(stages, "find_parts", lambda _, stored: Segments(np.triu(stored.ids[1:] >= 0)))
     monkeypatch.setattr("bundled_weights.decoder.stage.SEGMENTS", 0.5)
     return lambda out, *changes: Run(data, out, Recipe(changes=[*SHORT, *changes]), data / "labels.jsonl")
 
@@ -71,6 +73,9 @@ def test_the_head_continues_bit_for_bit(make_run, tmp_path, monkeypatch):
     torch.testing.assert_close(continued, weights_after("whole", 2), rtol=0, atol=0)
     weights_after("whole", 2)
     assert len(exports) == 3, "more steps give a new file, and a finished stage keeps its own"
+    with pytest.raises(GsanetError, match="another recipe"):
+        make_run(tmp_path / "whole", "head.steps=3", "head.lr=1").head()
+    assert exports[-1].exists()
     assert "val/held" in (tmp_path / "whole" / "head" / "metrics.csv").read_text()
 
 
@@ -87,7 +92,8 @@ def test_a_stage_learns_from_the_files_before_it(make_run, tmp_path, monkeypatch
         run.views()
     getattr(run, stage)()
     assert_trained(tmp_path / stage)
-    assert stage != "decoder" or "val/segment" in (tmp_path / stage / "metrics.csv").read_text()
+    metrics = (tmp_path / stage / "metrics.csv").read_text()
+    assert stage != "decoder" or ("val/segment" in metrics and "val/part" in metrics)
 
 
 @pytest.mark.slow
