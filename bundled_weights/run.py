@@ -1,20 +1,18 @@
 """The stages of a run. Each learns from the exported files of those before it, and continues where it was stopped."""
 
 import json
-from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cached_property, partial
 from pathlib import Path
 
 import numpy as np
 import torch
-from numpy.random import Generator
 
 from bundled_weights import export
 from bundled_weights.choice import Examples, draw_examples, fit_weights
 from bundled_weights.clips.library import Library
 from bundled_weights.decoder.prompts import Proposals, propose
-from bundled_weights.decoder.segments import Segments, find_parts, find_segments
+from bundled_weights.decoder.segments import Segments, find_segments
 from bundled_weights.decoder.stage import DecoderStage
 from bundled_weights.labels.records import COMMITTED, Record, read_records
 from bundled_weights.labels.sources import COCO_VALIDATION, image_file
@@ -84,15 +82,19 @@ class Run:
         stage.fit(ThingsHead(), self.out / "head", export.export_head, self._head)
 
     def decoder(self) -> None:
-        """Trains the decoder, on the proposals of the head, on segments of the background and on parts of things."""
+        """Trains the decoder, on the proposals of the head and on segments of the background."""
         proposals = Samples(self.out / "decoder" / "clips", Proposals, len(self._views))
         head, recipe = new_session(str(self._head), str(self._head), 1), self.recipe.training("decoder")
         proposals.write(lambda number: propose(head, self._views[number]), [self._head])
-        segments, parts = self._label_views("segments", find_segments), self._label_views("parts", find_parts)
+        segments = Samples(self.out / "decoder" / "segments", Segments, self.recipe.clips("segments"))
+        segments.write(
+            lambda number: find_segments(np.random.default_rng((*self._seed("decoder"), number)), self._views[number]),
+            [self.labels_file],
+        )
         torch.manual_seed(recipe.seed)
         decoder = MaskRefiner(recipe.model)
         del decoder.backbone  # the views are encoded, so the checkpoints can be small
-        DecoderStage(recipe, self._views, proposals, segments, parts).fit(
+        DecoderStage(recipe, self._views, proposals, segments).fit(
             decoder, self.out / "decoder", export.export_decoder, self.refiner
         )
 
@@ -130,15 +132,6 @@ class Run:
         inputs = [self.labels_file, find_encoder(self.refiner), PROPAGATION_ENCODER]
         export.write_manifest(self.out, files, inputs, self.recipe.tables)
         export.join_logs(trained, self.out / "metrics.csv")
-
-    def _label_views(self, name: str, find: Callable[[Generator, StoredViews], Segments]) -> Samples[Segments]:
-        """Stores the segments that *find* returns for the first clips of the views. The table *name* says how many."""
-        segments = Samples(self.out / "decoder" / name, Segments, self.recipe.clips(name))
-        segments.write(
-            lambda number: find(np.random.default_rng((*self._seed("decoder"), number)), self._views[number]),
-            [self.labels_file],
-        )
-        return segments
 
     @cached_property
     def _records(self) -> list[Record]:

@@ -109,10 +109,6 @@ class Prompt(NamedTuple):
         """It says nothing about the object."""
         return cls.of(np.full(view.ids.shape, 0.5, np.float32))
 
-    def without(self, part: Mask) -> "Prompt":
-        """Both maps lack a *part* (H,W)."""
-        return self._replace(mask=_erase(self.mask, part), detected=_erase(self.detected, part))
-
 
 def choose_task(rng: Generator) -> Task:
     """One of the :data:`TASKS`."""
@@ -150,14 +146,9 @@ def first_prompt(rng: Generator, view: View, proposals: NDArray[np.uint8], targe
         mask = _with_other_thing(rng, view, truth, target.ids)
         if np.array_equal(mask, truth) or rng.random() < 0.4:
             mask = object_mask(add_mask_errors(rng, view.rgb, truth))
-        return click_on_mask(rng, mask, truth)
+        wrong = Prompt.of(mask.astype(np.float32))
+        return wrong._replace(clicks=click_on_errors(rng, wrong.mask, truth))
     return show_object(rng, view, target)
-
-
-def click_on_mask(rng: Generator, wrong: Mask, truth: Mask) -> Prompt:
-    """Of a user who corrects a *wrong* mask (H,W)."""
-    prompt = Prompt.of(wrong.astype(np.float32))
-    return prompt._replace(clicks=click_on_errors(rng, prompt.mask, truth))
 
 
 def show_object(rng: Generator, view: View, target: Target) -> Prompt:
@@ -201,17 +192,12 @@ def _found_object(rng: Generator, view: View, proposals: NDArray[np.uint8], targ
         if rng.random() < MISSED_PART:
             radius = rng.uniform(0.15, 0.5) * np.sqrt(truth.sum())
             part = random_ellipse(rng, truth.shape, random_pixel(rng, truth), radius)
-            detected = _erase(detected, part)
+            detected = detected * (1 - cv2.blur(part.astype(np.float32), (PATCH, PATCH)))
     if rng.random() < WITH_ROOM:
         piece = piece_of_room(rng, view, truth) * np.float32(rng.uniform(0.7, 1))
         piece = cv2.GaussianBlur(piece, (0, 0), rng.uniform(0.7, 3))
         mask, detected = np.maximum(mask, piece), np.maximum(detected, piece * (rng.random() < DETECTED_ROOM))
     return Prompt(np.maximum(mask, detected), clicks, detected)
-
-
-def _erase(probability: ProbMap, part: Mask) -> ProbMap:
-    """A map (H,W) without a *part*. The gap is blurred, as in a coarse map."""
-    return probability * (1 - np.asarray(cv2.blur(part.astype(np.float32), (PATCH, PATCH)), np.float32))
 
 
 def _head_map(rng: Generator, view: View, proposals: NDArray[np.uint8], target: Target) -> ProbMap:

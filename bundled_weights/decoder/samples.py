@@ -14,20 +14,19 @@ from bundled_weights.decoder.prompts import (
     Proposals,
     Target,
     choose_target,
-    click_on_mask,
     first_prompt,
     later_prompt,
     show_object,
 )
-from bundled_weights.decoder.segments import Segments, main_things
-from bundled_weights.labels.photographs import OWNER_KINDS, Instance, with_belongings
+from bundled_weights.decoder.segments import Segments
+from bundled_weights.labels.photographs import Instance
 from bundled_weights.precision import lower_precision
 from bundled_weights.views import StoredViews, View
 from gsanet.data.mask_errors import add_mask_errors
 from gsanet.data.prompts import draw_clicks
 from gsanet.model.refiner_task import Task
 from gsanet.segment.networks.things import Kind
-from gsanet.utils.masks import distance_to, object_mask
+from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ProbMap
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize
@@ -46,18 +45,6 @@ The other things around a subject have the same weight. Otherwise, the loss woul
 
 ROUGH_OUTLINE_WEIGHT = 0.3
 """Of the pixels beside an outline that may be off by some pixels."""
-
-MISSED, MAX_MISSED = 0.35, 0.25
-"""Share of the small parts that the maps of a subject lack, and their largest area relative to their thing."""
-
-REMOVED = 0.85
-"""Share of the clicked parts that a user removes. Without them, a click on one dog removes the whole pack."""
-
-MIN_MEMBER = 0.03
-"""Area of a member of a group, relative to its view."""
-
-SLIVER = 5
-"""Width in pixels below which the rest beside a removed part goes with it."""
 
 
 class Batch(NamedTuple):
@@ -107,49 +94,6 @@ def make_segment_sample(rng: Generator, clip: tuple[StoredViews, Proposals], seg
     target = Target(Task.CLICKS, [id], [id], is_prominent=False)
     prompts = (show_object(rng, view, target), later_prompt(rng, view, proposals.first, target))
     return _to_batch(rng, (view, view), prompts, {id: Instance(Kind.OTHER)}, target, is_hidden=False)
-
-
-def make_part_sample(rng: Generator, clip: tuple[StoredViews, Proposals], parts: Segments) -> Batch:
-    """Likewise, for one of the *parts*: a user removes or adds it, or the maps of a subject lack it."""
-    stored, proposals = clip
-    view, ids, areas = stored.view(1), main_things(stored), parts.masks.sum((1, 2))
-    whole, part = np.isin(view.ids, ids), rng.choice(parts.masks, p=areas / areas.sum())
-    thing = view.ids == np.bincount(view.ids[part]).argmax()
-    is_small = part.sum() < MAX_MISSED * thing.sum()  # a whole thing that the maps lack is no subject
-    task = Task.SUBJECT if is_small and rng.random() < MISSED else Task.CLICKS
-    target = Target(task, ids, ids, is_prominent=False)
-    if task == Task.SUBJECT:
-        prompt = first_prompt(rng, view, proposals.second, target).without(part)
-    else:
-        rest = _without_part(whole, part)
-        wrong, truth = (whole, rest) if rng.random() < REMOVED else (rest, whole)
-        view, prompt = view._replace(ids=view.ids * (truth | ~whole)), click_on_mask(rng, wrong, truth)
-    prompts = (prompt, later_prompt(rng, view, proposals.second, target))
-    return _to_batch(rng, (view, view), prompts, stored.things, target, is_hidden=False)
-
-
-def make_group_sample(rng: Generator, clip: tuple[StoredViews, Proposals]) -> Batch:
-    """Likewise, for a user who removes one of the :func:`group_members` from their common mask."""
-    stored, proposals = clip
-    view, things, members = stored.view(1), stored.things, rng.permutation(group_members(stored)).tolist()
-    group, rest = with_belongings(things, members), with_belongings(things, members[1:])
-    target = Target(Task.CLICKS, rest, rest, is_prominent=False)
-    prompt = click_on_mask(rng, np.isin(view.ids, group), np.isin(view.ids, rest))
-    prompts = (prompt, later_prompt(rng, view, proposals.second, target))
-    return _to_batch(rng, (view, view), prompts, things, target, is_hidden=False)
-
-
-def group_members(stored: StoredViews) -> list[int]:
-    """The IDs of the large people and animals in the second view."""
-    living = [id for id, thing in stored.things.items() if thing.kind in OWNER_KINDS]
-    return [id for id in living if np.mean(stored.ids[1] == id) >= MIN_MEMBER]
-
-
-def _without_part(whole: Mask, part: Mask) -> Mask:
-    """The rest (H,W), without the slivers by which the outlines of the *whole* and of its *part* differ."""
-    rest = whole & ~part
-    is_wide = cv2.morphologyEx(rest.view(np.uint8), cv2.MORPH_OPEN, np.ones((SLIVER, SLIVER), np.uint8)) > 0
-    return rest & (is_wide | (distance_to(part) > SLIVER))
 
 
 def _to_batch(

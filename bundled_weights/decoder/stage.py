@@ -11,14 +11,7 @@ from torch import Tensor
 from bundled_weights.clips.layers import Size
 from bundled_weights.clips.library import pick
 from bundled_weights.decoder.prompts import Proposals, choose_task
-from bundled_weights.decoder.samples import (
-    Batch,
-    group_members,
-    make_group_sample,
-    make_part_sample,
-    make_sample,
-    make_segment_sample,
-)
+from bundled_weights.decoder.samples import Batch, make_sample, make_segment_sample
 from bundled_weights.decoder.segments import Segments
 from bundled_weights.precision import lower_precision, mixed_precision
 from bundled_weights.samples import Samples
@@ -35,11 +28,8 @@ from gsanet.utils.types import ImageArray
 HIDDEN = 0.12
 """Share of the pairs whose second view is of another clip."""
 
-SEGMENTS, PARTS = 0.14, 0.09
-"""Shares of the samples with a segment of the background, and with a part of a thing."""
-
-GROUPS = 0.09
-"""Share of those in which a click removes one of a group. Parts alone teach it to remove only a shirt."""
+SEGMENTS = 0.22
+"""Share of the samples in which a user shows a segment of the background."""
 
 OWNERS = 0.17
 """Share of the samples that are drawn among the subjects with belongings. Without them, the decoder drops half."""
@@ -60,12 +50,10 @@ class Source(IntEnum):
     THING = 0
     SEGMENT = 1
     SUBJECT = 2
-    PART = 3
-    GROUP = 4
 
 
 class DecoderStage(ViewStage):
-    """Trains on the *views*, with the *proposals* of the trained head. The first clips have *segments* and *parts*."""
+    """Trains on the *views*, with the *proposals* of the trained head. The first clips have *segments*, too."""
 
     def __init__(
         self,
@@ -73,34 +61,26 @@ class DecoderStage(ViewStage):
         views: Samples[StoredViews],
         proposals: Samples[Proposals],
         segments: Samples[Segments],
-        parts: Samples[Segments],
     ) -> None:
         super().__init__(recipe, views)
-        self._proposals, self._segments, self._parts = proposals, segments, parts
-        self._with_segments, self._with_parts = self._clips_of(segments), self._clips_of(parts)
-        with_belongings, misled, groups = [], [], []
+        self._proposals, self._segments = proposals, segments
+        numbers = range(self.validation_parts, len(segments))
+        self._with_segments = group_by_size([number for number in numbers for _ in segments[number].masks])
+        """The number of the clip of each segment."""
+        with_belongings, misled = [], []
         for number in self.sample_names:
             stored = views[number]
             if _has_belongings(stored):
                 with_belongings.append(number)
             if _has_false_positives(stored):
                 misled.append(number)
-            if len(group_members(stored)) > 1:
-                groups.append(number)
-        self._with_belongings, self._misled, self._groups = map(group_by_size, (with_belongings, misled, groups))
-
-    def _clips_of(self, segments: Samples[Segments]) -> dict[Size, list[int]]:
-        """The number of the clip of each segment that is not held out."""
-        numbers = range(self.validation_parts, len(segments))
-        return group_by_size([number for number in numbers for _ in segments[number].masks])
+        self._with_belongings, self._misled = group_by_size(with_belongings), group_by_size(misled)
 
     def draw(self, rng: np.random.Generator, step: int, index: int, size: Size) -> SampleSpec:
-        """A segment, a part, a group, a subject with belongings or with a misleading map, or two clips with things."""
+        """A segment, a subject with belongings or with a misleading map, or two clips with things."""
         spec, choice = super().draw(rng, step, index, size), rng.random()
         for share, source, numbers in (
             (SEGMENTS, Source.SEGMENT, self._with_segments[spec.size]),
-            (PARTS, Source.PART, self._with_parts[spec.size]),
-            (GROUPS, Source.GROUP, self._groups[spec.size]),
             (OWNERS, Source.SUBJECT, self._with_belongings[spec.size]),
             (MISLED, Source.SUBJECT, self._misled[spec.size]),
         ):
@@ -117,10 +97,6 @@ class DecoderStage(ViewStage):
         clip = (self.samples[number], self._proposals[number])
         if source == Source.SEGMENT:
             return make_segment_sample(rng, clip, self._segments[number])
-        if source == Source.PART:
-            return make_part_sample(rng, clip, self._parts[number])
-        if source == Source.GROUP:
-            return make_group_sample(rng, clip)
         if source == Source.SUBJECT:
             return make_sample(rng, Task.SUBJECT, clip, clip)
         is_hidden = other != number and rng.random() < HIDDEN
@@ -146,10 +122,9 @@ class DecoderStage(ViewStage):
         batch = self._held_out(part)
         first, second = (float(own) for own in map(_iou, segment_pairs(model, batch), batch.truth.unbind(1)))
         scores = {"score": (first + second) / 2, Task(int(batch.task[0, 0])).name.lower(): first, "memory": second}
-        for source, segments in ((Source.SEGMENT, self._segments), (Source.PART, self._parts)):
-            if part < len(segments) and len(segments[part].masks):
-                batch = self[SampleSpec((part,), (source, part), size_of(part))]
-                scores[source.name.lower()] = float(_iou(_segment(model, batch, 0, batch.clicks), batch.truth[:, 0]))
+        if part < len(self._segments) and len(self._segments[part].masks):
+            batch = self[SampleSpec((part,), (Source.SEGMENT, part), size_of(part))]
+            scores["segment"] = float(_iou(_segment(model, batch, 0, batch.clicks), batch.truth[:, 0]))
         return scores
 
     def image_grid(self, model: Any) -> ImageArray:

@@ -38,9 +38,6 @@ ENLARGED = 0.4
 DEFOCUSED = 0.12
 """Share of those that are out of focus. Without them, the network makes a wide, soft edge too hard."""
 
-FLAT = 0.04
-"""Share of the crops without contrast. Their alpha is the outline of their map. Without them, such an edge is soft."""
-
 BAND = np.ones((25, 25), np.uint8)
 """Shape of the neighborhood of a pixel that has the outline."""
 
@@ -120,13 +117,8 @@ def random_crop(rng: Generator, pair: FramePair, size: tuple[int, int]) -> Batch
         probabilities = np.stack([cv2.GaussianBlur(mask, (0, 0), blur) for mask in masks])
     else:
         probabilities = add_map_errors(rng, images, probabilities)
-    is_flat = rng.random() < FLAT
-    if is_flat:
-        contrast = max(0, rng.uniform(-0.03, 0.03))
-        images = (contrast * images + (1 - contrast) * images.mean((0, 1, 2))).astype(np.uint8)
-        alphas = np.stack([cv2.GaussianBlur(mask, (0, 0), 0.6) for mask in (probabilities > 127) * np.uint8(255)])
     weights = (_near_outlines(alphas, BAND) | _near_outlines(probabilities, BAND)) + np.float32(0.1)
-    if not (pair.is_composite or is_flat):
+    if not pair.is_composite:
         weights[_near_outlines(alphas, ANNOTATION_ERROR)] = 0
     flow = _flow(*(cv2.cvtColor(alpha, cv2.COLOR_GRAY2RGB) for alpha in alphas[::-1])).transpose(2, 0, 1)
     arrays = (images, probabilities / np.float32(255), alphas / np.float32(255), weights, flow)

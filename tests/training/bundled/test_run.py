@@ -29,7 +29,7 @@ from gsanet.utils.files import write_text
 pytestmark = pytest.mark.process
 
 SHORT = [
-    *("loop.log_every=1", "views.clips=4", "segments.clips=4", "parts.clips=4", "propagation.clips=2", "edges.clips=2"),
+    *("loop.log_every=1", "views.clips=4", "segments.clips=4", "propagation.clips=2", "edges.clips=2"),
     *(f"{stage}.{change}" for stage in STAGES[2:6] for change in ("steps=2", "batch=2", "validate_frames=1")),
 ]
 
@@ -42,7 +42,6 @@ def make_run(data, monkeypatch):
     monkeypatch.setattr("bundled_weights.keyframes.INPUT_SIDES", (84,))
     monkeypatch.setattr(edges, "STYLE", edges.Style(0.2, 0, (0.5, 1), edges=["fur"]))  # natural ones need pymatting
     monkeypatch.setattr(stages, "find_segments", lambda _, stored: Segments(stored.ids[:1] == 0))  # instead of SAM
-    monkeypatch.setattr(stages, "find_parts", lambda _, stored: Segments(np.triu(stored.ids[1:] >= 0)))
     monkeypatch.setattr("bundled_weights.decoder.stage.SEGMENTS", 0.5)
     return lambda out, *changes: Run(data, out, Recipe(changes=[*SHORT, *changes]), data / "labels.jsonl")
 
@@ -92,8 +91,7 @@ def test_a_stage_learns_from_the_files_before_it(make_run, tmp_path, monkeypatch
         run.views()
     getattr(run, stage)()
     assert_trained(tmp_path / stage)
-    metrics = (tmp_path / stage / "metrics.csv").read_text()
-    assert stage != "decoder" or ("val/segment" in metrics and "val/part" in metrics)
+    assert stage != "decoder" or "val/segment" in (tmp_path / stage / "metrics.csv").read_text()
 
 
 @pytest.mark.slow

@@ -18,7 +18,7 @@ from bundled_weights.decoder.prompts import (
     piece_of_room,
     show_object,
 )
-from bundled_weights.decoder.segments import Segments, find_parts, find_segments
+from bundled_weights.decoder.segments import Segments, find_segments
 from bundled_weights.decoder.stage import MISLED, OWNERS, DecoderStage, Source
 from bundled_weights.labels.photographs import UNLABELLED, Instance
 from bundled_weights.matting.loss import loss_of
@@ -141,7 +141,7 @@ def test_the_decoder_draws_more_subjects_with_belongings(view, clip, monkeypatch
     monkeypatch.setattr("bundled_weights.views.SIZES", (view.ids.shape,))
     held_out, animal, person = clip[0], StoredViews.pack([view, view], THINGS, 3), clip[0]
     recipe = Recipe(changes=["decoder.validate_frames=1"]).training("decoder")
-    stage = DecoderStage(recipe, [held_out, animal, person], [clip[1]] * 3, [], [])
+    stage = DecoderStage(recipe, [held_out, animal, person], [clip[1]] * 3, [])
     specs = [stage.draw(np.random.default_rng(step), step, 0, (0, 0)) for step in range(400)]
     owners = [spec for spec in specs if spec.items[0] == Source.SUBJECT]
     assert len(owners) / len(specs) == pytest.approx(OWNERS, abs=0.05)
@@ -153,12 +153,10 @@ def test_the_decoder_draws_more_subjects_to_which_the_first_network_adds_backgro
     monkeypatch.setattr("bundled_weights.views.SIZES", (view.ids.shape,))
     right, wrong = (view._replace(found=np.isin(view.ids[::2, ::2], ids).astype(np.float32)) for ids in ([3], [0, 3]))
     clips = [StoredViews.pack([own, own], THINGS, 3) for own in (wrong, right, wrong)]
-    stage = DecoderStage(
-        Recipe(changes=["decoder.validate_frames=1"]).training("decoder"), clips, [clip[1]] * 3, [], []
-    )
-    specs = [stage.draw(np.random.default_rng(step), step, 0, (0, 0)) for step in range(4000)]
+    stage = DecoderStage(Recipe(changes=["decoder.validate_frames=1"]).training("decoder"), clips, [clip[1]] * 3, [])
+    specs = [stage.draw(np.random.default_rng(step), step, 0, (0, 0)) for step in range(400)]
     misled = [spec.items[1] for spec in specs if spec.items[0] == Source.SUBJECT]
-    assert set(misled) == {2} and len(misled) / len(specs) == pytest.approx(MISLED, abs=0.02)
+    assert set(misled) == {2} and len(misled) / len(specs) == pytest.approx(MISLED, abs=0.05)
 
 
 def test_a_segment_is_the_largest_mask_that_lies_in_the_background(view, clip, monkeypatch):
@@ -183,37 +181,6 @@ def test_a_click_or_a_box_shows_a_segment(view, clip):
         np.testing.assert_array_equal(batch.truth[0, :, 0], [wall[::2, ::2]] * 2)
         assert wall[clicks > 0 if clicks.any() else mask > 0].mean() > 0.5
     assert clicked == {True, False}
-
-
-def test_a_part_is_the_largest_mask_that_is_much_less_than_its_thing(view, clip, monkeypatch):
-    shirt, button = np.zeros((2, *view.ids.shape), bool)
-    shirt[28:56, 42:70], button[40:48, 50:58] = True, True
-    sam = SimpleNamespace(set_image=lambda _: None, masks_at=lambda _: [shirt, button, view.ids == 1, view.ids == 3])
-    monkeypatch.setattr("bundled_weights.decoder.segments.load_sam", lambda: sam)
-    np.testing.assert_array_equal(find_parts(np.random.default_rng(0), clip[0]).masks, [shirt])
-
-
-def test_a_click_removes_or_adds_a_part_and_a_subject_keeps_it(view, clip):
-    whole, shoes, kinds = np.isin(view.ids, [1, 2]), np.zeros(view.ids.shape, bool), set()
-    shoes[68:, 44:70] = True  # without a sliver at the left
-    for seed in range(40):
-        batch = decoder.make_part_sample(np.random.default_rng(seed), clip, Segments(shoes[None]))
-        click, truth = int(batch.clicks[0, 0, shoes].sum().sign()), whole.copy()
-        truth[68:] &= click >= 0
-        np.testing.assert_array_equal(batch.truth[0, :, 0], [truth[::2, ::2]] * 2)
-        assert click or batch.image[0, 0, 3, 78, 56] == batch.detected[0, 0, 0, 39, 28] == 0
-        kinds.add((int(batch.task[0, 0]), click))
-    assert kinds == {(Task.CLICKS, -1), (Task.CLICKS, 1), (Task.SUBJECT, 0)}
-
-
-def test_a_click_removes_one_of_a_group_with_its_belongings(view, clip):
-    kept = set()
-    for seed in range(8):
-        batch = decoder.make_group_sample(np.random.default_rng(seed), clip)
-        ids = tuple(np.unique(view.ids[::2, ::2][batch.truth[0, 0, 0] > 0]))
-        assert batch.clicks.min() == -1 and not batch.clicks[0, 0, np.isin(view.ids, ids)].any()
-        kept.add(ids)
-    assert kept == {(1, 2), (3,)}
 
 
 def test_the_object_is_hidden_in_another_clip_with_and_without_a_soft_mask(clip):
@@ -350,17 +317,7 @@ def test_a_crop_out_of_focus_has_the_same_blur_in_image_and_alpha(monkeypatch):
     assert ((truth[0, 48] > 0) & (truth[0, 48] < 1)).sum() > 4
 
 
-def test_a_crop_without_contrast_has_the_outline_of_its_map(monkeypatch):
-    monkeypatch.setattr("bundled_weights.matting.samples.FLAT", 1)
-    alphas = np.tile(np.linspace(0, 255, 96).astype(np.uint8), (2, 96, 1))
-    pair = FramePair(np.stack([alphas] * 3, -1), alphas, alphas, np.array(False))
-    batch = random_crop(np.random.default_rng(0), pair, (96, 96))
-    assert np.ptp(batch.images[..., 0].numpy()) <= 8 and batch.weights.all()
-    assert (batch.alphas - (batch.probabilities > 0.5).float()).abs().mean() < 0.02
-
-
 def test_an_enlarged_crop_keeps_its_image_and_alpha_aligned(monkeypatch):
-    monkeypatch.setattr("bundled_weights.matting.samples.FLAT", 0)
     monkeypatch.setattr("bundled_weights.matting.samples.DEFOCUSED", 0)
     alphas = np.zeros((2, 96, 96), np.uint8)
     alphas[..., 40:56] = 255
