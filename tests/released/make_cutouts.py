@@ -20,6 +20,7 @@ COMMANDS = {
     "composite": "--save masks,composite --background blur",
     "cropped": "--save masks,cutout,matte --crop --grow -1 --feather 2",
     "inverted": "--save masks,matte,composite --invert --grow 4 --background blur",
+    "sticker": "--save masks,cutout --aspect 1:1 --outline white --outline-width 3 --matting none",
 }
 """Output folder -> its options. A release skips those with options that it lacks."""
 

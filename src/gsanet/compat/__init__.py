@@ -10,6 +10,7 @@ bc546ce0   0.2.0.dev0  summaries with hashes of the masks; a second network whos
 2815c0c9   0.2.0.dev0  mattes; a second network with weights for clicks
 9f2fe005   0.2.0.dev0  jobs of the server, whose masks have their opacity as alpha
 235186f8   0.2.0.dev0  summaries with edits; folders of jobs with the file ``keep``
+4d278477   0.3.0       summaries with a backdrop and a crop for each frame; jobs with shots and areas
 =========  ==========  ============================================================================================
 
 The first word of a file's name is the package that uses it: ``segment_summaries.py`` may import what ``segment`` may.
