@@ -101,11 +101,11 @@ def segment(
     from gsanet.results.clip_warnings import printed_notes
     from gsanet.results.file_names import ID
     from gsanet.results.ground_truth import PANELS
-    from gsanet.results.jobs import input_files
     from gsanet.results.writer import parse_outputs
     from gsanet.segment.prompts.mask_sources import mask_files
     from gsanet.video.inputs.find_clips import find_clips
     from gsanet.video.inputs.image_sequence import shorten_list
+    from gsanet.video.inputs.input_files import input_files
     from gsanet.workers.task import BatchConfig
 
     if resume and overwrite:
@@ -234,8 +234,9 @@ def correct(
         frames: Frames whose masks you edited, separated by commas. Only changed IDs and results of earlier
             releases need it.
     """
-    from gsanet.results.correct import correct_results, find_results
+    from gsanet.results.correct import correct_results
     from gsanet.results.stored_masks import find_masks, read_stored_mask
+    from gsanet.results.stored_results import find_results
     from gsanet.video.inputs.image_sequence import shorten_list
 
     names = split_commas(frames or "")

@@ -24,6 +24,7 @@ def matte(image: ImageArray, mask: Mask, probability: ProbMap, threshold: float)
 def _result(image: ImageArray, mask: Mask, probability: ProbMap, threshold: float) -> FrameResult:
     """Result with the map *probability* (h,w). The *mask* (H,W) holds where the two differ."""
     result = FrameResult(0, 0, "", image, probability, image, {}, (mask.shape[0], mask.shape[1]), threshold=threshold)
+    result.from_user = True
     if (differs := result.mask != mask).any():
         result.probability = np.where(differs, mask, result.probability)
     return result

@@ -15,7 +15,6 @@ from gsanet.results.edits import Edits
 from gsanet.results.file_names import FileName
 from gsanet.results.file_writer import FileWriter
 from gsanet.results.framing import box_at, choose_crop
-from gsanet.results.jobs import input_files
 from gsanet.results.render import FrameRenderer
 from gsanet.segment.object_choice import ALL, prompt_text
 from gsanet.segment.options import OptionChanges
@@ -27,6 +26,7 @@ from gsanet.video.images.display import orientation_of_image, rgb_or_rgba
 from gsanet.video.images.io import SUFFIXES, encode_image, open_bytes
 from gsanet.video.inputs.clip_spec import ClipSpec
 from gsanet.video.inputs.file_kinds import VIDEOS as VIDEO_SUFFIXES
+from gsanet.video.inputs.input_files import input_files
 from gsanet.video.open_clip import open_clip
 from gsanet.video.readers.memory import to_frames
 

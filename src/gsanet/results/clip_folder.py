@@ -1,11 +1,10 @@
 """Segments a clip into an output folder, which is written atomically."""
 
-import json
 import os
 import platform
 import time
-from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
-from contextlib import closing, nullcontext
+from collections.abc import Callable, Generator, Iterable, Sequence
+from contextlib import nullcontext
 from dataclasses import replace
 from functools import partial
 from importlib import metadata
@@ -17,14 +16,16 @@ import cv2
 from typing_extensions import Unpack
 
 from gsanet.results.background import DEFAULT_BACKGROUND, check_background
-from gsanet.results.clip_warnings import with_warnings
 from gsanet.results.edits import Edits
 from gsanet.results.folders import atomic_folder, copy_tree, lock_folders
-from gsanet.results.jobs import ClipJob, Existing, input_files, plan_clips, result_settings, skip_finished
-from gsanet.results.stored_masks import read_results
+from gsanet.results.jobs import ClipJob, Existing, plan_clips, result_settings, skip_finished
+from gsanet.results.output_paths import is_output_of
+from gsanet.results.stored_results import StoredResults
 from gsanet.results.summary import ClipSummary
-from gsanet.results.two_passes import find_crop
-from gsanet.results.writer import DEFAULT, NEED_SLOTS, NO_IMAGE, ClipWriter, copy_user_files, parse_outputs
+from gsanet.results.summary_file import read_summary, write_summary
+from gsanet.results.two_passes import Progress, find_crop
+from gsanet.results.write_loop import write_results
+from gsanet.results.writer import DEFAULT, NEED_SLOTS, NO_IMAGE, ClipWriter, parse_outputs
 from gsanet.runtime.load import runtime_version
 from gsanet.segment.object_choice import ALL, prompt_text
 from gsanet.segment.options import OptionChanges
@@ -34,17 +35,14 @@ from gsanet.segment.prompts.mask_sources import mask_files
 from gsanet.segment.result import FrameResult
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import write_text
 from gsanet.utils.input_files import protect_inputs
-from gsanet.utils.threads import BackgroundWriter, parallel_map
-from gsanet.utils.timing import timed
+from gsanet.utils.threads import parallel_map
 from gsanet.utils.version import __version__
 from gsanet.video.clip import Clip
 from gsanet.video.inputs.clip_spec import parse_clip
-from gsanet.video.inputs.file_kinds import SUMMARY
 from gsanet.video.inputs.fingerprint import source_fingerprint
+from gsanet.video.inputs.input_files import input_files
 from gsanet.video.open_clip import open_clip
-from gsanet.video.queues import queue_depth
 from gsanet.video.trim import TimeRange, parse_time
 
 
@@ -77,83 +75,51 @@ def segment_clip(
     """
     if job.error:
         raise GsanetError(job.error)
-    settings = {
-        **result_settings(segmenter, job, save, background, truth),
-        "source_facts": source_fingerprint(job.source),
-    }
+    options, started = segmenter.options, time.perf_counter()
+    settings = result_settings(segmenter, job, save, background, truth)
+    settings["source_facts"] = source_fingerprint(job.source)
     clip = open_clip(job.source, **job.time_range.to_dict())
-    options = segmenter.options
     inputs = input_files([job.source], background, truth, options.flow, *mask_files(options.masks))
-    started = time.perf_counter()
     with protect_inputs(inputs), nullcontext() if already_locked else lock_folders([job.folder]):
         if progress is not None:
             progress(0, clip.length)
         if job.added_outputs:
-            stored = read_results(clip, job.folder, options.threshold)
-            edges = {
-                "matting": options.matting,
-                "free_weights": options.free_weights,
-                "backdrop_choice": options.backdrop,
-            }
-            results = (result.copy_with(**edges) for result in stored)
-        else:
-            tracked: OptionChanges = {"object": ALL} if "ids" in save and options.choice is None else {}
-            slots = watch is not None or not NEED_SLOTS.isdisjoint(save)
-            images = watch is not None or not NO_IMAGE.issuperset(save)
-            results = segmenter.stream(clip, slots=slots, images=images, **tracked)
-        kinds = job.added_outputs or save
+            stored = StoredResults(job.folder, job.previous_summary or {}, job.source, clip, options.matting)
+            summary = _add_outputs(stored, job, background, progress, watch)
+            return summary | {"seconds": round(time.perf_counter() - started, 3)}  # the file keeps the first run's
+        tracked: OptionChanges = {"object": ALL} if "ids" in save and options.choice is None else {}
+        slots = watch is not None or not NEED_SLOTS.isdisjoint(save)
+        images = watch is not None or not NO_IMAGE.issuperset(save)
+        replaced = read_summary(job.folder) or {}
+        results = segmenter.stream(clip, slots=slots, images=images, **tracked)
         with atomic_folder(job.folder) as folder, find_crop(results, clip, job.edits, progress) as cropped:
             results, box, progress = cropped
             settings |= {"crop_box": list(box)} if box else {}
             with ClipWriter(
-                folder, clip, kinds, background=background, truth=truth, fps=job.source.fps, edits=job.edits, box=box
+                folder, clip, save, background=background, truth=truth, fps=job.source.fps, edits=job.edits, box=box
             ) as writer:
-                write_results(results, clip, writer.add, progress, watch, None if job.added_outputs else segmenter)
-                if job.added_outputs:
-                    copy_tree(job.folder, folder)
-            copy_user_files(job.folder, folder)
-            seconds = time.perf_counter() - started
-            if job.added_outputs:  # the file keeps the seconds of the first run
-                summary = _extended_summary(clip, job, writer.summary, settings)
-            else:
-                summary = _summary(segmenter, clip, job, save, writer.summary, seconds) | settings
+                write_results(results, clip, writer.add, progress, watch, segmenter)
+            copy_tree(job.folder, folder, ignore=partial(is_output_of, summary=replaced))
+            summary = _summary(segmenter, clip, job, save, writer.summary, time.perf_counter() - started) | settings
             write_summary(folder, summary)
-    return summary | {"seconds": round(seconds, 3)}
+    return summary
 
 
-def write_summary(folder: Path, summary: Mapping[str, Any]) -> None:
-    """Writes the summary of the results in *folder*."""
-    write_text(folder / SUMMARY, json.dumps(summary, indent=2) + "\n")
-
-
-def write_results(
-    results: Generator[FrameResult, None, None],
-    clip: Clip,
-    write: Callable[[FrameResult], None],
-    progress: Callable[[int, int | None], None] | None = None,
-    watch: Callable[[FrameResult], None] | None = None,
-    segmenter: Segmenter | None = None,
-) -> None:
-    """Calls *write* with each result in another thread, and closes *results*. The *clip* gets their warnings.
-
-    Args:
-        progress, watch: as in :func:`segment_clip`.
-        segmenter: as in :func:`gsanet.results.clip_warnings.with_warnings`.
-    """
-    total, results = clip.length, with_warnings(results, clip, segmenter)
-
-    @timed("write")
-    def write_next(result: FrameResult) -> None:
-        write(result)
-        if watch is not None:
-            watch(result)
-        if progress is not None:
-            progress(result.index + 1, total)
-
-    depth = queue_depth("results", clip)
-    with closing(results), BackgroundWriter(write_next, depth) as queue:
-        for result in results:
-            queue.put(result)
+def _add_outputs(
+    stored: StoredResults,
+    job: ClipJob,
+    background: str,
+    progress: Progress | None,
+    watch: Callable[[FrameResult], None] | None,
+) -> dict[str, Any]:
+    """Makes the missing outputs of a *job* from its stored masks. Returns the new summary."""
+    results = stored.read(stored.clip)
+    with stored.rewrite(results, job.added_outputs, background, job.edits, progress, watch) as (summary, written):
+        from_masks = stored.saved - {"masks", "frames", "flow", "slots"}
+        if from_masks and summary.get("mask_hashes") not in (None, written["mask_hashes"]):
+            advice = f"`gsanet correct {job.folder}` updates its other outputs, too"
+            stored.clip.add_warning(f"its masks were edited: {advice}")
+    return summary
 
 
 def segment_to_folder(
@@ -222,19 +188,6 @@ def segment_to_folder(
     if not job.finished:
         segment_clip(segmenter, job, save=kinds, background=background, progress=progress, watch=watch)
     return job.folder
-
-
-def _extended_summary(clip: Clip, job: ClipJob, frames: ClipSummary, settings: Mapping[str, Any]) -> dict[str, Any]:
-    """The summary of existing results to which outputs were added."""
-    previous = job.previous_summary or {}
-    hashes = frames.to_dict()["mask_hashes"]
-    from_masks = {*previous["saved"]} - {"masks", "frames", "flow", "slots"}
-    if from_masks and previous.get("mask_hashes", hashes) != hashes:
-        clip.add_warning(f"its masks were edited: `gsanet correct {job.folder}` updates its other outputs, too")
-    added = {
-        key: value for key, value in settings.items() if key.startswith(("background", "matting", "edits", "crop_box"))
-    }
-    return {**previous, **added, "saved": sorted({*previous["saved"], *job.added_outputs})}
 
 
 def _summary(

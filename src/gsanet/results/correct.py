@@ -2,47 +2,34 @@
 
 import logging
 import os
-from collections.abc import Callable, Collection, Generator, Mapping, Sequence
-from contextlib import suppress
-from dataclasses import replace
-from fractions import Fraction
+from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import partial
 from itertools import pairwise
-from pathlib import Path, PureWindowsPath
+from pathlib import Path
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.results.background import DEFAULT_BACKGROUND, background_hash, check_background
-from gsanet.results.clip_folder import write_results, write_summary
 from gsanet.results.edits import Edits
-from gsanet.results.folders import atomic_folder, copy_tree, lock_folders
+from gsanet.results.folders import lock_folders
 from gsanet.results.ground_truth import PANELS
-from gsanet.results.jobs import input_files, read_summary
 from gsanet.results.stored_masks import FROM_OBJECTS, find_masks, read_results, read_stored_mask
+from gsanet.results.stored_results import StoredResults
 from gsanet.results.summary import hash_mask
-from gsanet.results.two_passes import find_crop
-from gsanet.results.writer import CUTOUTS, ClipWriter
-from gsanet.segment.matting.network import PACKAGED, matting_name
+from gsanet.results.two_passes import Results
 from gsanet.segment.motion.frames import FrameInfo
 from gsanet.segment.networks.load import load_mask_network
-from gsanet.segment.options import AUTO, Options
+from gsanet.segment.options import Options
 from gsanet.segment.prompts.follow import follow_objects, link_frames, with_removed
 from gsanet.segment.prompts.mask_frames import frame_index
-from gsanet.segment.result import FrameResult
 from gsanet.utils.config import parse_config
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.input_files import protect_inputs
 from gsanet.utils.types import ProbMap
 from gsanet.video.clip import Clip
-from gsanet.video.inputs.clip_spec import ClipSpec, parse_clip
-from gsanet.video.inputs.file_kinds import folders_in
-from gsanet.video.inputs.fingerprint import source_fingerprint
 from gsanet.video.inputs.image_sequence import shorten_list
-from gsanet.video.open_clip import open_clip
 from gsanet.video.trim import TimeRange, TrimmedClip, parse_time
-from gsanet.weights.packaged import FREE, REFINER, find_sam2
+from gsanet.weights.packaged import REFINER, find_sam2
 
 log = logging.getLogger("gsanet")
 
@@ -80,14 +67,8 @@ def correct_results(
     Raises:
         GsanetError: the folder has no results with masks, no mask was edited, or the clip or the background is missing.
     """
-    out = find_results(Path(folder))
-    summary, files = read_summary(out), find_masks(out)
-    if summary is None or not files:
-        raise GsanetError(f"{out} has no masks of gsanet segment: save them with `--save masks`")
-    spec = find_clip(summary, out, clip)
-    time_range = TimeRange(**summary.get("part", {}))
-    fps = Fraction(summary["fps"] * time_range.every).limit_denominator(1001)  # for images, which have none
-    opened = open_clip(spec, fps=fps, **time_range.to_dict())
+    stored = StoredResults.open(Path(folder), clip, matting)
+    out, summary, opened, files = stored.folder, stored.summary, stored.clip, find_masks(stored.folder)
     by_index = {opened.index_of(name): name for name in sorted(files, key=len)}  # frame 00005, not 5
     indices = {name: index for index, name in by_index.items() if index is not None}
     masks = next(iter(files.values())).parent
@@ -98,92 +79,30 @@ def correct_results(
         raise GsanetError(f"no mask in {masks} was edited: paint over one. Changed IDs need --frames 42,57")
     given = _given_frames(opened, summary)
     corrected = sorted({*edited, *summary.get("corrected", ()), *(n for n, index in indices.items() if index in given)})
-    saved = frozenset(summary["saved"])
-    has_ids = (out / "ids").is_dir() or sum(item["picked"] for item in summary.get("ids", ())) < 2
-    unchanged = saved & (PANELS if has_ids else PANELS | FROM_OBJECTS)
-    if unchanged:
-        opened.add_warning(f"{', '.join(sorted(unchanged))} cannot be corrected: still with the masks of the first run")
-    outputs = sorted(saved - unchanged - {"flow", "slots"})  # neither flow nor slot maps depend on the masks
-    edges = matting_fields(summary, matting)
-    is_packaged = CUTOUTS & {*outputs} and matting_name(edges["matting"], edges["free_weights"]) == PACKAGED
-    if is_packaged and summary.get("matting", PACKAGED) != PACKAGED:
-        raise GsanetError(f"the cut-outs of {out} were made with another --matting: give it again")
-    if background is not None:
-        if "composite" not in outputs:
-            raise GsanetError(f"{out} has no composite: `gsanet segment --resume --save composite` adds it")
-        summary |= background_hash(check_background(background))
-    background = find_background(summary, out, spec) if "composite" in outputs else DEFAULT_BACKGROUND
-
-    with protect_inputs(input_files([spec], background)), lock_folders([out]), atomic_folder(out) as new:
-        edits = parse_config(Edits, summary.get("edits") or {})
-        followed = _follow_shots(opened, out, summary, edited, corrected, device, edges)
-        with (
-            find_crop(followed, opened, edits, progress) as (results, box, progress),
-            ClipWriter(new, opened, outputs, background=background, fps=spec.fps, edits=edits, box=box) as writer,
-        ):
-            write_results(results, opened, writer.add, progress)
-            for name in corrected:  # the file of the user stays
-                (new / files[name].relative_to(out)).unlink(missing_ok=True)
-            copy_tree(out, new)
-        changes = writer.summary.to_dict() | ({"crop_box": list(box)} if box else {})
-        if "ids" in changes:  # the masks do not show the objects that were not chosen
+    outputs = _correctable_outputs(stored)
+    if background is not None and "composite" not in outputs:
+        raise GsanetError(f"{out} has no composite: `gsanet segment --resume --save composite` adds it")
+    text, edits = None if background is None else str(background), parse_config(Edits, summary.get("edits") or {})
+    results, protected = _follow_shots(stored, edited, corrected, device), [files[name] for name in corrected]
+    with (
+        lock_folders([out]),
+        stored.rewrite(results, outputs, text, edits, progress, protected=protected) as (new, written),
+    ):
+        if "ids" in written:  # the masks do not show the objects that were not chosen
             others = [item for item in summary.get("ids", ()) if not item["picked"]]
-            changes["ids"] = sorted((*others, *changes["ids"]), key=lambda item: item["id"])
+            written["ids"] = sorted((*others, *written["ids"]), key=lambda item: item["id"])
         warnings = list(dict.fromkeys((*summary.get("warnings", ()), *opened.warnings)))
-        write_summary(new, {**summary, **changes, "corrected": corrected, "warnings": warnings})
+        new.update(written, corrected=corrected, warnings=warnings)
     return edited
 
 
-def find_results(folder: Path) -> Path:
-    """The folder of the results in, around or below *folder*, which may also be a mask."""
-    out = folder.parent if folder.is_file() else folder
-    if out.name in ("", ".."):
-        out = out.resolve()  # "." has no name
-    if not out.is_dir():
-        raise GsanetError(f"no such folder: {out}. Masks to correct are written by `gsanet segment CLIP -o FOLDER`")
-    if read_summary(out) is not None:
-        return out
-    found = [near for near in (out.parent, *folders_in(out)) if read_summary(near)]
-    if len(found) > 1:
-        raise GsanetError(f"{out} has the results of {len(found)} clips: correct one of them, such as {found[0]}")
-    return found[0] if found else out
-
-
-def find_clip(summary: Mapping[str, Any], out: Path, moved: str | os.PathLike[str] | None) -> ClipSpec:
-    """The clip of the results in *out*, with the settings of the first run."""
-    stored = summary.get("source_facts") or {}
-    names: list[Any] = [moved] if moved is not None else [summary["source"], stored.get("path", summary["source"])]
-    if moved is None and "bytes" in stored:  # results and clip may have been copied together
-        names += [folder / PureWindowsPath(names[1]).name for folder in out.absolute().parents]
-    for name in names:
-        with suppress(GsanetError):  # read as a pattern, such as "Trip [2024].mp4", if it is not here
-            spec = parse_clip(name)
-            is_same = stored.get("bytes") in (None, source_fingerprint(spec).get("bytes"))
-            if is_same and not spec.is_stream and not spec.missing_message:
-                chosen = summary.get("clip_options", {})
-                fps = Fraction(chosen["fps"]) if chosen.get("fps") else None
-                return replace(spec, **{**chosen, "fps": fps})
-    if moved is not None:
-        raise GsanetError(parse_clip(moved).missing_message or f"{moved} is not the clip of {out}, or has changed")
-    raise GsanetError(f"{names[0]}, the clip of {out}, is not there or has changed: --clip says where it is now")
-
-
-def find_background(summary: Mapping[str, Any], out: Path, clip: ClipSpec) -> str:
-    """The background of the last run. A relative path may begin in any folder around the clip or the results.
-
-    Raises:
-        GsanetError: it is not there or has changed.
-    """
-    text, stored_hash = str(summary.get("background", DEFAULT_BACKGROUND)), summary.get("background_hash")
-    if not stored_hash:  # only files have a hash
-        return text
-    for folder in (Path(), *out.absolute().parents, *(clip.path or out).absolute().parents):
-        if background_hash(str(folder / text))["background_hash"] == stored_hash:
-            return str(folder / text)
-    raise GsanetError(
-        f"{text}, the background of {out}, is not there or has changed: --background says where it is now, or names "
-        "another one"
-    )
+def _correctable_outputs(stored: StoredResults) -> list[str]:
+    """The outputs that can be made from new masks. The clip gets a warning about those that keep the old ones."""
+    has_ids = (stored.folder / "ids").is_dir() or sum(item["picked"] for item in stored.summary.get("ids", ())) < 2
+    if unchanged := stored.saved & (PANELS if has_ids else PANELS | FROM_OBJECTS):
+        names = ", ".join(sorted(unchanged))
+        stored.clip.add_warning(f"{names} cannot be corrected: still with the masks of the first run")
+    return sorted(stored.saved - unchanged - {"flow", "slots"})  # neither flow nor slot maps depend on the masks
 
 
 def _given_frames(clip: Clip, summary: Mapping[str, Any]) -> set[int]:
@@ -219,25 +138,17 @@ def _edited_masks(
     return [name for name, index in indices.items() if hash_mask(read_stored_mask(files[name])) != hashes.get(index)]
 
 
-def _follow_shots(
-    clip: Clip,
-    out: Path,
-    summary: Mapping[str, Any],
-    edited: Collection[str],
-    corrected: Collection[str],
-    device: str,
-    edges: Mapping[str, Any],
-) -> Generator[FrameResult, None, None]:
+def _follow_shots(stored: StoredResults, edited: Collection[str], corrected: Collection[str], device: str) -> Results:
     """New results of the shots with *edited* masks, and the stored ones of all others.
 
     Args:
         corrected: frames whose masks hold exactly: those in *edited*, and those of earlier corrections.
-        edges: from :func:`matting_fields`.
     """
-    stored = summary.get("options") or {}
-    options = Options(**{name: stored[name] for name in _FOLLOWING if name in stored}, matting=edges["matting"])
+    clip, out, summary = stored.clip, stored.folder, stored.summary
+    following = {name: value for name, value in stored.options.items() if name in _FOLLOWING}
+    options = Options(**following, matting=stored.matting)
     threshold = options.threshold
-    refine = stored.get("refine") or REFINER
+    refine = stored.options.get("refine") or REFINER
     if refine != REFINER and not (find_sam2(refine) or Path(refine).is_file()):
         clip.add_warning(f"{refine}, the second network of the first run, is not there: the packaged one replaces it")
         refine = REFINER
@@ -267,27 +178,18 @@ def _follow_shots(
         if any(mask.any() for mask in masks.values()):
             network = load_mask_network(refine, device, options.refine_size)
             link = partial(link_frames, options=options, known=last_mask)
-            results = follow_objects(shot, masks, network, options, link=link)
+            followed = follow_objects(shot, masks, network, options, link=link)
+            results = (own.copy_with(index=first + own.index, **stored.cutout_fields) for own in followed)
         else:
-            results = read_results(shot, out, threshold)
+            results = stored.read(frame.with_index(first + frame.index) for frame in shot)
             if masks:
                 clip.add_warning(
                     "an empty mask changes only its own frame: paint the right object into a mask, or run "
                     "`gsanet segment` with --hint or --exclude"
                 )
         for result in results:
-            yield result.copy_with(index=first + result.index, shot=number, **without_ids, **edges)
+            yield result.copy_with(shot=number, **without_ids)
         first += shot.length or 0
-
-
-def matting_fields(summary: Mapping[str, Any], matting: str | os.PathLike[str] | None) -> dict[str, Any]:
-    """The fields of a :class:`FrameResult` that give its cut-out the edges of stored results, or of *matting*."""
-    options = summary.get("options") or {}
-    return {
-        "matting": None if matting is None else os.fspath(matting),
-        "free_weights": options.get("refine") == FREE,
-        "backdrop_choice": options.get("backdrop", AUTO),
-    }
 
 
 def _main_object(summary: Mapping[str, Any], start: float, end: float | None) -> int:

@@ -9,13 +9,13 @@ from pathlib import Path
 from typing import NamedTuple
 
 from gsanet.results.background import TRANSPARENT, Background, check_background, open_background
-from gsanet.results.clip_folder import write_results
 from gsanet.results.edits import NO_EDITS, Edits
 from gsanet.results.file_names import FileName, warn_of_typos
 from gsanet.results.framing import Crop, box_at
 from gsanet.results.planes import YuvRenderer
 from gsanet.results.render import FrameRenderer
 from gsanet.results.two_passes import Progress, Results, TwoPasses
+from gsanet.results.write_loop import write_results
 from gsanet.results.writer import CUTOUTS, VIDEOS
 from gsanet.segment.matting.tiles import TileCache
 from gsanet.segment.options import warn_no_effect
@@ -70,7 +70,7 @@ class FileWriter:
     ) -> None:
         path, background = Path(file), edits.background_or_blur(background)
         self._clip, self._edits, self._fps = clip, edits, fps
-        self._content = content = choose_content(path, save, background, edits)
+        self.content = content = choose_content(path, save, background, edits)
         self.name = FileName.parse(file, clip.name)
         warn_of_typos(file)
         self._existing = existing = self.name.existing()
@@ -119,7 +119,7 @@ class FileWriter:
             targets = []
             for id, crop in crops.items():
                 make_folder(name.path(id).parent)
-                output = OutputFile(name.path(id), clip, fps=self._fps, is_matte=self._content in _MATTES)
+                output = OutputFile(name.path(id), clip, fps=self._fps, is_matte=self.content in _MATTES)
                 background = open_background(self._background, clip.pixel_aspect, edits.blur)
                 targets.append(_Target(stack.enter_context(output), id, crop, background))
             self._write_targets(results, targets, progress, segmenter)
@@ -132,7 +132,7 @@ class FileWriter:
         self, results: Results, targets: Sequence[_Target], progress: Progress | None, segmenter: Segmenter | None
     ) -> None:
         """Renders the results in one thread, and encodes them in another one."""
-        clip, content = self._clip, self._content
+        clip, content = self._clip, self.content
         takes_more_bits = targets[0].output.path.suffix.lower() == ".mov" and content in ("cutout", "composite")
         source = SourceColors.of(clip) if takes_more_bits else None
         renderers = [YuvRenderer(content, target.output) for target in targets]

@@ -6,7 +6,7 @@ import os
 import shutil
 import socket
 import sys
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from itertools import product
 from pathlib import Path
@@ -30,18 +30,30 @@ _LOCK_FILE = ".gsanet-{}.run"
 
 @contextmanager
 def lock_folders(folders: Iterable[Path]) -> Iterator[None]:
-    """Locks output folders with the same parent, by a file there with their names that this run keeps locked.
+    """Locks output folders, by a file beside them with their names that this run keeps locked.
 
-    Creates the parent, and removes the leftovers of killed runs.
+    Creates their parents, and removes the leftovers of killed runs.
 
     Raises:
-        GsanetError: another run is writing one of the folders, or the parent cannot be created.
+        GsanetError: another run is writing one of the folders, or a parent cannot be created.
     """
-    folders = list(folders)
-    if not folders:
+    names: dict[Path, list[str]] = {}
+    for folder in map(_link_target, folders):
+        names.setdefault(folder.parent, []).append(folder.name)
+    with ExitStack() as stack:
+        for parent in names:
+            stack.enter_context(_lock_names(parent, names[parent]))
         yield
-        return
-    parent, names = folders[0].parent, [folder.name for folder in folders]
+
+
+def _link_target(folder: Path) -> Path:
+    """The folder that a symbolic link or a junction leads to. Any other folder keeps its path."""
+    target = folder.resolve()
+    return folder if target == folder.parent.resolve() / folder.name else target
+
+
+@contextmanager
+def _lock_names(parent: Path, names: list[str]) -> Iterator[None]:
     parent_is_new = not parent.exists()
     lock_file = parent / _LOCK_FILE.format(uuid4().hex[:12])
     try:
@@ -70,10 +82,13 @@ def lock_folders(folders: Iterable[Path]) -> Iterator[None]:
 def atomic_folder(folder: Path) -> Iterator[Path]:
     """Yields a hidden folder that replaces *folder* after the ``with`` block. If the block fails, it is deleted.
 
+    A link stays, and the folder behind it is replaced.
+
     Raises:
         GsanetError: *folder* contains an input, or for any ``OSError``, also in the block itself.
     """
     check_not_input(folder)
+    folder = _link_target(folder)
     new = hidden_sibling(folder, PART)
     shutil.rmtree(new, ignore_errors=True)  # left by a killed run
     make_folder(new)
@@ -124,28 +139,54 @@ def _holds_working_directory(folder: Path) -> bool:
 
 def _replace_files(part: Path, folder: Path) -> None:
     """Replaces the files in *folder* by those in *part*, the summary last. Both have the same folders afterwards."""
-
-    def replace_file(source: str | Path, name: str | Path) -> None:
-        target = Path(name)
-        if not (target.exists() and target.samefile(source)):
+    for source in sorted(part.iterdir(), key=lambda path: path.name == SUMMARY):
+        target = folder / source.name
+        if _is_real_folder(source):
+            if target.is_symlink():
+                target.unlink()
+            target.mkdir(exist_ok=True)
+            _replace_files(source, target)
+        elif not (source.is_symlink() or (target.exists() and target.samefile(source))):
             new = hidden_sibling(target, PART)
             new.unlink(missing_ok=True)
             link_or_copy(source, new)
             move(new, target)
-
-    shutil.copytree(part, folder, ignore=lambda *_: [SUMMARY], copy_function=replace_file, dirs_exist_ok=True)
-    replace_file(part / SUMMARY, folder / SUMMARY)
-    for path in sorted(folder.rglob("*"), reverse=True):
-        if not (part / path.relative_to(folder)).exists():
-            path.rmdir() if path.is_dir() else path.unlink()
+    for path in [*folder.iterdir()]:
+        if not os.path.lexists(part / path.name):
+            shutil.rmtree(path) if _is_real_folder(path) else path.unlink()
 
 
-def copy_tree(source: Path, target: Path) -> None:
-    """Copies a folder. Files that exist in *target* stay.
+def _is_real_folder(path: Path) -> bool:
+    return path.is_dir() and not path.is_symlink()
+
+
+def copy_tree(source: Path, target: Path, ignore: Callable[[Path], bool] = lambda path: False) -> None:
+    """Copies a folder, with its links and empty folders. Files that exist in *target* stay.
 
     The copies are hard links if the file system has them, so they take no space.
+
+    Args:
+        ignore: says which files to leave out, by their paths relative to *source*.
     """
-    shutil.copytree(source, target, copy_function=link_or_copy, dirs_exist_ok=True)
+
+    def copy(path: Path) -> None:
+        old, new = source / path, target / path
+        if _is_real_folder(old) or (old.is_dir() and _is_real_folder(new)):
+            names = [child.name for child in old.iterdir()]
+            for name in names:
+                copy(path / name)
+            if not names:
+                new.mkdir(parents=True, exist_ok=True)
+        elif not (os.path.lexists(new) or ignore(path)):
+            new.parent.mkdir(parents=True, exist_ok=True)
+            if old.is_symlink():
+                new.symlink_to(old.readlink(), old.is_dir())
+            else:
+                link_or_copy(old, new)
+
+    if source.is_dir():
+        target.mkdir(parents=True, exist_ok=True)
+        copy(Path())
 
 
 def link_or_copy(source: str | Path, target: str | Path) -> None:

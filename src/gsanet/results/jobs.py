@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 import logging
 import os
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -20,20 +20,20 @@ from gsanet.results.edits import NO_EDITS, Edits
 from gsanet.results.folders import unique_folder_names
 from gsanet.results.ground_truth import PANELS, find_ground_truth
 from gsanet.results.stored_masks import missing_sources
+from gsanet.results.summary_file import matting_hash, read_summary, source_mismatch
 from gsanet.results.writer import CUTOUTS
 from gsanet.runtime.onnx.metadata import part_file, subject_weights_file
-from gsanet.segment.matting.network import NONE, PACKAGED, matting_name, open_matting
+from gsanet.segment.matting.network import PACKAGED
 from gsanet.segment.motion.flow_source import flow_files
 from gsanet.segment.prompts.mask_sources import hash_masks
 from gsanet.utils.config import diff_settings
 from gsanet.utils.deprecation import renamed_attributes
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.input_files import check_not_input, protect_inputs
-from gsanet.video.images.io import SUFFIXES
-from gsanet.video.inputs.clip_spec import STDIN, ClipSpec, is_folder, parse_clip
-from gsanet.video.inputs.file_kinds import SUMMARY
-from gsanet.video.inputs.fingerprint import hash_files, same_source, source_fingerprint
-from gsanet.video.inputs.image_sequence import RGB, image_files, shorten_list
+from gsanet.video.inputs.clip_spec import ClipSpec, parse_clip
+from gsanet.video.inputs.fingerprint import hash_files
+from gsanet.video.inputs.image_sequence import shorten_list
+from gsanet.video.inputs.input_files import input_files
 from gsanet.video.trim import TimeRange
 from gsanet.weights.packaged import REFINER, find_sam2
 
@@ -105,31 +105,6 @@ def plan_clips(
                 job = check_existing(job, str(job.folder), read_summary(job.folder), existing)
             jobs.append(job)
     return jobs
-
-
-def input_files(clips: Iterable[Any], *others: str | os.PathLike[str] | None) -> Iterator[Path]:
-    """All files and folders that segmenting *clips* reads, for :func:`gsanet.utils.input_files.protect_inputs`.
-
-    Args:
-        clips: names or :class:`ClipSpec`. Other sources, such as arrays, have no files.
-        others: further inputs, such as a background or a folder of ground truth. Values that name no file are ignored.
-    """
-    for source in clips:
-        clip = parse_clip(source) if isinstance(source, str | os.PathLike) else source
-        if not isinstance(clip, ClipSpec):
-            continue
-        if clip.address == STDIN:
-            yield Path("/dev/stdin")  # shares the ID of a redirected file
-        if clip.path is not None:
-            yield clip.path
-            yield from clip.images
-            for folder in (clip.path, clip.path / RGB):
-                if is_folder(folder):
-                    yield from image_files(folder)
-    for path in (Path(other) for other in others if other is not None):
-        yield path
-        if is_folder(path):
-            yield from (file for file in path.rglob("*") if file.suffix.lower() in SUFFIXES)
 
 
 def skip_finished(
@@ -245,12 +220,6 @@ def result_settings(
     return settings
 
 
-def matting_hash(chosen: str | None, free_weights: bool) -> str | None:
-    """Name or hash of the network for edges. A wrong file raises a GsanetError, before the clip is segmented."""
-    open_matting(name := matting_name(chosen, free_weights))
-    return name if name in (PACKAGED, NONE) else hash_files([Path(name)])
-
-
 def mask_settings(segmenter: Segmenter, clip: ClipSpec) -> dict[str, Any]:
     """Settings that affect the masks of *clip*, as JSON types. Streams are always segmented online."""
     options = segmenter.options.change({"online": True}) if clip.is_stream else segmenter.options
@@ -296,44 +265,5 @@ def check_existing(job: ClipJob, folder: str, summary: Mapping[str, Any] | None,
             f"{folder} exists already: --resume keeps finished clips, --overwrite replaces them "
             "(from Python existing='resume' or 'overwrite')"
         )
-    problem = _difference(job.source, folder, summary)
+    problem = source_mismatch(job.source, folder, summary)
     return replace(job, error=problem, previous_summary=None if problem else summary)
-
-
-def _difference(clip: ClipSpec, folder: str, summary: Mapping[str, Any]) -> str | None:
-    """Error message if existing results do not belong to this clip, otherwise None."""
-    if clip.is_stream and clip.kind != "address":
-        return (
-            f"cannot resume {clip.display_name}: it can be read only once. Choose another --out, or use --overwrite to "
-            f"replace {folder}"
-        )
-    stored, current = summary.get("source_facts"), source_fingerprint(clip)
-    if stored:
-        is_same = same_source(stored, current)
-    else:  # early summaries only store the path, which changes if the clip or the working directory moves
-        path, stored_path = clip.path or Path(), Path(str(summary.get("source")))
-        has_moved = stored_path.name == path.name and not stored_path.exists()
-        is_same = has_moved or stored_path.resolve() == path.resolve()
-    if is_same:
-        return None
-    if stored and stored.get("path") == current.get("path"):
-        return f"{clip.display_name} has changed since it was segmented into {folder}: --overwrite segments it again"
-    return (
-        f"{folder} holds the results of another clip, {summary.get('source')}, not of {clip.display_name}: choose "
-        "another --out, or --overwrite"
-    )
-
-
-def read_summary(folder: Path) -> dict[str, Any] | None:
-    """The summary of the results in *folder*; None if it was not made by gsanet."""
-    with suppress(OSError):
-        return parse_summary((folder / SUMMARY).read_bytes())
-    return None
-
-
-def parse_summary(text: bytes) -> dict[str, Any] | None:
-    """The summary in a file; None if it was not made by gsanet."""
-    with suppress(ValueError):
-        summary = json.loads(text)
-        return summary if isinstance(summary, dict) and "versions" in summary else None
-    return None

@@ -2,66 +2,28 @@
 
 import os
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
-from fractions import Fraction
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from gsanet.results.background import background_hash, check_background
 from gsanet.results.clip_file import is_output_file
-from gsanet.results.clip_folder import write_results, write_summary
-from gsanet.results.correct import find_background, find_clip, find_results, matting_fields
 from gsanet.results.edits import Edits
 from gsanet.results.file_names import ID
 from gsanet.results.file_writer import FileWriter
-from gsanet.results.folders import atomic_folder, link_or_copy, lock_folders
-from gsanet.results.jobs import input_files, matting_hash, read_summary
-from gsanet.results.stored_masks import find_masks, missing_sources, read_results
-from gsanet.results.two_passes import Progress, Results, find_crop
-from gsanet.results.writer import CUTOUTS, ClipWriter, is_output, parse_outputs
+from gsanet.results.folders import lock_folders
+from gsanet.results.stored_masks import find_masks, missing_sources
+from gsanet.results.stored_results import StoredResults
+from gsanet.results.summary_file import read_summary, source_mismatch
+from gsanet.results.two_passes import Progress
+from gsanet.results.writer import CUTOUTS, parse_outputs
+from gsanet.segment.matting.network import PACKAGED
 from gsanet.segment.object_choice import prompt_text
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import make_folder
 from gsanet.utils.input_files import protect_inputs
-from gsanet.utils.masks import THRESHOLD
-from gsanet.video.clip import Clip
-from gsanet.video.inputs.clip_spec import ClipSpec
-from gsanet.video.inputs.file_kinds import SUMMARY
-from gsanet.video.open_clip import open_clip
-from gsanet.video.trim import TimeRange
+from gsanet.video.inputs.input_files import input_files
 
 _OF_CUTOUTS = ("background", "background_hash", "matting", "edits", "crop_box")
 """Keys of a summary that describe its cut-outs."""
-
-
-@dataclass(frozen=True)
-class _Stored:
-    """Finished results, and their open clip."""
-
-    folder: Path
-    summary: Mapping[str, Any]
-    source: ClipSpec
-    clip: Clip
-    edges: Mapping[str, Any]
-    """From :func:`gsanet.results.correct.matting_fields`."""
-
-    @classmethod
-    def open(
-        cls, path: Path, moved_clip: str | os.PathLike[str] | None, matting: str | os.PathLike[str] | None
-    ) -> "_Stored":
-        folder = find_results(path)
-        summary = read_summary(folder)
-        if summary is None or not find_masks(folder):
-            raise GsanetError(f"{folder} has no masks of gsanet segment: save them with `--save masks`")
-        source, time_range = find_clip(summary, folder, moved_clip), TimeRange(**summary.get("part", {}))
-        fps = Fraction(summary["fps"] * time_range.every).limit_denominator(1001)  # for images, which have none
-        clip = open_clip(source, fps=fps, **time_range.to_dict())
-        return cls(folder, summary, source, clip, matting_fields(summary, matting))
-
-    def results(self) -> Results:
-        options = self.summary.get("options") or {}
-        for result in read_results(self.clip, self.folder, options.get("threshold", THRESHOLD)):
-            yield result.copy_with(**self.edges)
 
 
 def render(
@@ -87,7 +49,7 @@ def render(
         background: of a ``composite``. In a folder, that of the results if None.
         clip: where the clip is now; None if it has not moved.
         matting: the network for edges, as for :class:`gsanet.Segmenter`.
-        overwrite: whether to replace existing files, results or cut-outs.
+        overwrite: whether to replace existing files. Other files in a folder always stay.
         progress: called with the number of finished frames and the number of all frames.
         on_file: called with the path of each finished file or folder.
         edits: fields of :class:`gsanet.results.edits.Edits`, such as ``feather=3``. They replace all earlier edits.
@@ -98,20 +60,23 @@ def render(
     Raises:
         GsanetError: the results have no masks, their clip is missing, an output needs the network, or it exists.
     """
-    chosen, stored = Edits.from_python(**edits), _Stored.open(Path(folder), clip, matting)
+    chosen, stored = Edits.from_python(**edits), StoredResults.open(Path(folder), clip, matting)
     text = chosen.background_or_blur(None if background is None else str(prompt_text(background)))
     if out is not None and is_output_file(out):
         content = save if save is None or isinstance(save, str) else ",".join(save)
         writer = FileWriter(stored.clip, out, content, text, chosen, overwrite, stored.source.fps)
         if writer.name.has_id and not (stored.folder / "ids").is_dir():
             raise GsanetError(f"{stored.folder} has no objects for {ID}: segment the clip with `--save masks,ids`")
+        if writer.content in CUTOUTS:
+            stored.require_matting()
         with protect_inputs(input_files([stored.source], text, *find_masks(stored.folder).values())):
-            written = writer.write(lambda images: stored.results(), progress)
+            written = writer.write(lambda images: stored.read(stored.clip), progress)
     elif ID in str(out):
         raise GsanetError(f"{ID} needs a file as --out, such as 'person{ID}.mov', and {out} is not one")
     else:
         target = stored.folder if out is None else Path(out, stored.folder.resolve().name)
-        _write_folder(stored, target, save, text, chosen, overwrite, progress)
+        with lock_folders([target]):
+            _write_folder(stored, target, save, text, chosen, overwrite, progress)
         written = [target]
     if on_file is not None:
         for path in written:
@@ -120,69 +85,71 @@ def render(
 
 
 def _write_folder(
-    stored: _Stored,
-    target: Path,
+    stored: StoredResults,
+    folder: Path,
     save: str | Sequence[str] | None,
     background: str | None,
     edits: Edits,
     overwrite: bool,
     progress: Progress | None,
 ) -> None:
-    in_place = target.is_dir() and target.samefile(stored.folder)
-    kinds = _choose_outputs(stored, save, background, edits, in_place)
-    kept = {*stored.summary["saved"]} - {*kinds} if in_place else set()
-    if in_place and not overwrite and (replaced := sorted({*kinds} & {*stored.summary["saved"]})):
-        raise GsanetError(f"{target} has {', '.join(replaced)} already: --overwrite replaces them, or give an --out")
-    if not in_place and target.exists() and not (overwrite and read_summary(target)):
-        advice = "--overwrite replaces it" if read_summary(target) else "choose another --out"
-        raise GsanetError(f"{target} exists already: {advice}")
+    in_place = folder.is_dir() and folder.samefile(stored.folder)
+    existing = stored.summary if in_place else read_summary(folder) or {}
+    if not in_place and folder.exists() and not (overwrite and existing):
+        advice = "--overwrite replaces its outputs" if existing else "choose another --out"
+        raise GsanetError(f"{folder} exists already: {advice}")
+    kinds = _choose_outputs(stored, existing, save, background, edits, in_place)
+    if not overwrite and (replaced := sorted({*kinds} & {*existing.get("saved", ())})):
+        raise GsanetError(f"{folder} has {', '.join(replaced)} already: --overwrite replaces them, or give an --out")
     if background is None and "composite" in kinds:
-        background = find_background(stored.summary, stored.folder, stored.source)
-    background, clip = check_background(background), stored.clip
-    with (
-        protect_inputs(input_files([stored.source], background)),
-        lock_folders([target]),
-        atomic_folder(target) as new,
-        find_crop(stored.results(), clip, edits, progress) as (results, box, progress),
-    ):
-        with ClipWriter(new, clip, kinds, background=background, fps=stored.source.fps, edits=edits, box=box) as writer:
-            write_results(results, clip, writer.add, progress)
-        _keep_files(target, new, kinds if in_place else None)
-        keeps_cutouts = not CUTOUTS.isdisjoint(kept)
-        summary = {key: value for key, value in stored.summary.items() if keeps_cutouts or key not in _OF_CUTOUTS}
-        summary |= {"saved": sorted({*kinds, *kept})} | (background_hash(background) if "composite" in kinds else {})
-        if not CUTOUTS.isdisjoint(kinds):
-            matting = matting_hash(stored.edges["matting"], stored.edges["free_weights"])
-            summary |= {"matting": matting, "edits": edits.given()}
-        write_summary(new, summary | ({"crop_box": list(box)} if box else {}))
+        background = stored.find_background()
+    target = stored if in_place else _other_folder(stored, folder, existing, kinds)
+    with target.rewrite(stored.read(stored.clip), kinds, background, edits, progress, overwrite=overwrite):
+        pass  # the summary keeps the values of the first run
+
+
+def _other_folder(
+    stored: StoredResults, folder: Path, existing: Mapping[str, Any], kinds: Sequence[str]
+) -> StoredResults:
+    """The *folder* that gets the outputs *kinds* of other results. It has the summary *existing*, or an empty one.
+
+    Raises:
+        GsanetError: the folder would mix the outputs of two clips.
+    """
+    is_same_part = existing.get("part") == stored.summary.get("part")
+    if existing and (not is_same_part or source_mismatch(stored.source, str(folder), existing)):
+        raise GsanetError(f"{folder} holds the results of another clip or time range: choose another --out")
+    of_masks = existing if find_masks(folder) and "masks" not in kinds else stored.summary
+    summary = {key: value for key, value in of_masks.items() if key not in _OF_CUTOUTS}
+    summary |= {key: existing[key] for key in _OF_CUTOUTS if key in existing} | {"saved": existing.get("saved", [])}
+    if not CUTOUTS.isdisjoint(kinds):
+        summary["matting"] = stored.summary.get("matting", PACKAGED)
+    return replace(stored, folder=folder, summary=summary)
 
 
 def _choose_outputs(
-    stored: _Stored, save: str | Sequence[str] | None, background: str | None, edits: Edits, in_place: bool
+    stored: StoredResults,
+    existing: Mapping[str, Any],
+    save: str | Sequence[str] | None,
+    background: str | None,
+    edits: Edits,
+    in_place: bool,
 ) -> tuple[str, ...]:
-    """The outputs to write. All cut-outs of a folder have the same edits, and its masks are never replaced."""
-    saved = stored.summary["saved"]
-    wanted = set() if save is None else {*parse_outputs(save)}
-    if in_place:
-        has_other_edits = edits.given() != stored.summary.get("edits", {})
-        if save is None or (has_other_edits and not CUTOUTS.isdisjoint(wanted)):
-            wanted |= CUTOUTS & {*saved}
-        wanted -= {"masks", "ids"} & {*saved}
-    elif save is None:
-        wanted = {*saved} - missing_sources(saved, stored.folder, stored.summary).keys()
+    """The outputs to write into the folder with the summary *existing*. All its cut-outs get the same edits."""
+    if save is not None:
+        wanted = {*parse_outputs(save)}
+    elif in_place:
+        wanted = {*CUTOUTS & stored.saved}
+    else:
+        wanted = {*stored.saved} - missing_sources(stored.saved, stored.folder, stored.summary).keys()
     if background is not None and save is None:
         wanted.add("composite")
+    if edits.given() != existing.get("edits", {}) and not CUTOUTS.isdisjoint(wanted):
+        wanted |= CUTOUTS & {*existing.get("saved", ())}
+    if in_place:
+        wanted -= {kind for kind in ("masks", "ids", "probability") if (stored.folder / kind).is_dir()}
     if not wanted:
         raise GsanetError(f"{stored.folder} has no cut-out to write again: name one, as in --save alpha, or an --out")
     for output, reason in missing_sources(wanted, stored.folder, stored.summary).items():
         raise GsanetError(f"{output} {reason}: `gsanet segment --overwrite` writes it")
     return parse_outputs(sorted(wanted), background, edits)
-
-
-def _keep_files(old: Path, new: Path, replaced: Sequence[str] | None) -> None:
-    """Copies the user's own files to the *new* results, and all outputs but those *replaced*. None replaces all."""
-    for path in (file.relative_to(old) for file in old.rglob("*") if file.is_file()):
-        is_replaced = replaced is None or path.name == SUMMARY or Path(path.parts[0]).stem in replaced
-        if not (is_output(path) and is_replaced):
-            make_folder((new / path).parent)
-            link_or_copy(old / path, new / path)

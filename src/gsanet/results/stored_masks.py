@@ -35,7 +35,8 @@ def missing_sources(outputs: Collection[str], folder: Path, summary: Mapping[str
     tracked = any(options.get(name) is not None for name in ("object", "hint", "exclude", "masks"))
     without_ids = FROM_OBJECTS if tracked and not (folder / "ids").is_dir() else ()
     reasons = dict.fromkeys(without_ids, "needs ids") | dict.fromkeys(_FROM_NETWORK, "needs the network")
-    return {output: reasons[output] for output in outputs if output in reasons}
+    stored = {kind for kind in ("ids", "probability") if (folder / kind).is_dir()}
+    return {output: reasons[output] for output in outputs if output in reasons.keys() - stored}
 
 
 def find_masks(folder: Path) -> dict[str, Path]:

@@ -1,19 +1,18 @@
 """Writes the results of one clip into its folder."""
 
 import os
-import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack
 from fractions import Fraction
 from functools import partial
-from pathlib import Path, PurePath
+from pathlib import Path
 from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.results.annotations import RECORDS, yolo_name
-from gsanet.results.background import DEFAULT_BACKGROUND, open_background
+from gsanet.results.background import DEFAULT_BACKGROUND, TRANSPARENT, open_background
 from gsanet.results.edits import NO_EDITS, Edits
 from gsanet.results.folders import link_or_copy
 from gsanet.results.framing import Crop, box_at
@@ -27,7 +26,7 @@ from gsanet.segment.result import FrameResult
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import make_folder
 from gsanet.video.clip import Clip
-from gsanet.video.images.io import SUFFIXES, write_ids, write_image, write_mask
+from gsanet.video.images.io import write_ids, write_image, write_mask
 from gsanet.video.open_clip import may_be_image
 from gsanet.video.readers.source_colors import SourceColors
 from gsanet.video.writers.exr import write_exr
@@ -80,28 +79,11 @@ NO_IMAGE = frozenset({"masks", "probability", "slots", "flow", "ids", "rle", "co
 
 DEFAULT = ("masks", "overlay")
 
-_OUTPUT = re.compile(
-    rf"({'|'.join((*VIDEOS, *RECORDS, 'summary'))})\.(png|mp4|webm|mov|jsonl?)"
-    rf"|({'|'.join(IMAGES)}|slots/[^/]+)/[^/]+\.png|exr/[^/]+\.exr"
-    rf"|(frames|yolo/images/train)/[^/]+(?i:{'|'.join(map(re.escape, SUFFIXES))})"
-    r"|yolo/(data\.yaml|(train|val|labels/train/[^/]+)\.txt)"
-)
-"""Paths of all outputs, relative to the folder of the results."""
 
-
-def is_output(path: PurePath) -> bool:
-    """Whether a run may have written *path*, relative to the folder of its results. Other files are the user's, such as
-    notes, layers of an image editor, and networks trained in ``yolo/``."""
-    return _OUTPUT.fullmatch(path.as_posix()) is not None
-
-
-def copy_user_files(folder: Path, target: Path) -> None:
-    """Copies the user's own files from old results to new ones."""
-    for file in folder.rglob("*"):
-        path = file.relative_to(folder)
-        if file.is_file() and not is_output(path):
-            make_folder((target / path).parent)
-            link_or_copy(file, target / path)
+def video_name(kind: str, background: str | None, is_photo: bool) -> str:
+    """File name of one of the :data:`VIDEOS`."""
+    is_transparent = kind == "composite" and background == TRANSPARENT
+    return kind + (".png" if is_photo else ".webm" if is_transparent else VIDEOS[kind].suffix)
 
 
 def parse_outputs(save: str | Iterable[str], background: object = None, edits: Edits = NO_EDITS) -> tuple[str, ...]:
@@ -172,10 +154,7 @@ class ClipWriter(AbstractContextManager["ClipWriter"]):
         self._writers["exr"] = partial(write_exr, pixel_aspect=clip.pixel_aspect)
         for kind in kinds:
             if kind in VIDEOS:
-                content, suffix = VIDEOS[kind]
-                if kind == "composite" and self._background is None:
-                    suffix = ".webm"
-                path = folder / f"{kind}{'.png' if is_photo else suffix}"
+                content, path = VIDEOS[kind].content, folder / video_name(kind, background, is_photo)
                 file = OutputFile(path, clip, fps=fps, keep_aspect=content != "panel")
                 self._videos.append((self._unfinished.enter_context(file), YuvRenderer(content, file)))
         has_only_videos = clip.length != 1 and CUTOUTS.intersection(kinds).isdisjoint(IMAGES)

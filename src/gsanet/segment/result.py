@@ -132,6 +132,8 @@ class FrameResult:
     """Of a transparent source, (H,W). The cut-out is never more opaque."""
     matting: str | None = None
     """Network for the edges of the cut-out, as the option ``matting``."""
+    from_user: bool = False
+    """Whether the mask is painted, clicked, or followed from such a one. A backdrop then changes only its outline."""
 
     @property
     def pixels(self) -> Pixels:
@@ -204,13 +206,14 @@ class FrameResult:
         probability = probability if part is None else part.whole
         if backdrop is None:
             finder = BackdropFinder(self.backdrop_choice, self.threshold, adds_things=False)
-            probability, backdrop, _ = finder.key(image, probability, self.source_alpha)
+            keyed, backdrop, _ = finder.key(image, probability, self.source_alpha)
+            probability = probability if self.from_user else keyed
         region: AnyRegion | None
         if backdrop is None:
             network = matting_name(self.matting, self.free_weights)
             region = estimate_alpha(image, probability, self.threshold, network=network, tiles=tiles)
         else:
-            region = key_alpha(image, probability, self.threshold, backdrop)
+            region = key_alpha(image, probability, self.threshold, backdrop, keeps_mask=self.from_user)
         if region is not None and part is not None:
             own = part.pixels[region.place]
             region.alpha[: own.shape[0], : own.shape[1]] *= own

@@ -179,12 +179,13 @@ def _results(
 ) -> Generator[FrameResult, None, None]:
     """Frames of the clip with the masks of the chosen objects from the preview file."""
     on_frame(0)
+    edges = job.edges
     for done, (view, frame) in enumerate(zip(job.views, clip, strict=False), 1):
         probability, nearest_ids = decode_mask(read_mask(Path(), view))
         if export.objects is not None:
             probability[~np.isin(nearest_ids, (0, *export.objects))] = 0
         ids = nearest_ids if export.format == "coco" else None
-        yield result_from_masks(frame, probability, ids, export.threshold).copy_with(**job.edges)
+        yield result_from_masks(frame, probability, ids, export.threshold).copy_with(**edges)
         on_frame(done)
 
 

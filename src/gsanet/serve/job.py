@@ -10,6 +10,7 @@ from typing import Any, Literal
 
 from pydantic import TypeAdapter
 
+from gsanet.segment.options import NO_BACKDROP
 from gsanet.serve.job_request import JobRequest, validate_request
 from gsanet.serve.preview_options import Correction, ExportOptions
 from gsanet.serve.previews import PreviewFrame
@@ -101,7 +102,13 @@ class ServedJob:
     @property
     def edges(self) -> dict[str, Any]:
         """The fields of a result that say how the cut-out of a stored mask gets its edges."""
-        return {"free_weights": self.free_weights, "backdrop_choice": self.request.options.backdrop}
+        options = self.request.options
+        is_before_backdrops = any(view.boxes and not view.areas for view in self.views)
+        return {
+            "free_weights": self.free_weights,
+            "backdrop_choice": NO_BACKDROP if is_before_backdrops else options.backdrop,
+            "from_user": bool(self.corrections) or options.has_prompts,
+        }
 
     @property
     def clip(self) -> str:

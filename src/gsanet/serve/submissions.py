@@ -68,6 +68,7 @@ def submit_export(queue: JobQueue, source: ServedJob, job: ServedJob, form: Uplo
     if not job.export.per_object:
         job.export = _with_parts(job.export, source)
     job.options, job.views = source.options, _exported_frames(source, job.export)
+    job.corrections = source.corrections
     _take_clip(job, source)
     link_or_copy(source.folder / PREVIEW, job.folder / PREVIEW)
     _take_background(queue, job, form)

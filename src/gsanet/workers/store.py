@@ -11,9 +11,10 @@ from contextlib import suppress
 from pathlib import Path, PurePath
 from typing import Any, TypeVar
 
-from gsanet.results.jobs import parse_summary
-from gsanet.results.writer import is_output
+from gsanet.results.output_paths import is_output
+from gsanet.results.summary_file import parse_summary
 from gsanet.utils.errors import GsanetError, RetryableError, error_reason
+from gsanet.utils.text_files import FileFormatError
 from gsanet.video.inputs.file_kinds import SUMMARY
 
 MARK = ".gsanet-upload"
@@ -59,7 +60,7 @@ class RemoteStore:
         """Summaries of the folders that contain results."""
         folders = list(names)
         texts = self._try(self._read, [f"{self._root}/{name}/{SUMMARY}" for name in folders])
-        summaries = dict(zip(folders, map(parse_summary, texts), strict=True))
+        summaries = dict(zip(folders, map(_finished_summary, texts), strict=True))
         return {name: summary for name, summary in summaries.items() if summary is not None}
 
     def put(self, folder: Path, name: str) -> None:
@@ -124,3 +125,11 @@ class RemoteStore:
                     raise RetryableError(f"{self.out} cannot be read or written: {error_reason(error)}") from None
                 time.sleep(PAUSE * 2 ** (attempt - 1))
         raise AssertionError
+
+
+def _finished_summary(text: bytes) -> dict[str, Any] | None:
+    """None also if its upload was interrupted."""
+    try:
+        return parse_summary(text, SUMMARY)
+    except FileFormatError:
+        return None

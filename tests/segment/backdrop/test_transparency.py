@@ -67,3 +67,10 @@ def test_a_photograph_with_transparent_corners_is_segmented():
 @pytest.mark.process
 def test_remove_keeps_the_transparency_of_an_array():
     assert np.array_equal(gsanet.remove(LOGO)[..., 3], ALPHA)
+
+
+def test_the_glow_of_a_cutout_stays():
+    distance = np.hypot(*np.mgrid[-110 : HEIGHT - 110, -110 : WIDTH - 110])
+    alpha = np.rint(np.maximum(255 * DISC, 200 - 2 * distance)).astype(np.uint8)
+    (frame,) = gsanet.open_clip([Image.fromarray(np.dstack([compose(flat(BROWN)), alpha]))])
+    assert np.array_equal(keyed(frame.image, DISC, alpha=frame.alpha).cutout[..., 3], alpha)

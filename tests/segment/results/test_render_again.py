@@ -76,7 +76,7 @@ def test_another_folder_is_a_result_of_its_own(folder, segmenter, clip, tmp_path
     with pytest.raises(GsanetError, match="--clip says where it is now"):
         render(folder, tmp_path / "new")
     new = render(folder, tmp_path / "new", clip=moved, blur=30, aspect="1:1")
-    assert summary(new)["saved"] == ["composite", "cutout", "masks", "overlay"]
+    assert summary(new)["saved"] == ["composite", "cutout", "ids", "masks", "overlay"]
     assert summary(new)["background"] == "blur" and rgba(new / "composite.mp4").shape == (4, 70, 70, 4)
     assert np.array_equal(*(Image.open(own / "masks" / "00002.png") for own in (folder, new)))
     assert not (new / "masks" / "00002.png").samefile(folder / "masks" / "00002.png")

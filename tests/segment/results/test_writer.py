@@ -15,7 +15,8 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from gsanet.results.writer import ClipWriter, is_output
+from gsanet.results.output_paths import is_output
+from gsanet.results.writer import ClipWriter
 from gsanet.segment import FrameResult
 from gsanet.utils.errors import GsanetError
 from gsanet.video import ArrayClip, VideoFile, VideoWriter

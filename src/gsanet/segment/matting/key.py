@@ -25,7 +25,7 @@ from gsanet.segment.backdrop.things import FAINT, band_width
 from gsanet.segment.matting.alpha import KeyedRegion, sample
 from gsanet.segment.matting.colors import COLORED
 from gsanet.segment.matting.spill import remove_spill
-from gsanet.utils.masks import bounding_box, dilated, eroded, object_mask, overlapping_components
+from gsanet.utils.masks import bounding_box, dilated, distance_to, eroded, object_mask, overlapping_components
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.color.yuv import Pixels, YuvImage, as_rgb, padded_crop
 from gsanet.video.images.io import Mask
@@ -38,14 +38,25 @@ _NOISE = 2**2 * np.ones((3, 3)) + 24**2 * _CHROMA @ _CHROMA.T
 """Covariance of the error of RGB at an outline. Videos and JPEG files have sharp luma, but blurred chroma."""
 
 
-def key_alpha(pixels: Pixels, probability: ProbMap, threshold: float, backdrop: Backdrop) -> KeyedRegion | None:
-    """Alpha and colors of the object in a frame (H,W,3), whose map (h,w) may have any size. None without an object."""
+_OUTLINE_ERROR = 0.003
+"""Distance by which colors may move the outline of a user's mask, relative to the long side."""
+
+
+def key_alpha(
+    pixels: Pixels, probability: ProbMap, threshold: float, backdrop: Backdrop, *, keeps_mask: bool = False
+) -> KeyedRegion | None:
+    """Alpha and colors of the object in a frame (H,W,3), whose map (h,w) may have any size. None without an object.
+
+    Args:
+        keeps_mask: whether the mask holds away from its outline, whatever the colors say.
+    """
     size, band = (pixels.shape[0], pixels.shape[1]), band_width(pixels.shape)
     if (box := bounding_box(object_mask(probability, threshold))) is None:
         return None
+    margin = band + 2 if backdrop.alpha is None else max(size)  # the glow of a cut-out may reach anywhere
     step = 2 if isinstance(pixels, YuvImage) else 1  # for the chroma planes
     rows, columns = (
-        _with_margin(own, side / small, band + 2, limits, step)
+        _with_margin(own, side / small, margin, limits, step)
         for own, side, small, limits in zip(box, size, probability.shape, area_between_bars(pixels), strict=True)
     )
     if rows.start >= rows.stop or columns.start >= columns.stop:
@@ -54,11 +65,23 @@ def key_alpha(pixels: Pixels, probability: ProbMap, threshold: float, backdrop: 
     mask = object_mask(resize(probability, size)[place], threshold)
     crop = _Crop(as_rgb(padded_crop(pixels, place)), mask, band, math.ceil(max(size) / max(backdrop.plate.shape)))
     if backdrop.alpha is not None:
-        return KeyedRegion(place, *crop.of_cutout(backdrop.alpha[place]))
-    alpha, colors = crop.unmix(resize(backdrop.plate, size)[place], backdrop)
+        alpha, colors = crop.of_cutout(backdrop.alpha[place])
+    else:
+        alpha, colors = crop.unmix(resize(backdrop.plate, size)[place], backdrop)
     if backdrop.is_key:
         remove_spill(colors, alpha, backdrop.color, max(size))
+    if keeps_mask:
+        held = _held_pixels(mask, alpha, max(2, round(_OUTLINE_ERROR * max(size))))
+        if backdrop.alpha is None:
+            cv2.copyTo(crop.image, (held & mask & (alpha < 1)).view(np.uint8), colors)
+        alpha[held] = mask[held]
     return KeyedRegion(place, alpha, colors)
+
+
+def _held_pixels(mask: Mask, alpha: ProbMap, reach: int) -> Mask:
+    """The pixels (H,W) beyond the *reach* of the outline of a *mask*, and its outline where *alpha* contradicts it."""
+    away, differs = eroded(mask, reach) | ~dilated(mask, reach), object_mask(alpha) != mask
+    return away | dilated(away & differs, reach + 1)
 
 
 def _with_margin(span: slice, scale: float, margin: int, limits: slice, step: int) -> slice:
@@ -80,7 +103,10 @@ class _Crop:
 
     def of_cutout(self, opacity: ImageArray) -> tuple[ProbMap, ImageArray]:
         """Alpha and colors of a source that has the *opacity* (H,W), and is shown on white."""
-        opacity = opacity * ~self._of_other_things(opacity > 0, opacity > 127)
+        solid = (opacity > 127) & ~dilated(self.mask, self.unit)
+        others = overlapping_components(solid, ~dilated(self.mask, self.band))
+        if others.any():  # faint pixels belong to the nearest object
+            opacity = opacity * (distance_to(self.mask) <= distance_to(others))
         inverted = cv2.divide(~self.image, cv2.merge([opacity] * 3), scale=255)
         colors = cv2.copyTo(~inverted, opacity)
         return opacity.astype(np.float32) / np.float32(255), np.asarray(colors)

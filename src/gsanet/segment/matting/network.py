@@ -34,6 +34,8 @@ INPUTS, OUTPUTS = ("image", "probability"), ("alpha", "slopes")
 
 PACKAGED, NONE = "lite", "none"
 
+VARIABLE = "GSANET_MATTING"
+
 
 def matting_name(chosen: str | None = None, free_weights: bool = False) -> str:
     """The network for edges: ``lite``, ``none`` or an ONNX file.
@@ -41,7 +43,7 @@ def matting_name(chosen: str | None = None, free_weights: bool = False) -> str:
     It is the *chosen* one, else that of the variable ``GSANET_MATTING``, else ``lite``. With *free_weights*, the
     default is ``none``, and ``lite`` raises a GsanetError.
     """
-    name = chosen or os.environ.get("GSANET_MATTING") or (NONE if free_weights else PACKAGED)
+    name = chosen or os.environ.get(VARIABLE) or (NONE if free_weights else PACKAGED)
     if free_weights and name == PACKAGED:
         raise GsanetError(f"matting {PACKAGED} is for non-commercial use: leave it out with the model free")
     return name

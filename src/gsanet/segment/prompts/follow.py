@@ -273,4 +273,6 @@ def _result(frame: Frame, maps: Maps, ids: Sequence[int], threshold: float, *, c
     maps = np.stack([remove_specks(own_map, threshold) if clean else own_map for own_map in maps[: len(own)]])
     large = (resize(probability, frame.size) for probability in maps)
     nearest = np.stack([*large]).argmax(0) if len(own) > 1 else np.zeros((1, 1), int)
-    return result_from_masks(frame, maps.sum(0).clip(0, 1), np.array(own, np.uint16)[nearest], threshold)
+    result = result_from_masks(frame, maps.sum(0).clip(0, 1), np.array(own, np.uint16)[nearest], threshold)
+    result.from_user = True
+    return result

@@ -1,0 +1,37 @@
+"""Tells the outputs in a result folder from the files of the user. All paths are relative to the folder.
+
+Users keep notes there, layers of an image editor, files of ``gsanet render``, and networks trained in ``yolo/``.
+"""
+
+import re
+from collections.abc import Mapping
+from pathlib import PurePath
+from typing import Any
+
+from gsanet.results.annotations import RECORDS
+from gsanet.results.stored_masks import FROM_OBJECTS
+from gsanet.results.writer import IMAGES, VIDEOS, video_name
+from gsanet.video.images.io import SUFFIXES
+
+_OUTPUT = re.compile(
+    rf"({'|'.join(VIDEOS)})\.(png|mp4|webm|mov)|({'|'.join((*RECORDS, 'summary'))})\.jsonl?"
+    rf"|({'|'.join(IMAGES)}|slots/[^/]+)/[^/]+\.png|exr/[^/]+\.exr"
+    rf"|(frames|yolo/images/train)/[^/]+(?i:{'|'.join(map(re.escape, SUFFIXES))})"
+    r"|yolo/(data\.yaml|(train|val|labels/train/[^/]+)\.txt)"
+)
+
+
+def is_output(path: PurePath) -> bool:
+    """Whether any run may have written *path*."""
+    return _OUTPUT.fullmatch(path.as_posix()) is not None
+
+
+def is_output_of(path: PurePath, summary: Mapping[str, Any]) -> bool:
+    """Whether *path* is an output of the run with this *summary*."""
+    kind, saved = PurePath(path.parts[0]).stem, {*summary.get("saved", ())}
+    if saved & FROM_OBJECTS and "masks" in saved:
+        saved.add("ids")
+    if kind not in saved or not is_output(path):
+        return False
+    is_photo = summary.get("frames") == 1 and path.suffix == ".png"
+    return kind not in VIDEOS or path.name == video_name(kind, summary.get("background"), is_photo)

@@ -1,0 +1,42 @@
+"""Passes the results of a clip to a writer in another thread."""
+
+from collections.abc import Callable, Generator
+from contextlib import closing
+
+from gsanet.results.clip_warnings import with_warnings
+from gsanet.segment.result import FrameResult
+from gsanet.segment.segmenter import Segmenter
+from gsanet.utils.threads import BackgroundWriter
+from gsanet.utils.timing import timed
+from gsanet.video.clip import Clip
+from gsanet.video.queues import queue_depth
+
+
+def write_results(
+    results: Generator[FrameResult, None, None],
+    clip: Clip,
+    write: Callable[[FrameResult], None],
+    progress: Callable[[int, int | None], None] | None = None,
+    watch: Callable[[FrameResult], None] | None = None,
+    segmenter: Segmenter | None = None,
+) -> None:
+    """Calls *write* with each result in another thread, and closes *results*. The *clip* gets their warnings.
+
+    Args:
+        progress, watch: as in :func:`gsanet.segment_to_folder`.
+        segmenter: as in :func:`gsanet.results.clip_warnings.with_warnings`.
+    """
+    total, results = clip.length, with_warnings(results, clip, segmenter)
+
+    @timed("write")
+    def write_next(result: FrameResult) -> None:
+        write(result)
+        if watch is not None:
+            watch(result)
+        if progress is not None:
+            progress(result.index + 1, total)
+
+    depth = queue_depth("results", clip)
+    with closing(results), BackgroundWriter(write_next, depth) as queue:
+        for result in results:
+            queue.put(result)

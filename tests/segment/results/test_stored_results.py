@@ -1,0 +1,129 @@
+"""``--resume``, ``correct`` and ``render`` have the same guards, and keep the work of the user."""
+
+import json
+import shutil
+
+import numpy as np
+import pytest
+from follow_network import Network
+from PIL import Image
+
+from gsanet import GsanetError, render, segment_to_folder
+from gsanet.results import correct
+from gsanet.results.folders import lock_folders
+from gsanet.segment.matting import network
+
+pytestmark = [pytest.mark.one_network, pytest.mark.usefixtures("known_masks")]
+
+SAVED = ["masks", "ids", "cutout"]
+
+
+@pytest.fixture
+def folder(segmenter, clip, tmp_path):
+    return segment_to_folder(clip, tmp_path / "out", segmenter=segmenter, save=SAVED, matting="none")
+
+
+@pytest.fixture(params=["resume", "correct", "render"])
+def rewrite(request, folder, segmenter, clip, monkeypatch):
+    """Writes cut-outs into the folder."""
+    monkeypatch.setattr(correct, "load_mask_network", lambda *_: Network())
+    resume = {"segmenter": segmenter, "save": [*SAVED, "composite"], "matting": "none", "existing": "resume"}
+    return {
+        "resume": lambda: segment_to_folder(clip, folder.parent, **resume),
+        "correct": lambda: correct.correct_results(folder, frames=["1"]),
+        "render": lambda: render(folder, save="composite"),
+    }[request.param]
+
+
+def contents(folder):
+    return {file: file.read_bytes() for file in folder.rglob("*") if file.is_file()}
+
+
+def summary(folder):
+    return json.loads((folder / "summary.json").read_text())
+
+
+def change_source(folder, clip):
+    clip.write_bytes(clip.read_bytes().replace(b"Lavf", b"Lavg"))
+
+
+def damage_summary(folder, clip):
+    (folder / "summary.json").write_text((folder / "summary.json").read_text().replace("\n}", ",\n}"))
+
+
+def name_own_matting(folder, clip):
+    (folder / "summary.json").write_text(json.dumps(summary(folder) | {"matting": "0123abcd"}))
+
+
+def shrink_mask(folder, clip):
+    Image.new("L", (9, 9)).save(folder / "masks" / "00001.png")
+
+
+@pytest.mark.parametrize(
+    ("damage", "message"),
+    [
+        (change_source, "has changed"),
+        (damage_summary, r"summary\.json is not JSON .*line \d+"),
+        (name_own_matting, "matting"),
+        (shrink_mask, "scale it to 96x64"),
+    ],
+)
+def test_a_guard_names_the_cause_and_changes_nothing(rewrite, folder, clip, damage, message):
+    damage(folder, clip)
+    before = contents(folder.parent)
+    with pytest.raises(GsanetError, match=message):
+        rewrite()
+    assert contents(folder.parent) == before
+
+
+def test_a_linked_folder_stays_a_link_and_shares_its_lock(rewrite, folder, tmp_path):
+    real, before = folder.rename(tmp_path / "elsewhere"), summary(tmp_path / "elsewhere")
+    folder.symlink_to(real)
+    with lock_folders([real]), pytest.raises(GsanetError, match="another run"):
+        rewrite()
+    rewrite()
+    assert folder.is_symlink() and summary(real) != before
+
+
+@pytest.mark.parametrize("is_inside", [False, True])
+def test_files_links_and_empty_folders_of_the_user_stay(rewrite, folder, tmp_path, monkeypatch, is_inside):
+    names = ("composite.mov", "alpha.webm", "cutout/best.png")
+    for name in names:
+        (folder / name).write_text("mine")
+    (folder / "empty").mkdir()
+    (tmp_path / "music").mkdir()
+    (folder / "link").symlink_to(tmp_path / "music")
+    (folder / "unplugged").symlink_to(tmp_path / "disk")
+    monkeypatch.chdir(folder if is_inside else tmp_path)
+    rewrite()
+    assert all((folder / name).read_text() == "mine" for name in names) and (folder / "empty").is_dir()
+    assert [(folder / name).readlink().name for name in ("link", "unplugged")] == ["music", "disk"]
+
+
+def test_a_stored_matting_none_holds(rewrite, folder, monkeypatch):
+    filtered, guided_filter = [], network._guided_filter
+    monkeypatch.setattr(network, "_guided_filter", lambda *inputs: filtered.append(1) or guided_filter(*inputs))
+    rewrite()
+    assert filtered and summary(folder)["matting"] == "none"
+
+
+@pytest.mark.parametrize("rewrite", ["resume", "render"], indirect=True)
+def test_a_new_output_does_not_replace_a_file_of_its_name(rewrite, folder):
+    (folder / "composite.mp4").write_text("mine")
+    with pytest.raises(GsanetError, match=r"composite\.mp4 exists already"):
+        rewrite()
+    assert (folder / "composite.mp4").read_text() == "mine"
+
+
+def test_overwrite_removes_only_the_outputs_of_the_last_run(folder, segmenter, clip):
+    render(folder, folder / "alpha.webm")
+    segment_to_folder(clip, folder.parent, segmenter=segmenter, save="masks", existing="overwrite")
+    assert {path.name for path in folder.iterdir()} == {"alpha.webm", "masks", "summary.json"}
+
+
+def test_rendering_into_other_results_keeps_their_masks(folder, tmp_path):
+    other = shutil.copytree(folder, tmp_path / "b" / "clip")
+    Image.new("L", (96, 64), 255).save(other / "masks" / "00001.png")
+    render(folder, other.parent, save="alpha", overwrite=True)
+    assert np.all(Image.open(other / "masks" / "00001.png"))
+    assert summary(other) == summary(folder) | {"saved": sorted([*SAVED, "alpha"])}
