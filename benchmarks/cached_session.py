@@ -21,7 +21,7 @@ class CachedSession(onnxruntime.InferenceSession):
     """Stores each output on disk, by the hash of the model and the input."""
 
     folder: Path
-    """One for each first network: its weights are no part of its graph."""
+    """One for each GSA-Net: its weights are no part of its graph."""
 
     def __init__(self, source: str | bytes, *arguments: Any, **options: Any) -> None:
         super().__init__(source, *arguments, **options)

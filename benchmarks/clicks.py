@@ -24,9 +24,9 @@ from gsanet.data.layout import FrameFiles, image_pairs
 from gsanet.data.mask_file import list_masks, read_raw
 from gsanet.data.mask_rules import read_mask_annotation, to_object_ids
 from gsanet.evaluation import region_similarity
-from gsanet.segment.networks.load import load_mask_network
-from gsanet.segment.networks.mask_network import MaskNetwork
-from gsanet.segment.networks.second_network import Click, FrameFeatures
+from gsanet.segment.networks.dino_tracker import DinoTracker
+from gsanet.segment.networks.load import load_tracker
+from gsanet.segment.networks.tracker import Click, FrameFeatures
 from gsanet.segment.prompts.clicks import apply_clicks
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask, read_rgb
@@ -40,10 +40,10 @@ def main() -> None:
     parser.add_argument("--segments", type=Path, help="label images of the same images")
     parser.add_argument("--refine", help="an exported network; default: the packaged one")
     arguments = parser.parse_args()
-    measure(load_mask_network(arguments.refine), arguments.data, arguments.segments, int(arguments.odd))
+    measure(load_tracker(arguments.refine), arguments.data, arguments.segments, int(arguments.odd))
 
 
-def measure(network: MaskNetwork, data: Path, segments: Path | None, first: int) -> None:
+def measure(network: DinoTracker, data: Path, segments: Path | None, first: int) -> None:
     """Print the mean J of each task, for every second image from number *first* on."""
     pairs = image_pairs(data, check_sizes=False)
     scores = [add_object(network, pair) for pair in [pair for pair in pairs if has_two_objects(pair)][1 - first :: 2]]
@@ -81,19 +81,19 @@ def has_two_objects(pair: FrameFiles) -> bool:
     return len(found) > 1 and found[1].mean() >= max(0.2 * found[0].mean(), 0.01)
 
 
-def add_object(network: MaskNetwork, pair: FrameFiles) -> list[float]:
+def add_object(network: DinoTracker, pair: FrameFiles) -> list[float]:
     """J before and after a click on the second object."""
     truth = read_mask_annotation(pair.gt)
     return click_once(network, read_rgb(pair.rgb), truth & ~components(pair)[1], truth)
 
 
-def click_once(network: MaskNetwork, image: ImageArray, mask: Mask, truth: Mask) -> list[float]:
+def click_once(network: DinoTracker, image: ImageArray, mask: Mask, truth: Mask) -> list[float]:
     """J before and after a click."""
     corrected = apply_clicks(FrameFeatures(network, image), mask.astype(np.uint16), [click_on_error(mask, truth)]) > 0
     return [region_similarity(mask, truth), region_similarity(corrected, truth)]
 
 
-def show_thing(network: MaskNetwork, image: ImageArray, prominent: Mask, truth: Mask) -> list[float]:
+def show_thing(network: DinoTracker, image: ImageArray, prominent: Mask, truth: Mask) -> list[float]:
     """J after a click on a thing beside the *prominent* object, and after a box around it."""
     left, top, width, height = cv2.boundingRect(truth.view(np.uint8))
     clicks = (
@@ -107,7 +107,7 @@ def show_thing(network: MaskNetwork, image: ImageArray, prominent: Mask, truth: 
     return [region_similarity(mask > 0, truth) for mask in masks]
 
 
-def correct_errors(network: MaskNetwork, pair: FrameFiles) -> list[float]:
+def correct_errors(network: DinoTracker, pair: FrameFiles) -> list[float]:
     """J after each of four clicks."""
     image, truth = read_rgb(pair.rgb), read_mask_annotation(pair.gt)
     frame = FrameFeatures(network, image)

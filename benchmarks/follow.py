@@ -18,14 +18,14 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet import open_clip
+from gsanet import Options, open_clip
 from gsanet.data.layout import sequences
 from gsanet.evaluation import boundary_accuracy, region_similarity
-from gsanet.runtime.load import load_runtime
-from gsanet.segment.engine.pipeline import Pipeline
-from gsanet.segment.networks.load import load_mask_network
-from gsanet.segment.networks.mask_network import MaskNetwork
-from gsanet.segment.networks.second_network import Click, FrameFeatures
+from gsanet.runtime.load import load_runtime, resolve_device
+from gsanet.segment.engine.open_pipeline import open_pipeline
+from gsanet.segment.networks.dino_tracker import DinoTracker
+from gsanet.segment.networks.load import Networks
+from gsanet.segment.networks.tracker import Click, FrameFeatures
 from gsanet.segment.options import preset
 from gsanet.segment.prompts.clicks import segment_at_clicks
 from gsanet.segment.prompts.follow import follow_objects
@@ -41,25 +41,25 @@ def main() -> None:
     parser.add_argument("data", type=Path)
     parser.add_argument("--sequences", required=True, help="names, separated by commas")
     parser.add_argument("--clicks", type=int, default=0, help="number of clicks for each sequence; 0: the first mask")
-    parser.add_argument("--model", help="weights of the first network, which helps to follow; default: it does not")
+    parser.add_argument("--model", help="weights of GSA-Net, which helps to follow; default: it does not")
     parser.add_argument("--quality", default="balanced")
     parser.add_argument("--refine", help="sam2 or an exported network; default: the packaged one")
     parser.add_argument("--refine-size", type=int, help="side of the input of SAM 2")
     parser.add_argument("--frames", type=int, help="number of frames of each sequence; default: all")
     arguments = parser.parse_args()
-    network = load_mask_network(arguments.refine, side=arguments.refine_size)
+    networks = Networks(Options(refine=arguments.refine, refine_size=arguments.refine_size), resolve_device())
     runtime = None if arguments.model is None else load_runtime(arguments.model, "auto", "cpu", "auto")
     options = preset(arguments.quality, {"refine": arguments.refine})
 
     def follow(clip: NDArray[np.uint8], first: Mask, clicks: dict[int, list[Click]] | None = None) -> list[Mask]:
         opened = open_clip(clip)
-        pipeline = None if runtime is None else Pipeline(runtime, opened, options)
+        pipeline = None if runtime is None else open_pipeline(runtime, opened, options)
         given = {0: first.astype(np.uint16)}
         link, changed = None, options
         if pipeline is not None:
-            link, changed = pipeline.find, options.change({"refine_size": pipeline.refiner_side})
+            link, changed = pipeline.find, options.change({"refine_size": pipeline.tracker_side})
         return [
-            result.mask for result in follow_objects(opened, given, network, changed, clicks=clicks or {}, link=link)
+            result.mask for result in follow_objects(opened, given, networks, changed, clicks=clicks or {}, link=link)
         ]
 
     names = arguments.sequences.split(",")
@@ -71,7 +71,7 @@ def main() -> None:
         clip = np.stack([read_rgb(file.rgb) for file in files])
         truth = [read_mask(file.gt) for file in files if file.gt]
         if arguments.clicks:
-            results = _from_clicks(network, follow, clip, truth, arguments.clicks)
+            results = _from_clicks(networks.tracker, follow, clip, truth, arguments.clicks)
         else:
             masks = follow(clip, truth[0])
             results = [_score(masks[1:], truth[1:])]
@@ -86,7 +86,7 @@ def main() -> None:
 
 
 def _from_clicks(
-    network: MaskNetwork, follow: Callable[..., list[Mask]], clip: NDArray[np.uint8], truth: list[Mask], count: int
+    network: DinoTracker, follow: Callable[..., list[Mask]], clip: NDArray[np.uint8], truth: list[Mask], count: int
 ) -> list[tuple[float, float]]:
     """J and F after each of *count* clicks."""
     clicks = {0: [click_on_error(np.zeros_like(truth[0]), truth[0])]}

@@ -80,7 +80,9 @@ def main() -> None:
         model = HELD_OUT_MODEL if name in HELD_OUT_SETS else "lite"
         with find_weights(model) as weights:
             CachedSession.folder = arguments.cache / hashlib.sha1(weights.read_bytes()).hexdigest()
-        segmenter = Segmenter.from_pretrained(model, quality=arguments.quality, runtime="onnx", refine="lite")
+        segmenter = Segmenter.from_pretrained(
+            model, quality=arguments.quality, runtime="onnx", device="cpu", refine="lite"
+        )
         before, scores = stored.get(name, {}), {}
         for clip, score in SETS[name]():
             if not arguments.clips or clip in arguments.clips.split(","):

@@ -14,7 +14,7 @@ from pathlib import Path
 import numpy as np
 
 from gsanet import open_clip
-from gsanet.segment.networks.load import load_mask_network
+from gsanet.segment.networks.load import load_tracker
 from gsanet.segment.networks.recognition import Appearance
 from gsanet.segment.settings import SETTINGS
 from gsanet.video.images.io import read_rgb
@@ -29,7 +29,7 @@ def views(folder: Path) -> Iterator[tuple[Path, Appearance]]:
             mask = read_rgb(file)[..., 0] == 255
             top, *_, bottom = np.flatnonzero(mask.any(1))
             for end in (len(mask), int(top + 0.6 * (bottom - top))):
-                yield file, Appearance.of(frame.image[:end], mask[:end], load_mask_network())
+                yield file, Appearance.of(frame.image[:end], mask[:end], load_tracker())
 
 
 def main() -> None:

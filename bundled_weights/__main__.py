@@ -1,4 +1,4 @@
-"""Trains the second network, the propagation network and the network for edges, from DINOv2 alone.
+"""Trains the tracker, the propagation network and the matting network, from DINOv2 alone.
 
     python -m bundled_weights DATA -o runs/lite
 

@@ -14,8 +14,8 @@ from bundled_weights.clips.shots import Style, draw_clip
 from bundled_weights.first_network import find_moving
 from bundled_weights.samples import Samples
 from gsanet.segment.engine.evidence import subject_features
-from gsanet.segment.networks.second_network import FrameFeatures, SecondNetwork
-from gsanet.segment.networks.things import Kind, Thing
+from gsanet.segment.networks.detector import Detection, Kind
+from gsanet.segment.networks.tracker import FrameFeatures, Tracker
 from gsanet.utils.masks import weighted_mean
 from gsanet.utils.types import Maps, ProbMap
 from gsanet.video.resize import resize
@@ -41,10 +41,10 @@ class Examples(NamedTuple):
     """(K,F)"""
     is_subject: NDArray[np.bool_]
     added: Maps
-    """Share of the frame that a thing adds to the map of the first network. 0 without a label."""
+    """Share of the frame that a thing adds to the map of GSA-Net. 0 without a label."""
 
 
-def draw_examples(library: Library, network: SecondNetwork, rng: Generator) -> Examples:
+def draw_examples(library: Library, network: Tracker, rng: Generator) -> Examples:
     """The things that the head finds in a new clip. A subject lies mostly on what the clip is about."""
     clip = draw_clip(rng, library, SIZES[rng.integers(len(SIZES))], STYLE)
     frame = clip.render(0)
@@ -64,7 +64,7 @@ def draw_examples(library: Library, network: SecondNetwork, rng: Generator) -> E
     )
 
 
-def _lie_on(things: Sequence[Thing], alpha: ProbMap) -> NDArray[np.bool_]:
+def _lie_on(things: Sequence[Detection], alpha: ProbMap) -> NDArray[np.bool_]:
     """Whether each of the *things* lies mostly on an *alpha* (H,W)."""
     maps = (thing.probability for thing in things)
     return np.array([weighted_mean(resize(alpha, own.shape[:2]), own) > 0.5 for own in maps], bool)

@@ -2,14 +2,15 @@
 
 from functools import cache
 
+import numpy as np
 import torch
 
 from bundled_weights.precision import has_bfloat16
 from gsanet.model.mask_refiner import PATCH, MaskRefiner
 from gsanet.model.network import normalize
 from gsanet.runtime.torch_refiner import load_refiner
-from gsanet.segment.networks.load import load_mask_network
-from gsanet.segment.networks.mask_network import MaskNetwork
+from gsanet.segment.networks.dino_tracker import DinoTracker
+from gsanet.segment.networks.load import load_tracker
 from gsanet.segment.networks.merged_patches import single_patches
 from gsanet.utils.types import ImageArray, Maps
 from gsanet.weights.packaged import REFINER, find_refiner
@@ -17,9 +18,9 @@ from gsanet.weights.packaged import REFINER, find_refiner
 
 def encode(rgb: ImageArray) -> Maps:
     """Features (H/14,W/14,2C) of an image (H,W,3), computed in 8 bits, as in clips."""
-    network = load_mask_network(device="cpu")
-    assert isinstance(network, MaskNetwork)
-    return network.features(rgb, single_patches((rgb.shape[0], rgb.shape[1])))
+    network = load_tracker(device="cpu")
+    assert isinstance(network, DinoTracker)
+    return np.asarray(network.features(rgb, single_patches((rgb.shape[0], rgb.shape[1]))))
 
 
 def encode_for_training(rgb: ImageArray) -> Maps:

@@ -40,7 +40,7 @@ def export_decoder(decoder: MaskRefiner, file: Path) -> None:
 
 
 def export_edges(network: MattingNetwork, file: Path) -> None:
-    """Writes the network for edges, for any number of tiles."""
+    """Writes the matting network, for any number of tiles."""
     height, width = torch.export.Dim("height", min=1), torch.export.Dim("width", min=1)
     tile = matting.CELL * matting.MULTIPLE
     example = (torch.zeros(1, 2 * tile, 3 * tile, 3, dtype=torch.uint8), torch.zeros(1, 1, 2 * tile, 3 * tile))

@@ -1,4 +1,4 @@
-"""Runs the bundled first network on a rendered clip."""
+"""Runs the bundled GSA-Net on a rendered clip."""
 
 from functools import cache
 

@@ -8,7 +8,7 @@ from numpy.random import Generator
 
 from bundled_weights.clips.layers import Clip
 from gsanet.data.prompts import less_certain
-from gsanet.segment.networks.second_network import MARGIN, SecondNetwork, box_around
+from gsanet.segment.networks.tracker import MARGIN, Tracker, box_around
 from gsanet.segment.propagation.background import MaskedImage
 from gsanet.utils.types import ProbMap
 
@@ -25,7 +25,7 @@ def render_target(rng: Generator, clip: Clip, times: Iterable[int]) -> dict[int,
     return {time: MaskedImage(frame.image, frame.alpha(ids)) for time, frame in frames.items()}
 
 
-def segment_keyframe(rng: Generator, decoder: SecondNetwork, frame: MaskedImage) -> MaskedImage:
+def segment_keyframe(rng: Generator, decoder: Tracker, frame: MaskedImage) -> MaskedImage:
     """The frame with the map of the *decoder*, which gets a blurred copy of its map. A wrong object is rejected."""
     size = (frame.image.shape[0], frame.image.shape[1])
     box = box_around([frame.probability], (), size, MARGIN)

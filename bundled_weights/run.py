@@ -31,17 +31,17 @@ from bundled_weights.things.validation import EncodedPhotograph, encode_photogra
 from bundled_weights.views import StoredViews, draw_views
 from gsanet.model.mask_refiner import MaskRefiner
 from gsanet.runtime.onnx.metadata import part_file, subject_weights_file
-from gsanet.runtime.onnx.session import new_session
+from gsanet.runtime.onnx.providers import new_session
 from gsanet.runtime.onnx.weights import find_encoder
-from gsanet.segment.networks.load import load_mask_network
-from gsanet.segment.networks.second_network import SecondNetwork
+from gsanet.segment.networks.load import load_tracker
+from gsanet.segment.networks.tracker import Tracker
 from gsanet.segment.propagation.network import Encoder, PropagationNetwork
 from gsanet.utils.files import write_text
 
 STAGES = ("labels", "views", "head", "decoder", "propagation", "edges", "choice", "export")
 
 PROPAGATION_ENCODER = Path(__file__).parents[1] / "benchmarks" / "lite-fold1.safetensors"
-"""A first network whose RGB encoder gives the features. Unlike the bundled one, it has not seen the scored videos."""
+"""A GSA-Net whose RGB encoder gives the features. Unlike the bundled one, it has not seen the scored videos."""
 
 
 @dataclass
@@ -102,16 +102,16 @@ class Run:
         """Trains the propagation network, on the key frames of the decoder."""
         export.export_propagation_encoder(FrozenEncoder(PROPAGATION_ENCODER), part_file(self._propagation, "encoder"))
         clips = Samples(self.out / "propagation" / "clips", ClipSample, self.recipe.clips("propagation"))
-        draw = partial(draw_sample, self._library, self._second_network, Encoder(self._propagation))
+        draw = partial(draw_sample, self._library, self._tracker, Encoder(self._propagation))
         clips.draw(draw, self._seed("propagation"), [self.labels_file, self.refiner])
         stage = PropagationStage(self.recipe.training("propagation"), clips)
         torch.manual_seed(stage.recipe.seed)
         stage.fit(PropagationUNet(), self.out / "propagation", export.export_propagation, self._propagation)
 
     def edges(self) -> None:
-        """Trains the network for edges, on the maps of the propagation network."""
+        """Trains the matting network, on the maps of the propagation network."""
         pairs = Samples(self.out / "edges" / "clips", FramePair, self.recipe.clips("edges"))
-        draw = partial(draw_pair, self._library, self._second_network, PropagationNetwork(self._propagation))
+        draw = partial(draw_pair, self._library, self._tracker, PropagationNetwork(self._propagation))
         pairs.draw(draw, self._seed("edges"), [self.labels_file, self.refiner, self._propagation])
         stage = MattingStage(self.recipe.training("edges"), pairs)
         torch.manual_seed(stage.recipe.seed)
@@ -120,7 +120,7 @@ class Run:
     def choice(self) -> None:
         """Fits the weights that choose the subjects among the things of the head."""
         examples = Samples(self.out / "choice" / "clips", Examples, self.recipe.clips("choice"))
-        draw = partial(draw_examples, self._library.for_choice(self.data, self._records), self._second_network)
+        draw = partial(draw_examples, self._library.for_choice(self.data, self._records), self._tracker)
         examples.draw(draw, self._seed("choice"), [self._head])
         write_text(self._choice, json.dumps(fit_weights(examples), indent=1) + "\n")
 
@@ -142,9 +142,9 @@ class Run:
         return Library.open(self.data, self._records)
 
     @property
-    def _second_network(self) -> SecondNetwork:
+    def _tracker(self) -> Tracker:
         """The exported files, as the engine opens them."""
-        return load_mask_network(str(self.refiner), "cpu")
+        return load_tracker(str(self.refiner), "cpu")
 
     def _seed(self, stage: str) -> tuple[int, int]:
         """Each stage renders other clips."""

@@ -18,7 +18,7 @@ from bundled_weights.labels.photographs import Ids, Instance, with_belongings
 from bundled_weights.stage import ModuleStage
 from gsanet.data.augment import Augmentation, color_jitter
 from gsanet.data.sample import SampleSpec
-from gsanet.segment.networks.second_network import MARGIN, WIDE_MARGIN
+from gsanet.segment.networks.tracker import MARGIN, WIDE_MARGIN
 from gsanet.utils.types import ImageArray, Maps, Place, ProbMap
 from gsanet.video.color.brightness import brighten_shadows
 from gsanet.video.images.io import Mask
@@ -33,7 +33,7 @@ MISLEADING = (
     Style(photographs=0.5, videos=0, sides=(0.7, 1.5), still=1),
     Style(photographs=0, videos=0, sides=(0.3, 0.6), still=0, has_glossy_floor=True),
 )
-"""Clips in which the first network finds too much: the room around a resting subject, and a reflection."""
+"""Clips in which GSA-Net finds too much: the room around a resting subject, and a reflection."""
 
 STYLES = (*[STYLE] * 14, *MISLEADING)
 """Of consecutive clips."""
@@ -60,7 +60,7 @@ class View(NamedTuple):
     features: Maps
     """(H/14,W/14,2C)"""
     found: ProbMap
-    """The map (h,w) of the first network. It is 0 if that has not run."""
+    """The map (h,w) of GSA-Net. It is 0 if that has not run."""
 
 
 class StoredViews(NamedTuple):

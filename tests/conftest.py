@@ -8,13 +8,15 @@ from functools import cache, lru_cache
 from pathlib import Path
 from unittest.mock import patch
 
+import numpy as np
 import pytest
 import torch
 
 from gsanet.cli.commands import register
 from gsanet.model import GSANet, mask_refiner
-from gsanet.runtime.onnx import session
-from gsanet.segment.networks.mask_network import MaskNetwork
+from gsanet.runtime.onnx import graph
+from gsanet.runtime.onnx.verdicts import GSANET
+from gsanet.segment.networks.dino_tracker import DinoTracker
 from gsanet.segment.options import QUALITY
 from gsanet.video import VideoWriter
 from gsanet.weights.checkpoint import save_model
@@ -36,28 +38,30 @@ def pytest_runtest_setup(item):
 
 @pytest.fixture(scope="session", autouse=True)
 def _encode_each_crop_once():
-    """Many tests show the same tiny frames to the encoder of the second network, which takes most of their time."""
-    encode = MaskNetwork.features
+    """Many tests show the same tiny frames to the encoder of the tracker, which takes most of their time."""
+    encode = DinoTracker.features
 
     @lru_cache(128)
     def cached(network, arrays):
         return encode(network, *pickle.loads(arrays))
 
-    with patch.object(MaskNetwork, "features", lambda network, *arrays: cached(network, pickle.dumps(arrays)).copy()):
+    with patch.object(
+        DinoTracker, "features", lambda network, *arrays: np.array(cached(network, pickle.dumps(arrays)))
+    ):
         yield
 
 
 @pytest.fixture(scope="session", autouse=True)
-def _open_each_first_network_once():
+def _open_each_gsanet_once():
     """Hundreds of tests open the same weights. A session of ONNX Runtime has no state."""
-    new_session = session.new_session
+    new_session = graph.new_session
     on_cpu = lru_cache(3)(new_session)
 
     def shared_session(source, name, threads=1, device="cpu"):
-        is_shared = isinstance(source, bytes) and device == "cpu"
+        is_shared = name == GSANET and device == "cpu"
         return (on_cpu if is_shared else new_session)(source, name, threads, device)
 
-    with patch.object(session, "new_session", shared_session):
+    with patch.object(graph, "new_session", shared_session):
         yield
 
 

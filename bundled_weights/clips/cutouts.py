@@ -10,7 +10,7 @@ from bundled_weights.matting import natural_edges
 from bundled_weights.matting.rendered_edges import render_edge
 from gsanet.data.props import HELD_PROPS, WORN_PROPS, add_belonging
 from gsanet.segment.label_images import nearest_label
-from gsanet.segment.networks.things import Kind
+from gsanet.segment.networks.detector import Kind
 from gsanet.utils.masks import bounding_box
 from gsanet.utils.types import ImageArray
 from gsanet.video.resize import resize

@@ -18,7 +18,7 @@ from bundled_weights.labels.photographs import (
 from bundled_weights.labels.records import Record
 from bundled_weights.labels.sources import COCO, DAVIS, DUTS, HELD_OUT, ROOMS, image_file, room_names, street_labels
 from gsanet.data.layout import image_pairs, sequences
-from gsanet.segment.networks.things import Kind
+from gsanet.segment.networks.detector import Kind
 from gsanet.video.images.io import read_rgb
 
 MIN_SUBJECT = 0.02
@@ -67,7 +67,7 @@ class Library:
     def for_choice(self, data: Path, records: Sequence[Record]) -> "Library":
         """The library with photographs in which no network has been taught what is prominent.
 
-        The first network finds the subjects of ``DUTS_val`` whole. Of the people in COCO, it often finds only a part.
+        GSA-Net finds the subjects of ``DUTS_val`` whole. Of the people in COCO, it often finds only a part.
         """
         files = [pair.rgb for pair in image_pairs(data / "DUTS_val", check_sizes=False)]
         duts = [partial(read_prominent, file) for file in files]

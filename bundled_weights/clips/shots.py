@@ -24,7 +24,7 @@ from bundled_weights.labels.photographs import (
 )
 from bundled_weights.matting.natural_edges import has_plain_background
 from gsanet.data.shadows import match_colors
-from gsanet.segment.networks.things import Kind
+from gsanet.segment.networks.detector import Kind
 from gsanet.utils.types import ImageArray
 
 _MAX_ZOOM, _MAX_VIDEO_ZOOM = 2.5, 1.6

@@ -1,1 +1,1 @@
-"""The one decoder of the second network: it segments subjects, objects, and what clicks or a box show."""
+"""The one decoder of the tracker: it segments subjects, objects, and what clicks or a box show."""

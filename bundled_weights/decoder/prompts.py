@@ -16,7 +16,7 @@ from gsanet.data.prompts import add_click, click_on_errors, draw_box, less_certa
 from gsanet.model.mask_refiner import PATCH
 from gsanet.model.refiner_task import Task
 from gsanet.segment.label_images import nearest_label
-from gsanet.segment.networks.things import find_things
+from gsanet.segment.networks.detector import detect
 from gsanet.utils.masks import convex_hull, distance_to, iou_at_least, large_components, object_mask
 from gsanet.utils.types import ProbMap
 from gsanet.video.images.io import Mask
@@ -26,15 +26,15 @@ TASKS = {Task.OBJECT: 0.2, Task.SUBJECT: 0.27, Task.CLICKS: 0.53}
 """Their shares in the first key frame. After clicks, the object is followed like any other."""
 
 REAL_ERRORS = 0.6
-"""Share of the soft masks that come from the head and the first network, if these have found the object."""
+"""Share of the soft masks that come from the head and GSA-Net, if these have found the object."""
 
 REAL_SUBJECTS = 0.9
-"""The same for subjects in clips on which the first network has run. In the engine, a subject always has its map."""
+"""The same for subjects in clips on which GSA-Net has run. In the engine, a subject always has its map."""
 
 WITH_ROOM = 0.4
 """Share of the soft masks of subjects that include a piece of the room.
 
-The first network adds such pieces to somebody who hardly moves. In rendered clips, it rarely does.
+GSA-Net adds such pieces to somebody who hardly moves. In rendered clips, it rarely does.
 """
 
 UNDETECTED, DETECTED_ROOM = 0.2, 0.2
@@ -72,7 +72,7 @@ def propose(head: Any, stored: StoredViews) -> Proposals:
     """Runs the session of a *head* on both views."""
     maps = []
     for features in (stored.view(number).features for number in range(2)):
-        things = [255 * thing.probability for thing in find_things(head, features)]
+        things = [255 * thing.probability for thing in detect(head, features)]
         maps.append(np.reshape(things, (-1, 2 * features.shape[0], 2 * features.shape[1])).astype(np.uint8))
     return Proposals(*maps)
 
@@ -86,9 +86,9 @@ class Target(NamedTuple):
     chosen: list[int]
     """Those that the engine has chosen. A subject also includes their belongings."""
     is_prominent: bool
-    """Whether it is all that the clip is about. The first network finds such an object."""
+    """Whether it is all that the clip is about. GSA-Net finds such an object."""
     other_subjects: Sequence[int] = ()
-    """People and animals beside it. The engine gives each of them its own part of the first network's map."""
+    """People and animals beside it. The engine gives each of them its own part of GSA-Net's map."""
 
 
 class Prompt(NamedTuple):
@@ -227,7 +227,7 @@ def piece_of_room(rng: Generator, view: View, subject: Mask) -> Mask:
 
 
 def expected_map(rng: Generator, view: View, proposals: NDArray[np.uint8], target: Target) -> ProbMap:
-    """The map (H,W) of the *target*, with the real errors of the head and the first network, or with imitated ones."""
+    """The map (H,W) of the *target*, with the real errors of the head and GSA-Net, or with imitated ones."""
     size, truth = view.ids.shape[:2], np.isin(view.ids, target.ids)
     is_found_subject = target.task == Task.SUBJECT and view.found.any()
     if rng.random() < (REAL_SUBJECTS if is_found_subject else REAL_ERRORS):

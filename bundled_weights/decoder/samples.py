@@ -25,7 +25,7 @@ from bundled_weights.views import StoredViews, View
 from gsanet.data.mask_errors import add_mask_errors
 from gsanet.data.prompts import draw_clicks
 from gsanet.model.refiner_task import Task
-from gsanet.segment.networks.things import Kind
+from gsanet.segment.networks.detector import Kind
 from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ProbMap
 from gsanet.video.images.io import Mask

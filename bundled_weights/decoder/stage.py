@@ -35,7 +35,7 @@ OWNERS = 0.17
 """Share of the samples that are drawn among the subjects with belongings. Without them, the decoder drops half."""
 
 MISLED, FALSE_AREA = 0.13, 0.1
-"""Share of those among the subjects to which the first network adds background, and its least area relative to them."""
+"""Share of those among the subjects to which GSA-Net adds background, and its least area relative to them."""
 
 NOISE = 0.2
 """Standard deviation of the noise in the features, which have 1. The same views come again in each epoch."""
@@ -147,7 +147,7 @@ def _has_belongings(stored: StoredViews) -> bool:
 
 
 def _has_false_positives(stored: StoredViews) -> bool:
-    """Whether the first network adds much background to the thing in the middle of the crop, unless that is held."""
+    """Whether GSA-Net adds much background to the thing in the middle of the crop, unless that is held."""
     ids = stored.ids[:, ::2, ::2]
     false_area = np.count_nonzero(stored.found[ids == 0] > 127)
     return not stored.things[int(stored.focus)].owner and bool(false_area > FALSE_AREA * np.sum(ids == stored.focus))

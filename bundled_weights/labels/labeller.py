@@ -20,8 +20,8 @@ from bundled_weights.labels.sources import (
     mask_file,
 )
 from gsanet.data.mask_rules import read_mask_annotation
+from gsanet.segment.networks.detector import Kind
 from gsanet.segment.networks.detr import SURE, Detector, box_area, box_iou, inside_box, mask_box
-from gsanet.segment.networks.things import Kind
 from gsanet.utils.masks import distance_to
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask, read_rgb
@@ -31,7 +31,7 @@ from gsanet.weights.packaged import DETR_REPOSITORY
 MAX_SIDE = 640
 """Larger images are reduced."""
 
-MIN_AREA, MAX_THINGS = 0.0015, 12
+MIN_AREA, MAX_DETECTIONS = 0.0015, 12
 """The area is that of a box, relative to the image."""
 
 SURFACES = {"dining table", "bed"}
@@ -69,7 +69,7 @@ class Labeller:
         things, ignored = self._outline(boxes, size)
         if job.source == ROOMS:
             taken = np.any([np.zeros(size, bool), *(mask for _, mask in things)], axis=0)
-            things += [(UNNAMED, mask) for mask in self._sam.find_things(taken)]
+            things += [(UNNAMED, mask) for mask in self._sam.detect(taken)]
         return ignore_lost_people(
             Record(job.source, job.name, size, assign_owners(things), encode_mask(ignored)), boxes
         )
@@ -84,7 +84,7 @@ class Labeller:
         for category, box, is_certain in sorted(boxes, key=_importance, reverse=True):
             if category in SURFACES:
                 continue
-            is_wanted = is_certain and len(things) < MAX_THINGS and box_area(box) >= MIN_AREA * ignored.size
+            is_wanted = is_certain and len(things) < MAX_DETECTIONS and box_area(box) >= MIN_AREA * ignored.size
             mask = self._sam.outline(box) if is_wanted else None
             if mask is None:
                 inside_box(box, ignored)[:] = True

@@ -13,7 +13,7 @@ from bundled_weights.labels.records import Record, decode_mask
 from bundled_weights.labels.sources import DAVIS, DUTS, image_file, is_animal_class, mask_file
 from gsanet.data.mask_rules import read_mask_annotation
 from gsanet.segment.label_images import nearest_label
-from gsanet.segment.networks.things import Kind, kind_of
+from gsanet.segment.networks.detector import Kind, kind_of
 from gsanet.utils.masks import distance_to, large_components
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask, read_rgb

@@ -58,7 +58,7 @@ class Sam:
         return masks[best] if fits[best] >= MIN_FIT else None
 
     @torch.inference_mode()
-    def find_things(self, taken: Mask) -> list[Mask]:
+    def detect(self, taken: Mask) -> list[Mask]:
         """Masks (H,W) of compact things outside the pixels that are *taken*. They do not overlap."""
         things: list[Mask] = []
         taken = taken.copy()

@@ -1,4 +1,4 @@
-"""Simple estimates of alpha, which the network for edges weights. They have no trained weights."""
+"""Simple estimates of alpha, which the matting network weights. They have no trained weights."""
 
 import torch
 import torch.nn.functional as F

@@ -1,4 +1,4 @@
-"""The loss of the network for edges."""
+"""The loss of the matting network."""
 
 import torch
 import torch.nn.functional as F

@@ -1,4 +1,4 @@
-"""Training samples of the network for edges: two consecutive frames, with the maps of the propagation network."""
+"""Training samples of the matting network: two consecutive frames, with the maps of the propagation network."""
 
 from typing import NamedTuple
 
@@ -16,7 +16,7 @@ from bundled_weights.keyframes import is_same_object, render_target, segment_key
 from bundled_weights.matting.map_errors import add_map_errors
 from gsanet.flow.dis import DISFlow
 from gsanet.segment.motion.frames import FrameInfo, FrameState
-from gsanet.segment.networks.second_network import SecondNetwork
+from gsanet.segment.networks.tracker import Tracker
 from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.segment.propagation.propagator import Propagator
 from gsanet.utils.types import ImageArray, Place
@@ -75,7 +75,7 @@ class Batch(NamedTuple):
     """Of alpha, from the second frame to the first, (N,2,H,W)."""
 
 
-def draw_pair(library: Library, network: SecondNetwork, propagation: PropagationNetwork, rng: Generator) -> FramePair:
+def draw_pair(library: Library, network: Tracker, propagation: PropagationNetwork, rng: Generator) -> FramePair:
     """Frames 1 and 2 of a new clip. Frame 0 is a key frame, and the next one is frame 2 or a later one."""
     clip, key_time = draw_clip(rng, library, SIZE, STYLE), int(rng.choice([2, 4, 8]))
     truths = render_target(rng, clip, {0, 1, 2, key_time})

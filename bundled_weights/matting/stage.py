@@ -1,4 +1,4 @@
-"""Validation of the network for edges."""
+"""Validation of the matting network."""
 
 from typing import Any
 

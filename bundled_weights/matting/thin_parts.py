@@ -1,4 +1,4 @@
-"""Renders rods, strings and wheels onto an object. The second network sees them in blotches, or not at all."""
+"""Renders rods, strings and wheels onto an object. The tracker sees them in blotches, or not at all."""
 
 import cv2
 import numpy as np

@@ -23,7 +23,7 @@ _MATCHES = 7
 
 
 class FrozenEncoder(nn.Module):
-    """The RGB encoder of a first network up to stride 16. The features of each cell have a root mean square of 1."""
+    """The RGB encoder of a GSA-Net up to stride 16. The features of each cell have a root mean square of 1."""
 
     def __init__(self, weights: Path) -> None:
         super().__init__()

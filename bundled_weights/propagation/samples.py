@@ -13,7 +13,7 @@ from bundled_weights.keyframes import render_target, segment_keyframe
 from gsanet.data.mask_errors import random_ellipse, random_pixel
 from gsanet.flow.warping import warp
 from gsanet.segment.motion.camera import CameraTracker
-from gsanet.segment.networks.second_network import SecondNetwork
+from gsanet.segment.networks.tracker import Tracker
 from gsanet.segment.propagation.background import MaskedImage, align_plate, update_plate
 from gsanet.segment.propagation.inputs import PLATE_MASK, Context
 from gsanet.segment.propagation.memory import centroid, remember
@@ -62,7 +62,7 @@ class ClipSample(NamedTuple):
     """(N,T,2,2,CELLS,2)"""
 
 
-def draw_sample(library: Library, decoder: SecondNetwork, encode: Encoder, rng: np.random.Generator) -> ClipSample:
+def draw_sample(library: Library, decoder: Tracker, encode: Encoder, rng: np.random.Generator) -> ClipSample:
     """Frames 1 to 4 of a clip. Their key frame is the last of them, a later one, or (as online) an earlier one."""
     earlier_time = -int(rng.choice([0, 1, 2, 4]))
     key_time = FRAMES + int(rng.choice([0, 0, 0, 1, 2, 4]))

@@ -8,7 +8,7 @@ from torch import Tensor
 
 from bundled_weights.precision import lower_precision, mixed_precision
 from bundled_weights.things.network import FEATURES, Patches, ThingsHead, coordinates
-from gsanet.segment.networks.things import Kind
+from gsanet.segment.networks.detector import Kind
 
 SEEDS = 20
 """Patches of each view that propose a thing."""

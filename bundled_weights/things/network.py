@@ -12,7 +12,7 @@ import torch.nn.functional as F
 from timm.models.vision_transformer import Block
 from torch import Tensor, nn
 
-from gsanet.segment.networks.things import Kind
+from gsanet.segment.networks.detector import Kind
 
 FEATURES, WIDTH, KERNEL = 768, 128, 32
 

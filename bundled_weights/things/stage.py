@@ -16,7 +16,7 @@ from bundled_weights.things.network import ThingsHead
 from bundled_weights.things.validation import EncodedPhotograph, found_things
 from bundled_weights.views import StoredViews, View, ViewStage
 from gsanet.data.sample import SampleSpec
-from gsanet.segment.networks.things import MAX_THINGS, Kind, Thing, suppress_overlaps
+from gsanet.segment.networks.detector import MAX_DETECTIONS, Detection, Kind, suppress_overlaps
 from gsanet.training.config import TrainingConfig
 from gsanet.training.log import image_grid
 from gsanet.utils.types import ImageArray
@@ -74,8 +74,8 @@ def make_sample(view: View, things: dict[int, Instance]) -> Batch:
     cells = (view.ids.shape[0] // CELL, view.ids.shape[1] // CELL)
     areas = np.bincount(view.ids.ravel(), minlength=UNLABELLED + 1)
     large = [id for id, thing in things.items() if thing.kind != UNKNOWN and areas[id] >= MIN_CELLS * CELL**2]
-    chosen = sorted(large, key=lambda id: -areas[id])[:MAX_THINGS]
-    masks = np.zeros((MAX_THINGS + 1, *cells), np.float32)
+    chosen = sorted(large, key=lambda id: -areas[id])[:MAX_DETECTIONS]
+    masks = np.zeros((MAX_DETECTIONS + 1, *cells), np.float32)
     for mask, id in zip(masks, chosen, strict=False):
         mask[:] = resize((view.ids == id).astype(np.float32), cells)
     valid = resize(np.isin(view.ids, [0, *chosen]).astype(np.float32), cells)
@@ -94,7 +94,7 @@ def _has_labels(stored: StoredViews) -> bool:
     return stored.things[int(stored.focus)].kind != UNKNOWN
 
 
-def _find(head: ThingsHead, photograph: EncodedPhotograph) -> list[Thing]:
+def _find(head: ThingsHead, photograph: EncodedPhotograph) -> list[Detection]:
     outputs = head(torch.from_numpy(photograph.features).float()[None])
     return suppress_overlaps(*(output[0].float().numpy() for output in outputs))
 

@@ -11,9 +11,9 @@ from bundled_weights.labels.photographs import Ids, read_labelled
 from bundled_weights.labels.records import Record
 from gsanet.model.input_size import REFINER_MULTIPLE
 from gsanet.segment.networks.crops import crop_input_size
+from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.networks.detr import box_area, box_iou, mask_box
-from gsanet.segment.networks.second_network import FULL_FRAME
-from gsanet.segment.networks.things import Kind, Thing
+from gsanet.segment.networks.tracker import FULL_FRAME
 from gsanet.utils.masks import object_mask
 from gsanet.video.color.brightness import brighten_shadows
 from gsanet.video.resize import resize
@@ -47,7 +47,7 @@ def encode_photograph(data: Path, record: Record) -> EncodedPhotograph:
     return EncodedPhotograph(encode(image).astype(np.float16), ids, people, held)
 
 
-def found_things(photograph: EncodedPhotograph, things: list[Thing]) -> dict[str, list[bool]]:
+def found_things(photograph: EncodedPhotograph, things: list[Detection]) -> dict[str, list[bool]]:
     """For each person and each held thing of a photograph, whether one of the *things* has its box."""
     boxes = [mask_box(object_mask(resize(thing.probability, photograph.ids.shape[:2]))) for thing in things]
     found = {}

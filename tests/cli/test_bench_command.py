@@ -15,6 +15,7 @@ def test_json_file_that_cannot_be_written(gsanet, tmp_path, monkeypatch):
     names = ("import", "load", "first_frame", "frames_per_second", "peak_mb", "serial_share")
     monkeypatch.setattr(profile, "profile_process", lambda *_: dict.fromkeys(names, 1.0))
     monkeypatch.setattr(profile, "profile_stages", lambda *_, **__: dict.fromkeys(profile.STAGES, 1.0))
+    monkeypatch.setattr(profile, "profile_networks", lambda *_: {})
     monkeypatch.setattr(profile, "describe_machine", lambda _: {})
     monkeypatch.setattr(Segmenter, "from_pretrained", lambda **_: SimpleNamespace())
     (tmp_path / "file").write_text("no folder")

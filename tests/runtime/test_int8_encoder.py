@@ -1,4 +1,4 @@
-"""The encoder of the second network with products in 8 bits."""
+"""The encoder of the tracker with products in 8 bits."""
 
 import numpy as np
 import pytest
@@ -6,7 +6,7 @@ import pytest
 from gsanet import open_clip, sample_clip
 from gsanet.runtime.onnx.int8_encoder import multiply_in_int8
 from gsanet.runtime.onnx.protobuf import parse_model
-from gsanet.runtime.onnx.session import new_session
+from gsanet.runtime.onnx.providers import new_session
 from gsanet.runtime.onnx.weights import find_encoder
 from gsanet.segment.networks.merged_patches import single_patches
 from gsanet.video.resize import resize

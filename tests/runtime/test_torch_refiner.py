@@ -16,10 +16,10 @@ from gsanet.runtime.onnx.metadata import REFINER_KEY
 from gsanet.runtime.onnx.protobuf import parse_model, read_metadata
 from gsanet.runtime.torch_refiner import TorchSession, open_refiner
 from gsanet.segment.networks import load as refinement
+from gsanet.segment.networks.dino_tracker import DinoTracker
 from gsanet.segment.networks.load import load_refinement_network
-from gsanet.segment.networks.mask_network import MaskNetwork
 from gsanet.segment.networks.merged_patches import single_patches
-from gsanet.segment.networks.second_network import FULL_FRAME, Click, FrameFeatures
+from gsanet.segment.networks.tracker import FULL_FRAME, Click, FrameFeatures
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import iou_at_least
 from gsanet.weights.packaged import REFINER, find_refiner
@@ -53,8 +53,8 @@ def test_masks_are_those_of_onnx_runtime(on_gpu, monkeypatch, in_float32):
     results = []
     for device in ("cpu", "mps"):
         network = on_gpu(device)
-        assert isinstance(network, MaskNetwork)
-        assert isinstance(network._session, TorchSession) == (device == "mps")
+        assert isinstance(network, DinoTracker)
+        assert isinstance(network._decoder, TorchSession) == (device == "mps")
         crop = network.encode(first, FULL_FRAME)
         memory = [network.remember(crop, crop.take(mask))]
         results.append(
@@ -90,9 +90,9 @@ def test_an_operation_that_the_gpu_lacks_leads_to_the_cpu(on_gpu, monkeypatch, c
     monkeypatch.setattr(TorchSession, "run", fail)
     with caplog.at_level(logging.WARNING):
         network = on_gpu("mps")
-    assert isinstance(network, MaskNetwork) and not isinstance(network._session, TorchSession)
+    assert isinstance(network, DinoTracker) and not isinstance(network._decoder, TorchSession)
     (message,) = caplog.messages
-    assert "aten::example" in message and "second network on the CPU" in message and "\n" not in message
+    assert "aten::example" in message and "tracker in ONNX Runtime" in message and "\n" not in message
 
 
 def test_files_of_earlier_releases_need_a_new_export(tmp_path):

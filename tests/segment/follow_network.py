@@ -4,16 +4,16 @@ from types import SimpleNamespace
 
 import numpy as np
 
-from gsanet.segment.networks.mask_network import MaskNetwork
-from gsanet.segment.networks.second_network import SecondNetwork
+from gsanet.segment.networks.dino_tracker import DinoTracker
+from gsanet.segment.networks.tracker import Tracker
 
 SIZE = (96, 160)
 
 
-class Network(MaskNetwork):
+class Network(DinoTracker):
     """Returns the expected mask."""
 
-    predict = SecondNetwork.predict
+    predict = Tracker.predict
 
     def __init__(self):
         super().__init__(SimpleNamespace(get_providers=lambda: ["cpu"]), None)

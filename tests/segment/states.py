@@ -13,7 +13,7 @@ def frame_state(index, link=None, *, found=None, probability=None, is_keyframe=T
     """A frame after its full-frame pass or after its last prediction."""
     info = FrameInfo(index, index / 25, f"{index:05d}", size)
     state = FrameState(info, None, link, is_keyframe=is_keyframe)
-    state.found, state.probability = found, probability
+    state.saliency, state.probability = found, probability
     return state
 
 

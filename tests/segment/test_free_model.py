@@ -16,10 +16,10 @@ import pytest
 import gsanet
 from gsanet import GsanetError, Segmenter
 from gsanet.segment.networks import load
+from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.networks.hub_models import REVISIONS
 from gsanet.segment.networks.prominence import choose_prominent, prominence
-from gsanet.segment.networks.second_network import FULL_FRAME, Click, FrameFeatures
-from gsanet.segment.networks.things import Kind, Thing
+from gsanet.segment.networks.tracker import FULL_FRAME, Click, FrameFeatures
 from gsanet.segment.options import preset
 from gsanet.weights.packaged import DETR_REPOSITORY, SAM2_REPOSITORY
 from tiny_transformers import save_detr, save_sam2
@@ -148,9 +148,9 @@ def test_the_server_needs_no_file_of_the_package(short_clip, tmp_path):
 @pytest.mark.parametrize(
     ("changes", "message"),
     [
-        ({"refine": "lite"}, "its own second network"),
-        ({"refine": "sam2"}, "its own second network"),
-        ({"refine": "none"}, "its own second network"),
+        ({"refine": "lite"}, "its own tracker"),
+        ({"refine": "sam2"}, "its own tracker"),
+        ({"refine": "none"}, "its own tracker"),
         ({"flow": "raft-small"}, "weights of its own"),
     ],
 )
@@ -230,7 +230,7 @@ def test_loading_prints_nothing(network, capfd):
 def square(left, side, kind):
     probability = np.zeros((100, 200), np.float32)
     probability[:side, left : left + side] = 1
-    return Thing(probability, kind, 1.0, prominence(probability, kind))
+    return Detection(probability, kind, 1.0, prominence(probability, kind))
 
 
 def test_subjects_are_large_and_central():

@@ -23,7 +23,7 @@ FAILURES = Path(__file__).parents[1] / "failures"
 FRAMES = range(0, 120, 10)
 MIN_IOU = 0.99
 MIN_INT8_IOU = 0.97
-"""With the second network, whose products in 8 bits differ between processors."""
+"""With the tracker, whose products in 8 bits differ between processors."""
 
 
 def frames():
@@ -39,7 +39,7 @@ def difference(mask, golden, image):
 
 @pytest.mark.process
 @pytest.mark.parametrize("runtime", ["onnx", pytest.param("torch", marks=pytest.mark.slow)])
-def test_masks_of_the_first_network(runtime):
+def test_masks_of_gsanet(runtime):
     images = frames()
     masks = Segmenter.from_pretrained(options=Options(), runtime=runtime, precision="float32").segment(images)
     compare_with_stored([GOLDEN / f"{number:05d}.png" for number in FRAMES], masks, images, runtime)

@@ -10,8 +10,8 @@ import pytest
 import gsanet
 from gsanet import Segmenter, open_clip
 from gsanet.evaluation import region_similarity
-from gsanet.segment.networks.load import load_mask_network
-from gsanet.segment.networks.second_network import Click, FrameFeatures
+from gsanet.segment.networks.load import load_tracker
+from gsanet.segment.networks.tracker import Click, FrameFeatures
 from gsanet.segment.options import preset
 from gsanet.segment.prompts.clicks import apply_clicks
 
@@ -108,7 +108,7 @@ def test_a_click_on_a_shoe_takes_the_whole_person_and_a_kind_takes_only_its_own(
     assert region_similarity(people | animals, label == 255) > 0.85 and region_similarity(people, animals) < 0.05
     (frame,), (rows, columns) = clip.frames_at([0]), np.nonzero(cv2.erode(people.view(np.uint8), np.ones((11, 11))))
     clicked = apply_clicks(
-        FrameFeatures(load_mask_network(), frame.image), np.zeros_like(label, np.uint16), [Click(columns[-1], rows[-1])]
+        FrameFeatures(load_tracker(), frame.image), np.zeros_like(label, np.uint16), [Click(columns[-1], rows[-1])]
     )
     assert region_similarity(clicked > 0, people) > 0.8
 

@@ -1,4 +1,4 @@
-"""Where the second network runs, as users see it."""
+"""Where the tracker runs, as users see it."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ import pytest
 
 from gsanet.segment import Options, Segmenter, segment_to_folder
 from gsanet.segment.engine.subject_follower import SubjectFollower
-from gsanet.segment.networks.finder import FramePredictor
-from gsanet.segment.prompts.follow import refiner_device
+from gsanet.segment.networks.load import Networks
+from gsanet.segment.networks.saliency import SaliencyPredictor
 
 
 @pytest.mark.process
@@ -21,15 +21,12 @@ def test_summary_has_the_device_of_both_networks(tiny_runtime, short_clip, tmp_p
     folder = segment_to_folder(short_clip, tmp_path, segmenter=Segmenter(tiny_runtime), save=["masks"])
     summary = json.loads((folder / "summary.json").read_text())
     assert (summary["device"], summary["refine_device"]) == (device, "cpu")
-    warnings = [text for text in summary["warnings"] if "second network" in text]
-    assert len(warnings) == (device != "cpu")
-    assert all("not on directml" in text and "gsanet[torch]" in text for text in warnings)
 
 
 @pytest.mark.process
-def test_a_shown_object_needs_the_second_network():
-    assert refiner_device(Options(), "cpu") is None
-    assert refiner_device(Options(masks={0: np.ones((9, 9), bool)}), "cpu") == "cpu"
+def test_a_shown_object_needs_the_tracker():
+    assert Networks(Options()).tracker_device is None
+    assert Networks(Options(masks={0: np.ones((9, 9), bool)})).tracker_device == "cpu"
 
 
 @pytest.mark.process
@@ -46,9 +43,9 @@ def test_on_a_gpu_both_networks_run_at_the_same_time(tiny_runtime, tiny_frames, 
 
         monkeypatch.setattr(owner, name, recorded)
 
-    record(FramePredictor, "_predict_full_frames")
+    record(SaliencyPredictor, "_predict_full_frames")
     record(SubjectFollower, "step")
     monkeypatch.setattr(tiny_runtime, "device", "directml")
     monkeypatch.setattr(type(tiny_runtime), "workers", 1)
     np.testing.assert_array_equal(Segmenter(tiny_runtime).segment(tiny_frames), expected)
-    assert threads[FramePredictor].isdisjoint(threads[SubjectFollower])
+    assert threads[SaliencyPredictor].isdisjoint(threads[SubjectFollower])

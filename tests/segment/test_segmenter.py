@@ -5,7 +5,6 @@ from __future__ import annotations
 import subprocess
 import sys
 from dataclasses import replace
-from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -14,9 +13,9 @@ from gsanet.model.config import VARIANTS, variant
 from gsanet.runtime.precision import PRECISIONS, choose_precision
 from gsanet.runtime.torch_runtime import TorchRuntime, choose_device
 from gsanet.segment import Options, Segmenter
-from gsanet.segment.engine.pipeline import Pipeline
-from gsanet.segment.networks.mask_network import MaskNetwork
-from gsanet.segment.networks.second_network import SecondNetwork
+from gsanet.segment.engine.open_pipeline import open_pipeline
+from gsanet.segment.networks.dino_tracker import DinoTracker
+from gsanet.segment.networks.tracker import Tracker
 from gsanet.segment.options import QUALITY, measured_quality
 from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import write_rgb
@@ -117,7 +116,7 @@ def test_option_flip_makes_results_symmetric(segmenter, tiny_frames):
 def test_single_image_has_one_view(segmenter, tiny_frames):
     """An image has no motion, so another flow method or direction would repeat the same view."""
     options = Options(flow="dis+dis-fast", flow_directions="both")
-    views = [len(Pipeline(segmenter.runtime, ArrayClip(tiny_frames[:count]), options).views) for count in (1, 2)]
+    views = [len(open_pipeline(segmenter.runtime, ArrayClip(tiny_frames[:count]), options).views) for count in (1, 2)]
     assert views == [1, 3]
     (first,), (second,) = (
         segmenter.stream(tiny_frames[:1]),
@@ -253,11 +252,11 @@ def test_path_as_an_option(tmp_path):
 
 
 @pytest.mark.parametrize(("options", "side"), [({}, 256), ({"refine_size": 126}, 126)])
-def test_refine_size_is_the_input_of_the_second_network(tiny_runtime, tiny_frames, monkeypatch, options, side):
+def test_refine_size_is_the_input_of_the_tracker(tiny_runtime, tiny_frames, monkeypatch, options, side):
     pixels = []
 
-    class Network(MaskNetwork):
-        predict = SecondNetwork.predict
+    class Network(DinoTracker):
+        predict = Tracker.predict
 
         def features(self, rgb, merged):
             pixels.append(rgb.shape[0] * rgb.shape[1])
@@ -266,8 +265,8 @@ def test_refine_size_is_the_input_of_the_second_network(tiny_runtime, tiny_frame
         def segment(self, crop, mask, clicks=(), memory=()):
             return mask
 
-    monkeypatch.setattr("gsanet.segment.networks.load.MaskNetwork", Network)
-    network = Network(SimpleNamespace(get_providers=lambda: ["cpu"]), None)
-    monkeypatch.setattr("gsanet.segment.engine.pipeline.load_refinement_network", lambda *_: network)
+    monkeypatch.setattr("gsanet.segment.networks.load.DinoTracker", Network)
+    network = Network(None, None)
+    monkeypatch.setattr("gsanet.segment.networks.load.load_tracker", lambda *_: network)
     Segmenter(tiny_runtime, size=256, refine="lite", **options).segment(tiny_frames[:2])
     np.testing.assert_allclose(pixels, side**2, rtol=0.2)

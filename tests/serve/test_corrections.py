@@ -14,8 +14,8 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from gsanet.segment.networks.second_network import FrameFeatures
-from gsanet.segment.networks.things import Kind, Thing
+from gsanet.segment.networks.detector import Detection, Kind
+from gsanet.segment.networks.tracker import FrameFeatures
 from gsanet.segment.prompts.follow import follow_objects
 from gsanet.segment.result import result_from_masks
 from gsanet.serve.clicks import ClickedMasks, answer_clicks, corrected_ids
@@ -48,9 +48,7 @@ class ClickNetwork(follow_network.Network):
 def queue(monkeypatch, tmp_path):
     """Job queue that runs no jobs. A thread answers clicks."""
     monkeypatch.setattr("gsanet.serve.worker_group.WorkerGroup.submit", lambda self, job: None)
-    for module in ("clicks", "corrections"):
-        monkeypatch.setattr(f"gsanet.serve.{module}.load_mask_network", lambda *_: ClickNetwork())
-    monkeypatch.setattr("gsanet.segment.prompts.guidance.load_mask_network", lambda *_: ClickNetwork())
+    monkeypatch.setattr("gsanet.segment.networks.load.load_tracker", lambda *_: ClickNetwork())
     ours, theirs = Pipe()
     thread = threading.Thread(target=pytest.raises, args=(EOFError, answer_clicks, theirs, "cpu"))
     thread.start()
@@ -174,8 +172,8 @@ def test_an_earlier_click_does_not_bring_a_removed_object_back(source, correct):
 def test_whole_things_are_listed_added_and_removed(queue, source, correct, monkeypatch):
     maps = np.zeros((4, 64, 96), np.float32)
     maps[0, 4:18, 70:90] = maps[1, 20:40, 40:60] = maps[2, 48:62, 4:24] = maps[3, 44:60, 70:90] = 1
-    things = [Thing(own, Kind.OTHER, score, 0) for own, score in zip(maps, (0.9, 0.9, 0.9, 0.4), strict=True)]
-    monkeypatch.setattr(ClickNetwork, "find_things", lambda self, frame: things)
+    things = [Detection(own, Kind.OTHER, score, 0) for own, score in zip(maps, (0.9, 0.9, 0.9, 0.4), strict=True)]
+    monkeypatch.setattr(ClickNetwork, "detect", lambda self, frame: things)
     part, other = frame_things(queue, source, UploadForm())  # the third is an object, and the last has a low score
     assert (part["object"], other["object"]) == (3, 0)
     job = correct(source, time=0.25, exclude=[part["point"]], whole=True)
@@ -188,7 +186,7 @@ def test_whole_things_are_listed_added_and_removed(queue, source, correct, monke
 def test_a_correction_does_not_search_its_frames_again(queue, source, correct, monkeypatch):
     cup, searched = np.zeros((64, 96), np.float32), []
     cup[4:18, 70:90] = 1
-    monkeypatch.setattr(ClickNetwork, "find_things", lambda *_: searched.append(1) or [Thing(cup, Kind.OTHER, 0.9, 0)])
+    monkeypatch.setattr(ClickNetwork, "detect", lambda *_: searched.append(1) or [Detection(cup, Kind.OTHER, 0.9, 0)])
     (thing,) = frame_things(queue, source, UploadForm())
     job = correct(source, time=0.5, hint=[thing["point"]], whole=True)
     searched.clear()
@@ -198,7 +196,7 @@ def test_a_correction_does_not_search_its_frames_again(queue, source, correct, m
 def test_similar_things_in_one_proposal_are_listed_and_added_one_by_one(queue, source, correct, monkeypatch):
     cups = np.zeros((64, 96), np.float32)
     cups[4:18, 70:90] = cups[24:38, 70:90] = cups[44:60, 70:90] = 1
-    monkeypatch.setattr(ClickNetwork, "find_things", lambda self, frame: [Thing(cups, Kind.OTHER, 0.6, 0)])
+    monkeypatch.setattr(ClickNetwork, "detect", lambda self, frame: [Detection(cups, Kind.OTHER, 0.6, 0)])
     top, _, _ = sorted((thing["point"] for thing in frame_things(queue, source, UploadForm())), key=lambda xy: xy[1])
     assert shown(correct(source, hint=[top], whole=True)) == {ADDED, SQUARE, SMALL}
 
@@ -211,7 +209,7 @@ def test_earlier_frames_can_keep_their_masks(queue, source, correct):
         submit(queue, source, hint=[ADDED], keep_earlier=True, quality="best")
 
 
-def test_frames_near_the_click_come_first_without_the_first_network(source, correct, monkeypatch):
+def test_frames_near_the_click_come_first_without_gsanet(source, correct, monkeypatch):
     monkeypatch.delattr("gsanet.segment.Segmenter.stream")
     messages = []
     job = correct(source, time=0.5, hint=[ADDED], on_message=lambda *message: messages.append(message))

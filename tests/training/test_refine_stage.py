@@ -14,9 +14,9 @@ from gsanet.data.layout import image_pairs
 from gsanet.model.mask_refiner import ADDED, MaskRefiner
 from gsanet.runtime.onnx.export import export_weights
 from gsanet.runtime.torch_refiner import load_refiner, open_refiner
+from gsanet.segment.networks.dino_tracker import DinoTracker
 from gsanet.segment.networks.load import load_refinement_network
-from gsanet.segment.networks.mask_network import MaskNetwork
-from gsanet.segment.networks.second_network import FULL_FRAME, Click
+from gsanet.segment.networks.tracker import FULL_FRAME, Click
 from gsanet.training.batches import samples_of_step
 from gsanet.training.config import load_config
 from gsanet.training.refine_stage import RefineStage, train_refiner
@@ -147,7 +147,7 @@ def test_exported_refiner_predicts_like_pytorch(refiner, tiny_model, tiny_frames
     pytest.importorskip("onnxscript")
     file = export_weights(refiner, tmp_path / "refiner.onnx")
     network = load_refinement_network(str(file))
-    assert isinstance(network, MaskNetwork)
+    assert isinstance(network, DinoTracker)
     rng = np.random.default_rng(0)
     crop = network.encode(rng.integers(0, 256, (112, 196, 3), dtype=np.uint8), FULL_FRAME)
     mask = rng.random(crop.rgb.shape[:2], dtype=np.float32)
@@ -158,7 +158,7 @@ def test_exported_refiner_predicts_like_pytorch(refiner, tiny_model, tiny_frames
         expected = model(model.normalize(picture)).logits.sigmoid()[0, 0].numpy()
     np.testing.assert_allclose(output, expected, atol=0.02)  # the weights have 8 bits
     # On a GPU, PyTorch reads the weights from the exported file.
-    on_gpu = MaskNetwork(*open_refiner(file, "cpu"))
+    on_gpu = DinoTracker(*open_refiner(file, "cpu"))
     clicks, memory = [Click(90, 60)], [network.remember(crop, mask)]
     np.testing.assert_allclose(
         on_gpu.encode(crop.rgb, FULL_FRAME).features, network.encode(crop.rgb, FULL_FRAME).features, atol=1e-2

@@ -1,4 +1,4 @@
-"""The recipes of the first network train for a few steps on tiny data."""
+"""The recipes of GSA-Net train for a few steps on tiny data."""
 
 import csv
 import math

@@ -56,14 +56,15 @@ def test_the_probe_computes():
     ("name", "torch_runs", "providers", "expected"),
     [
         ("auto", True, [], "cuda"),
-        ("auto", False, ["CUDAExecutionProvider"], "cpu"),
+        ("auto", False, ["CUDAExecutionProvider"], "auto"),
+        ("auto", False, [], "cpu"),
         ("cuda:1", True, [], "cuda:1"),
         ("cuda:1", False, ["CUDAExecutionProvider"], "cuda:1"),
         ("coreml", True, ["CoreMLExecutionProvider"], "coreml"),
         ("cpu", True, ["CUDAExecutionProvider"], "cpu"),
     ],
 )
-def test_the_second_network_alone_gets_the_device_of_both(gpu, monkeypatch, name, torch_runs, providers, expected):
+def test_the_tracker_alone_gets_the_device_of_both(gpu, monkeypatch, name, torch_runs, providers, expected):
     monkeypatch.setattr(device, "probe", lambda device: None)
     monkeypatch.setattr(load, "has_gpu", lambda: torch_runs)
     monkeypatch.setattr(load, "has_torch", lambda: torch_runs)

@@ -13,9 +13,13 @@ from gsanet.cli.help import Group, examples
 from gsanet.cli.train import loading_progress, read_recipe
 from gsanet.segment.options import DEFAULT_QUALITY
 from gsanet.utils.files import write_text
+from gsanet.weights.packaged import FREE
 
 bench = typer.Typer(rich_markup_mode=None)
 app.add_typer(bench, name="bench")
+
+_TITLES = {"first network": "GSA-Net", "second network": "tracker"}
+"""Of the keys in the JSON file."""
 
 Json = Annotated[Path | None, typer.Option("--json", help="Also write the numbers to this file.", metavar="FILE")]
 
@@ -53,7 +57,14 @@ def segmenting(
         return
     from statistics import median
 
-    from gsanet.results.profile import PARTS, STAGES, describe_machine, profile_process, profile_stages
+    from gsanet.results.profile import (
+        PARTS,
+        STAGES,
+        describe_machine,
+        profile_networks,
+        profile_process,
+        profile_stages,
+    )
     from gsanet.results.writer import parse_outputs
     from gsanet.segment import Segmenter
     from gsanet.video.sample_clip import sample_clip
@@ -61,17 +72,22 @@ def segmenting(
     source = clip or sample_clip()
     kinds = parse_outputs(save)
     arguments = {"quality": DEFAULT_QUALITY, **arguments, "name_or_path": model}
+    if arguments.get("device", "auto") == "auto" and model != FREE:
+        _check_gpu()
     runs = [profile_process(source, arguments, kinds) for _ in range(repeat)]
     segmenter = Segmenter.from_pretrained(**arguments)
     stages = profile_stages(segmenter, source, save=kinds)
-    machine = describe_machine(segmenter)
+    machine, networks = describe_machine(segmenter), profile_networks(segmenter, source)
     if out is not None:
-        values = {"arguments": arguments, "machine": machine, "runs": runs, "stages": stages}
+        values = {"arguments": arguments, "machine": machine, "runs": runs, "stages": stages, "networks": networks}
         write_text(out, json.dumps(values, indent=1) + "\n")
 
     typer.echo(f"{source}, model {model}, {arguments['quality']}")
     for name, text in machine.items():
-        typer.echo(f"{name:15} {text}")
+        typer.echo(f"{_TITLES.get(name, name):15} {text}")
+    typer.echo("\nnetwork              device    ms per call   what --device auto knows")
+    for name, network in networks.items():
+        typer.echo(f"{name:20} {network['device']:9} {network['ms']:11.1f}   {network['reason']}")
     typer.echo("\nrun  imported  model ready  first frame   frames per second  peak memory")
     for i, run in enumerate(runs, 1):
         typer.echo(
@@ -87,6 +103,15 @@ def segmenting(
     typer.echo(f"{'sum':9} {total:8.2f}  100%   with all cores, a frame takes {frame_time:.2f} ms")
     share = median(run["serial_share"] for run in runs)
     typer.echo(f"\nThe busiest thread cannot divide {share:.0%} of the CPU time, so up to {1 / share:.0f} cores help.")
+
+
+def _check_gpu() -> None:
+    from gsanet.runtime.onnx.providers import find_gpu
+    from gsanet.segment.gpu_check import check_gpu, unchecked_graphs
+
+    if (gpu := find_gpu()) and unchecked_graphs(gpu):
+        typer.echo(f"comparing {gpu} with the CPU; this happens only once", err=True)
+        check_gpu(gpu)
 
 
 @command("gsanet bench loader --config lite --data DATA --seconds 5", within=bench)

@@ -114,7 +114,7 @@ RESOLUTIONS: Meanings = {"480p": "", "full": ""}
 ROWS: Meanings = {"markdown": "", "latex": ""}
 FORMATS: Meanings = {"onnx": ""}
 
-DEVICE = "auto|cpu|cuda|cuda:1|mps|directml|coreml"
+DEVICE = "auto|cpu|webgpu|cuda|cuda:1|mps|directml|coreml"
 """Examples of device names, for the help. Any number may follow ``cuda:``."""
 
 

@@ -150,7 +150,7 @@ def _runtime_options(
 
     Args:
         quality: Preset: accuracy against speed.
-        device: Where to compute; auto takes a GPU if there is one.
+        device: Where to compute; auto takes a GPU where it is faster.
         precision: Number format of the network.
         runtime: What runs the network.
         batch: Frames per batch on a GPU. A CPU takes one at a time on each core. 0 is the default.
@@ -173,7 +173,7 @@ _NONE = {
     "flow_weights": "for RAFT: downloaded when needed", "mask_start": "0 for names of digits only",
     "matting": "the variable GSANET_MATTING, else lite; none with --model free",
     "object": "all objects, as one", "refine": "none",
-    "refine_size": "as for the first network", "size": "what the model was made for",
+    "refine_size": "as for GSA-Net", "size": "what the model was made for",
 }  # fmt: skip
 """Meaning of the default None."""
 

@@ -21,7 +21,7 @@ from gsanet.utils.files import is_url
     "gsanet render out/holiday --save alpha --feather 3 --overwrite",
 )
 @add_options("edits", opt.edits, panel=CUTOUT)
-@opt.segmenter_options("matting")
+@opt.segmenter_options("device", "matting")
 def render(
     folder: Annotated[str, typer.Argument(metavar="FOLDER")],
     out: Annotated[

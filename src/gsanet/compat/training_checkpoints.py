@@ -33,7 +33,7 @@ def migrate(saved: Checkpoint, new: Checkpoint) -> Checkpoint:
 
 
 def _with_added_layers(saved: Checkpoint, new: Checkpoint) -> Checkpoint:
-    """Complete a run of the second network. The hash of its initial weights lacks these layers, so it is replaced."""
+    """Complete a run of the tracker. The hash of its initial weights lacks these layers, so it is replaced."""
     parts: Checkpoint = {part: {**new[part], **saved[part]} for part in ("model", "average") if part in new}
     start = {name: new["config"][name] for name in ("started_from", "pretrained")}
     return {**saved, **parts, "config": {**saved["config"], **start}}

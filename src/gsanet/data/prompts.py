@@ -1,4 +1,4 @@
-"""Clicks, boxes and expected masks, drawn as the second network gets them in training and in clips."""
+"""Clicks, boxes and expected masks, drawn as the tracker gets them in training and in clips."""
 
 import cv2
 import numpy as np

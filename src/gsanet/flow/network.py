@@ -13,7 +13,7 @@ from torch import Tensor, nn
 
 from gsanet.flow.base import FlowMethod, Pair, require_pair
 from gsanet.flow.color_wheel import Flow
-from gsanet.utils.device import choose_device
+from gsanet.utils.device import choose_device, device_lock
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.types import ImageArray
 from gsanet.weights.state_dict import load_tensors, read_state_dict
@@ -109,7 +109,7 @@ class NetworkFlow(FlowMethod):
         height, width = pairs[0][0].shape[:2]
         border = self.border(height, width)
         try:
-            with self._lock, torch.inference_mode():
+            with self._lock, device_lock(self.device), torch.inference_mode():
                 first, second = (self._input([pair[k] for pair in pairs], border) for k in (0, 1))
                 flow = self.compute(first, second, (height, width))
                 flow = flow[:, :, border.top : border.top + height, border.left : border.left + width]

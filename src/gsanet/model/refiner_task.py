@@ -1,4 +1,4 @@
-"""The tasks of the second network's decoder. This module does not need torch."""
+"""The tasks of the tracker's decoder. This module does not need torch."""
 
 from enum import IntEnum
 
@@ -8,7 +8,7 @@ TASK_INPUT = "task"
 DETECTED_INPUT = "detected"
 """The next optional input: the head's map of a subject in the crop, float32 (1,h,w) of any size. By default it is 0.
 
-The soft mask includes this map. Its other parts are from the first network alone, and may be the room.
+The soft mask includes this map. Its other parts are from GSA-Net alone, and may be the room.
 """
 
 

@@ -29,7 +29,6 @@ from gsanet.results.writer import DEFAULT, NEED_SLOTS, NO_IMAGE, ClipWriter, par
 from gsanet.runtime.load import runtime_version
 from gsanet.segment.object_choice import ALL, prompt_text
 from gsanet.segment.options import OptionChanges
-from gsanet.segment.prompts.follow import refiner_device
 from gsanet.segment.prompts.mask_frames import given_frames
 from gsanet.segment.prompts.mask_sources import mask_files
 from gsanet.segment.result import FrameResult
@@ -84,7 +83,9 @@ def segment_clip(
         if progress is not None:
             progress(0, clip.length)
         if job.added_outputs:
-            stored = StoredResults(job.folder, job.previous_summary or {}, job.source, clip, options.matting)
+            stored = StoredResults(
+                job.folder, job.previous_summary or {}, job.source, clip, options.matting, segmenter.networks.device
+            )
             summary = _add_outputs(stored, job, background, progress, watch)
             return summary | {"seconds": round(time.perf_counter() - started, 3)}  # the file keeps the first run's
         tracked: OptionChanges = {"object": ALL} if "ids" in save and options.choice is None else {}
@@ -211,7 +212,7 @@ def _summary(
         "backend": segmenter.runtime.name,  # the old name of the runtime
         "request": segmenter.options.given,  # the old name of "given"
         "device": device,
-        "refine_device": refiner_device(segmenter.options, device),
+        "refine_device": segmenter.networks.tracker_device,
         "saved": sorted(save),
         "seconds": round(seconds, 3),
         "frames_per_second": round(values["frames"] / seconds, 2),

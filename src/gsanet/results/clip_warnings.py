@@ -11,7 +11,6 @@ from contextlib import ExitStack, closing, contextmanager
 from gsanet.results.summary import UnsureTimes
 from gsanet.results.two_passes import Results
 from gsanet.segment.options import AUTO, NO_BACKDROP
-from gsanet.segment.prompts.follow import refiner_device
 from gsanet.segment.segmenter import Segmenter
 from gsanet.video.clip import Clip
 
@@ -38,7 +37,6 @@ def with_warnings(results: Results, clip: Clip, segmenter: Segmenter | None = No
     else:
         clip.add_warning(NOTHING_FOUND)
     if segmenter is not None:
-        _warn_of_unused_gpu(clip, segmenter)
         options = segmenter.options
         if options.backdrop not in (AUTO, NO_BACKDROP) and not (has_backdrop or options.has_prompts):
             clip.add_warning(f"no backdrop of the color {options.backdrop} found: name another one, or leave it out")
@@ -49,15 +47,6 @@ def warn_of_unsure_times(clip: Clip, unsure: UnsureTimes) -> None:
     if unsure.ranges:
         is_photo = clip.length == 1
         clip.add_warning("check its mask: it is unsure" if is_photo else f"check {unsure}: the masks there are unsure")
-
-
-def _warn_of_unused_gpu(clip: Clip, segmenter: Segmenter) -> None:
-    device = segmenter.runtime.device
-    if refiner_device(segmenter.options, device) == "cpu" != device:
-        clip.add_warning(
-            f"the second network ran on the CPU, not on {device}: to use a GPU, --refine lite needs gsanet[torch], and "
-            "other networks need onnxruntime-gpu"
-        )
 
 
 @contextmanager

@@ -19,7 +19,7 @@ from gsanet.results.stored_results import StoredResults
 from gsanet.results.summary import hash_mask
 from gsanet.results.two_passes import Results
 from gsanet.segment.motion.frames import FrameInfo
-from gsanet.segment.networks.load import load_mask_network
+from gsanet.segment.networks.load import Networks
 from gsanet.segment.options import Options
 from gsanet.segment.prompts.follow import follow_objects, link_frames, with_removed
 from gsanet.segment.prompts.mask_frames import frame_index
@@ -67,7 +67,7 @@ def correct_results(
     Raises:
         GsanetError: the folder has no results with masks, no mask was edited, or the clip or the background is missing.
     """
-    stored = StoredResults.open(Path(folder), clip, matting)
+    stored = StoredResults.open(Path(folder), clip, matting, device)
     out, summary, opened, files = stored.folder, stored.summary, stored.clip, find_masks(stored.folder)
     by_index = {opened.index_of(name): name for name in sorted(files, key=len)}  # frame 00005, not 5
     indices = {name: index for index, name in by_index.items() if index is not None}
@@ -83,7 +83,7 @@ def correct_results(
     if background is not None and "composite" not in outputs:
         raise GsanetError(f"{out} has no composite: `gsanet segment --resume --save composite` adds it")
     text, edits = None if background is None else str(background), parse_config(Edits, summary.get("edits") or {})
-    results, protected = _follow_shots(stored, edited, corrected, device), [files[name] for name in corrected]
+    results, protected = _follow_shots(stored, edited, corrected), [files[name] for name in corrected]
     with (
         lock_folders([out]),
         stored.rewrite(results, outputs, text, edits, progress, protected=protected) as (new, written),
@@ -138,7 +138,7 @@ def _edited_masks(
     return [name for name, index in indices.items() if hash_mask(read_stored_mask(files[name])) != hashes.get(index)]
 
 
-def _follow_shots(stored: StoredResults, edited: Collection[str], corrected: Collection[str], device: str) -> Results:
+def _follow_shots(stored: StoredResults, edited: Collection[str], corrected: Collection[str]) -> Results:
     """New results of the shots with *edited* masks, and the stored ones of all others.
 
     Args:
@@ -150,8 +150,9 @@ def _follow_shots(stored: StoredResults, edited: Collection[str], corrected: Col
     threshold = options.threshold
     refine = stored.options.get("refine") or REFINER
     if refine != REFINER and not (find_sam2(refine) or Path(refine).is_file()):
-        clip.add_warning(f"{refine}, the second network of the first run, is not there: the packaged one replaces it")
+        clip.add_warning(f"{refine}, the tracker of the first run, is not there: the packaged one replaces it")
         refine = REFINER
+    networks = Networks(options.change({"refine": refine}), stored.device)
     starts = [shot["start"] for shot in summary.get("shots", ())][1:]
     without_ids = {} if (out / "ids").is_dir() else {"ids": None, "objects": ()}
     files = find_masks(out)
@@ -176,9 +177,8 @@ def _follow_shots(stored: StoredResults, edited: Collection[str], corrected: Col
                 nearest = min(unchanged, key=lambda other: abs(indices[other] - index))
                 masks[index] = with_removed(masks[index], read_stored_mask(files[nearest]))
         if any(mask.any() for mask in masks.values()):
-            network = load_mask_network(refine, device, options.refine_size)
             link = partial(link_frames, options=options, known=last_mask)
-            followed = follow_objects(shot, masks, network, options, link=link)
+            followed = follow_objects(shot, masks, networks, options, link=link)
             results = (own.copy_with(index=first + own.index, **stored.cutout_fields) for own in followed)
         else:
             results = stored.read(frame.with_index(first + frame.index) for frame in shot)

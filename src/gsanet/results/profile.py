@@ -4,18 +4,21 @@ import platform
 import sys
 import tempfile
 import time
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from contextlib import closing, suppress
 from multiprocessing.connection import Connection
 from pathlib import Path
+from statistics import median
 from typing import Any
 
 from gsanet.results.clip_folder import segment_clip
 from gsanet.results.jobs import ClipJob
 from gsanet.results.writer import ClipWriter
 from gsanet.runtime.load import has_torch, runtime_version
-from gsanet.segment.engine.pipeline import Pipeline
-from gsanet.segment.prompts.follow import refiner_device
+from gsanet.runtime.onnx.graph import Graph, observe_calls
+from gsanet.runtime.onnx.verdicts import auto_device
+from gsanet.segment.engine.open_pipeline import open_pipeline
 from gsanet.segment.prompts.guidance import run_pipeline
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.processes import cpu_count, thread_count
@@ -30,15 +33,15 @@ from gsanet.video.trim import TimeRange, TrimmedClip
 STAGES = {
     "decode": "video to RGB",
     "flow": "optical flow between neighboring frames",
-    "prepare": "RGB and flow images for the first network",
-    "network": "the first network",
+    "prepare": "RGB and flow images for GSA-Net",
+    "network": "GSA-Net",
     "rgb": "  of this: encoder and multi-scale fusion of the RGB stream",
     "motion": "  of this: the same of the flow stream",
     "slots": "  of this: clusters, aggregation, slot attention of both streams",
     "resize": "its maps to one size, and their mean",
-    "things": "the search for whole things",
-    "refine": "the second network",
-    "propagate": "the network for every frame",
+    "things": "the detector",
+    "refine": "the tracker",
+    "propagate": "the propagation network",
     "smooth": "warping from key frames, smoothing and cleaning",
     "write": "edges of cut-outs, and result files",
     "other": "reducing frames, and opening the networks",
@@ -78,19 +81,34 @@ def profile_stages(
     clip = _TimedClip(whole, TimeRange(end=frames / float(whole.fps)))
     clock = time.process_time if segmenter.runtime.device == "cpu" else time.perf_counter
     with measure_stages(clock) as seconds, segmenter.runtime.timed(timed), tempfile.TemporaryDirectory() as folder:
-        pipeline = Pipeline(segmenter.runtime, clip, segmenter.options, threads=False)
+        pipeline = open_pipeline(segmenter.runtime, clip, segmenter.options, threads=False)
         with timed("write"), ClipWriter(Path(folder), clip, save) as writer, timed("other"):
             for result in run_pipeline(pipeline):
                 with timed("write"):
-                    writer.add(result)
+                    writer.add(result.copy_with(**pipeline.networks.matting_fields))
     seconds["network"] += sum(seconds[part] for part in PARTS)
     return {stage: 1000 * seconds[stage] / (result.index + 1) for stage in STAGES}
 
 
+def profile_networks(segmenter: Segmenter, source: str | Path, frames: int = 12) -> dict[str, dict[str, Any]]:
+    """Of each ONNX graph in a cut-out: its ``device``, the median ``ms`` of a call, and the ``reason`` of ``auto``."""
+    seconds: dict[Graph, list[float]] = defaultdict(list)
+    whole = open_clip(source)
+    clip = TrimmedClip(whole, TimeRange(end=frames / float(whole.fps)))
+    pipeline = open_pipeline(segmenter.runtime, clip, segmenter.options, threads=False)
+    with observe_calls(lambda call: seconds[call.graph].append(call.seconds)):
+        for result in pipeline.run():
+            result.copy_with(**pipeline.networks.matting_fields).estimate_alpha()
+    return {
+        graph.name: {"device": graph.device, "ms": 1000 * median(own), "reason": auto_device(graph.name)[1]}
+        for graph, own in seconds.items()
+    }
+
+
 def describe_machine(segmenter: Segmenter) -> dict[str, str]:
-    """What runs where, in words: both networks, the processor and the versions of the libraries."""
+    """What runs where, in words: GSA-Net, the tracker, the processor and the libraries. Programs read the keys."""
     runtime = segmenter.runtime
-    second = refiner_device(segmenter.options, runtime.device)
+    second = segmenter.networks.tracker_device
     libraries = {"gsanet": __version__, **runtime_version("onnx"), **(runtime_version("torch") if has_torch() else {})}
     return {
         "first network": f"{_device_title(runtime.device)}, {runtime.name}, {runtime.precision}",

@@ -34,6 +34,7 @@ def render(
     background: str | os.PathLike[str] | Sequence[int] | None = None,
     clip: str | os.PathLike[str] | None = None,
     matting: str | os.PathLike[str] | None = None,
+    device: str = "auto",
     overwrite: bool = False,
     progress: Callable[[int, int | None], None] | None = None,
     on_file: Callable[[Path], object] | None = None,
@@ -48,7 +49,7 @@ def render(
         save: the contents of a file, or the outputs of a folder. A folder has those of the results if None.
         background: of a ``composite``. In a folder, that of the results if None.
         clip: where the clip is now; None if it has not moved.
-        matting: the network for edges, as for :class:`gsanet.Segmenter`.
+        matting, device: as for :class:`gsanet.Segmenter`.
         overwrite: whether to replace existing files. Other files in a folder always stay.
         progress: called with the number of finished frames and the number of all frames.
         on_file: called with the path of each finished file or folder.
@@ -60,7 +61,7 @@ def render(
     Raises:
         GsanetError: the results have no masks, their clip is missing, an output needs the network, or it exists.
     """
-    chosen, stored = Edits.from_python(**edits), StoredResults.open(Path(folder), clip, matting)
+    chosen, stored = Edits.from_python(**edits), StoredResults.open(Path(folder), clip, matting, device)
     text = chosen.background_or_blur(None if background is None else str(prompt_text(background)))
     if out is not None and is_output_file(out):
         content = save if save is None or isinstance(save, str) else ",".join(save)

@@ -20,6 +20,7 @@ from gsanet.results.summary_file import matting_hash, read_summary, source_misma
 from gsanet.results.two_passes import Progress, Results, find_crop
 from gsanet.results.write_loop import write_results
 from gsanet.results.writer import CUTOUTS, ClipWriter
+from gsanet.runtime.load import resolve_device
 from gsanet.segment.matting.network import NONE, PACKAGED, VARIABLE
 from gsanet.segment.options import NO_BACKDROP
 from gsanet.segment.result import FrameResult
@@ -56,10 +57,16 @@ class StoredResults:
     clip: Clip
     chosen_matting: str | None = None
     """The option ``matting`` of this run."""
+    device: str = "cpu"
+    """Of the networks (:func:`gsanet.runtime.load.resolve_device`)."""
 
     @classmethod
     def open(
-        cls, path: Path, moved_clip: str | os.PathLike[str] | None, matting: str | os.PathLike[str] | None
+        cls,
+        path: Path,
+        moved_clip: str | os.PathLike[str] | None,
+        matting: str | os.PathLike[str] | None,
+        device: str = "auto",
     ) -> "StoredResults":
         """Opens the results at *path* (:func:`find_results`).
 
@@ -74,7 +81,9 @@ class StoredResults:
         source, time_range = _find_clip(summary, folder, moved_clip), TimeRange(**summary.get("part", {}))
         fps = Fraction(summary["fps"] * time_range.every).limit_denominator(1001)  # for images, which have none
         clip = open_clip(source, fps=fps, **time_range.to_dict())
-        return cls(folder, summary, source, clip, None if matting is None else os.fspath(matting))
+        return cls(
+            folder, summary, source, clip, None if matting is None else os.fspath(matting), resolve_device(device)
+        )
 
     @property
     def saved(self) -> frozenset[str]:
@@ -103,6 +112,7 @@ class StoredResults:
         may_have_backdrop = "backdrop" in self.summary or self._has_prompts or "hint" in self.options
         return {
             "matting": self.matting,
+            "device": self.device,
             "free_weights": self.options.get("refine") == FREE,
             "backdrop_choice": self.options.get("backdrop", NO_BACKDROP) if may_have_backdrop else NO_BACKDROP,
         }

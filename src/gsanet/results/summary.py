@@ -81,7 +81,7 @@ class ClipSummary:
     def to_dict(self) -> dict[str, Any]:
         """Values for JSON: ``frames``, ``mean_mask_area``, ``shots``, ``mask_hashes`` and, with tracking, ``ids``.
 
-        With the second network, there are ``mean_predicted_iou`` and ``unsure``, too. A shot on a plain
+        With the tracker, there are ``mean_predicted_iou`` and ``unsure``, too. A shot on a plain
         backdrop has its color as ``backdrop``, and the clip has that of the first such shot.
 
         The area of an object is a fraction of the frame, averaged over the frames with the object. Its box is x, y,

@@ -44,8 +44,10 @@ def write_summary(folder: Path, summary: Mapping[str, Any]) -> None:
 
 def matting_hash(chosen: str | None, free_weights: bool) -> str | None:
     """Name or hash of the matting network. A wrong file raises a GsanetError, before the clip is segmented."""
-    open_matting(name := matting_name(chosen, free_weights))
-    return name if name in (PACKAGED, NONE) else hash_files([Path(name)])
+    if (name := matting_name(chosen, free_weights)) in (PACKAGED, NONE):
+        return name
+    open_matting(name, "cpu")
+    return hash_files([Path(name)])
 
 
 def source_mismatch(clip: ClipSpec, folder: str, summary: Mapping[str, Any]) -> str | None:

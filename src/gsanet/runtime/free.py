@@ -1,4 +1,4 @@
-"""Runtime of the model ``free``. It holds the device, because this model has no first network."""
+"""Runtime of the model ``free``. It holds the device, because this model has no GSA-Net."""
 
 from collections.abc import Iterable, Sequence
 
@@ -7,7 +7,7 @@ from gsanet.runtime.interface import NetworkInput, Prediction, Reference, Runtim
 from gsanet.utils.errors import GsanetError
 from gsanet.weights.packaged import FREE
 
-NO_FIRST_NETWORK = f"the model {FREE} has no first network, and so no slot maps: use the model lite for them"
+NO_GSANET = f"the model {FREE} has no GSA-Net, and so no slot maps: use the model lite for them"
 
 
 class FreeRuntime(Runtime):
@@ -34,10 +34,10 @@ class FreeRuntime(Runtime):
 
     def encode_references(self, inputs: Iterable[NetworkInput]) -> list[Reference]:
         """Raises a GsanetError."""
-        raise GsanetError(NO_FIRST_NETWORK)
+        raise GsanetError(NO_GSANET)
 
     def __call__(
         self, inputs: Sequence[NetworkInput], references: Sequence[Reference], slots: bool = False
     ) -> list[Prediction]:
         """Raises a GsanetError."""
-        raise GsanetError(NO_FIRST_NETWORK)
+        raise GsanetError(NO_GSANET)

@@ -28,7 +28,7 @@ from gsanet.runtime.allocator import give_back_freed_memory, share_freed_memory
 from gsanet.runtime.free import FreeRuntime
 from gsanet.runtime.interface import Runtime, RuntimeName
 from gsanet.runtime.onnx.metadata import packaged_graph
-from gsanet.runtime.onnx.providers import ONLY_ONNX, has_provider, import_onnxruntime, session_providers
+from gsanet.runtime.onnx.providers import ONLY_ONNX, find_gpu, has_provider, import_onnxruntime, session_providers
 from gsanet.runtime.onnx.session import OnnxSession
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import cache_folder
@@ -137,7 +137,7 @@ def load_runtime(
         has_graph = runtime != "torch" and file.suffix == ".safetensors" and bool(packaged_graph(read_config(file)))
         if runtime == "onnx" or (runtime == "auto" and _onnx_suffices(device, precision, has_graph)):
             _require_onnx_can(device, precision)
-            if runtime == device == "auto" and not has_torch() and _torch_has_gpu():
+            if runtime == device == "auto" and not has_torch() and _torch_has_gpu() and not find_gpu():
                 log.warning("running on the CPU: for the GPU, %s", INSTALL_TORCH)
             loaded: Runtime = _open_onnx(file, device, precision, has_graph)
         else:
@@ -232,7 +232,7 @@ def exported_session(model: GSANet, name: str, device: str) -> OnnxSession:
 
 def _open_torch(file: Path, device: str, precision: str) -> Runtime:
     if not has_torch():
-        raise GsanetError(f"GPUs, bfloat16 and the runtime torch need PyTorch: {INSTALL_TORCH}")
+        raise GsanetError(f"this device, bfloat16 and the runtime torch need PyTorch: {INSTALL_TORCH}")
     from gsanet.weights.checkpoint import load_model
 
     model = load_model(file)
@@ -246,17 +246,28 @@ def _open_torch(file: Path, device: str, precision: str) -> Runtime:
 def resolve_device(device: str = "auto") -> str:
     """Device on which :func:`load_runtime` would run a model: ``cpu``, ``cuda``, ``cuda:1``, ``mps`` and so on.
 
+    It stays ``auto`` if the verdict of each graph decides (:mod:`gsanet.runtime.onnx.verdicts`).
+
     Raises:
         GsanetError: the device is unknown or unavailable.
     """
-    if device == "cpu" or (device == "auto" and not has_gpu()):
+    if device == "cpu":
         return "cpu"
+    if device == "auto" and not has_gpu():
+        return "auto" if find_gpu() else "cpu"
     if has_torch() and device not in ONLY_ONNX and not has_provider(device):
         from gsanet.utils.device import choose_device
 
         return str(choose_device(device))
     session_providers(device)
     return device
+
+
+def graph_device(device: str) -> str:
+    """The device of ONNX graphs beside a *device* that perhaps only PyTorch has, such as ``mps``."""
+    if device == "cpu" or has_provider(device):
+        return device
+    return "auto" if find_gpu() else "cpu"
 
 
 def has_torch() -> bool:

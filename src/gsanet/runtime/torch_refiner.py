@@ -18,6 +18,7 @@ from gsanet.model.network import normalize
 from gsanet.runtime.fuse import fold_batch_norms
 from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS
 from gsanet.runtime.onnx.weights import read_refiner
+from gsanet.utils.device import locks_device
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.weights.state_dict import load_tensors
 
@@ -65,19 +66,20 @@ def fold_refiner(model: MaskRefiner) -> None:
 
 
 class TorchSession:
-    """Runs a module like a session of ONNX Runtime: NumPy arrays in and out."""
+    """Runs a module like a :class:`gsanet.runtime.onnx.graph.Graph`: NumPy arrays in and out."""
 
     def __init__(self, module: nn.Module, device: str) -> None:
-        self._module, self._device = module, device
+        self._module, self.device = module, device
 
-    def get_providers(self) -> list[str]:
-        """Name of the device."""
-        return [self._device]
+    def encode(self, inputs: Mapping[str, NDArray[Any]]) -> list[NDArray[np.float32]]:
+        """All outputs for one image, without the batch axis."""
+        return [output[0] for output in self.run(None, inputs)]
 
+    @locks_device
     @torch.inference_mode()
     def run(self, names: None, inputs: Mapping[str, NDArray[Any]]) -> list[NDArray[np.float32]]:
         """All outputs, for *inputs* in the order of the module's arguments."""
-        tensors = [torch.from_numpy(np.ascontiguousarray(value)).to(self._device) for value in inputs.values()]
+        tensors = [torch.from_numpy(np.ascontiguousarray(value)).to(self.device) for value in inputs.values()]
         outputs = self._module(*tensors)
         return [output.cpu().numpy() for output in (outputs if isinstance(outputs, tuple) else [outputs])]
 

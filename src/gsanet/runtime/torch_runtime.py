@@ -14,7 +14,7 @@ from gsanet.model import GSANet, ReferenceFeatures
 from gsanet.runtime.fuse import fold_batch_norms
 from gsanet.runtime.interface import NetworkInput, Prediction, Reference, Runtime, Timer
 from gsanet.runtime.precision import choose_precision, compute_in_float32
-from gsanet.utils.device import autocast, choose_device
+from gsanet.utils.device import autocast, choose_device, locks_device
 
 _ENTRY = re.compile(
     r"(rgb|flow)\.backbone\.encoder\.(conv_stem|blocks\.0\.|blocks\.1\.0\.conv_dw|conv1|patch_embed1\.)"
@@ -89,6 +89,7 @@ class TorchRuntime(Runtime):
         return [*self._encode(frames)] if frames else []
 
     @torch.inference_mode()
+    @locks_device
     def _encode(self, frames: Sequence[NetworkInput]) -> list[ReferenceFeatures]:
         rgb, flow = self._inputs(frames)
         with self._autocast():
@@ -96,6 +97,7 @@ class TorchRuntime(Runtime):
         count = len(frames)
         return [ReferenceFeatures(features.rgb[:, i : i + 1], features.flow[:, i : i + 1]) for i in range(count)]
 
+    @locks_device
     def __call__(
         self, inputs: Sequence[NetworkInput], references: Sequence[Reference], slots: bool = False
     ) -> list[Prediction]:
@@ -105,18 +107,22 @@ class TorchRuntime(Runtime):
         order of summation, and k-means and KNN filtering can turn that rounding into another mask. A GPU predicts the
         whole batch, equal up to rounding.
         """
-        if not references:
-            return [self._run([frame], self._encode([frame])[0], slots)[0] for frame in inputs]
-        joined = ReferenceFeatures.join([part for part in references if isinstance(part, ReferenceFeatures)])
+        parts = [part for part in references if isinstance(part, ReferenceFeatures)]
+        joined = ReferenceFeatures.join(parts) if parts else None
         if self._device.type == "cpu":
             return [self._run([frame], joined, slots)[0] for frame in inputs]
         return self._run(inputs, joined, slots)
 
     @torch.inference_mode()
-    def _run(self, frames: Sequence[NetworkInput], references: ReferenceFeatures, slots: bool) -> list[Prediction]:
+    def _run(
+        self, frames: Sequence[NetworkInput], references: ReferenceFeatures | None, slots: bool
+    ) -> list[Prediction]:
         rgb, flow = self._inputs(frames)
         with self._autocast():
-            output = self.model(rgb, flow, references.expand(len(frames)))
+            if references is None:  # each frame is its own reference, and is encoded once
+                output = self.model.forward_groups(rgb, flow, group=1)
+            else:
+                output = self.model(rgb, flow, references.expand(len(frames)))
         probabilities = output.logits.float().sigmoid()[:, 0].cpu().numpy()
         maps = output.slot_maps() if slots else {}
         arrays = {name: value.float()[:, 0].cpu().numpy() for name, value in maps.items()}

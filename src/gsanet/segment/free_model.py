@@ -15,7 +15,7 @@ log = logging.getLogger("gsanet")
 
 
 def options_for(runtime: Runtime, options: Options) -> Options:
-    """The *options* with the second network that the model of *runtime* needs.
+    """The *options* with the tracker that the model of *runtime* needs.
 
     Raises:
         GsanetError: they mix the model ``free`` with other weights.

@@ -10,7 +10,7 @@ from gsanet.utils.errors import GsanetError
 ALL, LARGEST = "all", "largest"
 
 KINDS = ("people", "animals")
-"""Choices of all things of a kind, in the order of :class:`gsanet.segment.networks.things.Kind`."""
+"""Choices of all things of a kind, in the order of :class:`gsanet.segment.networks.detector.Kind`."""
 
 _FORM = "x,y or x,y,width,height in pixels, and @time if it is not for the first frame: 320,180@1.5"
 

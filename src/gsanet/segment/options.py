@@ -96,7 +96,7 @@ Scale = Annotated[float, Field(gt=0, le=MAX_SCALE)]
 @renamed_attributes(is_guided="has_prompts")
 @config_dataclass
 class Options:
-    """Options for segmenting a clip. The defaults need about one forward pass per frame.
+    """Options for segmenting a clip. The defaults run GSA-Net alone, and :func:`preset` adds the other networks.
 
     The first paragraph below each option is also its help on the command line and in the REST service.
     """
@@ -131,19 +131,19 @@ class Options:
     ``both`` adds a view with the flow to the previous frame, by the first of several methods."""
 
     fovea: Literal["off", "instead", "beside"] = "instead"
-    """Has no effect: the second network sees small objects at a higher resolution."""
+    """Has no effect: the tracker sees small objects at a higher resolution."""
     keyframes: bool = True
     """Run the large networks on key frames only, and a small one on the others: up to three times as fast.
 
-    With ``online``, this needs the second network (:mod:`gsanet.segment.engine.loop`)."""
+    With ``online``, this needs the tracker (:mod:`gsanet.segment.engine.loop`)."""
     keyframe_interval: Annotated[int, Field(ge=2, le=32)] = 4
     """Every N-th frame is a key frame: the networks run on it, unless the scene is quiet.
 
     The frames between are finished after the next key frame."""
     keyframe_overlap: Annotated[float, Field(ge=0, le=1)] = 0.85
-    """How certain a mask between key frames must be. Otherwise the second network checks it. Less is faster.
+    """How certain a mask between key frames must be. Otherwise the tracker checks it. Less is faster.
 
-    It is the share of the mask without doubt. With 1, the second network runs on every frame."""
+    It is the share of the mask without doubt. With 1, the tracker runs on every frame."""
     smooth: bool = True
     """Average each mask with those of neighboring frames, along the motion: steadier with --refine none.
 
@@ -153,7 +153,7 @@ class Options:
 
     See :mod:`gsanet.segment.engine.cleaning`."""
     refine: Annotated[str | None, BeforeValidator(_refiner_name)] = None
-    """Refine the masks with a second network: lite (inside the package), none, or sam2 (SAM 2.1, for GPUs). Also a file
+    """Refine the masks with a tracker: lite (inside the package), none, or sam2 (SAM 2.1, for GPUs). Also a file
     of IS-Net, BiRefNet or U2-Net, as rembg stores them in ~/.u2net.
 
     Larger versions of SAM 2.1 have the names of their repositories, such as ``facebook/sam2.1-hiera-large``.
@@ -161,7 +161,7 @@ class Options:
     refine_size: Annotated[int | None, Field(ge=SMALLEST, le=MAX_REFINE_SIDE)] = None
     """Size, in pixels, to which the object and its surroundings are resized for --refine lite. Less is faster.
 
-    The side of a square with as many pixels. None: the long side of the first network's input."""
+    The side of a square with as many pixels. None: the long side of GSA-Net's input."""
     threshold: Annotated[float, Field(gt=0, lt=1)] = THRESHOLD
     """Minimum probability of a pixel in the mask. A lower value finds more."""
     backdrop: Annotated[str, BeforeValidator(_backdrop_name)] = AUTO
@@ -208,7 +208,7 @@ class Options:
         if self.has_prompts and self.object not in (None, ALL):
             raise GsanetError(f"masks and exclude show the object: leave out object {self.object}")
         if self.choice and self.choice.kind is not None and self.refine is None:
-            raise GsanetError(f"object {self.object} needs the second network: add refine {REFINER}")
+            raise GsanetError(f"object {self.object} needs the tracker: add refine {REFINER}")
         if self.refine is not None and find_sam2(self.refine) is None:
             find_refiner(self.refine)
         from gsanet.flow.methods import METHODS, check_methods
@@ -280,11 +280,11 @@ class Options:
 
     def warn_without_effect(self) -> None:
         """Logs a warning for each option that the user gave and that has no effect."""
-        follows = self.has_prompts or self.choice is not None  # with the second network, also without ``refine``
+        follows = self.has_prompts or self.choice is not None  # with the tracker, also without ``refine``
         reasons = {
             "fovea": "in this version",
-            "smooth": (self.refine or self.has_prompts) and "with the second network",
-            "refine_size": not (self.refine or follows) and "without the second network",
+            "smooth": (self.refine or self.has_prompts) and "with the tracker",
+            "refine_size": not (self.refine or follows) and "without the tracker",
             "keyframe_interval": not self.sparse and "without key frames",
             "keyframe_overlap": not (self.sparse or follows) and "without key frames",
             "flow_directions": self.flow == "none" and self.flow_directions == "both" and "without flow",
@@ -312,15 +312,15 @@ class Options:
         return self.refine == FREE
 
     def with_free_weights(self) -> Options:
-        """A copy in which the networks of the model ``free`` replace the second network of the preset.
+        """A copy in which the networks of the model ``free`` replace the tracker of the preset.
 
         Raises:
-            GsanetError: the user has chosen another second network, or flow with weights.
+            GsanetError: the user has chosen another tracker, or flow with weights.
         """
         if self.free_weights:
             return self
         if "refine" in self.given:
-            raise GsanetError(f"the model {FREE} has its own second network: leave out refine")
+            raise GsanetError(f"the model {FREE} has its own tracker: leave out refine")
         changed = replace(self, refine=FREE, refine_size=self.given.get("refine_size"))
         vars(changed)["_given"] = self._given
         return changed
@@ -371,7 +371,7 @@ class OptionChanges(TypedDict, total=False):
 
 
 _SUBJECTS: OptionChanges = {"scales": (6 / 7,), "keyframe_interval": 8, "refine": REFINER}
-"""What the choice of subjects depends on. All presets with a second network share it."""
+"""What the choice of subjects depends on. All presets with a tracker share it."""
 
 QUALITY: dict[Quality, OptionChanges] = {
     "fast": {**_SUBJECTS, "keyframe_overlap": 0.6, "refine_size": 224},
@@ -381,8 +381,8 @@ QUALITY: dict[Quality, OptionChanges] = {
 }
 """Options of each preset. docs/results.md has the accuracy of the first three.
 
-From ``fast`` to ``best``, the second network and the propagation network see more pixels, and the second one corrects
-more frames. Other sizes of the first one's input, mirrored frames and flow in both directions gain nothing.
+From ``fast`` to ``best``, the tracker and the propagation network see more pixels, and the tracker corrects
+more frames. Other sizes of GSA-Net's input, mirrored frames and flow in both directions gain nothing.
 
 ``plain``: the protocol of the paper, with one forward pass per frame at the model's size and no post-processing."""
 
@@ -392,7 +392,7 @@ DEFAULT_QUALITY: Quality = "balanced"
 def measured_quality(config: GSANetConfig, model: str = "lite") -> Quality:
     """The preset with which a model is measured unless the user chooses one.
 
-    The second network of the other presets has seen videos of DAVIS train. It would hide what *model* learned.
+    The tracker of the other presets has seen videos of DAVIS train. It would hide what *model* learned.
     """
     return "plain" if config.square or model not in ("lite", FREE) else DEFAULT_QUALITY
 

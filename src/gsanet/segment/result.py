@@ -21,7 +21,7 @@ from gsanet.segment.matting import overlay
 from gsanet.segment.matting.alpha import AnyRegion, estimate_alpha, limit_alpha, matte
 from gsanet.segment.matting.colors import cutout
 from gsanet.segment.matting.key import key_alpha
-from gsanet.segment.matting.network import matting_name
+from gsanet.segment.matting.network import matting_name, open_matting
 from gsanet.segment.matting.tiles import TileCache
 from gsanet.segment.options import AUTO
 from gsanet.segment.settings import SETTINGS
@@ -121,9 +121,9 @@ class FrameResult:
     threshold: float = THRESHOLD
     """A pixel with a higher probability is in the mask."""
     predicted_iou: float | None = None
-    """Estimate of the mask's intersection over union with the true one. None without the second network."""
+    """Estimate of the mask's intersection over union with the true one. None without the tracker."""
     free_weights: bool = False
-    """Whether the cut-out avoids the packaged network for edges, which is for non-commercial use."""
+    """Whether the cut-out avoids the packaged matting network, which is for non-commercial use."""
     backdrop: Backdrop | None = None
     """The plain backdrop from which the mask was separated. Its ``name`` is its color, such as ``#00b140``."""
     backdrop_choice: str = AUTO
@@ -134,6 +134,8 @@ class FrameResult:
     """Network for the edges of the cut-out, as the option ``matting``."""
     from_user: bool = False
     """Whether the mask is painted, clicked, or followed from such a one. A backdrop then changes only its outline."""
+    device: str = "cpu"
+    """Of the matting network."""
 
     @property
     def pixels(self) -> Pixels:
@@ -210,7 +212,7 @@ class FrameResult:
             probability = probability if self.from_user else keyed
         region: AnyRegion | None
         if backdrop is None:
-            network = matting_name(self.matting, self.free_weights)
+            network = open_matting(matting_name(self.matting, self.free_weights), self.device)
             region = estimate_alpha(image, probability, self.threshold, network=network, tiles=tiles)
         else:
             region = key_alpha(image, probability, self.threshold, backdrop, keeps_mask=self.from_user)

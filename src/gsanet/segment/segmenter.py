@@ -5,7 +5,7 @@ from __future__ import annotations
 import atexit
 import os
 from collections.abc import Generator, Mapping
-from contextlib import closing, suppress
+from contextlib import suppress
 from copy import copy
 from fractions import Fraction
 from functools import partial
@@ -17,8 +17,10 @@ from numpy.typing import NDArray
 
 from gsanet.runtime.interface import Precision, Runtime, RuntimeName
 from gsanet.runtime.load import load_runtime, make_runtime, renamed_runtime
-from gsanet.segment.engine.pipeline import Pipeline
+from gsanet.segment.engine.open_pipeline import open_pipeline
 from gsanet.segment.free_model import options_for, warn_of_duration
+from gsanet.segment.gpu_check import start_check, uses_verdicts
+from gsanet.segment.networks.load import Networks
 from gsanet.segment.options import OptionChanges, Options, Quality, preset
 from gsanet.segment.prompts.guidance import follow_prompts, run_pipeline
 from gsanet.segment.result import FrameResult
@@ -56,7 +58,7 @@ class Segmenter:
             :class:`~gsanet.runtime.interface.Runtime`.
         options: if None, those of the preset with *changes*.
         quality: the preset: ``fast``, ``balanced`` (the default) or ``best`` (:data:`gsanet.segment.options.QUALITY`).
-        device: for PyTorch: ``auto``, ``cpu``, ``cuda``, ``cuda:1`` ...
+        device: ``auto``, ``cpu``, ``webgpu``, ``cuda``, ``cuda:1`` ...
         precision: for PyTorch: ``auto`` (bfloat16 where the device computes in it), ``float32`` or ``bfloat16``.
         runtime: ``torch``, ``onnx`` (exports the network once, into the cache folder) or ``auto``: ``torch``.
         backend: the old name of *runtime*.
@@ -98,6 +100,11 @@ class Segmenter:
     def options(self, options: Options) -> None:
         self._options = options_for(self.runtime, options)
 
+    @property
+    def networks(self) -> Networks:
+        """All networks of this segmenter, with their device."""
+        return Networks.of(self.runtime, self.options)
+
     @classmethod
     def from_pretrained(
         cls,
@@ -118,7 +125,7 @@ class Segmenter:
         Args:
             name_or_path: a name inside the package, a file, a repository on the hub (``owner/name``), or an exported
                 model (ONNX). ``free`` is the model for commercial use (``gsanet[sam2]``).
-            runtime: ``onnx`` (ONNX Runtime, on the CPU), ``torch`` (PyTorch, also on a GPU; ``gsanet[torch]``), or
+            runtime: ``onnx`` (ONNX Runtime), ``torch`` (PyTorch; ``gsanet[torch]``), or
                 ``auto`` (:func:`gsanet.runtime.load.load_runtime`).
             precision: also ``int8``: ONNX Runtime, with the weights in the package.
             backend: the old name of *runtime*.
@@ -174,13 +181,13 @@ class Segmenter:
         options.warn_without_effect()
         warn_of_duration(clip, options, self.runtime.device)
 
-        open_pipeline = partial(Pipeline, self.runtime, batch=batch_size, slots=slots, images=images)
+        pipeline_for = partial(open_pipeline, self.runtime, batch=batch_size, slots=slots, images=images)
 
         if options.has_prompts or options.hint:
-            results = follow_prompts(clip, options, open_pipeline)
+            results = follow_prompts(clip, options, pipeline_for)
         else:
-            results = run_pipeline(open_pipeline(clip, options))
-        results = _with_matting(results, options)
+            results = run_pipeline(pipeline_for(clip, options))
+        results = _with_matting(results, Networks.of(self.runtime, options))
         _open_streams.add(results)
         return results
 
@@ -268,10 +275,10 @@ class LiveSegmenter:
         if self._clip is None or self._results is None:
             height, width = to_rgb_array(image, 0).shape[:2]
             self._clip = QueueClip(height, width, self._fps)
-            pipeline = Pipeline(
+            pipeline = open_pipeline(
                 self._runtime, self._clip, self._options, slots=self._slots, threads=False, wait=self._wait
             )
-            self._results = _with_matting(run_pipeline(pipeline), self._options)
+            self._results = _with_matting(run_pipeline(pipeline), pipeline.networks)
         self._clip.push(image, time)
         result = next(self._results, None)
         if result is None:
@@ -291,12 +298,18 @@ class LiveSegmenter:
         self.close()
 
 
-def _with_matting(results: Generator[FrameResult, None, None], options: Options) -> Generator[FrameResult, None, None]:
-    """The *results*, whose cut-outs then get the network for edges of the *options*."""
-    with closing(results):
+def _with_matting(
+    results: Generator[FrameResult, None, None], networks: Networks
+) -> Generator[FrameResult, None, None]:
+    """The *results*, whose cut-outs then get the matting network. After them, an unchecked GPU is checked."""
+    try:
         for result in results:
-            result.matting, result.free_weights = options.matting, options.free_weights
+            vars(result).update(networks.matting_fields)
             yield result
+    finally:
+        results.close()
+        if uses_verdicts(networks):
+            start_check()
 
 
 def _resolve_options(options: Options | None, quality: Quality | None, changes: Mapping[str, Any]) -> Options:

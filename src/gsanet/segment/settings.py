@@ -21,7 +21,7 @@ class EngineSettings:
     longest_skip: int = 4
     """Intervals from one key frame to the next in a quiet scene."""
     propagation_scale: float = 0.6
-    """Side of the propagation network's input, relative to that of the second network."""
+    """Side of the propagation network's input, relative to that of the tracker."""
     warp_noise: int = 10
     """A frame gets the warped last map if the flow leaves no cell with a larger color error, of 255."""
     max_warps: int = 3
@@ -47,7 +47,7 @@ class EngineSettings:
     part_width: float = 0.03
     """Minimum width of a part of an object, relative to the frame. Narrower differences are of the outline."""
     missing: float = 0.1
-    """The first network lacks a part of a thing if it misses this share of it, apart from the outline."""
+    """GSA-Net lacks a part of a thing if it misses this share of it, apart from the outline."""
     in_hull: float = 0.3
     """A thing with this share in the convex hull of a person or an animal belongs to it."""
     searched: float = 1.5
@@ -103,7 +103,7 @@ class EngineSettings:
     distractor_area: float = 0.2
     """Of a distractor, relative to the objects."""
     distractor_found: float = 0.7
-    """Minimum probability of a distractor's pixels, by the first network."""
+    """Minimum probability of a distractor's pixels, by GSA-Net."""
     apart: float = 0.1
     """Two masks with a smaller intersection over union show different objects."""
     same_given: float = 0.5

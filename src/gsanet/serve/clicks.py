@@ -8,9 +8,11 @@ from pathlib import Path
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.segment.networks.load import load_mask_network
-from gsanet.segment.networks.second_network import FULL_FRAME, Click, FrameFeatures, SecondNetwork, box_around
-from gsanet.segment.networks.things import Kind
+from gsanet.runtime.load import resolve_device
+from gsanet.segment.networks.detector import Kind
+from gsanet.segment.networks.load import Networks
+from gsanet.segment.networks.tracker import FULL_FRAME, Click, FrameFeatures, Tracker, box_around
+from gsanet.segment.options import Options
 from gsanet.segment.prompts.clicks import apply_clicks
 from gsanet.segment.result import result_from_masks
 from gsanet.segment.settings import SETTINGS
@@ -31,7 +33,7 @@ _TIMEOUT = 60.0
 """Time limit for one answer, in seconds."""
 
 _CLICK_SIDE = 224
-"""Size of crops that are encoded after a click (:meth:`SecondNetwork.encode`). They take a quarter of the time."""
+"""Size of crops that are encoded after a click (:meth:`Tracker.encode`). They take a quarter of the time."""
 
 _MIN_SHARE = 0.3
 """Minimum share of an encoded crop that a smaller one must have to use its features. Otherwise, they are too coarse."""
@@ -83,7 +85,8 @@ def answer_clicks(pipe: Connection, device: str, free_weights: bool = False) -> 
         _, features = open_frame(source)
         return [*segment_things(features)], features.size
 
-    network = load_mask_network(FREE if free_weights else None, device)
+    networks = Networks(Options(refine=FREE if free_weights else None), resolve_device(device))
+    network = networks.tracker
     pipe.send("ready")
     while True:
         folder, clip, view, correction = pipe.recv()
@@ -100,13 +103,13 @@ def answer_clicks(pipe: Connection, device: str, free_weights: bool = False) -> 
                 pipe.send("no object was found there: choose a point in its middle")
                 continue
             result = result_from_masks(frame, (corrected > 0).astype(np.float32), corrected)
-            pipe.send(encode_mask(result.copy_with(free_weights=free_weights)))
+            pipe.send(encode_mask(result.copy_with(from_user=True, **networks.matting_fields)))
             features.crop(box_around([(ids > 0).astype(np.float32)], [], features.size))  # for the next click
         except (GsanetError, OSError):
             pipe.send("this frame cannot be read any more: open the file again")
 
 
-def features_for_clicks(network: SecondNetwork, image: ImageArray) -> FrameFeatures:
+def features_for_clicks(network: Tracker, image: ImageArray) -> FrameFeatures:
     """The features of an image (H,W,3), with the full frame. It serves most clicks, so that the client hardly waits."""
     features = FrameFeatures(network.unquantized(), image, _CLICK_SIDE, _MIN_SHARE)
     features.encode(FULL_FRAME)

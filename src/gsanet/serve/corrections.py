@@ -14,7 +14,6 @@ from gsanet.segment import FrameResult, Segmenter
 from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.label_images import Ids, nearest_label, visible_ids
 from gsanet.segment.motion.frames import FrameInfo
-from gsanet.segment.networks.load import load_mask_network
 from gsanet.segment.prompts.follow import OTHER, follow_objects, link_frames, with_removed
 from gsanet.segment.result import result_from_masks
 from gsanet.serve.changes import ClickedChanges
@@ -37,7 +36,7 @@ _QUIET_SECONDS = 2.0
 class Corrector:
     """Applies the new corrections of a *job* to its *drafts*, one after the other.
 
-    The stored masks take the place of the first network. Frames without a change keep their images and mattes.
+    The stored masks take the place of GSA-Net. Frames without a change keep their images and mattes.
 
     Attributes:
         parts: the new entries of :attr:`ServedJob.parts`.
@@ -45,7 +44,7 @@ class Corrector:
 
     def __init__(self, segmenter: Segmenter, clip: Clip, job: ServedJob, drafts: Drafts) -> None:
         self._clip, self._job, self._drafts, self._options = clip, job, drafts, segmenter.options
-        self._network = load_mask_network(self._options.refine, segmenter.runtime.device, self._options.refine_size)
+        self._networks = segmenter.networks
         self._size, self._length = (clip.height, clip.width), clip.length or 0
         self.parts: dict[int, int] = {}
         indices, *stored = np.load(EARLIER_MASKS).values() if job.applied else [[]]
@@ -63,7 +62,7 @@ class Corrector:
                 step = replace(step, objects=None, replace=False)
                 (frame,) = self._clip.frames_at([index])
                 before = self._stored_ids(index)
-                after = corrected_ids(features_for_clicks(self._network, frame.image), before, step)
+                after = corrected_ids(features_for_clicks(self._networks.tracker, frame.image), before, step)
             else:  # the mask that the client has seen
                 before, after = (decode_ids(Path(name).read_bytes(), self._size) for name in (BEFORE, AFTER))
             for done in self._apply(index, step, before, after):
@@ -109,11 +108,13 @@ class Corrector:
         may_stop = changes and not changes.has_whole_objects and step.objects is None
         last_change, part = 0, FrameRange(self._clip, indices)
         link = partial(link_frames, options=self._options, known=stored_map, offset=indices.start * indices.step)
-        for result in follow_objects(part, masks, self._network, self._options, link=link):
+        for result in follow_objects(part, masks, self._networks, self._options, link=link):
             stored = self._drafts.mask(indices[result.index])
             new = _merged(result, stored, changes, step) if changes and stored else result
             if new is not None and (result.index or indices.step > 0):
-                self._drafts.put(indices[result.index], new, is_partial=new is not result)
+                self._drafts.put(
+                    indices[result.index], new.copy_with(device=self._networks.device), is_partial=new is not result
+                )
                 last_change = result.index
             yield result.index
             is_quiet = result.index - last_change > _QUIET_SECONDS * self._clip.fps

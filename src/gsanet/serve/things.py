@@ -7,8 +7,8 @@ import cv2
 import numpy as np
 
 from gsanet.segment.label_images import Ids
-from gsanet.segment.networks.second_network import FULL_FRAME, FrameFeatures
-from gsanet.segment.networks.things import Kind
+from gsanet.segment.networks.detector import Kind
+from gsanet.segment.networks.tracker import FULL_FRAME, FrameFeatures
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import distance_to, large_components, object_mask, overlapping_components
 from gsanet.video.images.io import Mask

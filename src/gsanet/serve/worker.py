@@ -18,7 +18,6 @@ from gsanet.results.clip_warnings import warn_of_unsure_times, with_warnings
 from gsanet.results.summary import UnsureTimes
 from gsanet.results.two_passes import Progress
 from gsanet.segment import Segmenter
-from gsanet.segment.networks.load import load_mask_network
 from gsanet.serve.corrections import Corrector
 from gsanet.serve.drafts import Drafts
 from gsanet.serve.job import RESULTS, ServedJob
@@ -43,11 +42,10 @@ def run_worker(pipe: Connection, arguments: Mapping[str, Any], max_frames: int) 
         max_frames: maximum number of frames of a clip. It does not depend on the length in the file header.
     """
     segmenter = Segmenter.from_pretrained(**arguments)
-    load_network = partial(load_mask_network, segmenter.options.refine, segmenter.runtime.device)
     if segmenter.options.free_weights:
-        load_network()  # a failed download stops the server at its start
+        _ = segmenter.networks.tracker  # a failed download stops the server at its start
     pipe.send("ready")
-    load_network()  # before the first job needs it
+    _ = segmenter.networks.tracker  # before the first job needs it
     run_jobs(pipe, partial(_segment, pipe, segmenter, max_frames))
 
 

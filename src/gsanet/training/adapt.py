@@ -1,6 +1,6 @@
 """Adapts a video model to clips without ground truth: it learns from its own masks (self-training).
 
-The second network can refine these masks first. The model then learns its outlines and thin parts.
+The tracker can refine these masks first. The model then learns its outlines and thin parts.
 """
 
 from collections.abc import Iterable, Iterator, Sequence

@@ -1,12 +1,14 @@
-"""Selects the PyTorch device, and the precision on it."""
+"""Selects the PyTorch device and the precision on it, and locks GPUs."""
 
 from __future__ import annotations
 
 import logging
+import threading
 import warnings
+from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
-from functools import cache
-from typing import TYPE_CHECKING
+from functools import cache, wraps
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from gsanet.utils.errors import GsanetError, error_reason
 
@@ -15,11 +17,33 @@ if TYPE_CHECKING:
 
 log = logging.getLogger("gsanet")
 
+GPU_LOCK = threading.RLock()
+"""WebGPU, DirectML and PyTorch's MPS may crash if two threads use them at once, also in different networks."""
+
+
+def device_lock(device: object) -> AbstractContextManager[object]:
+    """Context in which a thread may use a *device*. The CPU and CUDA take calls of several threads."""
+    return nullcontext() if str(device).startswith(("cpu", "cuda")) else GPU_LOCK
+
+
+_Method = TypeVar("_Method", bound=Callable[..., Any])
+
+
+def locks_device(method: _Method) -> _Method:
+    """Decorator that runs a method inside the :func:`device_lock` of ``self.device``."""
+
+    @wraps(method)
+    def locked(self: Any, *arguments: Any, **options: Any) -> Any:
+        with device_lock(self.device):
+            return method(self, *arguments, **options)
+
+    return cast("_Method", locked)
+
 
 def choose_device(name: str) -> torch.device:
     """PyTorch device of this name. ``auto`` selects the first GPU, or the CPU if there is none.
 
-    ``directml`` and ``coreml`` are devices of ONNX Runtime only, and mean ``auto`` here. If this PyTorch has no kernels
+    Devices that only ONNX Runtime has mean ``auto`` here. If this PyTorch has no kernels
     for a GPU, the result is the CPU, with a warning.
 
     Raises:
@@ -27,7 +51,7 @@ def choose_device(name: str) -> torch.device:
     """
     import torch  # imported late: not all installations have torch
 
-    if name in ("auto", "directml", "coreml"):
+    if name in ("auto", "directml", "coreml", "webgpu"):
         name = "cuda" if torch.cuda.is_available() else "cpu"
     try:
         device = torch.device(name)

@@ -280,7 +280,7 @@ VARIABLE = "GSANET_CACHE"
 def cache_folder() -> Path:
     """Cache folder: :data:`VARIABLE`, or else ``gsanet`` in the user's cache folder. It may not exist yet."""
     custom_path = os.environ.get(VARIABLE)
-    return Path(custom_path).expanduser() if custom_path else user_cache_path("gsanet", appauthor=False)
+    return Path(custom_path).expanduser().absolute() if custom_path else user_cache_path("gsanet", appauthor=False)
 
 
 _LOCK = ".gsanet-lock"

@@ -7,7 +7,7 @@ MAX_INPUT_SIDE = 2048
 """Side of the network's input, in pixels: ``--size``, its multiples by ``--scales``, and ``sizes`` of a recipe."""
 
 MAX_REFINE_SIDE = 1024
-"""Side of the second network's input, in pixels (``--refine-size``). Memory grows with its fourth power."""
+"""Side of the tracker's input, in pixels (``--refine-size``). Memory grows with its fourth power."""
 
 MAX_SCALE = 4.0
 """Largest multiple of the input size, for ``--scales``."""

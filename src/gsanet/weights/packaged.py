@@ -19,12 +19,13 @@ REFINER = "lite"
 """Name of the packaged network that corrects masks."""
 
 PACKAGED_REFINER = Path(str(resources.files("gsanet") / "weights" / f"{REFINER}.refiner.onnx"))
+PACKAGED_MATTING = PACKAGED_REFINER.with_name("matting.onnx")
 
 SAM2 = "sam2"
 """Name of SAM 2.1 in its smallest version."""
 
 FREE = "free"
-"""Name of the model whose weights all allow commercial use, and of its second network."""
+"""Name of the model whose weights all allow commercial use, and of its tracker."""
 
 DETR_REPOSITORY, SAM2_REPOSITORY = "facebook/detr-resnet-50", "facebook/sam2.1-hiera-tiny"
 """Its networks on the hub. Both are under Apache-2.0."""

@@ -3,6 +3,7 @@
 import os
 import subprocess
 import sys
+from functools import cache
 from importlib import metadata
 from types import ModuleType
 
@@ -14,6 +15,7 @@ from gsanet import Segmenter
 from gsanet.runtime.interface import NetworkInput
 from gsanet.runtime.load import load_runtime, runtime_version
 from gsanet.runtime.onnx.providers import import_onnxruntime, session_providers
+from gsanet.segment.networks import load
 from gsanet.utils.errors import GsanetError
 
 
@@ -26,7 +28,10 @@ def accelerated(monkeypatch):
 def test_provider_of_each_device(accelerated):
     assert session_providers("auto") == session_providers("cpu") == ["CPUExecutionProvider"]
     assert session_providers("cuda:1")[0] == ("CUDAExecutionProvider", {"use_tf32": 0, "device_id": 1})
-    assert session_providers("coreml") == [("CoreMLExecutionProvider", {}), "CPUExecutionProvider"]
+    assert session_providers("coreml") == [
+        ("CoreMLExecutionProvider", {"ModelFormat": "MLProgram"}),
+        "CPUExecutionProvider",
+    ]
 
 
 @pytest.mark.parametrize(
@@ -45,19 +50,24 @@ def test_missing_device_names_the_package(accelerated, device, needed):
 class CoreMLSession(onnxruntime.InferenceSession):
     """Refuses empty inputs, as CoreML does, and computes on the CPU."""
 
+    def __init__(self, source, options, providers):
+        self.is_coreml = len(providers) > 1
+        super().__init__(source, options, providers=providers[-1:])
+
     def get_providers(self):
         return ["CoreMLExecutionProvider", "CPUExecutionProvider"]
 
     def run(self, names, inputs, options=None):
-        if any(value.size == 0 for value in inputs.values()):
+        if self.is_coreml and any(value.size == 0 for value in inputs.values()):
             raise RuntimeError("the runtime shape has zero elements: this is not supported by the CoreML EP")
         return super().run(names, inputs, options)
 
 
 @pytest.mark.process
 @pytest.mark.filterwarnings("ignore:Specified provider")
-@pytest.mark.one_network
 def test_coreml_gets_no_empty_inputs(accelerated, tiny_frames, monkeypatch):
+    monkeypatch.setattr(load, "multiply_in_int8", lambda content: content)
+    monkeypatch.setattr(load, "_open_network", cache(load._open_network.__wrapped__))
     expected = Segmenter.from_pretrained("lite", device="cpu", size=96).segment(tiny_frames[:2])
     monkeypatch.setattr(onnxruntime, "InferenceSession", CoreMLSession)
     segmenter = Segmenter.from_pretrained("lite", device="coreml", size=96)

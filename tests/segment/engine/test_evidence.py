@@ -9,7 +9,7 @@ from movers import texture
 from gsanet.segment.engine.evidence import Evidence
 from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.motion.inputs import FrameInputs
-from gsanet.segment.networks.things import Kind, Thing
+from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.options import FlowKey
 from gsanet.segment.settings import SUBJECT_WEIGHTS
 
@@ -21,7 +21,7 @@ def evidence(camera, left):
     image, found = texture(0, SIZE, 0, 160), np.zeros(SIZE, np.float32)
     image[50:110, left : left + 60], found[50:110, left : left + 60] = texture(1, (60, 60), 100, 255), 1
     info = FrameInfo(0, 0, "", SIZE, np.roll(image, camera, 1))
-    return Evidence(FrameState(info, None, found=np.roll(found, camera, 1)), SimpleNamespace(find_things=lambda _: []))
+    return Evidence(FrameState(info, None, saliency=np.roll(found, camera, 1)), SimpleNamespace(detect=lambda _: []))
 
 
 def test_only_the_motion_against_the_room_counts():
@@ -35,11 +35,11 @@ def motion_votes(flows, in_pixels=True):
     maps = np.zeros((2, *SIZE), np.float32)
     maps[0, 50:110, 30:90] = maps[1, 50:110, 150:210] = 1
     network = SimpleNamespace(
-        find_things=lambda _: [Thing(own, Kind.PERSON, 0.9, 0) for own in maps],
+        detect=lambda _: [Detection(own, Kind.PERSON, 0.9, 0) for own in maps],
         subject_weights=dict.fromkeys(SUBJECT_WEIGHTS, 0) | {"motion": 1},
     )
     info = FrameInfo(0, 0, "", SIZE, texture(0, SIZE, 0, 160))
-    return Evidence(FrameState(info, FrameInputs({}, flows, in_pixels), found=maps.max(0)), network).votes
+    return Evidence(FrameState(info, FrameInputs({}, flows, in_pixels), saliency=maps.max(0)), network).votes
 
 
 def test_a_thing_that_the_camera_follows_moves_and_the_room_does_not():
@@ -67,33 +67,35 @@ def test_a_thing_between_the_arms_belongs_to_a_person_and_one_beside_them_does_n
     person, between, beside = np.zeros((3, *SIZE), np.float32)
     person[10:60, 20:80] = between[40:80, 40:60] = beside[40:80, 80:100] = 1
     person[40:, 30:70] = 0
-    votes = [evidence(0, 160).vote_for_belonging(Thing(own, Kind.OTHER, 0.9, 0), [person]) for own in (between, beside)]
+    votes = [
+        evidence(0, 160).vote_for_belonging(Detection(own, Kind.OTHER, 0.9, 0), [person]) for own in (between, beside)
+    ]
     assert votes[0] > 0 > votes[1]
 
 
 @pytest.mark.parametrize(("score", "vote"), [(0.35, 0), (0.9, -1)])
-def test_a_scrap_that_the_first_network_finds_does_not_lower_a_vote(score, vote):
+def test_a_scrap_that_gsanet_finds_does_not_lower_a_vote(score, vote):
     person, other = np.zeros((2, *SIZE), np.float32)
     person[50:110, 30:90] = other[50:110, 150:210] = 1
     network = SimpleNamespace(
-        find_things=lambda _: [Thing(person, Kind.PERSON, 0.9, 0), Thing(other, Kind.OTHER, score, 0)],
+        detect=lambda _: [Detection(person, Kind.PERSON, 0.9, 0), Detection(other, Kind.OTHER, score, 0)],
         subject_weights=dict.fromkeys(SUBJECT_WEIGHTS, 0) | {"other_found": -1},
     )
     info = FrameInfo(0, 0, "", SIZE, texture(0, SIZE, 0, 160))
-    assert Evidence(FrameState(info, None, found=other), network).votes[0] == pytest.approx(vote, abs=0.01)
+    assert Evidence(FrameState(info, None, saliency=other), network).votes[0] == pytest.approx(vote, abs=0.01)
 
 
 def vote_beside_a_sharp_square(found):
-    """The vote for a blurred person, by the sharpness alone. *found* makes the map of the first network."""
+    """The vote for a blurred person, by the sharpness alone. *found* makes the map of GSA-Net."""
     person, square = np.zeros((2, *SIZE), np.float32)
     person[50:110, 30:90] = square[50:110, 150:210] = 1
     image = np.full((*SIZE, 3), 128, np.uint8)
     image[50:110:2, 150:210] = 255
     network = SimpleNamespace(
-        find_things=lambda _: [Thing(person, Kind.PERSON, 0.9, 0), Thing(square, Kind.OTHER, 0.9, 0)],
+        detect=lambda _: [Detection(person, Kind.PERSON, 0.9, 0), Detection(square, Kind.OTHER, 0.9, 0)],
         subject_weights=dict.fromkeys(SUBJECT_WEIGHTS, 0) | {"sharpness_beside_main": 1},
     )
-    frame = FrameState(FrameInfo(0, 0, "", SIZE, image), None, found=found(person, square))
+    frame = FrameState(FrameInfo(0, 0, "", SIZE, image), None, saliency=found(person, square))
     return Evidence(frame, network).votes[0]
 
 

@@ -13,7 +13,7 @@ SPEED = 1
 
 
 def clip(count, cuts=(0,), interval=4):
-    """A moving square, of which the first network finds the upper half."""
+    """A moving square, of which GSA-Net finds the upper half."""
     for index in range(count):
         half = square(4 + SPEED * index)
         half[9:] = 0
@@ -119,7 +119,7 @@ def keyframes_after_skipping(frames):
     asked = []
     planned = skip_quiet_keyframes(frames, lambda frame: asked.append(frame.info.index) or square(4), 0.2, 16)
     keyframes = [frame.info.index for frame in planned if frame.is_keyframe]
-    assert asked == keyframes, "the first network runs on key frames only"
+    assert asked == keyframes, "GSA-Net runs on key frames only"
     return keyframes
 
 

@@ -1,4 +1,4 @@
-"""Each subject is an object of its own. The second network is a fake one, which knows things by their colors."""
+"""Each subject is an object of its own. The tracker is a fake one, which knows things by their colors."""
 
 import numpy as np
 import pytest
@@ -6,8 +6,8 @@ from follow_network import SIZE, Network, overlap
 from states import moving
 
 from gsanet.segment.engine.subject_follower import SubjectFollower
-from gsanet.segment.motion.frames import DetectedThing, FrameInfo, FrameState
-from gsanet.segment.networks.second_network import ScoredMap
+from gsanet.segment.motion.frames import DetectedSubject, FrameInfo, FrameState
+from gsanet.segment.networks.tracker import ScoredMap
 
 RED, GREEN, BLUE = (255, 0, 0), (0, 255, 0), (0, 0, 255)
 
@@ -60,10 +60,10 @@ def frame(index, things, subjects=(), *, found=None, is_cut=False, **fields):
         image[mask] = color
     chosen = np.any([np.zeros(SIZE, bool), *subjects], axis=0).astype(np.float32)
     found = chosen if found is None else np.maximum(chosen, found)
-    detections = [DetectedThing(mask.astype(np.float32), True) for mask in subjects]
+    detections = [DetectedSubject(mask.astype(np.float32), True) for mask in subjects]
     link = None if is_cut or not index else moving(0)
     info = FrameInfo(index, index / 5, "", SIZE, image)
-    return FrameState(info, None, link, found=found, detections=detections, subjects=chosen, **fields)
+    return FrameState(info, None, link, saliency=found, detections=detections, subjects=chosen, **fields)
 
 
 def follow(*frames, network=None, with_ids=True):
@@ -127,7 +127,7 @@ def test_a_subject_that_returns_gets_its_id_back_and_a_stranger_a_new_one(color,
 
 def test_a_belonging_has_the_id_of_its_owner():
     state = frame(0, {RED: HERE, GREEN: BESIDE}, [HERE], found=BESIDE)
-    state.subjects = state.found
+    state.subjects = state.saliency
     assert_shows(follow(state)[0], {1: HERE | BESIDE})
 
 
@@ -135,7 +135,7 @@ def test_separate_unknown_things_are_objects_too():
     assert_shows(follow(frame(0, {RED: HERE, GREEN: THERE}, found=HERE | THERE))[0], {1: HERE, 2: THERE})
 
 
-def test_the_memory_finds_an_object_that_the_first_network_misses():
+def test_the_memory_finds_an_object_that_gsanet_misses():
     masks = follow(frame(0, {RED: HERE}, found=HERE), *(frame(index, {RED: HERE}) for index in range(1, 12)))
     assert_shows(masks[-1], {1: HERE})
 

@@ -10,14 +10,14 @@ from states import SHAPE, moving, square
 
 from gsanet.segment.engine.subjects import choose_subjects
 from gsanet.segment.motion.frames import FrameInfo, FrameState
-from gsanet.segment.networks.mask_network import MaskNetwork
+from gsanet.segment.networks.detector import Detection, Kind, detect
+from gsanet.segment.networks.dino_tracker import DinoTracker
 from gsanet.segment.networks.recognition import Appearance
-from gsanet.segment.networks.things import Kind, Thing, find_things
 from gsanet.segment.settings import SUBJECT_WEIGHTS
 from gsanet.utils.errors import GsanetError
 
 NOTHING = np.zeros(SHAPE, np.float32)
-MAN, WOMAN = (Thing(square(left), Kind.PERSON, 0.9, 3) for left in (8, 26))
+MAN, WOMAN = (Detection(square(left), Kind.PERSON, 0.9, 3) for left in (8, 26))
 CUSHION = np.roll(square(17), 10, 0)
 ROOM = texture(0, SHAPE, 60, 120)
 
@@ -37,18 +37,18 @@ def draw(things):
 
 def choose(*arguments, **options):
     """The final map of each key frame."""
-    return [frame.found for frame in decide(*arguments, **options)]
+    return [frame.saliency for frame in decide(*arguments, **options)]
 
 
 def decide(things, found, lookahead=1.0, kind=None, cuts=(0,), samples=True, images=None, weights=SUBJECT_WEIGHTS):
     """The key frames with their detections. They are a quarter of a second apart."""
     images = images or [*map(draw, things)]
     frames = [
-        FrameState(FrameInfo(t, t / 4, "", SHAPE, image), None, None if t in cuts else moving(0), found=probability)
+        FrameState(FrameInfo(t, t / 4, "", SHAPE, image), None, None if t in cuts else moving(0), saliency=probability)
         for t, (image, probability) in enumerate(zip(images, found, strict=True))
     ]
     known = {id(image): own for image, own in zip(images, things, strict=True)}
-    network = SimpleNamespace(find_things=lambda frame: known[id(frame.image)], subject_weights=weights)
+    network = SimpleNamespace(detect=lambda frame: known[id(frame.image)], subject_weights=weights)
 
     def sample(after, seconds):
         return [frames[t] for time in seconds if (t := after.index + round(4 * time)) < len(frames) * samples]
@@ -68,7 +68,7 @@ def test_a_head_gets_its_body():
 def test_a_head_chooses_with_the_weights_beside_it(tmp_path):
     def weights():
         session = SimpleNamespace(get_providers=lambda: ["cpu"])
-        return MaskNetwork(session, None, file=tmp_path / "own.onnx").subject_weights
+        return DinoTracker(session, None, file=tmp_path / "own.onnx").subject_weights
 
     assert weights() == SUBJECT_WEIGHTS
     (tmp_path / "own.things.json").write_text(json.dumps(SUBJECT_WEIGHTS | {"bias": -99}))
@@ -93,7 +93,7 @@ def test_somebody_who_acts_later_in_the_shot_is_a_subject_from_its_start(samples
 
 
 @pytest.mark.parametrize(("frames", "joins"), [(2, False), (8, False), (16, True)])
-def test_a_passer_by_stays_out_although_the_first_network_finds_her(frames, joins):
+def test_a_passer_by_stays_out_although_gsanet_finds_her(frames, joins):
     things = [*[[MAN]] * 6, *[[MAN, WOMAN]] * frames, *[[MAN]] * 12]
     chosen = choose(things, [sum(thing.probability for thing in own) for own in things])
     assert all(shows(found, MAN.probability) for found in chosen)
@@ -114,7 +114,7 @@ def test_a_room_is_empty_until_its_subject_enters():
 @pytest.mark.parametrize(("start", "has_previews"), [(CUSHION, False), (NOTHING, True)], ids=["furniture", "missed"])
 def test_an_empty_room_gets_no_memory_of_later_frames(start, has_previews):
     first, *_ = decide([[]] * 2 + [[MAN]] * 20, [start] * 2 + [MAN.probability] * 20)
-    assert not first.found.any() and bool(first.previews) == has_previews
+    assert not first.saliency.any() and bool(first.previews) == has_previews
 
 
 def test_a_still_object_stays_if_the_shot_has_no_subject():
@@ -150,7 +150,7 @@ def test_a_kind_takes_all_of_it_and_nothing_else():
 def test_proposals_of_the_same_thing_give_one():
     masks, scores = np.stack([square(8), square(9), square(26), square(17)]), np.array([0.8, 0.9, 0.7, 0.1])
     outputs = [array[None] for array in (masks, np.eye(3)[[0, 0, 1, 2]], scores, scores)]
-    things = find_things(SimpleNamespace(run=lambda *_: outputs), NOTHING)
+    things = detect(SimpleNamespace(run=lambda *_: outputs), NOTHING)
     assert [(thing.kind, thing.score) for thing in things] == [(Kind.PERSON, 0.9), (Kind.ANIMAL, 0.7)]
 
 
@@ -170,12 +170,12 @@ def test_a_lid_gets_its_box():
     box = MAN._replace(kind=Kind.OTHER)
     frames = decide([[box]] * 3, [box.probability * (np.arange(SHAPE[0]) < 8)[:, None]] * 3)
     assert detected_kinds(frames) == [["other"]] * 3
-    np.testing.assert_array_equal(frames[0].found, box.probability)
+    np.testing.assert_array_equal(frames[0].saliency, box.probability)
 
 
 @pytest.mark.parametrize(("moves", "is_in"), [([0, 1, 1], True), ([0, 0, 0], False)])
 def test_a_thing_beside_a_subject_gets_one_decision_from_all_frames(moves, is_in):
-    cup = Thing(square(14), Kind.OTHER, 0.8, -5)
+    cup = Detection(square(14), Kind.OTHER, 0.8, -5)
     found = [MAN.probability + own * cup.probability for own in moves]
     images = [draw([MAN, cup]) + np.uint8(60 * t) * (cup.probability[..., None] > 0) for t in range(3)]
     frames = decide([[MAN, cup]] * 3, found, images=images)
@@ -184,7 +184,7 @@ def test_a_thing_beside_a_subject_gets_one_decision_from_all_frames(moves, is_in
 
 
 def test_a_thing_of_a_single_key_frame_is_no_detection():
-    cup = Thing(square(14), Kind.OTHER, 0.8, 5)
+    cup = Detection(square(14), Kind.OTHER, 0.8, 5)
     frames = decide([[MAN], [MAN, cup], [MAN]], [MAN.probability + cup.probability] * 3)
     assert detected_kinds(frames) == [["living"]] * 3
     assert not any(shows(frame.subjects, cup.probability) for frame in frames)
@@ -198,12 +198,12 @@ def test_a_reliable_person_of_a_single_key_frame_is_a_detection():
 def test_the_proposals_of_one_thing_vote_for_its_map():
     masks, scores = np.stack([square(8), square(9), square(9)]), np.array([0.9, 0.8, 0.8])
     outputs = [array[None] for array in (masks, np.eye(3)[[0, 0, 0]], scores, scores)]
-    (thing,) = find_things(SimpleNamespace(run=lambda *_: outputs), NOTHING)
+    (thing,) = detect(SimpleNamespace(run=lambda *_: outputs), NOTHING)
     np.testing.assert_array_equal(thing.probability > 0.5, square(9) > 0)
 
 
 def test_a_held_thing_is_found_inside_its_holder():
     masks, scores = np.stack([square(8) + square(14) + square(20), square(14)]), np.array([0.9, 0.6])
     outputs = [array[None] for array in (masks, np.eye(3)[[0, 2]], scores, scores)]
-    _, cup = find_things(SimpleNamespace(run=lambda *_: outputs), NOTHING)
+    _, cup = detect(SimpleNamespace(run=lambda *_: outputs), NOTHING)
     np.testing.assert_array_equal(cup.probability, square(14))

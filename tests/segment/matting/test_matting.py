@@ -204,8 +204,7 @@ def test_backgrounds_without_a_key_color_leave_the_colors_of_the_object(backgrou
 
 def test_cutouts_without_the_network(monkeypatch):
     monkeypatch.setenv("GSANET_MATTING", "none")
-    monkeypatch.setattr(network, "open_matting", network.open_matting.__wrapped__)
-    monkeypatch.delattr(network, "new_session")
+    monkeypatch.delattr(network.Graph, "run")
     image, _, alpha, probability = scene(0, 4.0)
     result = result_of(image, probability)
     edge = (distance_to(alpha > 0.5) < 8) & (distance_to(alpha <= 0.5) < 8)

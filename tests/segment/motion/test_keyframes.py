@@ -51,13 +51,13 @@ def fill_all(positions, cuts=(0,)):
     asked = []
 
     def find(frame):
-        if frame.found is None:
+        if frame.saliency is None:
             asked.append(frame.info.index)
         return square(positions[frame.info.index])
 
     def frames():
         for frame in numbered(len(positions), cuts):
-            frame.found = find(frame) if frame.is_keyframe else None
+            frame.saliency = find(frame) if frame.is_keyframe else None
             yield frame
 
     filled = list(follow(frames(), FrameByFrame(find), Options(keyframe_overlap=OVERLAP), None))
@@ -183,7 +183,7 @@ def test_slots_and_batches_change_no_mask(red_segmenter):
             np.testing.assert_array_equal(first, second)
 
 
-def test_the_first_network_alone_skips_no_frames_online(red_segmenter):
+def test_gsanet_alone_skips_no_frames_online(red_segmenter):
     segmenter, network = red_segmenter
     assert not segmenter.options.change({"online": True}).sparse
     segmenter.segment(red_square(9, 1), online=True)

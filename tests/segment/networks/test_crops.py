@@ -1,4 +1,4 @@
-"""Crops around the object for the second network."""
+"""Crops around the object for the tracker."""
 
 from __future__ import annotations
 

@@ -8,8 +8,8 @@ from follow_network import Network
 
 from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.motion.inputs import CropBox
-from gsanet.segment.networks.load import load_mask_network
-from gsanet.segment.networks.second_network import FrameFeatures
+from gsanet.segment.networks.load import load_tracker
+from gsanet.segment.networks.tracker import FrameFeatures
 from gsanet.segment.options import Options
 from gsanet.segment.prompts.follow import link_frames
 from gsanet.video import ArrayClip
@@ -29,7 +29,7 @@ BOX = CropBox(0.2, 0.8, 0.2, 0.8)
     ids=["similar", "more pixels", "outside", "more detail", "fewer surroundings"],
 )
 def test_an_earlier_crop_serves_a_similar_one(tiny_frames, box, side, is_reused):
-    features = FrameFeatures(load_mask_network(), tiny_frames[0])
+    features = FrameFeatures(load_tracker(), tiny_frames[0])
     earlier, crop = features.crop(BOX, 112), features.crop(box, side)
     assert (crop is earlier) == is_reused
     assert crop.box == (BOX if is_reused else box)

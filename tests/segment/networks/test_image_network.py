@@ -46,7 +46,7 @@ def test_option_refine(brightness, tiny_model, tiny_frames, tmp_path):
 
 
 @pytest.mark.one_network
-def test_in_videos_its_mask_is_an_input_of_the_second_network(brightness, tiny_runtime):
+def test_in_videos_its_mask_is_an_input_of_the_tracker(brightness, tiny_runtime):
     segmenter = Segmenter(tiny_runtime, refine_size=112)
     segmenter.runtime = Bright(segmenter.runtime)
     frames = red_square(3, 1)

@@ -1,4 +1,4 @@
-"""Opening the second network, and photos."""
+"""Opening the tracker, and photos."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ import pytest
 
 from gsanet.model.refiner_task import DETECTED_INPUT, TASK_INPUT, Task
 from gsanet.runtime.onnx.metadata import EVIDENCE_INPUT, part_file
+from gsanet.segment.networks import dino_tracker
 from gsanet.segment.networks import load as refinement
-from gsanet.segment.networks import mask_network
-from gsanet.segment.networks.mask_network import MaskNetwork
-from gsanet.segment.networks.second_network import FULL_FRAME, Click, EncodedCrop, FrameFeatures
+from gsanet.segment.networks.dino_tracker import DinoTracker
+from gsanet.segment.networks.tracker import FULL_FRAME, Click, EncodedCrop, FrameFeatures
 
 MASK = np.full((28, 28), 0.25, np.float32)
 CROP = EncodedCrop(FULL_FRAME, (28, 28), np.zeros((28, 28, 3), np.uint8), np.zeros((2, 2, 8), np.float32))
@@ -27,16 +27,14 @@ def image_and_mask():
 
 
 def recording_session(given):
-    return SimpleNamespace(
-        get_providers=lambda: ["CPUExecutionProvider"], run=lambda _, inputs: given.update(inputs) or [MASK[None]]
-    )
+    return SimpleNamespace(run=lambda _, inputs: given.update(inputs) or [MASK[None]])
 
 
 def test_the_file_for_subjects_of_an_earlier_release_segments_subjects(tmp_path, monkeypatch):
     for_objects, for_subjects, detected = {}, {}, np.eye(28, dtype=np.float32)
     (tmp_path / "copy.subjects.onnx").touch()
-    monkeypatch.setattr(mask_network, "new_session", lambda *_: recording_session(for_subjects))
-    network = MaskNetwork(recording_session(for_objects), None, file=tmp_path / "copy.onnx")
+    monkeypatch.setattr(dino_tracker.Graph, "open", lambda *_: recording_session(for_subjects))
+    network = DinoTracker(recording_session(for_objects), None, file=tmp_path / "copy.onnx")
     network.segment(CROP, MASK)
     assert for_objects and not for_subjects
     network.segment(CROP._replace(detected=detected), MASK)
@@ -60,7 +58,7 @@ def test_weights_for_clicks_replace_the_others_only_where_there_are_clicks(share
 @pytest.mark.process
 def test_the_packaged_decoder_finds_what_is_clicked(image_and_mask):
     image, mask = image_and_mask
-    clicked = FrameFeatures(refinement.load_mask_network(), image).refine(mask, [Click(60, 45)], box=FULL_FRAME)
+    clicked = FrameFeatures(refinement.load_tracker(), image).refine(mask, [Click(60, 45)], box=FULL_FRAME)
     assert clicked[40, 50] > 0.5 > clicked[10, 10]
 
 
@@ -70,12 +68,14 @@ def test_the_packaged_decoder_finds_what_is_clicked(image_and_mask):
 )
 def test_a_single_decoder_is_told_its_task_and_the_map_of_the_head(clicks, detected, task):
     given = {}
-    MaskNetwork(recording_session(given), None, has_tasks=True).segment(CROP._replace(detected=detected), MASK, clicks)
+    DinoTracker(recording_session(given), None, has_tasks=True).segment(CROP._replace(detected=detected), MASK, clicks)
     assert given[TASK_INPUT].tolist() == [task]
     np.testing.assert_array_equal(given.get(DETECTED_INPUT, [None])[0], detected)
 
 
-@pytest.mark.parametrize(("device", "used"), [("cpu", "cpu"), ("cuda:1", "cuda:1"), ("coreml", "cpu"), ("mps", "mps")])
+@pytest.mark.parametrize(
+    ("device", "used"), [("cpu", "cpu"), ("cuda:1", "cuda:1"), ("coreml", "coreml"), ("mps", "mps")]
+)
 def test_network_uses_the_same_gpu(monkeypatch, device, used):
     monkeypatch.setattr(refinement, "_open_network", lambda file, device: SimpleNamespace(device=device))
     assert refinement.load_refinement_network("lite", device).device == used

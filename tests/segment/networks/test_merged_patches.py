@@ -1,12 +1,12 @@
-"""Patches that share a token of the second network's encoder."""
+"""Patches that share a token of the tracker's encoder."""
 
 from types import SimpleNamespace
 
 import numpy as np
 
-from gsanet.segment.networks.mask_network import MaskNetwork
+from gsanet.segment.networks.dino_tracker import DinoTracker
 from gsanet.segment.networks.merged_patches import merge_patches, single_patches
-from gsanet.segment.networks.second_network import FULL_FRAME
+from gsanet.segment.networks.tracker import FULL_FRAME
 
 
 def test_patches_are_merged_where_all_masks_are_certain():
@@ -27,12 +27,12 @@ def test_a_mask_that_is_uncertain_beside_a_square_keeps_its_patches():
 def test_encoders_of_earlier_releases_get_the_image_alone():
     received = []
 
-    def run(names, inputs):
+    def encode(inputs):
         received.append({name: value.shape for name, value in inputs.items()})
-        return [np.zeros((1, 2, 3, 8), np.float32)]
+        return [np.zeros((2, 3, 8), np.float32)]
 
-    image, session = np.zeros((280, 420, 3), np.uint8), SimpleNamespace(run=run, get_providers=lambda: ["cpu"])
+    image, session = np.zeros((280, 420, 3), np.uint8), SimpleNamespace(encode=encode)
     for can_merge in (False, True):
-        MaskNetwork(session, session, can_merge=can_merge).encode(image, FULL_FRAME, side=70)
+        DinoTracker(session, session, can_merge=can_merge).encode(image, FULL_FRAME, side=70)
     rgb = received[0]["rgb"]
     assert received == [{"rgb": rgb}, {"rgb": rgb, "merged": (len(single_patches(rgb[1:3])), 4)}]

@@ -9,7 +9,7 @@ import pytest
 
 from gsanet.runtime.interface import NetworkInput
 from gsanet.segment import Options, Segmenter
-from gsanet.segment.engine.pipeline import Pipeline
+from gsanet.segment.engine.open_pipeline import open_pipeline
 from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.networks.references import OnlineReferenceBank, reference_indices
 from gsanet.video import ArrayClip
@@ -79,7 +79,7 @@ def test_references_are_encoded_once_per_video(tiny_model, tiny_frames, counted)
 
 
 @pytest.mark.parametrize(("refine", "passes"), [(None, 1), ("lite", 0)])
-def test_references_are_read_in_one_pass_unless_a_second_network_follows(tiny_runtime, tiny_frames, refine, passes):
+def test_references_are_read_in_one_pass_unless_a_tracker_follows(tiny_runtime, tiny_frames, refine, passes):
     class CountingClip(ArrayClip):
         fetched = 0
 
@@ -90,7 +90,7 @@ def test_references_are_read_in_one_pass_unless_a_second_network_follows(tiny_ru
 
     frames = np.concatenate([tiny_frames, tiny_frames[::-1]])
     clip = CountingClip(frames)
-    assert len(Pipeline(tiny_runtime, clip, Options(refine=refine)).references(None)) == 1
+    assert len(next(open_pipeline(tiny_runtime, clip, Options(refine=refine)).find(clip)).references) == passes
     assert clip.fetched == passes
 
 

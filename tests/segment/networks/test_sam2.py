@@ -12,7 +12,7 @@ import pytest
 from gsanet.results.correct import correct_results
 from gsanet.segment import Segmenter, segment_to_folder
 from gsanet.segment.networks import load as refinement
-from gsanet.segment.networks.second_network import FULL_FRAME, Click, FrameFeatures
+from gsanet.segment.networks.tracker import FULL_FRAME, Click, FrameFeatures
 from gsanet.segment.options import preset
 from gsanet.segment.prompts.clicks import correct_mask
 from gsanet.utils.errors import GsanetError

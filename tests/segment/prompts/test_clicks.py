@@ -5,8 +5,8 @@ import numpy as np
 import pytest
 from follow_network import SIZE, ClickNetwork, Network, moving_square
 
-from gsanet.segment.networks.second_network import Click, FrameFeatures
-from gsanet.segment.networks.things import Kind, Thing
+from gsanet.segment.networks.detector import Detection, Kind
+from gsanet.segment.networks.tracker import Click, FrameFeatures
 from gsanet.segment.prompts.clicks import apply_clicks, correct_mask
 
 
@@ -122,8 +122,8 @@ def test_a_point_takes_the_whole_person_beside_a_point_on_another_thing():
     whole[person] = 1
 
     class Seeing(BrightNetwork):
-        def find_things(self, frame):
-            return [Thing(whole, Kind.PERSON, 0.9, 0)]
+        def detect(self, frame):
+            return [Detection(whole, Kind.PERSON, 0.9, 0)]
 
     ids = apply_clicks(FrameFeatures(Seeing(), image), np.zeros(SIZE, np.uint16), [Click(35, 40), Click(110, 45)])
     assert ids[person].mean() > 0.95 and ids[cup].mean() > 0.9

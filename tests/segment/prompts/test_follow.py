@@ -2,6 +2,7 @@
 
 from functools import partial
 from pathlib import Path
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -9,8 +10,8 @@ from follow_network import SIZE, ClickNetwork, Network, moving_square, overlap, 
 
 import gsanet
 from gsanet import Options, open_clip
-from gsanet.segment.networks.load import load_mask_network
-from gsanet.segment.networks.second_network import Click, FrameFeatures
+from gsanet.segment.networks.load import load_propagation_network, load_tracker
+from gsanet.segment.networks.tracker import Click, FrameFeatures
 from gsanet.segment.prompts import follow
 from gsanet.segment.prompts.follow import OTHER, with_removed
 from gsanet.segment.prompts.other_objects import find_distractors, with_earlier_objects
@@ -22,7 +23,8 @@ link_frames = partial(follow.link_frames, options=OPTIONS)
 
 
 def follow_objects(clip, masks, network, clean=False, **arguments):
-    return follow.follow_objects(clip, masks, network, OPTIONS.change({"clean": clean}), **arguments)
+    networks = SimpleNamespace(tracker=network, propagation=load_propagation_network(network))
+    return follow.follow_objects(clip, masks, networks, OPTIONS.change({"clean": clean}), **arguments)
 
 
 @pytest.fixture(scope="module")
@@ -53,7 +55,7 @@ def test_several_objects_keep_their_ids_and_never_overlap(frames):
 def test_the_packaged_network_follows_an_object():
     clip, truth = open_clip(ASSETS / "bunny.mp4", start=1.2, end=1.4), open_clip(ASSETS / "bunny-masks.mp4", end=0.2)
     masks = [frame.image[..., 0] > 127 for frame in truth]
-    results = list(follow_objects(clip, {0: masks[0].astype(np.uint16)}, load_mask_network()))
+    results = list(follow_objects(clip, {0: masks[0].astype(np.uint16)}, load_tracker()))
     assert len(results) == len(masks) > 3
     assert all(overlap(result.mask, mask) > 0.85 for result, mask in zip(results, masks, strict=True))
 

@@ -10,7 +10,8 @@ from PIL import Image
 
 from gsanet import open_clip
 from gsanet.segment import Options
-from gsanet.segment.networks.second_network import INPUT_SIDE
+from gsanet.segment.networks.load import Networks
+from gsanet.segment.networks.tracker import INPUT_SIDE
 from gsanet.segment.prompts import follow, guidance
 from gsanet.segment.result import FrameResult
 from gsanet.segment.selection.chosen_objects import NothingAtHintError
@@ -44,7 +45,7 @@ def frames():
 
 @pytest.fixture(autouse=True)
 def networks(monkeypatch):
-    monkeypatch.setattr(guidance, "load_mask_network", lambda *arguments: ClickNetwork())
+    monkeypatch.setattr("gsanet.segment.networks.load.load_tracker", lambda *arguments: ClickNetwork())
     monkeypatch.setattr(guidance, "run_pipeline", lambda pipeline: find_nothing(pipeline.clip))
 
 
@@ -71,9 +72,12 @@ class FakePipeline(NamedTuple):
 
     clip: Clip
     options: Options
-    device: str = "cpu"
-    refiner_side: int = INPUT_SIDE
+    tracker_side: int = INPUT_SIDE
     find = staticmethod(link_frames)
+
+    @property
+    def networks(self):
+        return Networks(self.options)
 
 
 def masks_of(frames, **options):
@@ -210,7 +214,7 @@ def test_an_excluded_object_does_not_return_where_it_touches_the_other_one(frame
         def find(frames):
             return link_frames(frames, known=lambda info: both(abs(info.index)).astype(np.float32))
 
-    monkeypatch.setattr(guidance, "load_mask_network", lambda *arguments: Greedy())
+    monkeypatch.setattr("gsanet.segment.networks.load.load_tracker", lambda *arguments: Greedy())
     monkeypatch.setattr(guidance, "run_pipeline", lambda pipeline: find_both(pipeline.clip))
     for result in guidance.follow_prompts(open_clip(frames), Options(exclude=f"96,46@{4 / 24}"), Finding):
         assert overlap(result.mask, square_at(result.index)) > 0.7

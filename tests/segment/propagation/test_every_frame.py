@@ -13,7 +13,7 @@ from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.loop import follow
 from gsanet.segment.motion.keyframes import continue_flow
 from gsanet.segment.motion.planning import plan_frames
-from gsanet.segment.networks.load import load_mask_network, load_propagation_network
+from gsanet.segment.networks.load import load_propagation_network, load_tracker
 from gsanet.segment.prompts.follow import link_frames
 from gsanet.weights.packaged import find_refiner
 
@@ -57,7 +57,7 @@ class Oracle(Follower):
 
 
 def bundled():
-    return load_propagation_network(load_mask_network(device="cpu"))
+    return load_propagation_network(load_tracker(device="cpu"))
 
 
 def segment(frames, oracle, online=False, overlap=0):
@@ -123,7 +123,7 @@ def test_an_object_gets_its_map_in_the_frames_before_its_first_key_frame():
     assert region_similarity(before[1] > 0.5, truth[-2, 1] > 0) > 0.9
 
 
-def test_with_full_overlap_the_second_network_sees_every_frame():
+def test_with_full_overlap_the_tracker_sees_every_frame():
     frames, truth, _ = waving()
     segment(frames, oracle := Oracle(truth[:, :1]), overlap=1)
     assert sorted(oracle.asked) == [*range(FRAMES)]
@@ -137,9 +137,9 @@ def test_frames_of_any_size_that_are_empty_or_full(size, value):
     np.testing.assert_array_equal(segment(frames, Oracle(masks)), masks)
 
 
-def test_it_serves_the_second_network_of_a_user_unless_the_other_bundled_weights_are_left_out(tmp_path, monkeypatch):
+def test_it_serves_the_tracker_of_a_user_unless_the_other_bundled_weights_are_left_out(tmp_path, monkeypatch):
     """docs/training.md promises this for commercial use."""
-    own = load_mask_network(str(shutil.copy(find_refiner("lite"), tmp_path / "own.onnx")), "cpu")
+    own = load_tracker(str(shutil.copy(find_refiner("lite"), tmp_path / "own.onnx")), "cpu")
     assert load_propagation_network(own) is bundled() is not None
     assert load_propagation_network(own, "none") is None
     monkeypatch.setenv("GSANET_MATTING", "none")

@@ -32,7 +32,7 @@ WRONG[70:90, 100:150] = 1
 
 @pytest.fixture(autouse=True)
 def network(monkeypatch):
-    monkeypatch.setattr(correct, "load_mask_network", lambda *_: Network())
+    monkeypatch.setattr("gsanet.segment.networks.load.load_tracker", lambda *_: Network())
 
 
 @pytest.fixture
@@ -79,7 +79,7 @@ def test_a_removed_object_does_not_return_in_other_frames(results, monkeypatch):
         def segment(self, crop, mask, clicks=(), memory=()):
             return super().segment(crop, mask + np.float32(0.1))
 
-    monkeypatch.setattr(correct, "load_mask_network", lambda *_: Greedy())
+    monkeypatch.setattr("gsanet.segment.networks.load.load_tracker", lambda *_: Greedy())
     for index in range(9):
         write_mask(results / "masks" / f"{index:05d}.png", square_at(index) | np.roll(square_at(index), 32, 1))
     paint(results, 4)
@@ -341,7 +341,7 @@ def test_the_options_and_the_network_of_the_first_run_hold(results, monkeypatch)
     file, used = results / "summary.json", []
     options = {"clean": False, "keyframe_interval": 3, "refine": str(file)}
     file.write_text(json.dumps({**json.loads(file.read_text()), "options": options}))
-    monkeypatch.setattr(correct, "load_mask_network", lambda name, *_: used.append(name) or Network())
+    monkeypatch.setattr("gsanet.segment.networks.load.load_tracker", lambda name, *_: used.append(name) or Network())
     follow = correct.follow_objects
     monkeypatch.setattr(correct, "follow_objects", lambda *args, **more: used.append(args[3]) or follow(*args, **more))
     paint(results, 4)

@@ -79,7 +79,9 @@ def test_a_close_up_in_a_small_video_is_not_enlarged():
         np.zeros((480, 480, 3), np.uint8),
         cv2.circle(np.zeros((480, 480), np.float32), (240, 240), 220, 1, -1),
     )
-    video, photo = (estimate_alpha(image, close_up, 0.5, tiles=cache) for cache in (tiles.TileCache(), None))
+    video, photo = (
+        estimate_alpha(image, close_up, 0.5, network=None, tiles=cache) for cache in (tiles.TileCache(), None)
+    )
     assert len(video.small.pixels) == 480 and len(photo.small.pixels) == 960
 
 
@@ -118,7 +120,7 @@ def test_kept_alpha_follows_an_edge_that_moves_a_little(monkeypatch):
 def test_only_key_frames_become_rgb(clip, tmp_path, monkeypatch):
     converted, convert = set(), YuvImage.__call__
     monkeypatch.setattr(YuvImage, "__call__", lambda self: converted.add(self.y.tobytes()) or convert(self))
-    monkeypatch.setattr("gsanet.segment.engine.pipeline.Pipeline._sample", lambda *_: ())
+    monkeypatch.setattr("gsanet.segment.engine.tracking_pipeline.TrackingPipeline._sample", lambda *_: ())
     with av.open(segment_to_file(clip.path, tmp_path / "out.webm")) as file:
         decoder = av.CodecContext.create("libvpx-vp9", "r")
         frames = [frame.to_ndarray(format="rgba") for packet in file.demux() for frame in decoder.decode(packet)]

@@ -51,11 +51,11 @@ def test_command_prints_measured_stages_and_writes_json(tiny_weights, short_clip
     args = ["bench", "--clip", str(short_clip), "--model", str(tiny_weights), "--repeat", "1", "--json", str(file)]
     result = CliRunner().invoke(app, args)
     assert result.exit_code == 0, result.output
-    assert all(f"\n{name} " in result.stdout for name in ("flow", "network", "first network", "second network"))
+    assert all(f"\n{name} " in result.stdout for name in ("flow", "network", "GSA-Net", "tracker"))
     assert "cannot divide 20% of the CPU time, so up to 5 cores help" in result.stdout
     written = json.loads(file.read_text())
     assert written["runs"] == [measured]
-    assert written["machine"]["first network"].startswith("cpu, ") and written["machine"]["second network"] == "none"
+    assert written["machine"]["GSA-Net"].startswith("cpu, ") and written["machine"]["tracker"] == "none"
 
 
 @pytest.mark.process

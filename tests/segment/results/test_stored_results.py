@@ -26,7 +26,7 @@ def folder(segmenter, clip, tmp_path):
 @pytest.fixture(params=["resume", "correct", "render"])
 def rewrite(request, folder, segmenter, clip, monkeypatch):
     """Writes cut-outs into the folder."""
-    monkeypatch.setattr(correct, "load_mask_network", lambda *_: Network())
+    monkeypatch.setattr("gsanet.segment.networks.load.load_tracker", lambda *_: Network())
     resume = {"segmenter": segmenter, "save": [*SAVED, "composite"], "matting": "none", "existing": "resume"}
     return {
         "resume": lambda: segment_to_folder(clip, folder.parent, **resume),

@@ -9,7 +9,7 @@ from bundled_weights.clips.layers import Clip, Layer, Sprite
 from bundled_weights.clips.motion import Motion, transform
 from bundled_weights.clips.shots import Style, draw_clip
 from bundled_weights.labels.photographs import UNKNOWN, Instance
-from gsanet.segment.networks.things import Kind
+from gsanet.segment.networks.detector import Kind
 from gsanet.utils.masks import bounding_box
 
 SIZE, ORIGIN = (96, 128), np.zeros(2)

@@ -20,9 +20,9 @@ from gsanet.model.mask_refiner import MaskRefiner
 from gsanet.model.refiner_task import DETECTED_INPUT, TASK_INPUT, Task
 from gsanet.runtime.onnx.export_refiner import decoder_inputs
 from gsanet.runtime.onnx.metadata import REFINER_INPUTS
-from gsanet.runtime.onnx.session import new_session
+from gsanet.runtime.onnx.providers import new_session
 from gsanet.runtime.torch_refiner import open_refiner
-from gsanet.segment.networks.things import Kind, Thing
+from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import write_text
 
@@ -100,11 +100,11 @@ def test_the_files_of_a_whole_run_work_in_the_engine(make_run, tmp_path, tiny_fr
     run = make_run(tmp_path, "choice.clips=6")
     maps = np.zeros((2, 9, 9), np.float32)
     maps[0, 4, 4] = maps[1, 0, 0] = 1
-    people = [Thing(own, Kind.PERSON, 0.9, 0) for own in maps]
+    people = [Detection(own, Kind.PERSON, 0.9, 0) for own in maps]
     for stage in STAGES:
         with monkeypatch.context() as patch:
             if stage == "choice":  # after two steps, the head finds nothing
-                patch.setattr(type(run._second_network), "find_things", lambda *_: people)
+                patch.setattr(type(run._tracker), "detect", lambda *_: people)
             getattr(run, stage)()
     manifest = json.loads((tmp_path / "manifest.json").read_text())["files"]
     assert all(sha256(tmp_path / name) == value for name, value in manifest.items())

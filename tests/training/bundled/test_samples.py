@@ -32,7 +32,7 @@ from bundled_weights.things import stage as head
 from bundled_weights.things.network import ThingsHead
 from bundled_weights.views import StoredViews, View
 from gsanet.model.refiner_task import Task
-from gsanet.segment.networks.things import Kind
+from gsanet.segment.networks.detector import Kind
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import dilated
 
@@ -149,7 +149,7 @@ def test_the_decoder_draws_more_subjects_with_belongings(view, clip, monkeypatch
     assert all(stage[spec].task.tolist() == [[Task.SUBJECT] * 2] for spec in owners[:10])
 
 
-def test_the_decoder_draws_more_subjects_to_which_the_first_network_adds_background(view, clip, monkeypatch):
+def test_the_decoder_draws_more_subjects_to_which_gsanet_adds_background(view, clip, monkeypatch):
     monkeypatch.setattr("bundled_weights.views.SIZES", (view.ids.shape,))
     right, wrong = (view._replace(found=np.isin(view.ids[::2, ::2], ids).astype(np.float32)) for ids in ([3], [0, 3]))
     clips = [StoredViews.pack([own, own], THINGS, 3) for own in (wrong, right, wrong)]
@@ -201,7 +201,7 @@ def test_soft_masks_have_the_errors_of_the_head(view, clip, monkeypatch):
     assert mask[view.ids == 1].mean() > 0.8 and mask[view.ids > 1].mean() < 0.1
 
 
-def test_a_subject_of_unknown_prominence_gets_its_part_of_the_map_of_the_first_network(view, clip, monkeypatch):
+def test_a_subject_of_unknown_prominence_gets_its_part_of_the_map_of_gsanet(view, clip, monkeypatch):
     monkeypatch.setattr("bundled_weights.decoder.prompts.REAL_SUBJECTS", 1)
     found = np.isin(view.ids[::2, ::2], [1, 2, 3]).astype(np.float32)
     found[30:, 35:45] = 1

@@ -1,4 +1,4 @@
-"""Exports the network that corrects masks to ONNX files, for :mod:`gsanet.segment.networks.mask_network`."""
+"""Exports the network that corrects masks to ONNX files, for :mod:`gsanet.segment.networks.dino_tracker`."""
 
 import json
 from pathlib import Path

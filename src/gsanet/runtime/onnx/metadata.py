@@ -46,7 +46,7 @@ REFINER_WEIGHTS_KEY = "gsanet_refiner_weights"
 
 
 def part_file(refiner: Path, part: Literal["encoder", "clicks", "subjects", "things", "propagation"]) -> Path:
-    """File beside *refiner* with one of its parts, such as its head for things. It need not exist."""
+    """File beside *refiner* with one of its parts, such as its detector. It need not exist."""
     return refiner.with_suffix(f".{part}.onnx")
 
 

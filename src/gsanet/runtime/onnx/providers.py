@@ -1,7 +1,14 @@
 """The installed ONNX Runtime, and its execution providers: the hardware that it can use."""
 
+import sys
+from contextlib import redirect_stdout, suppress
+from functools import cache
+from importlib import import_module
+from pathlib import Path
 from typing import Any, TypeAlias
 
+from gsanet.runtime.onnx.gpu_rewrites import antialiased_nodes, rewrite_for_gpus
+from gsanet.runtime.onnx.protobuf import parse_model
 from gsanet.utils.errors import GsanetError, error_reason
 
 Provider: TypeAlias = "str | tuple[str, dict[str, Any]]"
@@ -13,10 +20,20 @@ ACCELERATORS = {
     "cuda": "CUDAExecutionProvider",
     "directml": "DmlExecutionProvider",
     "coreml": "CoreMLExecutionProvider",
+    "webgpu": "WebGpuExecutionProvider",
 }
 """Name of a device -> its execution provider."""
 
-ONLY_ONNX = {"directml": "the package onnxruntime-directml", "coreml": "onnxruntime on macOS"}
+_OPTIONS: dict[str, dict[str, Any]] = {
+    "cuda": {"use_tf32": 0},  # its rounding would change clusters and neighbors
+    "coreml": {"ModelFormat": "MLProgram"},  # the older format lacks LayerNormalization
+}
+
+ONLY_ONNX = {
+    "directml": "the package onnxruntime-directml",
+    "coreml": "onnxruntime on macOS",
+    "webgpu": "a GPU with its driver, the package onnxruntime-ep-webgpu, and onnxruntime 1.24.4 or newer",
+}
 """Devices that PyTorch does not have -> installation that has them."""
 
 
@@ -38,15 +55,36 @@ def import_onnxruntime() -> Any:
     return onnxruntime
 
 
+@cache
+def webgpu_devices() -> list[Any]:
+    """Registers the WebGPU plug-in, and returns its devices. Empty without the plug-in or without a GPU."""
+    onnxruntime = import_onnxruntime()
+    with suppress(Exception):  # it is missing, is registered already, or does not fit this ONNX Runtime
+        library = import_module("onnxruntime_ep_webgpu").get_library_path()
+        onnxruntime.register_execution_provider_library("webgpu", library)
+    return provider_devices("webgpu")
+
+
+def provider_devices(device: str) -> list[Any]:
+    """The ``OrtEpDevice`` of each adapter that a *device* can use. ONNX Runtime before 1.22 lists none."""
+    devices: list[Any] = getattr(import_onnxruntime(), "get_ep_devices", list)()
+    return [own for own in devices if own.ep_name == ACCELERATORS[device]]
+
+
+def find_gpu() -> str | None:
+    """The device that ``auto`` tries. Packages that a user has chosen come before the plug-in."""
+    return next(filter(has_provider, ("cuda", "directml", "webgpu")), None)
+
+
 def has_provider(device: str) -> bool:
     """Whether the installed ONNX Runtime supports *device*, such as ``cuda:1``."""
+    if device.startswith("webgpu"):
+        return device == "webgpu" and bool(webgpu_devices())
     return ACCELERATORS.get(device.partition(":")[0]) in import_onnxruntime().get_available_providers()
 
 
 def session_providers(device: str) -> list[Provider]:
     """Execution providers of a session on *device*. The CPU runs the operators that an accelerator lacks.
-
-    CUDA computes without TF32, whose rounding would change clusters and neighbors.
 
     Raises:
         GsanetError: the installed ONNX Runtime does not support the device.
@@ -57,11 +95,52 @@ def session_providers(device: str) -> list[Provider]:
     if not has_provider(device) or (index and not index.isdecimal()):
         needed = ONLY_ONNX.get(name, "the runtime torch" + (" or onnxruntime-gpu" if name == "cuda" else ""))
         raise GsanetError(f"this ONNX Runtime only runs on the CPU: device {device!r} needs {needed}")
-    options = {"use_tf32": 0} if name == "cuda" else {}
+    options = _OPTIONS.get(name, {})
     return [(ACCELERATORS[name], {**options, "device_id": int(index)} if index else options), CPU]
 
 
-def device_of(session: Any) -> str:
-    """Device that a session runs on, such as ``cpu`` or ``cuda``. It may be one of PyTorch (``TorchSession``)."""
-    provider: str = session.get_providers()[0]
-    return next((device for device, name in {**ACCELERATORS, "cpu": CPU}.items() if name == provider), provider)
+def new_session(source: str | bytes, name: str, threads: int = 1, device: str = "cpu") -> Any:
+    """Opens a graph in ONNX Runtime, on the CPU if the libraries or the hardware of *device* cannot be used.
+
+    Args:
+        source: path or content of the file.
+        name: display name of the model, for error messages.
+        threads: number of threads of one call. With one, it computes on the calling thread.
+        device: as for :func:`session_providers`.
+
+    Raises:
+        GsanetError: ONNX Runtime is not installed, does not support the device, or cannot open the graph.
+    """
+    onnxruntime = import_onnxruntime()
+    options = onnxruntime.SessionOptions()
+    options.intra_op_num_threads = threads
+    options.log_severity_level = 4  # errors are raised as exceptions
+    # Threads must not spin while they wait: decoding and flow need the cores.
+    options.add_session_config_entry("session.intra_op.allow_spinning", "0")
+    # Memory patterns of each input size, and an arena for each session, take memory and save no time.
+    options.enable_mem_pattern = options.enable_cpu_mem_arena = False
+    try:
+        if session_providers(device) == [CPU]:
+            session = onnxruntime.InferenceSession(source, options, providers=[CPU])
+        else:
+            session = _new_gpu_session(source, options, device)
+    except Exception as error:  # onnxruntime's exceptions have no common base class
+        raise GsanetError(f"{name} cannot be opened by ONNX Runtime ({error_reason(error)})") from None
+    session.disable_fallback()  # Graph decides what follows an error
+    session._model_bytes = None  # a copy of the weights, which only that fallback needs
+    return session
+
+
+def _new_gpu_session(source: str | bytes, options: Any, device: str) -> Any:
+    onnxruntime, cpu_nodes = import_onnxruntime(), []
+    model = parse_model(source if isinstance(source, bytes) else Path(source).read_bytes())
+    if not any(tensor.external_data for tensor in model.graph.initializer):  # only a path leads to such files
+        rewrite_for_gpus(model.graph)
+        source, cpu_nodes = model.SerializeToString(), antialiased_nodes(model.graph)
+    with redirect_stdout(sys.stderr):  # ONNX Runtime prints its problems
+        if device == "webgpu":
+            options.add_provider_for_devices(webgpu_devices()[:1], {"forceCpuNodeNames": "\n".join(cpu_nodes)})
+            return onnxruntime.InferenceSession(source, options, enable_fallback=False)
+        if device.startswith("cuda") and hasattr(onnxruntime, "preload_dlls"):  # since version 1.21
+            onnxruntime.preload_dlls()  # pip installs CUDA into folders that the system does not search
+        return onnxruntime.InferenceSession(source, options, providers=session_providers(device))

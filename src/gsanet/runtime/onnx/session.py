@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-import logging
 import os
-import sys
 from collections.abc import Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
-from contextlib import redirect_stdout
 from functools import cached_property, partial
 from pathlib import Path
 from typing import Any, NamedTuple, NoReturn
@@ -18,16 +15,15 @@ from numpy.typing import NDArray
 
 from gsanet.model.input_size import MULTIPLE, SMALLEST
 from gsanet.runtime.interface import NetworkInput, Prediction, Reference, Runtime
+from gsanet.runtime.onnx.graph import Graph
 from gsanet.runtime.onnx.metadata import INPUTS, KEY, OWN, PROBABILITY, OnnxMetadata, packaged_graph
 from gsanet.runtime.onnx.protobuf import read_metadata
-from gsanet.runtime.onnx.providers import CPU, import_onnxruntime, session_providers
+from gsanet.runtime.onnx.providers import find_gpu, import_onnxruntime
+from gsanet.runtime.onnx.verdicts import GSANET
 from gsanet.runtime.onnx.weights import add_weights, fingerprint, read_arrays
-from gsanet.utils.errors import GsanetError, error_reason
+from gsanet.utils.errors import GsanetError
 from gsanet.utils.processes import thread_count
 from gsanet.utils.threads import parallel_map
-from gsanet.utils.timing import parallel
-
-log = logging.getLogger("gsanet")
 
 
 class OnnxReferences(NamedTuple):
@@ -44,63 +40,24 @@ class OnnxReferences(NamedTuple):
         return OnnxReferences(*(np.concatenate(arrays, axis=1) for arrays in zip(*parts, strict=True)))
 
 
-def new_session(source: str | bytes, name: str, threads: int = 1, device: str = "cpu") -> Any:
-    """Opens a graph in ONNX Runtime, on the CPU if the libraries or the hardware of *device* cannot be used.
-
-    Args:
-        source: path or content of the file.
-        name: display name of the model, for error messages.
-        threads: number of threads of one call. With one, it computes on the calling thread.
-        device: as for :func:`gsanet.runtime.onnx.providers.session_providers`.
-
-    Raises:
-        GsanetError: ONNX Runtime is not installed, does not support the device, or cannot open the graph.
-    """
-    onnxruntime = import_onnxruntime()
-    options = onnxruntime.SessionOptions()
-    options.intra_op_num_threads = threads
-    options.log_severity_level = 3  # errors only, which are also raised as exceptions
-    # Threads must not spin while they wait: decoding and flow need the cores.
-    options.add_session_config_entry("session.intra_op.allow_spinning", "0")
-    # Memory patterns of each input size, and an arena for each session, take memory and save no time.
-    options.enable_mem_pattern = options.enable_cpu_mem_arena = False
-    try:
-        providers = session_providers(device)
-        if providers == [CPU]:
-            return onnxruntime.InferenceSession(source, options, providers=providers)
-        with redirect_stdout(sys.stderr):  # both calls print their problems
-            if device.startswith("cuda") and hasattr(onnxruntime, "preload_dlls"):  # since version 1.21
-                onnxruntime.preload_dlls()  # pip installs CUDA into folders that the system does not search
-            session = onnxruntime.InferenceSession(source, options, providers=providers)
-        session.disable_fallback()  # otherwise an error in the middle of a clip would switch to the CPU
-        return session
-    except Exception as error:  # onnxruntime's exceptions have no common base class
-        raise GsanetError(f"{name} cannot be opened by ONNX Runtime ({error_reason(error)})") from None
-
-
-@parallel()
-def run_session(session: Any, inputs: Mapping[str, Any]) -> list[NDArray[Any]]:
-    """All outputs of a *session* that has several threads."""
-    return session.run(None, inputs)
-
-
 class OnnxSession(Runtime):
     """Runs one model in ONNX Runtime. It does not need PyTorch.
 
     On the CPU, several threads may each predict a frame in parallel, and each call computes on one thread. This is
     faster than one frame on several threads, because threads that share a frame synchronize.
 
-    On the CPU, a packaged graph opens in a background thread, so the caller can open clips and the second network
+    On the CPU, a packaged graph opens in a background thread, so the caller can open clips and the tracker
     meanwhile. The first prediction waits for it.
 
     Args:
         graph: content of an exported ONNX file.
         tensors: tensors of a checkpoint by name, for a graph without weights. Any float type.
         name: display name of the model, for error messages.
-        device: ``cpu``, or an accelerator that ONNX Runtime supports.
+        device: as for :class:`gsanet.runtime.onnx.graph.Graph`.
 
     Attributes:
         info: metadata of the graph.
+        chosen_device: the device for the other networks, which may be ``auto``.
 
     Raises:
         GsanetError: onnxruntime is not installed, the file is not a gsanet model, or the tensors do not fit the graph.
@@ -120,7 +77,7 @@ class OnnxSession(Runtime):
     ) -> None:
         import_onnxruntime()  # before the thread below needs it
         self._name = name
-        self.device = "cpu" if device == "auto" else device
+        self.device = self.chosen_device = "cpu" if device == "auto" and find_gpu() is None else device
         self.info = self._read_info(graph)
         self.precision = self.info.precision
         if self.info.plan is not None:
@@ -184,12 +141,12 @@ class OnnxSession(Runtime):
         return network
 
     @property
-    def _session(self) -> Any:
+    def _graph(self) -> Graph:
         return self._opening.result()
 
     @cached_property
     def _step_outputs(self) -> list[str]:
-        return [output.name for output in self._session.get_outputs() if output.name not in OWN]
+        return [output.name for output in self._graph.outputs if output.name not in OWN]
 
     @property
     def workers(self) -> int:
@@ -255,13 +212,10 @@ class OnnxSession(Runtime):
                 f"the network needs images of one size, with sides of at least {SMALLEST} that are multiples of "
                 f"{MULTIPLE}: got {sizes}"
             )
-        session, inputs = self._session, (rgb[None], flow[None], *(references or self._unused_references))
-        try:
-            return session.run(names, dict(zip(INPUTS, inputs, strict=True)))
-        except MemoryError:
-            raise
-        except Exception as error:  # onnxruntime's exceptions have no common base class
-            raise GsanetError(f"{self._name} failed on the device {self.device} ({error_reason(error)})") from error
+        inputs = (rgb[None], flow[None], *(references or self._unused_references))
+        outputs = self._graph.run(names, dict(zip(INPUTS, inputs, strict=True)))
+        self.device = self._graph.device
+        return outputs
 
     def _read_info(self, graph: bytes) -> OnnxMetadata:
         try:
@@ -275,19 +229,19 @@ class OnnxSession(Runtime):
         except ValueError as error:
             raise GsanetError(f"{self._name}: {error}; it may need a newer gsanet") from None
 
-    def _open(self, graph: bytes, tensors: Mapping[str, NDArray[Any]] | None) -> Any:
-        if tensors is not None and self.info.plan is not None:
-            graph = add_weights(graph, self.info, tensors)
-        session = new_session(graph, self._name, device=self.device)
-        # Frees the weights that onnxruntime keeps for a change of provider. Versions without this copy ignore it.
-        session._model_bytes = None
-        if self.device != "cpu" and session.get_providers() == [CPU]:
-            log.warning("ONNX Runtime cannot use the device %s: running on the CPU", self.device)
-            self.device = "cpu"
-        inputs, outputs = ({value.name for value in values} for values in (session.get_inputs(), session.get_outputs()))
+    def _open(self, content: bytes, tensors: Mapping[str, NDArray[Any]] | None) -> Graph:
+        info = self.info
+
+        def source(device: str) -> bytes:
+            return content if tensors is None or info.plan is None else add_weights(content, info, tensors)
+
+        is_packaged = info.plan is not None and info.precision == "float32"
+        graph = Graph(GSANET if is_packaged else self._name, source, device=self.device)
+        self.device = graph.device
+        inputs, outputs = ({value.name for value in values} for values in (graph.inputs, graph.outputs))
         if not inputs <= set(INPUTS) or PROBABILITY not in outputs:
             raise GsanetError(f"{self._name} is not a gsanet model: its inputs are {', '.join(sorted(inputs)[:5])}")
-        return session
+        return graph
 
 
 _networks: WeakSet[OnnxSession] = WeakSet()

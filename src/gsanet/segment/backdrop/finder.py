@@ -56,7 +56,7 @@ class KeyedFrame(NamedTuple):
     """The share of the mask that its colors prove."""
 
     def corrected_iou(self, predicted: float | None) -> float | None:
-        """The IoU that the second network has *predicted*, without its doubt about this share."""
+        """The IoU that the tracker has *predicted*, without its doubt about this share."""
         return None if predicted is None else predicted + (1 - predicted) * self.by_color
 
 

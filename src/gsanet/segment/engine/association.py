@@ -7,7 +7,7 @@ import numpy as np
 
 from gsanet.segment.engine.objects import ClipObject, Role
 from gsanet.segment.label_images import nearest_label
-from gsanet.segment.motion.frames import DetectedThing
+from gsanet.segment.motion.frames import DetectedSubject
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import THRESHOLD, distance_to, iou_at_least, large_components, object_mask, wide_parts
 from gsanet.utils.types import ProbMap
@@ -59,7 +59,7 @@ def match_masks(earlier: Sequence[Mask], later: Sequence[Mask], *, with_parts: b
     return pairs
 
 
-def associate(expected: Masks, subjects: Sequence[DetectedThing], foreground: Mask) -> dict[ClipObject, Mask]:
+def associate(expected: Masks, subjects: Sequence[DetectedSubject], foreground: Mask) -> dict[ClipObject, Mask]:
     """The pixels (h,w) that surely show each object of a key frame. An object that was not found has no entry.
 
     A detection without an object becomes a new one. A followed object takes the role of its detection.
@@ -67,7 +67,7 @@ def associate(expected: Masks, subjects: Sequence[DetectedThing], foreground: Ma
     Args:
         expected: where the followed subjects are.
         subjects: the chosen whole things.
-        foreground: these, and all that the first network finds.
+        foreground: these, and all that GSA-Net finds.
     """
     followed, masks = [*expected], [object_mask(thing.probability) for thing in subjects]
     matches = match_masks([*expected.values()], masks, with_parts=True)

@@ -15,9 +15,9 @@ from gsanet.flow.residual_motion import residual_motion
 from gsanet.flow.resize import resize_flow
 from gsanet.flow.warping import photometric_similarity
 from gsanet.segment.motion.frames import FrameState
+from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.networks.recognition import Appearance
-from gsanet.segment.networks.second_network import FrameFeatures, SecondNetwork
-from gsanet.segment.networks.things import Kind, Thing
+from gsanet.segment.networks.tracker import FrameFeatures, Tracker
 from gsanet.segment.propagation.background import MaskedImage
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import CERTAIN, THRESHOLD, convex_hull, object_mask, weighted_mean
@@ -29,11 +29,11 @@ _SIDE = 384
 
 
 def subject_features(
-    things: Sequence[Thing], found: ProbMap, image: ImageArray, flow: Flow | None
+    things: Sequence[Detection], found: ProbMap, image: ImageArray, flow: Flow | None
 ) -> dict[str, ArrayLike]:
     """Evidence that each of K *things* in an *image* is a subject, (K,) by name.
 
-    The first network has *found* (h,w), with a *flow* of any size. Each thing is compared with the main ones, which
+    GSA-Net has *found* (h,w), with a *flow* of any size. Each thing is compared with the main ones, which
     count by their shares of that map.
     """
     maps = np.stack([thing.probability for thing in things])
@@ -80,24 +80,24 @@ def _color_similarity(image: ImageArray, other: ImageArray) -> ProbMap:
 class Evidence:
     """The things of a key frame. Each has a vote, which is positive for a subject."""
 
-    def __init__(self, frame: FrameState, network: SecondNetwork) -> None:
-        assert frame.found is not None
+    def __init__(self, frame: FrameState, network: Tracker) -> None:
+        assert frame.saliency is not None
         self.info, self.time = replace(frame.info, image=None), frame.info.time
-        self.found = frame.found
+        self.saliency = frame.saliency
         self.things = [thing for thing in FrameFeatures.of(frame, network).things if thing.is_candidate]
-        size = (self.found.shape[0], self.found.shape[1])
+        size = (self.saliency.shape[0], self.saliency.shape[1])
         self.image = resize(frame.image, size)
         self._network, self.votes = network, np.zeros(len(self.things))
         if self.things:
             flow = frame.inputs.computed_flow() if frame.inputs else None
-            for name, values in subject_features(self.things, self.found, self.image, flow).items():
+            for name, values in subject_features(self.things, self.saliency, self.image, flow).items():
                 self.votes += np.multiply(network.subject_weights[name], values)
         self._is_living = np.array([thing.kind != Kind.OTHER for thing in self.things], bool)
         self.strength = float(self.votes[self._is_living].clip(0).sum())
         # Somebody who rests in this frame may be a subject by the votes of other frames.
         may_be_subject = (self._is_living & (self.votes > 0)) | np.array([own.is_living for own in self.things], bool)
         subjects = (thing.probability for thing in compress(self.things, may_be_subject))
-        self._foreground = reduce(np.maximum, (resize(own, size) > CERTAIN for own in subjects), self.found)
+        self._foreground = reduce(np.maximum, (resize(own, size) > CERTAIN for own in subjects), self.saliency)
         """What was found, with all that may be a part of a subject, (h,w)."""
         self._camera = frame.camera(self._foreground)
 
@@ -111,10 +111,10 @@ class Evidence:
         rows = ([own.similarity(view) for view in other.appearances] for own in self.appearances)
         return [vote for vote, row in zip(self.votes, rows, strict=True) if row[number] == max(*row, minimum)]
 
-    def vote_for_belonging(self, thing: Thing, owners: Sequence[ProbMap]) -> float:
-        """Positive if the first network finds most of a *thing*, or if it reaches into one of its *owners*."""
+    def vote_for_belonging(self, thing: Detection, owners: Sequence[ProbMap]) -> float:
+        """Positive if GSA-Net finds most of a *thing*, or if it reaches into one of its *owners*."""
         weights = thing.probability * object_mask(thing.probability)
-        found = weighted_mean(resize(self.found, weights.shape[:2]), weights)
+        found = weighted_mean(resize(self.saliency, weights.shape[:2]), weights)
         in_hull = max(weighted_mean(convex_hull(object_mask(own)).astype(np.float32), weights) for own in owners)
         return max(found - THRESHOLD, in_hull - SETTINGS.in_hull)
 
@@ -137,9 +137,9 @@ class Evidence:
         """
         aligned = (self._align(other) for other in others if other.strength and other is not self)
         maps = (_color_similarity(self.image, image) * (1 - foreground) for image, foreground in aligned)
-        return reduce(np.maximum, maps, np.zeros_like(self.found))
+        return reduce(np.maximum, maps, np.zeros_like(self.saliency))
 
     def _align(self, other: "Evidence") -> MaskedImage:
         """An *other* frame with its foreground, as the camera of this one shows it."""
-        seen, (height, width) = MaskedImage(other.image, other._foreground), self.found.shape
+        seen, (height, width) = MaskedImage(other.image, other._foreground), self.saliency.shape
         return seen.align(other._camera.homography(self.image), np.s_[0:height, 0:width])

@@ -1,4 +1,4 @@
-"""Finds the same objects in frame after frame, with the second network and a memory of earlier frames."""
+"""Finds the same objects in frame after frame, with the tracker and a memory of earlier frames."""
 
 from collections.abc import Callable, Mapping, Sequence
 from functools import reduce
@@ -11,14 +11,14 @@ from gsanet.data.prompts import less_certain
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, Role
 from gsanet.segment.motion.frames import FrameState, ObjectMaps
 from gsanet.segment.networks.crops import on_grid, touches_crop_edge
-from gsanet.segment.networks.second_network import (
+from gsanet.segment.networks.tracker import (
     INPUT_SIDE,
     MARGIN,
     WIDE_MARGIN,
     EncodedCrop,
     FrameFeatures,
     ScoredMap,
-    SecondNetwork,
+    Tracker,
     box_around,
 )
 from gsanet.segment.settings import SETTINGS
@@ -36,7 +36,7 @@ class Follower(Protocol):
     """Gives the maps of the frames of a clip. :func:`gsanet.segment.engine.loop.follow` calls it."""
 
     input_side: int = INPUT_SIDE
-    """Of the second network's input (:meth:`SecondNetwork.encode`)."""
+    """Of the tracker's input (:meth:`Tracker.encode`)."""
 
     def start_shot(self, frame: FrameState) -> ObjectMaps:
         """Maps of the first frame of a shot."""
@@ -50,7 +50,7 @@ class Follower(Protocol):
 
 
 class Hint(NamedTuple):
-    """What the second network is told about one object in one frame, beside its memory."""
+    """What the tracker is told about one object in one frame, beside its memory."""
 
     mask: ProbMap
     """Soft mask (h,w) of the full frame."""
@@ -87,7 +87,7 @@ class ObjectFollower(Follower):
     Subclasses give the hints for a key frame, with prompts and without them.
     """
 
-    def __init__(self, objects: ObjectManager, network: SecondNetwork, input_side: int = INPUT_SIDE) -> None:
+    def __init__(self, objects: ObjectManager, network: Tracker, input_side: int = INPUT_SIDE) -> None:
         self._objects, self._network, self.input_side = objects, network, input_side
 
     @timed("refine")

@@ -10,10 +10,10 @@ from gsanet.video.resize import resize
 
 
 class FrameByFrame(Follower):
-    """Takes what the first network finds in each frame.
+    """Takes what GSA-Net finds in each frame.
 
     Args:
-        find: runs the first network on a frame.
+        find: runs GSA-Net on a frame.
         correct: changes the map of an image.
     """
 

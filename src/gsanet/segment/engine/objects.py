@@ -28,13 +28,13 @@ class Role(Enum):
     THING = auto()
     """Another thing that the shot is about."""
     UNKNOWN = auto()
-    """The first network finds it, and no whole thing explains it."""
+    """GSA-Net finds it, and no whole thing explains it."""
     DISTRACTOR = auto()
     """The neighbors of a user's objects. They are followed, so that these cannot take their pixels."""
 
 
 class ObjectMemory:
-    """The frames in which the second network has seen an object (:meth:`SecondNetwork.remember`)."""
+    """The frames in which the tracker has seen an object (:meth:`Tracker.remember`)."""
 
     def __init__(self) -> None:
         self.given: list[Any] = []

@@ -9,7 +9,7 @@ from gsanet.data.prompts import less_certain
 from gsanet.segment.engine.follower import CropPrediction, Hint, Hints, ObjectFollower
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, Role
 from gsanet.segment.motion.frames import FrameState, ObjectMaps
-from gsanet.segment.networks.second_network import FULL_FRAME, INPUT_SIDE, MARGIN, SecondNetwork, box_around
+from gsanet.segment.networks.tracker import FULL_FRAME, INPUT_SIDE, MARGIN, Tracker, box_around
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import iou_at_least, object_mask, overlapping_components, wide_parts
 from gsanet.utils.timing import timed
@@ -36,7 +36,7 @@ class PromptFollower(ObjectFollower):
     """
 
     def __init__(
-        self, ids: Sequence[int], network: SecondNetwork, given: Sequence[KnownFrame], input_side: int = INPUT_SIDE
+        self, ids: Sequence[int], network: Tracker, given: Sequence[KnownFrame], input_side: int = INPUT_SIDE
     ) -> None:
         super().__init__(ObjectManager(), network, input_side)
         first = given[0]
@@ -71,10 +71,10 @@ class PromptFollower(ObjectFollower):
     def step(self, frame: FrameState) -> ObjectMaps:
         last = {item: frame.from_keyframe(item.probability) for item in self._objects}
         hints = {item: Hint(probability) for item, probability in last.items()}
-        if frame.found is not None:
+        if frame.saliency is not None:
             for item, probability in last.items():
                 others = np.any([object_mask(own) for other, own in last.items() if other is not item], axis=0)
-                hints[item] = Hint(_expect(probability, resize(frame.found, probability.shape[:2]) * ~others))
+                hints[item] = Hint(_expect(probability, resize(frame.saliency, probability.shape[:2]) * ~others))
         return self._by_id(self._finish_keyframe(frame, self._segment_or_search(frame, hints)))
 
     def _segment_or_search(self, frame: FrameState, hints: Hints) -> CropPrediction:

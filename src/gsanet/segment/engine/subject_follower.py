@@ -11,7 +11,7 @@ from gsanet.segment.engine.follower import Hint, MapsByObject, ObjectFollower, P
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, Role
 from gsanet.segment.motion.frames import FrameState, ObjectMaps
 from gsanet.segment.networks.recognition import Appearance
-from gsanet.segment.networks.second_network import INPUT_SIDE, EncodedCrop, ScoredMap, SecondNetwork
+from gsanet.segment.networks.tracker import INPUT_SIDE, EncodedCrop, ScoredMap, Tracker
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import THRESHOLD, distance_to, fill_holes, iou_at_least, large_components, object_mask
 from gsanet.utils.timing import timed
@@ -30,7 +30,7 @@ class SubjectFollower(ObjectFollower):
 
     def __init__(
         self,
-        network: SecondNetwork,
+        network: Tracker,
         input_side: int = INPUT_SIDE,
         *,
         with_ids: bool = False,
@@ -71,7 +71,7 @@ class SubjectFollower(ObjectFollower):
             flow: to the frame that was segmented last.
             is_start: whether it is the first frame of a shot, or one of its previews.
         """
-        found = frame.get_found()
+        found = frame.get_saliency()
         last = {item: resize(item.probability, found.shape[:2]) for item in self._objects}
         if is_start and not object_mask(found).any():  # the objects of later frames may not have entered yet
             last = {item: np.zeros_like(found) for item in last}
@@ -100,7 +100,7 @@ class SubjectFollower(ObjectFollower):
         self, frame: FrameState, crop: EncodedCrop, expected: MapsByObject
     ) -> tuple[Predictions, Masks]:
         """Segments the followed objects and the new ones. Also returns the region of each subject that was found."""
-        foreground, detections = object_mask(frame.get_found()), frame.detections
+        foreground, detections = object_mask(frame.get_saliency()), frame.detections
         subjects = {item: object_mask(own) for item, own in expected.items()}
         recalled: Predictions = {}
         if len(detections) > 1 or not _follows_flow([*subjects.values()], foreground):  # the memory says who is where
@@ -148,7 +148,7 @@ class SubjectFollower(ObjectFollower):
                 if is_copy or objects[item].iou < minimum:
                     objects[item] = objects[item].hidden()
             if regions and item.role is Role.UNKNOWN and item not in regions:
-                self._objects.retire(item)  # only the first network has spoken for it
+                self._objects.retire(item)  # only GSA-Net has spoken for it
             elif not regions or (item in objects and object_mask(objects[item].probability).any()):
                 item.last_seen = time
             elif time - item.last_seen >= SETTINGS.searched:
@@ -177,7 +177,7 @@ def _subject_hint(frame: FrameState, item: ClipObject, region: Mask) -> Hint:
     A thing does not get the head's map, which would leave out a hand or a person that the head has missed.
     The interior of that map is set to 1. The decoder opens real gaps, but would keep a false one at a print.
     """
-    found, detected = frame.get_found() * region, None
+    found, detected = frame.get_saliency() * region, None
     if frame.subjects is not None:
         detected = frame.subjects * (region & (item.role is not Role.THING))
         outside = ~fill_holes(object_mask(detected))
@@ -222,7 +222,7 @@ def _follows_flow(expected: Sequence[Mask], foreground: Mask) -> bool:
 
 def _plan_crop(frame: FrameState, expected: MapsByObject, *, is_start: bool) -> tuple[list[ProbMap], Maps | None]:
     """The maps that the crop of a key frame covers, and those that are nearly final. The frame may have none."""
-    found, foreground = frame.get_found(), object_mask(frame.get_found())
+    found, foreground = frame.get_saliency(), object_mask(frame.get_saliency())
     known = [found, *(thing.probability for thing in frame.detections)]
     if not is_start:  # at the start of a shot, the flow leads from later frames, and is too rough to place a subject
         known += [own for own in expected.values() if share_in(object_mask(own), foreground) < THRESHOLD]

@@ -1,6 +1,6 @@
 """Decides which whole things of a shot are in the masks (docs/engine.md).
 
-The first network finds what moves or stands out, often only a head or a lid. The second one sees whole things. Each of
+GSA-Net finds what moves or stands out, often only a head or a lid. The detector sees whole things. Each of
 them is linked from key frame to key frame, and gets one decision from all frames that show it. If its first second
 leaves a doubt, samples from the rest of the shot vote, too.
 """
@@ -15,11 +15,11 @@ import numpy as np
 
 from gsanet.segment.engine.association import around, lacks_parts, match_masks, share_in
 from gsanet.segment.engine.evidence import Evidence
-from gsanet.segment.motion.frames import DetectedThing, FlowLink, FrameInfo, FrameState
+from gsanet.segment.motion.frames import DetectedSubject, FlowLink, FrameInfo, FrameState
 from gsanet.segment.motion.keyframes import continue_flow
 from gsanet.segment.motion.links import CUT
-from gsanet.segment.networks.second_network import SecondNetwork
-from gsanet.segment.networks.things import Kind, Thing
+from gsanet.segment.networks.detector import Detection, Kind
+from gsanet.segment.networks.tracker import Tracker
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import CERTAIN, THRESHOLD, object_mask
 from gsanet.utils.threads import DeferredErrors
@@ -31,7 +31,7 @@ _MAX_WAITING = 48
 """Frames that wait with their images. Without a limit, slow motion would take gigabytes."""
 
 Sampler: TypeAlias = Callable[[FrameInfo, Sequence[float]], Iterable[FrameState]]
-"""Returns the frames that are these seconds after a frame, with what the first network finds in them."""
+"""Returns the frames that are these seconds after a frame, with what GSA-Net finds in them."""
 
 
 @dataclass(eq=False)
@@ -69,7 +69,7 @@ class _KeyFrame(NamedTuple):
 class _Shot:
     """Links the things of a shot from key frame to key frame. Arguments: see :func:`choose_subjects`."""
 
-    def __init__(self, network: SecondNetwork, kind: int | None, sample: Sampler) -> None:
+    def __init__(self, network: Tracker, kind: int | None, sample: Sampler) -> None:
         self._network, self._kind, self._sample = network, kind, sample
         self._recent: deque[_KeyFrame] = deque(maxlen=2)
         self._links: list[FlowLink] = []
@@ -84,7 +84,7 @@ class _Shot:
     def add(self, frame: FrameState) -> _KeyFrame | None:
         """Adds the next frame. Returns None unless it is a key frame."""
         self._links += [frame.link] if frame.link else []
-        if not frame.is_keyframe or frame.found is None:
+        if not frame.is_keyframe or frame.saliency is None:
             return None
         evidence = Evidence(frame, self._network)
         if self._links and frame.to_keyframe is None:
@@ -103,7 +103,7 @@ class _Shot:
         self._links = []
         return self._recent[-1]
 
-    def _link_things(self, frame: FrameState, things: Sequence[Thing]) -> list[Votes]:
+    def _link_things(self, frame: FrameState, things: Sequence[Detection]) -> list[Votes]:
         """For each of the *things* in the next key frame, the votes of the thing that the flow leads to it."""
         known: dict[int, Votes] = {}
         before = [*zip(self._recent[-1].evidence.things, self._recent[-1].votes, strict=True)] if self._recent else []
@@ -124,7 +124,7 @@ class _Shot:
         if key is None:
             return frame
         evidence, neighbor = key.evidence, self._neighbor(key.evidence)
-        found, subjects = evidence.found, np.zeros_like(evidence.found)
+        found, subjects = evidence.saliency, np.zeros_like(evidence.saliency)
         things = [
             (thing._replace(probability=resize(thing.probability, found.shape[:2])), votes)
             for thing, votes in zip(evidence.things, key.votes, strict=True)
@@ -155,7 +155,7 @@ class _Shot:
             background = self._find_background(evidence, subjects, active)
         found, subjects = np.maximum(found, subjects) * (1 - background), subjects * (1 - background)
         detections = [own for own in detections if _is_found(own, found)]
-        return replace(frame, found=found, detections=detections, subjects=subjects, frame_difference=difference)
+        return replace(frame, saliency=found, detections=detections, subjects=subjects, frame_difference=difference)
 
     def _find_background(self, evidence: Evidence, subjects: ProbMap, active: ProbMap) -> ProbMap:
         """The pixels (h,w) of a key frame that other frames show as background.
@@ -216,12 +216,12 @@ class _Shot:
 
 def choose_subjects(
     frames: Iterable[FrameState],
-    network: SecondNetwork,
+    network: Tracker,
     lookahead: float,
     kind: int | None = None,
     sample: Sampler = lambda *_: (),
 ) -> Iterator[FrameState]:
-    """Adds the whole subjects to what the first network has found in each key frame.
+    """Adds the whole subjects to what GSA-Net has found in each key frame.
 
     Args:
         lookahead: seconds for which a new thing is watched, while its frames wait. Online, it is 0.
@@ -251,8 +251,8 @@ def choose_subjects(
 
 
 def _belongings_and_subjects(
-    things: Iterable[tuple[Thing, Votes]], time: float, owners: ProbMap
-) -> tuple[list[ProbMap], list[DetectedThing]]:
+    things: Iterable[tuple[Detection, Votes]], time: float, owners: ProbMap
+) -> tuple[list[ProbMap], list[DetectedSubject]]:
     """The maps of the belongings among the *things*, and the subjects. The decoder decides about all other pixels.
 
     Args:
@@ -266,25 +266,25 @@ def _belongings_and_subjects(
         if not is_living and (is_chosen or votes.held > 0) and near_owners[object_mask(thing.probability)].any():
             belongings.append(thing.probability)
         elif is_chosen:
-            subjects.append(DetectedThing(thing.probability, is_living))
+            subjects.append(DetectedSubject(thing.probability, is_living))
     return belongings, subjects
 
 
-def _is_owner(thing: Thing, votes: Votes) -> bool:
+def _is_owner(thing: Detection, votes: Votes) -> bool:
     """Whether it is a chosen person or animal."""
     return thing.kind != Kind.OTHER and votes.score > 0
 
 
-def _is_found(thing: DetectedThing, found: ProbMap) -> bool:
+def _is_found(thing: DetectedSubject, found: ProbMap) -> bool:
     """Whether most of a *thing* lies in what was *found* (h,w)."""
     return share_in(object_mask(thing.probability), object_mask(found)) > THRESHOLD
 
 
 def with_mask_of(frame: FrameState, find: Callable[[FrameState], ProbMap]) -> FrameState:
-    """Averages what the first network has found in a key frame with the map of another one that needs no motion."""
-    if frame.is_keyframe and frame.found is not None:
+    """Averages what GSA-Net has found in a key frame with the map of another one that needs no motion."""
+    if frame.is_keyframe and frame.saliency is not None:
         other = find(frame)
-        frame.found = np.mean([resize(frame.found, (other.shape[0], other.shape[1])), other], axis=0)
+        frame.saliency = np.mean([resize(frame.saliency, (other.shape[0], other.shape[1])), other], axis=0)
     return frame
 
 

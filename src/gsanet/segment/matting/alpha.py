@@ -14,8 +14,9 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet.runtime.onnx.graph import Graph
 from gsanet.segment.backdrop.bars import area_between_bars
-from gsanet.segment.matting.network import CELL, FAINT, PACKAGED, estimate, shift_alpha
+from gsanet.segment.matting.network import CELL, FAINT, estimate, shift_alpha
 from gsanet.segment.matting.tiles import TILE, TileCache
 from gsanet.utils.masks import bounding_box, distance_to, object_mask
 from gsanet.utils.types import ImageArray, Place, ProbMap
@@ -104,12 +105,12 @@ def matte(image: ImageArray, region: AnyRegion | None) -> NDArray[np.uint16]:
 
 
 def estimate_alpha(
-    image: Pixels, probability: ProbMap, threshold: float, *, network: str = PACKAGED, tiles: TileCache | None = None
+    image: Pixels, probability: ProbMap, threshold: float, *, network: Graph | None, tiles: TileCache | None = None
 ) -> Region | None:
     """Alpha of the object in a frame (H,W,3), whose map (h,w) may have any size. None without an object.
 
     Args:
-        network: for edges, a :func:`gsanet.segment.matting.network.matting_name`.
+        network: from :func:`gsanet.segment.matting.network.open_matting`.
         tiles: of the earlier frames of a video. Large frames in planes reuse them, and small frames get larger cells.
             Without them, alpha depends only on this frame.
     """

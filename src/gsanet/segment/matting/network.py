@@ -7,18 +7,18 @@ each of the 16 pixels of a cell.
 
 import os
 from functools import cache
-from importlib import resources
 from pathlib import Path
-from typing import Any
 
 import cv2
 import numpy as np
 
-from gsanet.runtime.onnx.session import new_session, run_session
+from gsanet.runtime.load import graph_device
+from gsanet.runtime.onnx.graph import Graph
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.processes import thread_count
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.resize import resize
+from gsanet.weights.packaged import PACKAGED_MATTING
 
 CELL = 4
 """Pixels along a side of a cell in the input."""
@@ -38,7 +38,7 @@ VARIABLE = "GSANET_MATTING"
 
 
 def matting_name(chosen: str | None = None, free_weights: bool = False) -> str:
-    """The network for edges: ``lite``, ``none`` or an ONNX file.
+    """The matting network: ``lite``, ``none`` or an ONNX file.
 
     It is the *chosen* one, else that of the variable ``GSANET_MATTING``, else ``lite``. With *free_weights*, the
     default is ``none``, and ``lite`` raises a GsanetError.
@@ -49,23 +49,23 @@ def matting_name(chosen: str | None = None, free_weights: bool = False) -> str:
     return name
 
 
-def estimate(image: ImageArray, probability: ProbMap, network: str = PACKAGED) -> tuple[ProbMap, ProbMap]:
+def estimate(image: ImageArray, probability: ProbMap, network: Graph | None) -> tuple[ProbMap, ProbMap]:
     """Alpha (4h,4w) of an *image* (4h,4w,3), not clipped, and its slope in each color from 0 to 1, (h,w,3).
 
     Args:
         probability: of the object, (4h,4w).
-        network: a :func:`matting_name`.
+        network: from :func:`open_matting`.
     """
     cells = (len(image) // CELL, image.shape[1] // CELL)
-    if (session := open_matting(network)) is None:
+    if network is None:
         fit = _guided_filter(resize(image, cells), resize(probability, cells))
         large = resize(fit, probability.shape)
         return (large[..., :3] * image).sum(2) / 255 + large[..., 3], fit[..., :3]
     inputs = dict(zip(INPUTS, (image[None], probability[None, None]), strict=True))
-    if len(session.get_inputs()) > len(INPUTS):  # such a file can mix in the alpha of the last frame
+    if len(network.inputs) > len(INPUTS):  # such a file can mix in the alpha of the last frame
         inputs["last"] = np.zeros_like(probability)[None, None]
         inputs["confidence"] = np.zeros((1, 1, *cells), np.float32)
-    alpha, slopes = run_session(session, inputs)
+    alpha, slopes = network.run(None, inputs)
     return alpha[0, 0], slopes[0]
 
 
@@ -85,13 +85,13 @@ def _guided_filter(cells: ImageArray, probability: ProbMap) -> ProbMap:
 
 
 @cache
-def open_matting(name: str) -> Any:
-    """Session of the network with a :func:`matting_name`; None for ``none``. Other files raise a GsanetError."""
+def open_matting(name: str, device: str) -> Graph | None:
+    """The network with a :func:`matting_name`; None for ``none``. Other files raise a GsanetError."""
     if name == NONE:
         return None
-    file = resources.files("gsanet") / "weights" / "matting.onnx" if name == PACKAGED else Path(name)
+    file = PACKAGED_MATTING if name == PACKAGED else Path(name)
     threads = max(1, thread_count() // 2)  # the other networks run beside it
-    session = new_session(file.read_bytes(), name, threads) if file.is_file() else None
-    if session is None or tuple(value.name for value in session.get_outputs()) != OUTPUTS:
+    graph = Graph.open(file, threads, graph_device(device)) if file.is_file() else None
+    if graph is None or tuple(value.name for value in graph.outputs) != OUTPUTS:
         raise GsanetError(f"matting takes {PACKAGED}, {NONE} or the ONNX file of a matting network, not {name}")
-    return session
+    return graph

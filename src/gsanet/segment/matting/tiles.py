@@ -4,6 +4,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet.runtime.onnx.graph import Graph
 from gsanet.segment.matting.network import CELL, FAINT, MULTIPLE, estimate, shift_alpha
 from gsanet.utils.masks import bounding_box, uncertain_pixels
 from gsanet.utils.types import ImageArray, Place, ProbMap
@@ -21,7 +22,7 @@ _AROUND = np.ones((5, 5), np.uint8)
 
 
 class TileCache:
-    """Runs the network for edges on the box around the changed tiles.
+    """Runs the matting network on the box around the changed tiles.
 
     In a cell, alpha is a linear function of color. So the stored slopes follow small changes without the network. Each
     tile is compared with the frame that its alpha is from, so slow changes cannot pile up.
@@ -31,7 +32,9 @@ class TileCache:
         self._place: Place | None = None
         self._image: ImageArray
 
-    def estimate(self, place: Place, image: ImageArray, probability: ProbMap, network: str) -> tuple[ProbMap, ProbMap]:
+    def estimate(
+        self, place: Place, image: ImageArray, probability: ProbMap, network: Graph | None
+    ) -> tuple[ProbMap, ProbMap]:
         """As :func:`gsanet.segment.matting.network.estimate`, for the next frame's *place*."""
         if place != self._place or image.shape != self._image.shape:
             self._place, self._image, self._probability = place, image.copy(), probability.copy()
@@ -49,7 +52,9 @@ class TileCache:
         changed |= resize(cv2.absdiff(probability, self._probability), cells) > _MAP_CHANGE
         return changed.reshape(rows, MULTIPLE, columns, MULTIPLE).any((1, 3))
 
-    def _update(self, changed: NDArray[np.bool_], image: ImageArray, probability: ProbMap, network: str) -> None:
+    def _update(
+        self, changed: NDArray[np.bool_], image: ImageArray, probability: ProbMap, network: Graph | None
+    ) -> None:
         """Renews the whole box around the *changed* tiles. The network gets one more tile on each side."""
         box, around = bounding_box(changed), bounding_box(changed, margin=1)
         assert box and around

@@ -68,11 +68,11 @@ class FlowLink(NamedTuple):
         return AccumulatedFlow(self.backward_flow, self.backward_confidence)
 
 
-class DetectedThing(NamedTuple):
+class DetectedSubject(NamedTuple):
     """A subject in a key frame, without its belongings."""
 
     probability: ProbMap
-    """Coarse map, with the size of :attr:`FrameState.found`."""
+    """Coarse map, with the size of :attr:`FrameState.saliency`."""
     is_living: bool
 
 
@@ -99,9 +99,9 @@ class FrameState:
     shows_motion: bool = True
     """False for the first frame of a shot, online. Its object is a guess, and is not remembered."""
     references: References = ()
-    found: ProbMap | None = None
-    """What the first network finds, if it was asked, with the chosen subjects."""
-    detections: Sequence[DetectedThing] = ()
+    saliency: ProbMap | None = None
+    """What GSA-Net finds, if it was asked, with the chosen subjects."""
+    detections: Sequence[DetectedSubject] = ()
     subjects: ProbMap | None = None
     """The chosen things with their belongings, also unsure ones without a detection. None if no choice was made."""
     frame_difference: ProbMap | None = None
@@ -109,17 +109,17 @@ class FrameState:
     previews: Sequence[FrameState] = ()
     """Of the first frame of a shot: the next key frames."""
     maps: ObjectMaps = field(default_factory=dict)
-    """Of its objects, if the results have IDs. A preview has those of the second network."""
+    """Of its objects, if the results have IDs. A preview has those of the tracker."""
     probability: ProbMap | None = None
     """The final map of all objects together."""
     predicted_iou: float | None = None
-    """By the second network. A frame that it has skipped has that of a key frame."""
+    """By the tracker. A frame that it has skipped has that of a key frame."""
     slots: dict[str, ProbMap] = field(default_factory=dict)
     """Slot maps by name, if they were requested."""
     render_flow: Callable[[], ImageArray] | None = None
     """Draws the flow image."""
     features: object = None
-    """What the second network has computed (``FrameFeatures.of``)."""
+    """What the tracker has computed (``FrameFeatures.of``)."""
     _rgb: ImageArray | None = None
     _camera: CameraTracker | None = None
 
@@ -132,7 +132,7 @@ class FrameState:
 
     @property
     def pixels(self) -> Pixels:
-        """The image. Only valid if the second network runs."""
+        """The image. Only valid if the tracker runs."""
         assert self.info.image is not None, "the pipeline keeps no images"
         return self.info.image
 
@@ -146,10 +146,10 @@ class FrameState:
         """Warps a map (h,w) of the last key frame to this frame. At the start of a shot, it stays as it is."""
         return probability if self.to_keyframe is None else self.to_keyframe.warp(probability)
 
-    def get_found(self) -> ProbMap:
-        """:attr:`found` of a key frame. Only valid before :meth:`finish`."""
-        assert self.found is not None, "the first network has not seen this frame"
-        return self.found
+    def get_saliency(self) -> ProbMap:
+        """:attr:`saliency` of a key frame. Only valid before :meth:`finish`."""
+        assert self.saliency is not None, "GSA-Net has not seen this frame"
+        return self.saliency
 
     def get_inputs(self) -> FrameInputs:
         """The network inputs. Only valid before :meth:`finish`."""
@@ -164,6 +164,6 @@ class FrameState:
     def finish(self, probability: ProbMap) -> None:
         """Stores the map and frees what only further predictions would need."""
         self.probability = probability
-        self.inputs = self.found = self.subjects = self.frame_difference = self.to_keyframe = None
+        self.inputs = self.saliency = self.subjects = self.frame_difference = self.to_keyframe = None
         self._rgb = self.features = self._camera = None
         self.references = self.detections = self.previews = ()

@@ -1,4 +1,4 @@
-"""Images for the first network: RGB and optical flow."""
+"""Images for GSA-Net: RGB and optical flow."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass

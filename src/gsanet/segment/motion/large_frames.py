@@ -1,7 +1,7 @@
 """Memory limits for large frames: their images are decoded a second time.
 
 A result follows many frames after its image was decoded. Above 2560x1440 the waiting images would take most of the
-memory. A second decoder reads them again instead, and the second network gets reduced images.
+memory. A second decoder reads them again instead, and the tracker gets reduced images.
 """
 
 from collections.abc import Callable, Generator, Iterator
@@ -13,7 +13,7 @@ from gsanet.video.clip import Clip
 from gsanet.video.color.yuv import Pixels
 
 NETWORK_SIDE = 1920
-"""Long side of the reduced images that wait for the second network."""
+"""Long side of the reduced images that wait for the tracker."""
 
 
 @contextmanager

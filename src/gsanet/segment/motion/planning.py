@@ -34,13 +34,13 @@ def plan_frames(frames: Iterable[FrameState], interval: int, *, online: bool = F
 def skip_quiet_keyframes(
     frames: Iterable[FrameState], find: Callable[[FrameState], ProbMap], change: float, longest: int
 ) -> Iterator[FrameState]:
-    """Runs the first network on key frames. One to which the flow leads from the last is no key frame any more.
+    """Runs GSA-Net on key frames. One to which the flow leads from the last is no key frame any more.
 
     The last frame of a shot becomes a key frame unless the flow leads to it, too. Each shot has at least two key
-    frames, so that the second one can correct the first.
+    frames, so that the tracker can correct GSA-Net.
 
     Args:
-        find: runs the first network.
+        find: runs GSA-Net.
         change: area that the flow may fail to explain, relative to what the network found.
         longest: frames from one key frame to the next. At the start of a shot, it is half as many.
     """
@@ -60,8 +60,8 @@ def skip_quiet_keyframes(
                 is_due = distance >= (longest if age >= longest else longest // 2) or (is_last and not age)
                 frame.is_keyframe = is_due or bool(np.mean(flow.confidence < 0.5) > change * area)
         if frame.is_keyframe:
-            frame.found, frame.to_keyframe = find(frame), flow
-            area = float(object_mask(frame.found).mean())
+            frame.saliency, frame.to_keyframe = find(frame), flow
+            area = float(object_mask(frame.saliency).mean())
             flow, distance, age = None, 0, age + distance
         yield frame
     source.raise_deferred()

@@ -1,4 +1,4 @@
-"""Crops around the object, in which the second network sees it at a higher resolution."""
+"""Crops around the object, in which the tracker sees it at a higher resolution."""
 
 import math
 from collections.abc import Iterable

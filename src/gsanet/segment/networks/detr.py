@@ -1,4 +1,4 @@
-"""DETR finds the boxes of things (Carion et al., "End-to-End Object Detection with Transformers", ECCV 2020)."""
+"""DETR finds the boxes of things (Carion et al., "End-to-End Object DetectedBox with Transformers", ECCV 2020)."""
 
 from typing import Any, NamedTuple
 
@@ -8,10 +8,10 @@ import torch
 from numpy.typing import NDArray
 from transformers import DetrForObjectDetection
 
+from gsanet.segment.networks.detector import SURROUNDINGS, Kind, kind_of
 from gsanet.segment.networks.hub_models import OFFLINE_ADVICE, load_pretrained
 from gsanet.segment.networks.image_network import normalized_input
 from gsanet.segment.networks.quiet_loading import quiet_loading
-from gsanet.segment.networks.things import SURROUNDINGS, Kind, kind_of
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask
@@ -29,7 +29,7 @@ Box = NDArray[np.float32]
 """Left, top, right and bottom in pixels."""
 
 
-class Detection(NamedTuple):
+class DetectedBox(NamedTuple):
     """A thing that DETR has found."""
 
     box: Box
@@ -59,20 +59,20 @@ class Detector:
         self._model.to(device).eval()
 
     @torch.inference_mode()
-    def __call__(self, image: ImageArray, min_score: float = POSSIBLE) -> list[Detection]:
+    def __call__(self, image: ImageArray, min_score: float = POSSIBLE) -> list[DetectedBox]:
         """The things in an *image* (H,W,3), the best first."""
         height, width = image.shape[:2]
         output = self._model(pixel_values=self._input(image, _SIDE))
         scores, classes = output.logits[0].float().cpu().softmax(-1)[:, :-1].max(-1)
         centers, sides = output.pred_boxes[0].float().cpu().split(2, -1)
         boxes = torch.cat([centers - sides / 2, centers + sides / 2], -1).clip(0, 1) * torch.tensor([width, height] * 2)
-        detections: list[Detection] = []
+        detections: list[DetectedBox] = []
         for number in scores.argsort(descending=True):
             name, box = self._model.config.id2label[int(classes[number])], boxes[number].numpy()
             if scores[number] < min_score or name in SURROUNDINGS:
                 continue
             if all(box_iou(box, other.box) < SAME_BOX for other in detections):
-                detections.append(Detection(box, kind_of(name), float(scores[number])))
+                detections.append(DetectedBox(box, kind_of(name), float(scores[number])))
         return detections
 
     @torch.inference_mode()

@@ -8,13 +8,14 @@ from typing import Any
 import numpy as np
 
 from gsanet.segment.motion.inputs import CropBox
+from gsanet.segment.networks.detector import MAX_DETECTIONS, Detection, Kind
 from gsanet.segment.networks.detr import SURE, Detector
 from gsanet.segment.networks.prominence import choose_prominent, prominence
 from gsanet.segment.networks.sam2 import Sam2Follower
 from gsanet.segment.networks.sam2_prompts import PromptedImage, to_maps
-from gsanet.segment.networks.second_network import FULL_FRAME, INPUT_SIDE, Click, EncodedCrop, Features, FrameFeatures
-from gsanet.segment.networks.things import MAX_THINGS, Kind, Thing
+from gsanet.segment.networks.tracker import FULL_FRAME, INPUT_SIDE, Click, EncodedCrop, Features, FrameFeatures
 from gsanet.segment.settings import SETTINGS
+from gsanet.utils.device import locks_device
 from gsanet.utils.masks import object_mask
 from gsanet.utils.timing import timed
 from gsanet.utils.types import ImageArray, Maps, ProbMap
@@ -28,7 +29,7 @@ _MAP_SIDE = 640
 
 
 class FreeNetwork(Sam2Follower):
-    """A second network that also finds the subjects. It sees full frames, so one encoding serves both tasks.
+    """A tracker that also finds the subjects. It sees full frames, so one encoding serves both tasks.
 
     Args:
         detector, sam: models on the Hugging Face hub, or their folders.
@@ -54,30 +55,33 @@ class FreeNetwork(Sam2Follower):
         return True
 
     @timed("things")
-    def find_things(self, frame: FrameFeatures) -> list[Thing]:
+    @locks_device
+    def detect(self, frame: FrameFeatures) -> list[Detection]:
         prompted = PromptedImage(self._model, frame.crop(FULL_FRAME))
         detections = self._detector(frame.image, SETTINGS.min_detection)
         detections = [found for found in detections if found.score >= SURE] or detections[:1]
         detections.sort(key=lambda found: found.kind == Kind.OTHER)  # people keep the pixels of their bags
-        things: list[Thing] = []
-        for found in detections[:MAX_THINGS]:
+        things: list[Detection] = []
+        for found in detections[:MAX_DETECTIONS]:
             probability = whole = limit_size(prompted.in_box(found.box), _MAP_SIDE)
             for earlier in things:
                 probability = np.minimum(probability, 1 - earlier.probability)
             if 2 * object_mask(probability).sum() > object_mask(whole).sum():  # non-maximum suppression
-                things.append(Thing(probability, found.kind, found.score, prominence(probability, found.kind)))
+                things.append(Detection(probability, found.kind, found.score, prominence(probability, found.kind)))
         return things
 
+    @locks_device
     def find_prominent(self, frame: FrameFeatures) -> ProbMap:
         found = np.zeros(limit_size(frame.crop(FULL_FRAME).rgb, _MAP_SIDE).shape[:2], np.float32)
         for thing in choose_prominent(frame.things):
             found += thing.probability
         return found.clip(max=1)
 
+    @locks_device
     def segment(
         self, crop: EncodedCrop, mask: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[Any] = ()
     ) -> ProbMap:
-        """Arguments as for :meth:`SecondNetwork.segment`. A *mask* without clicks and memory is already SAM's."""
+        """Arguments as for :meth:`Tracker.segment`. A *mask* without clicks and memory is already SAM's."""
         if memory:
             output, _ = self._run(crop, memory)
             mask = to_maps(output.pred_masks, mask.shape)[0]
@@ -94,6 +98,7 @@ class FreeNetwork(Sam2Follower):
                 points.append(click)
         return prompted.at_points(points, np.max(in_boxes, axis=0) if in_boxes else mask)
 
+    @locks_device
     def describe(self, image: ImageArray, box: CropBox, side: int) -> Features:
         return self._detector.features(image[box.pixels(image.shape[:2])], side)
 

@@ -1,7 +1,7 @@
 """Networks that segment single images, which the user provides: IS-Net, BiRefNet and U2-Net.
 
 They see no motion, and often choose another object than in the frame before, or only a part of it. So in a video,
-their mask is only an input of the second network.
+their mask is only an input of the tracker.
 """
 
 from collections.abc import Sequence
@@ -12,8 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.model.config import IMAGENET_MEAN, IMAGENET_STD
-from gsanet.runtime.onnx.providers import device_of
-from gsanet.runtime.onnx.session import new_session
+from gsanet.runtime.onnx.graph import Graph
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.processes import thread_count
 from gsanet.utils.types import ImageArray, ProbMap
@@ -45,16 +44,16 @@ class ImageNetwork:
     Args:
         file: a network with one input (1,3,h,w) whose first output is (1,1,h,w): probabilities, or values before the
             sigmoid.
-        session: of this file; a new one if None.
+        graph: of this file; a new one if None.
 
     Raises:
         GsanetError: the file is no such network.
     """
 
-    def __init__(self, file: Path, session: Any = None) -> None:
-        self._session = session or new_session(str(file), str(file), threads=thread_count())
-        self.device = device_of(self._session)
-        inputs, outputs = self._session.get_inputs(), self._session.get_outputs()
+    def __init__(self, file: Path, graph: Graph | None = None) -> None:
+        self._graph = graph or Graph.open(file, thread_count())
+        self.device = self._graph.device
+        inputs, outputs = self._graph.inputs, self._graph.outputs
         shape = inputs[0].shape
         if len(inputs) != 1 or len(shape) != 4 or shape[1] != 3 or len(outputs[0].shape) != 4:
             raise GsanetError(
@@ -68,7 +67,7 @@ class ImageNetwork:
     def __call__(self, image: ImageArray, probability: ProbMap | None = None) -> ProbMap:
         """Probability that a pixel of *image* (H,W,3) belongs to the object, (H,W). It does not use *probability*."""
         values = normalized_input(image, (self._size[0], self._size[1]), *self._normalization)
-        output = self._session.run([self._output], {self._input: values})[0][0, 0]
+        output = self._graph.run([self._output], {self._input: values})[0][0, 0]
         if output.min() < 0 or output.max() > 1:
             output = 1 / (1 + np.exp(-output))
         return resize(output.astype(np.float32), (image.shape[0], image.shape[1]))

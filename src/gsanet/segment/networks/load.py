@@ -1,23 +1,26 @@
-"""Opens the second network, which refines masks and follows objects, and the propagation network."""
+"""Owns the networks of a run, and their device."""
 
 import logging
-from functools import cache, lru_cache
+from dataclasses import dataclass
+from functools import cache, cached_property, lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from gsanet.compat.segment_refiner import CorrectionNetwork
 from gsanet.model.refiner_task import TASK_INPUT
 from gsanet.runtime.allocator import give_back_freed_memory
-from gsanet.runtime.load import has_torch, resolve_device
+from gsanet.runtime.interface import Runtime
+from gsanet.runtime.load import graph_device, has_torch
+from gsanet.runtime.onnx.graph import Graph
 from gsanet.runtime.onnx.int8_encoder import multiply_in_int8
 from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS, part_file
-from gsanet.runtime.onnx.providers import CPU, has_provider
-from gsanet.runtime.onnx.session import new_session
+from gsanet.runtime.onnx.verdicts import GRAPH_FILES
 from gsanet.runtime.onnx.weights import find_encoder
 from gsanet.segment.matting.network import PACKAGED, matting_name
+from gsanet.segment.networks.dino_tracker import DinoTracker, QuantizedDinoTracker
 from gsanet.segment.networks.image_network import ImageNetwork
-from gsanet.segment.networks.mask_network import MaskNetwork, QuantizedMaskNetwork
-from gsanet.segment.networks.second_network import SecondNetwork
+from gsanet.segment.networks.tracker import Tracker
+from gsanet.segment.options import Options
 from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.processes import thread_count
@@ -40,53 +43,97 @@ ImageRefiner = ImageNetwork | CorrectionNetwork
 """Corrects the map of one image, and cannot follow objects."""
 
 
-def load_refinement_network(
-    name_or_file: str, device: str = "cpu", side: int | None = None
-) -> SecondNetwork | ImageRefiner:
+@dataclass(frozen=True)
+class Networks:
+    """The networks that some *options* name. They serve clips, prompts, corrections, live sessions and the server.
+
+    Each one is opened at its first use, and once per process. Reading one may raise a GsanetError.
+    """
+
+    options: Options
+    device: str = "cpu"
+    """From :func:`gsanet.runtime.load.resolve_device`."""
+    gsanet: Runtime | None = None
+    """Says what moves or stands out. Corrections of stored masks need none."""
+
+    @classmethod
+    def of(cls, gsanet: Runtime, options: Options) -> "Networks":
+        """The networks on the device that was chosen for *gsanet*."""
+        return cls(options, getattr(gsanet, "chosen_device", gsanet.device), gsanet)
+
+    @cached_property
+    def tracker(self) -> Tracker:
+        """Segments objects in key frames, from its memory or from clicks. :meth:`Tracker.detect` is the detector."""
+        return load_tracker(self.options.refine, self.device, self.options.refine_size)
+
+    @cached_property
+    def image_refiner(self) -> ImageRefiner | None:
+        """The network of the option ``refine``, if it is one for single images."""
+        if self.options.refine in (None, REFINER):
+            return None
+        network = load_refinement_network(str(self.options.refine), self.device, self.options.refine_size)
+        return network if isinstance(network, ImageRefiner) else None
+
+    @cached_property
+    def propagation(self) -> PropagationNetwork | None:
+        """Segments every frame. Without it, maps are warped along the flow."""
+        return load_propagation_network(self.tracker, self.options.matting, self.device)
+
+    @property
+    def matting_fields(self) -> dict[str, Any]:
+        """The fields of a result that choose its matting network. Results can be pickled, so they hold only names."""
+        return {"matting": self.options.matting, "free_weights": self.options.free_weights, "device": self.device}
+
+    @property
+    def tracker_device(self) -> str | None:
+        """Where the tracker runs, or the network in its place. None if GSA-Net runs alone."""
+        if self.options.has_prompts:
+            return self.tracker.device
+        return (self.image_refiner or self.tracker).device if self.options.refine else None
+
+
+def load_refinement_network(name_or_file: str, device: str = "cpu", side: int | None = None) -> Tracker | ImageRefiner:
     """The network of ``--refine``. All clips of a process share it, because opening it takes a second.
 
     Args:
-        device: of the first network. This one uses it, too, if it is a GPU that ONNX Runtime or PyTorch supports.
+        device: :attr:`Networks.device`.
         side: of the input of SAM 2. Other networks get theirs with each image.
 
     Raises:
         GsanetError: there is no such network, or a library that it needs is missing.
     """
-    device = device if device.startswith(("cuda", "mps")) else "cpu"
     if name_or_file == FREE:
-        return load_free_network(device, side)
+        return load_free_network(_torch_device(device), side)
     if (name := find_sam2(name_or_file)) is not None:
         return _open_sam2(name, device, side)
     return _open_network(name_or_file, device)
 
 
-def load_mask_network(refine: str | None = None, device: str = "auto", side: int | None = None) -> SecondNetwork:
-    """The network *refine* if it can follow objects, otherwise the packaged one.
-
-    Args:
-        device: ``auto``, or as for :func:`load_refinement_network`.
-    """
-    network = load_refinement_network(refine or REFINER, resolve_device(device), side)
-    return load_mask_network(REFINER, device) if isinstance(network, ImageRefiner) else network
+def load_tracker(refine: str | None = None, device: str = "cpu", side: int | None = None) -> Tracker:
+    """The network *refine* if it can follow objects, otherwise the packaged one."""
+    network = load_refinement_network(refine or REFINER, device, side)
+    return load_tracker(REFINER, device) if isinstance(network, ImageRefiner) else network
 
 
-def load_propagation_network(second: SecondNetwork | None, matting: str | None = None) -> PropagationNetwork | None:
-    """The network that segments the frames between the key frames of a *second* network: its own or the packaged one.
+def load_propagation_network(
+    tracker: Tracker | None, matting: str | None = None, device: str = "cpu"
+) -> PropagationNetwork | None:
+    """The network that segments the frames between the key frames of a *tracker*: its own or the packaged one.
 
     None where a run must not open packaged weights, which are for non-commercial use (docs/licenses.md).
 
     Args:
         matting: the option of this name.
     """
-    if second is None or second.free_weights:
+    if tracker is None or tracker.free_weights:
         return None
-    if isinstance(second, MaskNetwork) and second.file is not None:
-        if (own := part_file(second.file, "propagation")).is_file():
-            return _open_propagation(own)
+    if isinstance(tracker, DinoTracker) and tracker.file is not None:
+        if (own := part_file(tracker.file, "propagation")).is_file():
+            return _open_propagation(own, graph_device(device))
         if matting_name(matting) != PACKAGED:  # the user has replaced the other packaged networks
             return None
     packaged = part_file(PACKAGED_REFINER, "propagation")
-    return _open_propagation(packaged) if packaged.is_file() else None
+    return _open_propagation(packaged, graph_device(device)) if packaged.is_file() else None
 
 
 _open_propagation = cache(PropagationNetwork)
@@ -103,38 +150,46 @@ def load_free_network(device: str, side: int | None) -> "FreeNetwork":
 
 
 @cache
-def _open_sam2(name: str, device: str, side: int | None) -> SecondNetwork:
+def _open_sam2(name: str, device: str, side: int | None) -> Tracker:
     try:
-        from gsanet.segment.networks.sam2 import Sam2Network
+        from gsanet.segment.networks.sam2 import Sam2Tracker
     except ImportError as error:
         raise GsanetError(f'SAM 2 needs more packages ({error}): run `pip install "gsanet[sam2]"`') from None
-    return Sam2Network(name, device, side, load_mask_network(REFINER, device))
+    return Sam2Tracker(name, _torch_device(device), side, load_tracker(REFINER, device))
 
 
 @cache
-def _open_network(name_or_file: str, device: str) -> MaskNetwork | ImageRefiner:
-    def open_session(file: Path, content: bytes | None = None) -> Any:
-        return new_session(content or str(file), str(file), thread_count(), device if has_provider(device) else "cpu")
-
+def _open_network(name_or_file: str, device: str) -> DinoTracker | ImageRefiner:
     file = find_refiner(name_or_file)
-    session = open_session(file)
-    inputs = tuple(value.name for value in session.get_inputs())
+    graph = Graph.open(file, thread_count(), graph_device(device))
+    inputs = tuple(value.name for value in graph.inputs)
     if inputs == REFINER_INPUTS:
-        if device != "cpu" and session.get_providers() == [CPU] and has_torch():
-            from gsanet.runtime.torch_refiner import open_refiner
+        return _open_dino(file, graph, device)
+    return CorrectionNetwork(graph) if inputs == REFINER_INPUTS[:2] else ImageNetwork(file, graph)
 
-            try:
-                return MaskNetwork(*open_refiner(file, device), has_tasks=True, file=file)
-            except GsanetError as error:
-                log.warning("%s: running the second network on the CPU", error)
-        encoder = find_encoder(file)
-        is_quantized = session.get_providers() == [CPU] and encoder == find_encoder(find_refiner(REFINER))
-        opened = open_session(encoder, multiply_in_int8(encoder.read_bytes()) if is_quantized else None)
-        give_back_freed_memory()  # opening has left several copies of the weights
-        can_merge = len(opened.get_inputs()) == len(ENCODER_INPUTS)
-        has_tasks = any(value.name == TASK_INPUT for value in session.get_overridable_initializers())
-        kind = QuantizedMaskNetwork if is_quantized else MaskNetwork
-        return kind(session, opened, can_merge=can_merge, has_tasks=has_tasks, file=file)
-    if inputs == REFINER_INPUTS[:2]:
-        return CorrectionNetwork(session)
-    return ImageNetwork(file, session)
+
+def _open_dino(file: Path, decoder: Graph, device: str) -> DinoTracker:
+    onnx_device = graph_device(device)
+    if _torch_device(device) not in ("cpu", decoder.device) and has_torch():
+        from gsanet.runtime.torch_refiner import open_refiner
+
+        try:
+            return DinoTracker(*open_refiner(file, device), has_tasks=True, file=file, parts_device=onnx_device)
+        except GsanetError as error:
+            log.warning("%s: running the tracker in ONNX Runtime", error)
+    encoder_file = find_encoder(file)
+    is_packaged = encoder_file in GRAPH_FILES
+
+    def source(device: str) -> str | bytes:
+        return multiply_in_int8(encoder_file.read_bytes()) if is_packaged and device == "cpu" else str(encoder_file)
+
+    encoder = Graph(GRAPH_FILES.get(encoder_file, str(encoder_file)), source, thread_count(), onnx_device)
+    give_back_freed_memory()  # opening has left several copies of the weights
+    can_merge = len(encoder.inputs) == len(ENCODER_INPUTS)
+    has_tasks = any(value.name == TASK_INPUT for value in decoder.optional_inputs)
+    kind = QuantizedDinoTracker if is_packaged else DinoTracker
+    return kind(decoder, encoder, can_merge=can_merge, has_tasks=has_tasks, file=file, parts_device=onnx_device)
+
+
+def _torch_device(device: str) -> str:
+    return device if device.startswith(("cuda", "mps")) else "cpu"

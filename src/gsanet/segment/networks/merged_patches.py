@@ -1,4 +1,4 @@
-"""Lets patches share a token of the second network's encoder where the masks are certain. This takes less time.
+"""Lets patches share a token of the tracker's encoder where the masks are certain. This takes less time.
 
 Tokens that stand for several patches are an idea of Bolya et al., "Token Merging: Your ViT But Faster", ICLR 2023. They
 merge patches that are similar.

@@ -5,9 +5,9 @@ from collections.abc import Iterable, Iterator, Sequence
 
 import numpy as np
 
-from gsanet.segment.motion.frames import DetectedThing, FrameState
-from gsanet.segment.networks.second_network import FrameFeatures, SecondNetwork
-from gsanet.segment.networks.things import Kind, Thing
+from gsanet.segment.motion.frames import DetectedSubject, FrameState
+from gsanet.segment.networks.detector import Detection, Kind
+from gsanet.segment.networks.tracker import FrameFeatures, Tracker
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ProbMap
@@ -21,7 +21,7 @@ def prominence(probability: ProbMap, kind: Kind) -> float:
     return math.log(area * (SETTINGS.other_weight if kind == Kind.OTHER else 1) + 1e-9)
 
 
-def choose_prominent(things: Sequence[Thing]) -> list[Thing]:
+def choose_prominent(things: Sequence[Detection]) -> list[Detection]:
     """The most prominent of the *things*, and similar ones: either people and animals, or other things."""
     if not things:
         return []
@@ -30,13 +30,13 @@ def choose_prominent(things: Sequence[Thing]) -> list[Thing]:
     return [thing for thing in alike if thing.prominence >= main.prominence + math.log(SETTINGS.similar_area)]
 
 
-def with_prominent_subjects(frames: Iterable[FrameState], network: SecondNetwork) -> Iterator[FrameState]:
+def with_prominent_subjects(frames: Iterable[FrameState], network: Tracker) -> Iterator[FrameState]:
     """Adds the most prominent things of each key frame as its subjects."""
     for frame in frames:
-        if frame.is_keyframe and frame.found is not None:
-            size = (frame.found.shape[0], frame.found.shape[1])
+        if frame.is_keyframe and frame.saliency is not None:
+            size = (frame.saliency.shape[0], frame.saliency.shape[1])
             frame.detections = [
-                DetectedThing(resize(thing.probability, size), thing.kind != Kind.OTHER)
+                DetectedSubject(resize(thing.probability, size), thing.kind != Kind.OTHER)
                 for thing in choose_prominent(FrameFeatures.of(frame, network).things)
             ]
         yield frame

@@ -5,7 +5,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from gsanet.segment.networks.second_network import MARGIN, Features, SecondNetwork, box_around
+from gsanet.segment.networks.tracker import MARGIN, Features, Tracker, box_around
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize, resize_mask
@@ -20,7 +20,7 @@ class Appearance(NamedTuple):
     colors: Features
 
     @classmethod
-    def of(cls, image: ImageArray, mask: Mask, network: SecondNetwork) -> "Appearance":
+    def of(cls, image: ImageArray, mask: Mask, network: Tracker) -> "Appearance":
         """That of the *mask* (h,w) in an *image* (H,W,3). The network sees it on gray."""
         size = (image.shape[0], image.shape[1])
         mask = resize_mask(mask, size)

@@ -12,19 +12,20 @@ import torch
 from transformers import AutoConfig, Sam2VideoConfig, Sam2VideoInferenceSession, Sam2VideoModel
 
 from gsanet.segment.motion.inputs import CropBox
+from gsanet.segment.networks.detector import Detection
 from gsanet.segment.networks.hub_models import OFFLINE_ADVICE, load_pretrained
 from gsanet.segment.networks.image_network import normalized_input
 from gsanet.segment.networks.quiet_loading import quiet_loading
-from gsanet.segment.networks.second_network import (
+from gsanet.segment.networks.tracker import (
     FULL_FRAME,
     INPUT_SIDE,
     Click,
     EncodedCrop,
     Features,
     FrameFeatures,
-    SecondNetwork,
+    Tracker,
 )
-from gsanet.segment.networks.things import Thing
+from gsanet.utils.device import locks_device
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ImageArray, Maps, ProbMap
@@ -42,7 +43,7 @@ _MEMORY = ("maskmem_features", "maskmem_pos_enc", "object_pointer")
 """What SAM 2 reads of an earlier frame."""
 
 
-class Sam2Follower(SecondNetwork):
+class Sam2Follower(Tracker):
     """The model and its memory. Subclasses segment an object that no earlier frame shows.
 
     Args:
@@ -55,7 +56,7 @@ class Sam2Follower(SecondNetwork):
 
     @quiet_loading()
     def __init__(self, name: str, device: str, side: int | None) -> None:
-        self.device = device
+        self._device = device
         self._side = max(1, round((side or _SIDE) / _MULTIPLE)) * _MULTIPLE
         # It warns about a setting in the published models.
         logging.getLogger("transformers.models.sam2_video.configuration_sam2_video").setLevel(logging.ERROR)
@@ -73,6 +74,11 @@ class Sam2Follower(SecondNetwork):
                 f"folder with the model. {OFFLINE_ADVICE}"
             ) from None
 
+    @property
+    def device(self) -> str:
+        return self._device
+
+    @locks_device
     def encode(
         self, image: ImageArray, box: CropBox, side: int = INPUT_SIDE, expected: Maps | None = None
     ) -> EncodedCrop:
@@ -90,6 +96,7 @@ class Sam2Follower(SecondNetwork):
         session.add_new_frame(torch.from_numpy(normalized_input(rgb, (self._side, self._side))))
         return EncodedCrop(box, frame_size, rgb, session)
 
+    @locks_device
     def remember(self, crop: EncodedCrop, mask: ProbMap) -> Any:
         """The crop as an earlier frame of others, with the *mask* (h,w) of the object."""
         _, stored = self._run(crop, mask=mask)
@@ -115,31 +122,32 @@ class Sam2Follower(SecondNetwork):
         return output, frames.get(0)
 
 
-class Sam2Network(Sam2Follower):
+class Sam2Tracker(Sam2Follower):
     """Segments the object that earlier frames show.
 
     Args:
-        first: segments the object if no earlier frame shows it, and applies clicks.
+        dino: segments the object if no earlier frame shows it, and applies clicks.
     """
 
-    def __init__(self, name: str, device: str, side: int | None, first: SecondNetwork) -> None:
+    def __init__(self, name: str, device: str, side: int | None, dino: Tracker) -> None:
         if device == "cpu" and side is None:
             log.warning("SAM 2 is slow on a CPU: --refine-size 512 makes it ten times as fast")
         super().__init__(name, device, side)
-        self._first, self.subject_weights = first, first.subject_weights
+        self._dino, self.subject_weights = dino, dino.subject_weights
 
     def describe(self, image: ImageArray, box: CropBox, side: int) -> Features:
-        return self._first.describe(image, box, side)
+        return self._dino.describe(image, box, side)
 
-    def find_things(self, frame: FrameFeatures) -> list[Thing]:
-        return FrameFeatures(self._first, frame.image).things
+    def detect(self, frame: FrameFeatures) -> list[Detection]:
+        return FrameFeatures(self._dino, frame.image).things
 
+    @locks_device
     def segment(
         self, crop: EncodedCrop, mask: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[Any] = ()
     ) -> ProbMap:
-        """Arguments as for :meth:`SecondNetwork.segment`. The *mask* and *clicks* only count without *memory*."""
+        """Arguments as for :meth:`Tracker.segment`. The *mask* and *clicks* only count without *memory*."""
         if memory:
             output, _ = self._run(crop, memory)
             return resize(output.pred_masks[0, 0].float().sigmoid().cpu().numpy(), mask.shape)
-        first = self._first.encode(crop.rgb, FULL_FRAME, self._side)
-        return resize(self._first.segment(first, first.take(mask), [crop.move(click) for click in clicks]), mask.shape)
+        own = self._dino.encode(crop.rgb, FULL_FRAME, self._side)
+        return resize(self._dino.segment(own, own.take(mask), [crop.move(click) for click in clicks]), mask.shape)

@@ -7,7 +7,7 @@ import numpy as np
 import torch
 
 from gsanet.segment.networks.detr import Box, box_iou, inside_box, mask_box
-from gsanet.segment.networks.second_network import Click, EncodedCrop
+from gsanet.segment.networks.tracker import Click, EncodedCrop
 from gsanet.utils.masks import distance_to, object_mask
 from gsanet.utils.types import ProbMap
 from gsanet.video.images.io import Mask

@@ -8,8 +8,8 @@ import numpy as np
 from gsanet.data.prompts import draw_box
 from gsanet.segment.label_images import Ids, nearest_label
 from gsanet.segment.motion.inputs import CropBox
-from gsanet.segment.networks.second_network import FULL_FRAME, Click, FrameFeatures, box_around
-from gsanet.segment.networks.things import find_living
+from gsanet.segment.networks.detector import find_living
+from gsanet.segment.networks.tracker import FULL_FRAME, Click, FrameFeatures, box_around
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import THRESHOLD, iou_at_least, object_mask, overlapping_components
 from gsanet.utils.types import ProbMap

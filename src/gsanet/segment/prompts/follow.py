@@ -17,8 +17,8 @@ from gsanet.segment.engine.prompt_follower import KnownFrame, PromptFollower
 from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.motion.neighbors import with_neighbors
-from gsanet.segment.networks.load import load_mask_network, load_propagation_network, load_refinement_network
-from gsanet.segment.networks.second_network import INPUT_SIDE, Click, FrameFeatures, SecondNetwork
+from gsanet.segment.networks.load import Networks
+from gsanet.segment.networks.tracker import INPUT_SIDE, Click, FrameFeatures
 from gsanet.segment.options import Options
 from gsanet.segment.prompts.clicks import apply_clicks
 from gsanet.segment.prompts.other_objects import find_distractors
@@ -30,7 +30,6 @@ from gsanet.utils.masks import object_mask, wide_parts
 from gsanet.utils.types import Maps, ProbMap
 from gsanet.video.clip import Clip, Frame
 from gsanet.video.resize import resize
-from gsanet.weights.packaged import REFINER
 
 Masks = Mapping[int, NDArray[np.integer]]
 """Object IDs (H,W) by index of the frame; 0 is the background. They hold exactly."""
@@ -51,18 +50,10 @@ _CHUNK = 32
 """Frames that are decoded at once to follow an object backwards."""
 
 
-def refiner_device(options: Options, device: str) -> str | None:
-    """Device of the second network, if the first one runs on *device*. None if only the first one runs."""
-    if options.refine is None and not options.has_prompts:
-        return None
-    load = load_mask_network if options.has_prompts else load_refinement_network
-    return load(options.refine or REFINER, device, options.refine_size).device
-
-
 def follow_objects(
     clip: Clip,
     masks: Masks,
-    network: SecondNetwork,
+    networks: Networks,
     options: Options,
     *,
     clicks: Clicks = MappingProxyType({}),
@@ -74,8 +65,8 @@ def follow_objects(
     Frames before the first mask are followed backwards. Their results wait on disk.
 
     Args:
-        link: links consecutive frames, and says what is known about the object in them. :meth:`Pipeline.find` asks the
-            first network. None: :func:`link_frames`.
+        link: links consecutive frames, and says what is known about the object in them. :meth:`Pipeline.find` asks
+            GSA-Net. None: :func:`link_frames`.
 
     Raises:
         GsanetError: the clip has no random access or lacks a frame.
@@ -84,7 +75,7 @@ def follow_objects(
     if missing := indices - {frame.index for frame in clip.frames_at(indices)}:
         raise GsanetError(f"{clip.path or clip.name} has no frame {min(missing)} to follow an object from")
 
-    propagate = _ForwardTracker(network, options, link or partial(link_frames, options=options))
+    propagate = _ForwardTracker(networks, options, link or partial(link_frames, options=options))
     ids, first = object_ids(masks.values()), min(masks)
 
     def other_memory_frames(begin: int, end: int) -> list[_MaskedFrame]:
@@ -114,20 +105,24 @@ def follow_objects(
 
 
 def follow_live(
-    clip: Clip, masks: Masks, network: SecondNetwork, clicks: Clicks, options: Options
+    clip: Clip, masks: Masks, networks: Networks, clicks: Clicks, options: Options
 ) -> Generator[FrameResult, None, None]:
     """Like :func:`follow_objects`, for a clip that can be read only once.
 
     Frames before the first one with a mask or a click have empty masks. A result waits for one frame at most.
     """
     link = partial(link_frames, options=options.change({"keyframe_interval": 2}))
-    propagate, first, frames = _ForwardTracker(network, options, link), min(masks or clicks), iter(clip)
+    propagate, first, frames = _ForwardTracker(networks, options, link), min(masks or clicks), iter(clip)
     for frame in frames:
         nothing = np.zeros(frame.size, np.uint16)
         if frame.index < first:
             yield result_from_masks(frame, nothing.astype(np.float32), nothing, options.threshold)
         else:
-            mask = masks[first] if masks else apply_clicks(FrameFeatures(network, frame.image), nothing, clicks[first])
+            mask = (
+                masks[first]
+                if masks
+                else apply_clicks(FrameFeatures(networks.tracker, frame.image), nothing, clicks[first])
+            )
             yield from propagate([_MaskedFrame(frame, mask)], frames, clicks, masks)
 
 
@@ -138,7 +133,7 @@ def link_frames(
     *,
     offset: int = 0,
 ) -> Iterator[FrameState]:
-    """Frames with their flow, without the first network.
+    """Frames with their flow, without GSA-Net.
 
     Args:
         known: returns the map of a key frame in earlier results, if it has one. It takes the place of what the first
@@ -151,7 +146,7 @@ def link_frames(
         is_keyframe = is_due or frame.info.index == 0 or not options.keyframes
         state = FrameState(frame.info, None, linker(frame), frame.duplicates, is_keyframe=is_keyframe)
         if is_keyframe and known is not None:
-            state.found = known(frame.info)
+            state.saliency = known(frame.info)
         yield state
 
 
@@ -165,7 +160,7 @@ class _MaskedFrame(NamedTuple):
 class _ForwardTracker:
     """Follows objects in one direction. The fields are those of :func:`follow_objects`."""
 
-    network: SecondNetwork
+    networks: Networks
     options: Options
     link: LinkFrames
 
@@ -194,7 +189,7 @@ class _ForwardTracker:
         """The mask (H,W) of a frame after *clicks*, and whether it replaces earlier masks, which would undo them."""
         before = _result(frame, maps, ids, self.options.threshold).ids
         assert before is not None
-        after = apply_clicks(FrameFeatures(self.network, frame.image), before, clicks)
+        after = apply_clicks(FrameFeatures(self.networks.tracker, frame.image), before, clicks)
         if not before.any():  # the clicks show where the first object is
             after = after * np.uint16(ids[0])
         replaces = after.any() and (after != before).any() and _has_all_ids(before, _kept_ids(ids))
@@ -206,12 +201,11 @@ class _ForwardTracker:
         """The *frames*, of which the first is the first *known* one, with the maps (K,h,w) of *ids* and their IoU."""
         states = self.link(frames)
         start = next(states)
-        given = [self._known_frame(frame, ids, start.found if frame is known[0] else None) for frame in known]
+        given = [self._known_frame(frame, ids, start.saliency if frame is known[0] else None) for frame in known]
         kept = _kept_ids(ids)
-        follower = PromptFollower(kept, self.network, given, self.options.refine_size or INPUT_SIDE)
+        follower = PromptFollower(kept, self.networks.tracker, given, self.options.refine_size or INPUT_SIDE)
         offline = self.options.change({"online": False})
-        propagation = load_propagation_network(self.network, offline.matting)
-        for state, by_id in follow(chain([start], states), follower, offline, propagation):
+        for state, by_id in follow(chain([start], states), follower, offline, self.networks.propagation):
             maps = np.stack([by_id[id] for id in kept])
             for info in (state.info, *state.duplicates):
                 assert info.image is not None
@@ -223,7 +217,7 @@ class _ForwardTracker:
         objects = object_mask(maps.max(0))
         distractors = (known.mask > 0) & ~objects
         if found is not None:
-            distractors |= find_distractors(FrameFeatures(self.network, known.frame.image), found, objects)
+            distractors |= find_distractors(FrameFeatures(self.networks.tracker, known.frame.image), found, objects)
         return KnownFrame(known.frame.image, maps, distractors.astype(np.float32) if distractors.any() else None)
 
 

@@ -9,8 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.segment.engine.pipeline import Pipeline
-from gsanet.segment.networks.load import load_mask_network
-from gsanet.segment.networks.second_network import Click, FrameFeatures
+from gsanet.segment.networks.tracker import Click, FrameFeatures
 from gsanet.segment.object_choice import ALL, PointOrBox, parse_points
 from gsanet.segment.options import Options
 from gsanet.segment.prompts.clicks import apply_clicks
@@ -88,7 +87,7 @@ def _follow(
 ) -> Results:
     without_points = options.change({"hint": None, "exclude": None, "masks": (), "object": ALL})
     pipeline = open_pipeline(clip, without_points)
-    network = load_mask_network(options.refine, pipeline.device, options.refine_size)
+    networks = pipeline.networks
     if not masks and not clip.live:
         with_hint = [index for index, shown in points.items() if any(on_object for _, on_object in shown)]
         first = min(with_hint or points)
@@ -96,7 +95,7 @@ def _follow(
         rest = TrimmedClip(clip, TimeRange(frame.time)) if first else clip
         with closing(run_pipeline(open_pipeline(rest, without_points))) as results:
             found = next(results)
-        mask = _segment_points(FrameFeatures(network, frame.image), points.pop(first), found)
+        mask = _segment_points(FrameFeatures(networks.tracker, frame.image), points.pop(first), found)
         if not mask.any():
             raise GsanetError(
                 f"{clip.path or clip.name}: no object found at {frame.time:.2f} s: name another time, as in "
@@ -105,11 +104,11 @@ def _follow(
         masks = {first: with_removed(mask.astype(np.uint16), found.mask)}
     clicks = {index: [*starmap(_to_click, shown)] for index, shown in points.items()}
     if clip.live:
-        results = follow_live(clip, masks, network, clicks, options)
+        results = follow_live(clip, masks, networks, clicks, options)
     else:
-        options = options.change({"refine_size": pipeline.refiner_side})
-        masks = with_earlier_objects(clip, masks, network)
-        results = follow_objects(clip, masks, network, options, clicks=clicks, start=start, link=pipeline.find)
+        options = options.change({"refine_size": pipeline.tracker_side})
+        masks = with_earlier_objects(clip, masks, networks.tracker)
+        results = follow_objects(clip, masks, networks, options, clicks=clicks, start=start, link=pipeline.find)
     with closing(results):
         for result in results:
             result.backdrop_choice = options.backdrop

@@ -7,7 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.segment.engine.objects import ObjectManager
-from gsanet.segment.networks.second_network import FULL_FRAME, FrameFeatures, SecondNetwork
+from gsanet.segment.networks.tracker import FULL_FRAME, FrameFeatures, Tracker
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import iou_at_least, object_mask, overlapping_components
 from gsanet.utils.types import ProbMap
@@ -17,7 +17,7 @@ from gsanet.video.resize import resize
 
 
 def find_distractors(frame: FrameFeatures, found: ProbMap, objects: Mask) -> Mask:
-    """Mask (H,W) of what the first network has *found* (h,w) apart from the *objects* (H,W) that a user has shown.
+    """Mask (H,W) of what GSA-Net has *found* (h,w) apart from the *objects* (H,W) that a user has shown.
 
     What touches them may be a part that a roughly painted mask lacks.
     """
@@ -29,7 +29,7 @@ def find_distractors(frame: FrameFeatures, found: ProbMap, objects: Mask) -> Mas
 
 
 def with_earlier_objects(
-    clip: Clip, masks: Mapping[int, NDArray[np.integer]], network: SecondNetwork
+    clip: Clip, masks: Mapping[int, NDArray[np.integer]], network: Tracker
 ) -> dict[int, NDArray[np.integer]]:
     """The *masks* (H,W) by frame. One that shows a new object gets the earlier objects that are still there."""
     completed = dict(masks)

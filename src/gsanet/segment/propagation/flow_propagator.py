@@ -1,4 +1,4 @@
-"""Replaces the propagation network where a run opens no packaged weights, and for the first network alone."""
+"""Replaces the propagation network where a run opens no packaged weights, and for GSA-Net alone."""
 
 import cv2
 import numpy as np

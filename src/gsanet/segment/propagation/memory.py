@@ -7,6 +7,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet.runtime.onnx.graph import Features
 from gsanet.segment.propagation.background import MaskedImage
 from gsanet.utils.masks import distance_to
 from gsanet.utils.types import ImageArray, Maps, Place, ProbMap
@@ -35,14 +36,14 @@ class KeyframeMemory(NamedTuple):
     """Pixels of each color, (2,16,16,16)."""
 
 
-def remember(frame: MaskedImage, place: Place, features: Sequence[Maps]) -> KeyframeMemory:
+def remember(frame: MaskedImage, place: Place, features: Sequence[Features]) -> KeyframeMemory:
     """Memory of a *place* in a frame, which has these *features* (C,h,w) at several strides."""
     image, probability = frame.image[place], frame.probability[place]
     size = (image.shape[0] // STRIDE, image.shape[1] // STRIDE)
     in_cells = resize(probability, size)
     sides = (in_cells > 0.7, in_cells < 0.3)
     rows, columns = np.unravel_index(np.stack([_choose_cells(side) for side in sides]), size)
-    levels = [resize(np.ascontiguousarray(level.transpose(1, 2, 0)), size) for level in features]
+    levels = [resize(np.ascontiguousarray(np.asarray(level).transpose(1, 2, 0)), size) for level in features]
     levels.append(resize(image, size).astype(np.float32) / 127.5 - 1)
     pixels = STRIDE * (np.stack([columns, rows], -1) + 0.5) + (place[1].start, place[0].start)
     positions = (pixels - centroid(frame.probability)) / frame.probability.shape[::-1]

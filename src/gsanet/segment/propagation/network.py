@@ -2,13 +2,11 @@
 
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
 
+from gsanet.runtime.onnx.graph import Features, Graph, batched
 from gsanet.runtime.onnx.metadata import part_file
-from gsanet.runtime.onnx.session import new_session, run_session
 from gsanet.segment.propagation.inputs import Inputs
 from gsanet.utils.processes import thread_count
 from gsanet.utils.types import ImageArray, Maps, ProbMap
@@ -22,24 +20,24 @@ INPUTS = ("planes", "last", *FEATURES, "memory", "positions")
 
 
 class Encoder:
-    """The first stages of the first network's RGB encoder, in a file beside the network's *file*."""
+    """The first stages of GSA-Net's RGB encoder, in a file beside the network's *file*."""
 
-    def __init__(self, file: Path) -> None:
-        self._session = _open_session(part_file(file, "encoder"))
+    def __init__(self, file: Path, device: str = "cpu") -> None:
+        self._graph = _open_graph(part_file(file, "encoder"), device)
 
-    def __call__(self, image: ImageArray) -> list[Maps]:
+    def __call__(self, image: ImageArray) -> list[Features]:
         """Features (C,h,w) of an *image* (H,W,3) at strides 4, 8 and 16."""
-        return [level[0] for level in run_session(self._session, {"image": np.ascontiguousarray(image)[None]})]
+        return self._graph.encode({"image": np.ascontiguousarray(image)[None]})
 
 
 class PropagationNetwork:
     """Segments a crop of one frame. It has no state."""
 
-    def __init__(self, file: Path) -> None:
-        self.encode = Encoder(file)
-        self._session = _open_session(file)
+    def __init__(self, file: Path, device: str = "cpu") -> None:
+        self.encode = Encoder(file, device)
+        self._graph = _open_graph(file, device)
 
-    def logits(self, inputs: Inputs, last: ProbMap, features: Sequence[Maps], memory: Maps) -> ProbMap:
+    def logits(self, inputs: Inputs, last: ProbMap, features: Sequence[Features], memory: Maps) -> ProbMap:
         """Logits (h,w) of the object's alpha.
 
         Args:
@@ -47,9 +45,9 @@ class PropagationNetwork:
             features: from :attr:`encode`.
             memory: :attr:`gsanet.segment.propagation.inputs.Context.memory`.
         """
-        values: tuple[NDArray[Any], ...] = (inputs.planes, last[None], *features, memory, inputs.positions)
-        return run_session(self._session, {name: own[None] for name, own in zip(INPUTS, values, strict=True)})[0][0, 0]
+        values = (inputs.planes, last[None], *features, memory, inputs.positions)
+        return self._graph.run(["logits"], batched(dict(zip(INPUTS, values, strict=True))))[0][0, 0]
 
 
-def _open_session(file: Path) -> Any:
-    return new_session(str(file), str(file), max(1, thread_count() // 2))  # the other networks run beside it
+def _open_graph(file: Path, device: str) -> Graph:
+    return Graph.open(file, max(1, thread_count() // 2), device)  # the other networks run beside it

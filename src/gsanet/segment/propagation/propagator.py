@@ -6,6 +6,7 @@ import cv2
 import numpy as np
 
 from gsanet.flow.warping import AccumulatedFlow, warp
+from gsanet.runtime.onnx.graph import Features
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.propagation.background import MaskedImage, update_plate
 from gsanet.segment.propagation.inputs import Alignment, Context
@@ -14,7 +15,7 @@ from gsanet.segment.propagation.network import MULTIPLE, PropagationNetwork
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import bounding_box, object_mask
 from gsanet.utils.timing import timed
-from gsanet.utils.types import ImageArray, Maps, Place, ProbMap
+from gsanet.utils.types import ImageArray, Place, ProbMap
 from gsanet.video.color.yuv import Pixels, resized_rgb
 from gsanet.video.resize import resize
 
@@ -80,7 +81,7 @@ class Propagator:
         return probability
 
     def _predict(
-        self, image: ImageArray, place: Place, features: list[Maps], aligned: Alignment, expected: ProbMap
+        self, image: ImageArray, place: Place, features: list[Features], aligned: Alignment, expected: ProbMap
     ) -> ProbMap:
         """Runs the network on a *place* of the next *image*, with which the last segmented frame is *aligned*.
 
@@ -151,7 +152,7 @@ class Propagator:
         rows, columns = (slice(own.start - own.start % MULTIPLE, own.stop + -own.stop % MULTIPLE) for own in box)
         return rows, columns
 
-    def _encode(self, frame: MaskedImage) -> tuple[Place, list[Maps]]:
+    def _encode(self, frame: MaskedImage) -> tuple[Place, list[Features]]:
         """The crop around the object of a key frame, and its features."""
         place = self._place(frame.probability) or self._place(self._last.probability) or np.s_[0:32, 0:32]
         return place, self._network.encode(frame.image[place])

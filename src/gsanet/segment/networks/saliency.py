@@ -1,4 +1,4 @@
-"""Runs the first network on the frames of a clip."""
+"""Runs GSA-Net on the frames of a clip."""
 
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import closing
@@ -8,11 +8,13 @@ from typing import TypeVar
 
 import numpy as np
 
+from gsanet.runtime.free import NO_GSANET
 from gsanet.runtime.interface import Prediction, Runtime
 from gsanet.segment.motion.frames import FrameState, References
 from gsanet.segment.motion.inputs import FrameInputs
-from gsanet.segment.networks.second_network import FrameFeatures, SecondNetwork
+from gsanet.segment.networks.tracker import FrameFeatures, Tracker
 from gsanet.segment.options import InputView
+from gsanet.utils.errors import GsanetError
 from gsanet.utils.threads import DeferredErrors, parallel_map
 from gsanet.utils.timing import timed
 from gsanet.utils.types import ProbMap
@@ -22,7 +24,7 @@ Result = TypeVar("Result")
 
 
 @dataclass(frozen=True)
-class FramePredictor:
+class SaliencyPredictor:
     """Runs the network on the frames of a clip, several of them in parallel."""
 
     runtime: Runtime
@@ -36,8 +38,6 @@ class FramePredictor:
     """Frames per forward pass."""
     workers: int = 1
     """Frames in parallel, with one thread each. Threads that share one frame synchronize after every layer."""
-    instead: SecondNetwork | None = None
-    """Finds the subjects for a model without a first network. Frames then need their images."""
 
     def predict_frames(self, frames: Iterable[FrameState]) -> Generator[FrameState, None, None]:
         """Sets what the network finds in the frames that need it."""
@@ -68,15 +68,12 @@ class FramePredictor:
 
     def _predict_batch(self, batch: list[FrameState]) -> list[FrameState]:
         """Runs the network on the full frames of a batch, where that is needed."""
-        selected = [frame for frame in batch if (frame.is_keyframe and frame.found is None) or self.slots]
-        if self.instead is not None and not self.slots:
-            for frame in selected:
-                frame.found = self.find(frame)
-        elif selected:
+        selected = [frame for frame in batch if (frame.is_keyframe and frame.saliency is None) or self.slots]
+        if selected:
             inputs = [frame.get_inputs() for frame in selected]
             maps, slots = self._predict_full_frames(inputs, selected[0].references)
             for frame, probability, slot_maps in zip(selected, maps, slots, strict=True):
-                frame.found, frame.slots = probability, slot_maps
+                frame.saliency, frame.slots = probability, slot_maps
         return batch
 
     @timed("network")
@@ -86,6 +83,7 @@ class FramePredictor:
         """The probability map of each frame, averaged over the views, and its slot maps."""
         with timed("prepare"):
             inputs = [[frame.full_frame(view) for frame in frames] for view in self.views]
+        references = references or [()] * len(self.views)  # each frame is its own reference
         # Slot maps come from the first view.
         predictions = [self.runtime(view, references[k], self.slots and k == 0) for k, view in enumerate(inputs)]
         maps = [average_views(frame_predictions, self.views) for frame_predictions in zip(*predictions, strict=True)]
@@ -93,13 +91,30 @@ class FramePredictor:
 
     def find(self, frame: FrameState) -> ProbMap:
         """What the network finds in a frame. It runs now, if it has not been asked before."""
-        if frame.found is not None:
-            return frame.found
-        if self.instead is not None:
-            return self.instead.find_prominent(FrameFeatures.of(frame, self.instead))
+        if frame.saliency is not None:
+            return frame.saliency
         # With as many threads as in other frames, which changes the rounding.
         ((maps, _),) = self._parallel([partial(self._predict_full_frames, [frame.get_inputs()], frame.references)])
         return maps[0]
+
+
+@dataclass(frozen=True, kw_only=True)
+class ProminencePredictor(SaliencyPredictor):
+    """For the model ``free``, which has no GSA-Net. Its tracker says what stands out, so frames need their images."""
+
+    tracker: Tracker
+
+    def _predict_batch(self, batch: list[FrameState]) -> list[FrameState]:
+        if self.slots:
+            raise GsanetError(NO_GSANET)
+        for frame in batch:
+            frame.saliency = self.find(frame) if frame.is_keyframe else frame.saliency
+        return batch
+
+    def find(self, frame: FrameState) -> ProbMap:
+        if frame.saliency is not None:
+            return frame.saliency
+        return self.tracker.find_prominent(FrameFeatures.of(frame, self.tracker))
 
 
 @timed("resize")

@@ -1,4 +1,4 @@
-"""The second network of gsanet, in ONNX Runtime.
+"""The tracker of gsanet, in ONNX Runtime.
 
 ``gsanet refiner`` trains it, and ``gsanet export`` writes its files.
 """
@@ -15,13 +15,13 @@ from numpy.typing import NDArray
 from gsanet.data.prompts import draw_clicks
 from gsanet.model.input_size import REFINER_MULTIPLE
 from gsanet.model.refiner_task import DETECTED_INPUT, TASK_INPUT, Task
+from gsanet.runtime.onnx.graph import DeviceArray, Graph, batched
 from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, EVIDENCE_INPUT, REFINER_INPUTS, part_file, subject_weights_file
-from gsanet.runtime.onnx.providers import device_of
-from gsanet.runtime.onnx.session import new_session, run_session
 from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.crops import crop_input_size
+from gsanet.segment.networks.detector import Detection, detect
 from gsanet.segment.networks.merged_patches import MergedPatches, merge_patches, single_patches
-from gsanet.segment.networks.second_network import (
+from gsanet.segment.networks.tracker import (
     FULL_FRAME,
     INPUT_SIDE,
     Click,
@@ -29,9 +29,8 @@ from gsanet.segment.networks.second_network import (
     Features,
     FrameFeatures,
     ScoredMap,
-    SecondNetwork,
+    Tracker,
 )
-from gsanet.segment.networks.things import Thing, find_things
 from gsanet.segment.settings import SUBJECT_WEIGHTS
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.processes import thread_count
@@ -42,8 +41,8 @@ from gsanet.video.color.brightness import brighten_shadows
 from gsanet.video.resize import limit_size, resize
 from gsanet.weights.packaged import PACKAGED_REFINER
 
-_THINGS_SIDE = 280
-"""Size of the input where the network looks for whole things, as in their training."""
+_DETECTOR_SIDE = 280
+"""Size of the input for the detector, as in its training."""
 
 _QUARTER = REFINER_MULTIPLE // 4
 """Side of a quarter of a patch, in pixels."""
@@ -58,42 +57,53 @@ class MemoryFrame(NamedTuple):
     """(n,4)"""
 
 
-class MaskNetwork(SecondNetwork):
-    """The second network of gsanet.
+class DinoTracker(Tracker):
+    """A DINOv2 encoder and a decoder with a memory. The detector shares the encoder.
 
     Args:
-        session: of ONNX Runtime.
-        encoder: session of the encoder.
+        decoder, encoder: each a :class:`Graph`, or its counterpart in PyTorch.
         can_merge: whether patches can share a token. In files of earlier releases, they cannot.
-        has_tasks: whether the *session* takes a :class:`Task` and the head's map. Earlier releases have a file for
+        has_tasks: whether the *decoder* takes a :class:`Task` and the detector's map. Earlier releases have a file for
             each task instead.
-        file: of the *session*. The head for things lies beside it, as do those files for tasks. They run on the CPU.
+        file: of the *decoder*. The detector lies beside it, as do those files for tasks.
+        parts_device: of these other graphs.
     """
 
     def __init__(
-        self, session: Any, encoder: Any, *, can_merge: bool = True, has_tasks: bool = False, file: Path | None = None
+        self,
+        decoder: Any,
+        encoder: Any,
+        *,
+        can_merge: bool = True,
+        has_tasks: bool = False,
+        file: Path | None = None,
+        parts_device: str = "cpu",
     ) -> None:
-        self._has_tasks = has_tasks
-        self._session, self._encoder, self._can_merge, self.file = session, encoder, can_merge, file
-        self.device = device_of(session)
+        self._has_tasks, self._parts_device = has_tasks, parts_device
+        self._decoder, self._encoder, self._can_merge, self.file = decoder, encoder, can_merge, file
         if file is not None and subject_weights_file(file).is_file():
             self.subject_weights = _read_subject_weights(subject_weights_file(file))
 
-    @cached_property
-    def _click_session(self) -> Any:
-        return self._open_part("clicks") or self._session
+    @property
+    def device(self) -> str:
+        """That of the encoder, which takes most of the time."""
+        return self._encoder.device
 
     @cached_property
-    def _subjects_session(self) -> Any:
+    def _click_decoder(self) -> Any:
+        return self._open_part("clicks") or self._decoder
+
+    @cached_property
+    def _subjects_decoder(self) -> Graph | None:
         return self._open_part("subjects")
 
     @cached_property
-    def _things_session(self) -> Any:
+    def _detector(self) -> Graph | None:
         return self._open_part("things")
 
-    def _open_part(self, part: Literal["clicks", "subjects", "things"]) -> Any:
+    def _open_part(self, part: Literal["clicks", "subjects", "things"]) -> Graph | None:
         file = self.file and part_file(self.file, part)
-        return new_session(str(file), str(file), thread_count()) if file and file.is_file() else None
+        return Graph.open(file, thread_count(), self._parts_device) if file and file.is_file() else None
 
     def encode(
         self, image: ImageArray, box: CropBox, side: int = INPUT_SIDE, expected: Maps | None = None
@@ -106,10 +116,10 @@ class MaskNetwork(SecondNetwork):
         merged = single_patches(size) if expected is None else merge_patches(np.stack([*map(crop.take, expected)]))
         return crop._replace(features=self.features(rgb, merged))
 
-    def features(self, rgb: ImageArray, merged: MergedPatches) -> Features:
+    def features(self, rgb: ImageArray, merged: MergedPatches) -> Features | DeviceArray:
         """Runs the encoder: (h,w,3) -> (h/14,w/14,2C)."""
         inputs = dict(zip(ENCODER_INPUTS, (rgb[None], merged) if self._can_merge else (rgb[None],), strict=False))
-        return run_session(self._encoder, inputs)[0][0]
+        return self._encoder.encode(inputs)[0]
 
     def segment(
         self, crop: EncodedCrop, mask: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[MemoryFrame] = ()
@@ -119,31 +129,31 @@ class MaskNetwork(SecondNetwork):
     def predict(
         self, crop: EncodedCrop, mask: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[MemoryFrame] = ()
     ) -> ScoredMap:
-        drawn = crop.draw(clicks)
+        drawn, no_features = crop.draw(clicks), np.zeros((0, crop.features.shape[-1] // 2), np.float32)
         earlier = MemoryFrame(
-            np.concatenate([crop.patch_features[0, :0], *(frame.features for frame in memory)]),
+            np.concatenate([no_features, *(frame.features for frame in memory)]),
             np.concatenate([np.zeros((0, 4), np.float32), *(frame.masks for frame in memory)]),
         )
         known = draw_clicks(mask, drawn)
         inputs: tuple[NDArray[Any], ...] = (crop.rgb, known, drawn.astype(np.float32), crop.features, *earlier)
-        named = {name: value[None] for name, value in zip(REFINER_INPUTS, inputs, strict=True)}
-        session = self._click_session if clicks else self._session
-        if crop.detected is not None and self._subjects_session is not None:
-            session, unknown = self._subjects_session, np.zeros((3, *mask.shape), np.float32)
+        named = batched(dict(zip(REFINER_INPUTS, inputs, strict=True)))
+        decoder = self._click_decoder if clicks else self._decoder
+        if crop.detected is not None and self._subjects_decoder is not None:
+            decoder, unknown = self._subjects_decoder, np.zeros((3, *mask.shape), np.float32)
             named[EVIDENCE_INPUT] = np.stack([mask, crop.take(crop.detected), *unknown])[None]
-        if self._has_tasks and session is self._session:
+        if self._has_tasks and decoder is self._decoder:
             task = Task.CLICKS if clicks else Task.OBJECT if crop.detected is None else Task.SUBJECT
             named[TASK_INPUT] = np.array([task], np.int64)
             if crop.detected is not None:
                 named[DETECTED_INPUT] = crop.take(crop.detected)[None]
-        (probability,), *scores = run_session(session, named)
+        (probability,), *scores = decoder.run(None, named)
         return ScoredMap(probability, *scores[0][0].tolist()) if scores else ScoredMap.of(probability)
 
     @timed("things")
-    def find_things(self, frame: FrameFeatures) -> list[Thing]:
-        if self._things_session is None:
+    def detect(self, frame: FrameFeatures) -> list[Detection]:
+        if self._detector is None:
             return []
-        return find_things(self._things_session, frame.encode(FULL_FRAME, _THINGS_SIDE).features)
+        return detect(self._detector, frame.encode(FULL_FRAME, _DETECTOR_SIDE).features)
 
     def remember(self, crop: EncodedCrop, mask: ProbMap) -> MemoryFrame:
         height, width = mask.shape[0] // _QUARTER, mask.shape[1] // _QUARTER
@@ -153,18 +163,17 @@ class MaskNetwork(SecondNetwork):
         return MemoryFrame(features.reshape(-1, features.shape[-1]), patches.reshape(-1, 4))
 
 
-class QuantizedMaskNetwork(MaskNetwork):
-    """A :class:`MaskNetwork` whose encoder is the packaged one, and multiplies in 8 bits on the CPU."""
+class QuantizedDinoTracker(DinoTracker):
+    """A :class:`DinoTracker` whose encoder is the packaged one, and multiplies in 8 bits on the CPU."""
 
-    def unquantized(self) -> MaskNetwork:
-        return self._in_float32
+    def unquantized(self) -> DinoTracker:
+        return self._in_float32 if self.device == "cpu" else self
 
     @cached_property
-    def _in_float32(self) -> MaskNetwork:
+    def _in_float32(self) -> DinoTracker:
         """Only prompts need it, so other runs save its memory."""
-        file = str(part_file(PACKAGED_REFINER, "encoder"))
-        encoder = new_session(file, file, thread_count())
-        return MaskNetwork(self._session, encoder, has_tasks=self._has_tasks, file=self.file)
+        encoder = Graph.open(part_file(PACKAGED_REFINER, "encoder"), thread_count())
+        return DinoTracker(self._decoder, encoder, has_tasks=self._has_tasks, file=self.file)
 
 
 def _read_subject_weights(file: Path) -> dict[str, float]:

@@ -12,7 +12,7 @@ from gsanet.data.prompts import add_click
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.crops import covers, crop_around, object_box, paste_crop
-from gsanet.segment.networks.things import Thing
+from gsanet.segment.networks.detector import Detection
 from gsanet.segment.settings import SUBJECT_WEIGHTS
 from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ImageArray, Maps, ProbMap
@@ -67,14 +67,14 @@ class EncodedCrop(NamedTuple):
     rgb: ImageArray
     """(h,w,3)"""
     features: Any
-    """(h/14,w/14,2C). Those of SAM 2 are in a session of ``transformers``."""
+    """(h/14,w/14,2C), perhaps on a GPU. Those of SAM 2 are in a session of ``transformers``."""
     detected: ProbMap | None = None
     """If the object is a subject with its belongings: the head's map of it in the full frame. It may be empty."""
 
     @property
     def patch_features(self) -> Features:
         """Features of the patches, (h/14,w/14,C): those of the last block of the encoder."""
-        return self.features[..., self.features.shape[-1] // 2 :]
+        return np.asarray(self.features)[..., self.features.shape[-1] // 2 :]
 
     @property
     def detail(self) -> float:
@@ -133,15 +133,18 @@ class ScoredMap(NamedTuple):
         return self._replace(probability=np.zeros_like(self.probability), iou=0)
 
 
-class SecondNetwork(Protocol):
+class Tracker(Protocol):
     """Segments the object that a soft mask, clicks or earlier frames show. It decides nothing."""
 
-    device: str
-    """Such as ``cpu`` or ``cuda``."""
     free_weights: bool = False
     """Whether it is for commercial use. Its runs then open no packaged weights."""
     subject_weights: Mapping[str, float] = SUBJECT_WEIGHTS
     """Of the logistic regression that chooses subjects among its things. Each head scores them in its own way."""
+
+    @property
+    def device(self) -> str:
+        """Such as ``cpu`` or ``cuda``."""
+        return "cpu"
 
     def encode(
         self, image: ImageArray, box: CropBox, side: int = INPUT_SIDE, expected: Maps | None = None
@@ -153,7 +156,7 @@ class SecondNetwork(Protocol):
             expected: maps of the full frame, (K,h,w). The network may see less detail where they are certain.
         """
 
-    def unquantized(self) -> "SecondNetwork":
+    def unquantized(self) -> "Tracker":
         """The same network without products in 8 bits. Both can segment the crops of each other."""
         return self
 
@@ -182,7 +185,7 @@ class SecondNetwork(Protocol):
     def remember(self, crop: EncodedCrop, mask: ProbMap) -> Any:
         """The crop as an earlier frame of others, with the *mask* (h,w) of the object."""
 
-    def find_things(self, frame: "FrameFeatures") -> list[Thing]:
+    def detect(self, frame: "FrameFeatures") -> list[Detection]:
         """The whole things in a *frame*. A network without this ability finds none."""
         return []
 
@@ -199,34 +202,34 @@ class SecondNetwork(Protocol):
 class FrameFeatures:
     """The encoded crops and the things of an *image* (H,W,3). Each is computed at its first use.
 
-    The encoder takes most of the time of the second network, so all who need a frame share its crops.
+    The encoder takes most of the time of the tracker, so all who need a frame share its crops.
 
     Args:
-        side: of the crops of :meth:`refine`, as for :meth:`SecondNetwork.encode`.
-        min_share: as for :meth:`SecondNetwork.can_reuse`.
+        side: of the crops of :meth:`refine`, as for :meth:`Tracker.encode`.
+        min_share: as for :meth:`Tracker.can_reuse`.
     """
 
     def __init__(
-        self, network: SecondNetwork, image: ImageArray, side: int = INPUT_SIDE, min_share: float = _MIN_SHARE
+        self, network: Tracker, image: ImageArray, side: int = INPUT_SIDE, min_share: float = _MIN_SHARE
     ) -> None:
         self.network, self.image, self._side, self._min_share = network, image, side, min_share
         self.size = (image.shape[0], image.shape[1])
         self._crops: list[EncodedCrop] = []
 
     @classmethod
-    def of(cls, frame: FrameState, network: SecondNetwork) -> "FrameFeatures":
+    def of(cls, frame: FrameState, network: Tracker) -> "FrameFeatures":
         """Those of a *frame* of a clip. They stay with it until it is finished."""
         if not isinstance(frame.features, cls):
             frame.features = cls(network, frame.image)
         return frame.features
 
     @cached_property
-    def things(self) -> list[Thing]:
-        """As :meth:`SecondNetwork.find_things`."""
-        return self.network.find_things(self)
+    def things(self) -> list[Detection]:
+        """As :meth:`Tracker.detect`."""
+        return self.network.detect(self)
 
     def encode(self, box: CropBox, side: int = INPUT_SIDE, expected: Maps | None = None) -> EncodedCrop:
-        """Encodes exactly this crop, and keeps it. Arguments as for :meth:`SecondNetwork.encode`."""
+        """Encodes exactly this crop, and keeps it. Arguments as for :meth:`Tracker.encode`."""
         self._crops.append(crop := self.network.encode(self.image, box, side, expected))
         return crop
 
@@ -244,7 +247,7 @@ class FrameFeatures:
         A new crop is encoded in float32. Without a memory, rounding to 8 bits would decide about doubtful parts.
 
         Args:
-            clicks: as for :meth:`SecondNetwork.segment`.
+            clicks: as for :meth:`Tracker.segment`.
             box: the part of the image to segment. None: around the object and the clicks.
         """
         box = box or box_around([probability], clicks, self.size)

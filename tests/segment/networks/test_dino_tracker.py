@@ -4,8 +4,8 @@ import numpy as np
 
 from gsanet.compat.segment_refiner import CorrectionNetwork
 from gsanet.segment.motion.inputs import CropBox
-from gsanet.segment.networks.mask_network import MaskNetwork
-from gsanet.segment.networks.second_network import Click, EncodedCrop
+from gsanet.segment.networks.dino_tracker import DinoTracker
+from gsanet.segment.networks.tracker import Click, EncodedCrop
 
 
 class Session:
@@ -55,6 +55,6 @@ def test_the_memory_has_the_share_of_each_quarter_of_a_patch():
     mask = np.zeros((28, 28), np.float32)
     mask[:7, :14] = 1  # upper half of the first patch
     mask[21:, 21:] = 0.5  # last quarter of the last patch
-    memory = MaskNetwork(Session(), None).remember(crop_of(CropBox(0, 1, 0, 1), (28, 28), (28, 28)), mask)
+    memory = DinoTracker(Session(), None).remember(crop_of(CropBox(0, 1, 0, 1), (28, 28), (28, 28)), mask)
     assert memory.masks.tolist() == [[1, 1, 0, 0], [0, 0, 0, 0], [0, 0, 0, 0], [0, 0, 0, 0.5]]
     assert memory.features.shape == (4, 2)

@@ -1,0 +1,74 @@
+"""Stores which packaged graphs are right and faster on the GPU of this machine. The device ``auto`` follows this.
+
+:mod:`gsanet.segment.gpu_check` measures it.
+"""
+
+import hashlib
+import json
+from collections.abc import Mapping
+from dataclasses import asdict, dataclass
+from pathlib import Path
+
+from gsanet.runtime.onnx.metadata import part_file
+from gsanet.runtime.onnx.providers import find_gpu, import_onnxruntime, provider_devices
+from gsanet.utils.errors import GsanetError
+from gsanet.utils.files import cache_folder, make_folder, write_text
+from gsanet.utils.text_files import read_json
+from gsanet.utils.version import __version__
+from gsanet.weights.packaged import PACKAGED_MATTING, PACKAGED_REFINER
+
+GSANET = "GSA-Net"
+
+GRAPH_FILES = {
+    part_file(PACKAGED_REFINER, "encoder"): "tracker encoder",
+    PACKAGED_REFINER: "tracker decoder",
+    part_file(PACKAGED_REFINER, "things"): "detector",
+    part_file(part_file(PACKAGED_REFINER, "propagation"), "encoder"): "propagation encoder",
+    part_file(PACKAGED_REFINER, "propagation"): "propagation decoder",
+    PACKAGED_MATTING: "matting",
+}
+
+GRAPHS = (GSANET, *GRAPH_FILES.values())
+"""Names of the packaged graphs."""
+
+
+@dataclass(frozen=True)
+class Verdict:
+    """Of one graph."""
+
+    use_gpu: bool
+    reason: str
+
+
+def verdicts_file(gpu: str) -> Path:
+    """The file for a device. Other adapters and other versions have other files."""
+    adapters = [
+        (own.device.vendor_id, own.device.device_id, own.ep_metadata.get("version", ""))
+        for own in provider_devices(gpu)
+    ]
+    key = repr((sorted(adapters), import_onnxruntime().__version__, __version__))
+    return cache_folder() / "gpu" / f"{gpu}-{hashlib.sha256(key.encode()).hexdigest()[:16]}.json"
+
+
+def read_verdicts(gpu: str) -> dict[str, Verdict]:
+    """By name of the graph. A missing or damaged file has none."""
+    try:
+        return read_json(verdicts_file(gpu), dict[str, Verdict])
+    except GsanetError:
+        return {}
+
+
+def write_verdicts(gpu: str, verdicts: Mapping[str, Verdict]) -> None:
+    """Replaces the verdicts of a device."""
+    make_folder((file := verdicts_file(gpu)).parent)
+    write_text(file, json.dumps({name: asdict(verdict) for name, verdict in verdicts.items()}, indent=1) + "\n")
+
+
+def auto_device(graph: str) -> tuple[str, str]:
+    """The device that ``auto`` gives the *graph* with this name, and the reason."""
+    if (gpu := find_gpu()) is None:
+        return "cpu", "ONNX Runtime finds no GPU"
+    if graph not in GRAPHS:
+        return "cpu", f"only packaged graphs are checked: try --device {gpu}"
+    verdict = read_verdicts(gpu).get(graph, Verdict(False, "not checked yet"))
+    return gpu if verdict.use_gpu else "cpu", f"{gpu}: {verdict.reason}"

@@ -1,0 +1,61 @@
+"""The pipeline of the paper: the map of GSA-Net is the result. It serves ``plain`` and ``--refine none``."""
+
+from collections.abc import Generator, Iterable, Iterator
+from contextlib import closing
+from dataclasses import replace
+from functools import cached_property
+
+from gsanet.segment.engine.follower import Follower
+from gsanet.segment.engine.frame_by_frame import FrameByFrame
+from gsanet.segment.engine.loop import follow
+from gsanet.segment.engine.pipeline import Pipeline
+from gsanet.segment.engine.smoothing import LOOKAHEAD, smooth_over_time
+from gsanet.segment.engine.subject_follower import SubjectFollower
+from gsanet.segment.engine.subjects import choose_subjects
+from gsanet.segment.motion.frames import FrameState
+from gsanet.segment.motion.links import FlowLinker
+from gsanet.segment.motion.planning import plan_frames
+from gsanet.segment.networks.references import (
+    ReferenceBank,
+    assign_references,
+    build_reference_bank,
+)
+from gsanet.segment.result import FrameResult
+from gsanet.video.resize import limited_size, resize
+
+
+class PaperPipeline(Pipeline):
+    """GSA-Net sees reference frames, and its maps may be smoothed. A network for single images replaces both."""
+
+    def run(self) -> Generator[FrameResult, None, None]:
+        options = self.options
+        smooths = options.smooth and not options.refine
+        linker = FlowLinker(lookahead=smooths and not options.online)
+        frames: Iterator[FrameState]
+        with closing(self._segment(linker)) as frames:
+            if smooths:
+                size = limited_size((self.clip.height, self.clip.width), self.flow_source.size)
+                frames = smooth_over_time(frames, size, 0 if options.online else LOOKAHEAD)
+            yield from self._results(self._with_objects(frames) if options.choice else frames, linker)
+
+    def _follower(self) -> Follower:
+        return FrameByFrame(self._predictor.find, self.networks.image_refiner)
+
+    def _prepare(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
+        return iter(frames) if self.options.refine else assign_references(frames, self._references)
+
+    @cached_property
+    def _references(self) -> ReferenceBank:
+        """Frames of the clip that show GSA-Net what else is in it."""
+        count, encode = self._runtime.config.references, self._runtime.encode_references
+        return build_reference_bank(self.clip, self.views, self.flow_source, count, encode, self.options.online)
+
+    def _with_objects(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
+        """Gives IDs to the objects in the final maps, with the tracker. These maps stay as they are."""
+        tracker, size = self.networks.tracker, self.views[0].size
+        frames = (replace(frame, saliency=resize(frame.get_probability(), size)) for frame in frames)
+        frames = plan_frames(frames, self.options.keyframe_interval)
+        follower = SubjectFollower(tracker, self.tracker_side, with_ids=True, objects=self._objects)
+        chosen = choose_subjects(frames, tracker, self._lookahead)
+        for frame, maps in follow(chosen, follower, self.options, self.networks.propagation):
+            yield replace(frame, maps=maps, predicted_iou=None)

@@ -1,0 +1,146 @@
+"""Compares each packaged graph on the GPU with the CPU, and stores the verdicts for the device ``auto``.
+
+A driver may crash or hang, so the graphs run in a child process with a time limit.
+"""
+
+import os
+import subprocess
+import sys
+import threading
+import time
+from collections import defaultdict
+from collections.abc import Callable, Sequence
+from contextlib import closing, suppress
+from functools import cache
+from multiprocessing.connection import Connection
+from pathlib import Path
+
+import numpy as np
+
+from gsanet.runtime.load import graph_device, load_runtime
+from gsanet.runtime.onnx.graph import Call, Graph, Inputs, observe_calls
+from gsanet.runtime.onnx.providers import find_gpu
+from gsanet.runtime.onnx.verdicts import GRAPHS, Verdict, read_verdicts, verdicts_file, write_verdicts
+from gsanet.segment.engine.open_pipeline import open_pipeline
+from gsanet.segment.matting.network import PACKAGED
+from gsanet.segment.networks.load import Networks
+from gsanet.segment.options import preset
+from gsanet.utils.errors import GsanetError
+from gsanet.utils.files import VARIABLE, cache_folder, make_folder, try_lock
+from gsanet.utils.processes import cpu_count, thread_count
+from gsanet.utils.worker_process import WorkerProcess
+from gsanet.video.open_clip import open_clip
+from gsanet.video.sample_clip import sample_clip
+
+TIME_LIMIT = 120.0
+"""Seconds for one graph. The first one also waits for the inputs."""
+
+_TOLERANCE = 0.01
+"""Largest mean error of an output, relative to its mean magnitude. Rounding may move a pixel to another cluster."""
+
+_TIMED_PASSES = 2
+
+
+def uses_verdicts(networks: Networks) -> bool:
+    """Whether the verdicts choose the device of packaged graphs. The check opens all packaged weights."""
+    options = networks.options
+    is_packaged = options.refine in (None, PACKAGED) and options.matting in (None, PACKAGED)
+    return is_packaged and graph_device(networks.device) == "auto"
+
+
+@cache
+def start_check() -> None:
+    """Starts :func:`check_gpu` if a verdict is missing. Its process may outlive this one, so nothing waits for it."""
+    gpu = find_gpu()
+    if gpu is None or not unchecked_graphs(gpu) or getattr(sys, "frozen", False):
+        return
+    with suppress(OSError, RuntimeError):  # a later run tries again
+        process = subprocess.Popen(
+            [sys.executable, "-c", f"from {__name__} import check_gpu; check_gpu({gpu!r})"],
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            cwd=Path(__file__).parents[2],  # it imports this copy of the package, and nothing of the user's folder
+            env=os.environ | {"OMP_NUM_THREADS": str(cpu_count()), VARIABLE: str(cache_folder())},
+            start_new_session=True,
+            creationflags=getattr(subprocess, "CREATE_NO_WINDOW", 0),
+        )
+        threading.Thread(target=process.wait, daemon=True).start()
+
+
+def unchecked_graphs(gpu: str) -> list[str]:
+    """Names of the graphs without a verdict."""
+    verdicts = read_verdicts(gpu)
+    return [name for name in GRAPHS if name not in verdicts]
+
+
+def judge_graphs(pipe: Connection, gpu: str, names: Sequence[str]) -> None:
+    """Main function of the child process. It sends the verdict of each graph."""
+    calls = sample_calls()
+    for name in names:
+        pipe.send(judge(calls[name][0].graph, gpu, [call.inputs for call in calls[name]]))
+
+
+def check_gpu(gpu: str, child: Callable[..., None] = judge_graphs, time_limit: float = TIME_LIMIT) -> None:
+    """Adds the missing verdicts of a device, unless another process is doing so.
+
+    After a crash or a timeout, no graph uses the device: the same driver would run the others.
+    """
+    lock_file = verdicts_file(gpu).with_suffix(".lock")
+    make_folder(lock_file.parent)
+    with lock_file.open("w") as lock:
+        if try_lock(lock, inherited=True) is False or not (names := unchecked_graphs(gpu)):
+            return
+        verdicts = read_verdicts(gpu)
+        with closing(WorkerProcess(child, gpu, names)) as process:
+            process.begin()
+            try:
+                for name in names:
+                    verdicts[name] = process.receive(time_limit)
+            except GsanetError as error:
+                verdicts = dict.fromkeys(GRAPHS, Verdict(False, f"in the check of {name}, {error}"))
+        write_verdicts(gpu, verdicts)
+
+
+def sample_calls() -> dict[str, list[Call]]:
+    """The first and the last call of each graph, in a cut-out of the sample clip on the CPU. Their sizes differ."""
+    calls: dict[str, list[Call]] = defaultdict(list)
+    runtime = load_runtime("lite", "onnx", "cpu")
+    wide = np.stack([frame.image for frame in open_clip(sample_clip(), start=1.6, end=1.7)])
+    margin = (wide.shape[2] - wide.shape[1]) // 2
+    with observe_calls(lambda call: calls[call.graph.name].append(call)):
+        for frames, side in ((wide, None), (wide[:, :, margin:-margin], 336)):
+            options = preset(None, {"refine_size": side, "matting": PACKAGED})
+            for result in open_pipeline(runtime, open_clip(frames), options, threads=False).run():
+                result.copy_with(matting=PACKAGED).estimate_alpha()
+    return {name: [own[0], own[-1]] for name, own in calls.items()}
+
+
+def judge(on_cpu: Graph, gpu: str, samples: Sequence[Inputs]) -> Verdict:
+    """Runs a graph on both devices. Sizes change from call to call, because some providers compile for each one."""
+    exact = Graph(on_cpu.name, lambda device: on_cpu.source(gpu), thread_count())  # the CPU's own may round to 8 bits
+    try:
+        on_gpu = Graph(on_cpu.name, on_cpu.source, device=gpu)
+        if on_gpu.device != gpu:
+            return Verdict(False, "ONNX Runtime cannot load its libraries")
+        for inputs in samples:
+            for actual, expected in zip(on_gpu.run(None, inputs), exact.run(None, inputs), strict=True):
+                limit = _TOLERANCE * np.abs(expected).mean()
+                if actual.shape != expected.shape or not np.abs(actual - expected).mean() <= limit:
+                    return Verdict(False, "its results differ from those of the CPU")
+        speed = _seconds(on_cpu, samples) / _seconds(on_gpu, samples)
+    except GsanetError as error:
+        return Verdict(False, str(error))
+    return Verdict(speed > 1, f"{speed:.2g} times the speed of the CPU")
+
+
+def _seconds(graph: Graph, samples: Sequence[Inputs]) -> float:
+    """Of the fastest pass over the *samples*."""
+
+    def run_pass() -> float:
+        started = time.perf_counter()
+        for inputs in samples:
+            graph.run(None, inputs)
+        return time.perf_counter() - started
+
+    return min(run_pass() for _ in range(_TIMED_PASSES))
