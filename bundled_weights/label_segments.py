@@ -1,6 +1,6 @@
 """Labels further things in training images with SAM 2.1, for ``refine.segments``.
 
-    pip install "gsanet[sam2]"
+    pip install ".[sam2]"
     python -m bundled_weights.label_segments DATA/DUTS_train -o DATA/DUTS_segments --count 2000
 
 Each image gets a label image with up to eight segments, from 1: objects, their parts, and surfaces such as a table.

@@ -52,9 +52,7 @@ def quantize(
         import onnxruntime
         from onnxruntime import quantization
     except ImportError as error:
-        raise GsanetError(
-            f'quantizing needs onnx and onnxruntime ({error}): run `pip install "gsanet[export]"`'
-        ) from None
+        raise GsanetError(f'quantizing needs onnx and onnxruntime ({error}): run `pip install ".[export]"`') from None
     info = OnnxMetadata.from_json(read_metadata(graph)[KEY])
     assert info.plan is not None
     with TemporaryDirectory() as folder, _quiet():

@@ -143,10 +143,11 @@ def test_extras_exist():
             assert extra in extras, f"{name_of(page)}: gsanet has no extra {extra}"
 
 
-def test_commands_of_pip_have_no_single_quotes():
-    """cmd.exe keeps them."""
+@pytest.mark.parametrize("wrong", [r"pip install [^`\"\n]*'[\w.-]+\[", r"pip install [\\\"']*gsanet"])
+def test_commands_of_pip_have_no_single_quotes_and_name_a_checkout(wrong):
+    """cmd.exe keeps single quotes, and gsanet is in no package index."""
     root = Path(__file__).parents[1]
     folders = (root / name for name in ("src", "docs", "examples", "integrations", "bundled_weights"))
     files = [root / "README.md", *(file for folder in folders for file in folder.rglob("*"))]
     texts = (file for file in files if file.suffix in (".py", ".md", ".ipynb"))
-    assert not [file.name for file in texts if re.search(r"pip install [^`\"\n]*'[\w.-]+\[", file.read_text())]
+    assert not [file.name for file in texts if re.search(wrong, file.read_text())]

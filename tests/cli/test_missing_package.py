@@ -29,8 +29,11 @@ def raising(error):
 @pytest.mark.parametrize(
     ("module", "message"),
     [
-        ("lightning_fabric.utilities", 'gsanet runs needs lightning-fabric: pip install "gsanet[train]"\n'),
-        ("torch", 'gsanet runs needs torch: pip install "gsanet[torch]"\n'),
+        (
+            "lightning_fabric.utilities",
+            'gsanet runs needs lightning-fabric: run `pip install ".[train]"` in a checkout of gsanet\n',
+        ),
+        ("torch", 'gsanet runs needs torch: run `pip install ".[torch]"` in a checkout of gsanet\n'),
     ],
 )
 def test_message_names_the_extra_to_install(gsanet, monkeypatch, module, message):
@@ -48,7 +51,7 @@ def test_refused_thread_gives_one_line(gsanet, monkeypatch):
 @pytest.mark.parametrize("command", ["train", "export"])
 def test_message_names_the_extra_of_the_command(command):
     message = missing_package(ModuleNotFoundError("gone", name="torch"), [command, "lite"])
-    assert message == f'gsanet {command} needs torch: pip install "gsanet[{command}]"'
+    assert message == f'gsanet {command} needs torch: run `pip install ".[{command}]"` in a checkout of gsanet'
 
 
 @pytest.mark.process
@@ -75,7 +78,7 @@ for options in sys.stdin.read().splitlines():
     command = [sys.executable, "-c", program, "segment", str(short_clip), "-o", str(tmp_path)]
     process = subprocess.run(command, input="\n".join(options), capture_output=True, text=True, check=False)
     assert process.stdout.split() == ["1"] * len(options), process.stderr
-    lines = [line for line in process.stderr.splitlines() if 'pip install "gsanet[torch]"' in line]
+    lines = [line for line in process.stderr.splitlines() if 'pip install ".[torch]"' in line]
     assert len(lines) == len(options), process.stderr
     assert "Traceback" not in process.stderr
 
@@ -93,7 +96,7 @@ def test_info_without_pytorch(gsanet, monkeypatch):
     code, out, err = gsanet("info")
     assert (code, err) == (0, "")
     assert out.startswith("gsanet ") and "torch " not in out.splitlines()[0] and "onnxruntime" in out.splitlines()[0]
-    assert 'pip install "gsanet[torch]"' in out
+    assert 'pip install ".[torch]"' in out
 
 
 ROOT = Path(__file__).parents[2]

@@ -174,7 +174,7 @@ def test_errors_name_a_remedy(segmenter, tiny_runtime, tiny_frames, monkeypatch)
     with pytest.raises(GsanetError, match="non-commercial"):
         [result.matte for result in segmenter.stream(tiny_frames[0])]
     monkeypatch.setitem(sys.modules, "transformers", None)
-    with pytest.raises(GsanetError, match=r'pip install "gsanet\[sam2\]"'):
+    with pytest.raises(GsanetError, match=r'pip install "\.\[sam2\]"'):
         Segmenter.from_pretrained("free")
 
 

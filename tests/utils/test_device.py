@@ -79,8 +79,8 @@ def test_pytorch_alone_runs_onnx_runtime_and_names_the_remedy(monkeypatch, caplo
     monkeypatch.setattr(load, "_torch_has_gpu", lambda: True)
     runtime = load.load_runtime()
     assert (runtime.name, runtime.device, resolve_device()) == ("onnx", "cpu", "cpu")
-    assert caplog.messages == ['running on the CPU: for the GPU, run `pip install "gsanet[torch]"`']
-    with pytest.raises(GsanetError, match=r"gsanet\[torch\]"):
+    assert caplog.messages == ['running on the CPU: for the GPU, run `pip install ".[torch]"` in a checkout of gsanet']
+    with pytest.raises(GsanetError, match=r"\.\[torch\]"):
         load.load_runtime(runtime="torch")
 
 

@@ -7,6 +7,7 @@ import warnings
 from collections.abc import Sequence
 
 from gsanet.cli.standard_streams import protect_standard_streams
+from gsanet.utils.extras import install_hint
 from gsanet.utils.startup import stop_signal
 
 
@@ -131,9 +132,4 @@ def missing_package(error: ModuleNotFoundError, argv: Sequence[str]) -> str | No
     command = next((word for word in argv if not word.startswith("-")), "")
     if extra == "torch":  # the extra of the command includes torch
         extra = {"pretrain": "train", "train": "train", "export": "export"}.get(command, extra)
-    return f"{' '.join(filter(None, ('gsanet', command)))} needs {module.replace('_', '-')}: {install(extra)}"
-
-
-def install(extra: str) -> str:
-    """The command that installs an extra of gsanet."""
-    return f'pip install "gsanet[{extra}]"'  # cmd.exe keeps single quotes
+    return f"{' '.join(filter(None, ('gsanet', command)))} needs {module.replace('_', '-')}: {install_hint(extra)}"

@@ -20,8 +20,8 @@ def info() -> None:
     """Show versions, devices, and the size and GFLOPs of each model."""
     import platform
 
-    from gsanet.cli.main import install
     from gsanet.runtime.load import has_torch, runtime_version
+    from gsanet.utils.extras import install_hint
     from gsanet.utils.processes import cpu_count
     from gsanet.utils.version import __version__
 
@@ -30,7 +30,7 @@ def info() -> None:
     typer.echo(", ".join(f"{name} {version}" for name, version in versions.items()))
     if not has_torch():
         typer.echo(f"devices: cpu ({cpu_count()} threads)\n")
-        typer.echo(f"GPUs, training and the table of models need PyTorch: {install('torch')}")
+        typer.echo(f"Training and the table of models need PyTorch: {install_hint('torch')}")
         return
 
     import torch

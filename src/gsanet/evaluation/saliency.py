@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 from gsanet.data.mask_file import MaskValues
 from gsanet.evaluation.result import Scores
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.extras import install_hint
 
 
 def saliency_measures() -> tuple[Any, Any, Any, Any]:
@@ -26,7 +27,7 @@ def saliency_measures() -> tuple[Any, Any, Any, Any]:
 
             return Fmeasure(), Emeasure(), Smeasure(), MAE()
     except ImportError:
-        raise GsanetError('--protocol vsod needs pysodmetrics: pip install "gsanet[eval]"') from None
+        raise GsanetError(f"--protocol vsod needs pysodmetrics: {install_hint('eval')}") from None
 
 
 def curve_scores(curves: Mapping[str, Sequence[float] | NDArray[np.float64]]) -> Scores:

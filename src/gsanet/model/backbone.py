@@ -11,6 +11,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from gsanet.utils.errors import GsanetError, error_reason
+from gsanet.utils.extras import install_hint
 
 STRIDES = (4, 8, 16, 32)
 
@@ -92,7 +93,7 @@ def _mit(name: str) -> Backbone:
     try:
         from segmentation_models_pytorch.encoders import get_encoder
     except ImportError:
-        raise GsanetError(f'{name} needs segmentation-models-pytorch: run `pip install "gsanet[mit]"`') from None
+        raise GsanetError(f"{name} needs segmentation-models-pytorch: {install_hint('mit')}") from None
 
     try:
         encoder = get_encoder(name, weights=None)

@@ -31,6 +31,7 @@ from gsanet.runtime.onnx.metadata import packaged_graph
 from gsanet.runtime.onnx.providers import ONLY_ONNX, find_gpu, has_provider, import_onnxruntime, session_providers
 from gsanet.runtime.onnx.session import OnnxSession
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.extras import install_hint
 from gsanet.utils.files import cache_folder
 from gsanet.utils.version import __version__
 from gsanet.weights.file_hash import hash_weights
@@ -42,7 +43,7 @@ if TYPE_CHECKING:
 
 RUNTIMES: tuple[RuntimeName, ...] = get_args(RuntimeName)
 
-INSTALL_TORCH = 'run `pip install "gsanet[torch]"`'
+INSTALL_TORCH = install_hint("torch")
 
 _INT8_DEVICES = ("auto", "cpu", "directml")
 """Devices that can convolve in 8 bits. ONNX Runtime would move the data of each such layer from others to the CPU."""
@@ -150,7 +151,7 @@ def _open_free(runtime: RuntimeName, device: str, precision: str) -> Runtime:
     if runtime == "onnx" or precision not in ("auto", "float32"):
         raise GsanetError(f"the model {FREE} runs in PyTorch and in float32: leave out runtime and precision")
     if not (has_torch() and _find_module("transformers")):
-        raise GsanetError(f'the model {FREE} needs more packages: run `pip install "gsanet[sam2]"`')
+        raise GsanetError(f"the model {FREE} needs more packages: {install_hint('sam2')}")
     from gsanet.utils.device import choose_device
 
     return FreeRuntime(str(choose_device(device)))

@@ -8,6 +8,7 @@ from importlib import resources
 from pathlib import Path
 
 from gsanet.utils.errors import GsanetError, error_reason
+from gsanet.utils.extras import install_hint
 
 HUB_FILE = "model.safetensors"
 """File name of the weights in a repository on the hub."""
@@ -110,7 +111,7 @@ def _download(repository: str) -> Path:
         from huggingface_hub.errors import HfHubHTTPError, HFValidationError, LocalEntryNotFoundError
     except ImportError:
         raise GsanetError(
-            f'no weights {repository!r}: no such file. To search the hub, run `pip install "gsanet[hub]"`'
+            f"no weights {repository!r}: no such file. To search the hub, {install_hint('hub')}"
         ) from None
 
     try:

@@ -18,6 +18,7 @@ from gsanet.runtime.onnx.metadata import INPUTS, KEY, OWN, PROBABILITY, TRANSPOS
 from gsanet.runtime.onnx.protobuf import with_weights
 from gsanet.runtime.onnx.session import OnnxReferences, OnnxSession
 from gsanet.utils.errors import GsanetError, error_reason
+from gsanet.utils.extras import install_hint
 from gsanet.utils.version import __version__
 from gsanet.weights.state_dict import module_tensors
 
@@ -262,7 +263,7 @@ def require_exporter() -> None:
     """
     missing = [name for name in ("onnx", "onnxscript") if not util.find_spec(name)]
     if missing:
-        raise GsanetError(f'exporting needs {" and ".join(missing)}: run `pip install "gsanet[export]"`')
+        raise GsanetError(f"exporting needs {' and '.join(missing)}: {install_hint('export')}")
 
 
 @contextmanager

@@ -23,6 +23,7 @@ from gsanet.segment.networks.tracker import Tracker
 from gsanet.segment.options import Options
 from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.extras import install_hint
 from gsanet.utils.processes import thread_count
 from gsanet.weights.packaged import (
     DETR_REPOSITORY,
@@ -145,7 +146,7 @@ def load_free_network(device: str, side: int | None) -> "FreeNetwork":
     try:
         from gsanet.segment.networks.free import FreeNetwork
     except ImportError as error:
-        raise GsanetError(f'the model {FREE} needs more packages ({error}): run `pip install "gsanet[sam2]"`') from None
+        raise GsanetError(f"the model {FREE} needs more packages ({error}): {install_hint('sam2')}") from None
     return FreeNetwork(DETR_REPOSITORY, SAM2_REPOSITORY, device, side)
 
 
@@ -154,7 +155,7 @@ def _open_sam2(name: str, device: str, side: int | None) -> Tracker:
     try:
         from gsanet.segment.networks.sam2 import Sam2Tracker
     except ImportError as error:
-        raise GsanetError(f'SAM 2 needs more packages ({error}): run `pip install "gsanet[sam2]"`') from None
+        raise GsanetError(f"SAM 2 needs more packages ({error}): {install_hint('sam2')}") from None
     return Sam2Tracker(name, _torch_device(device), side, load_tracker(REFINER, device))
 
 

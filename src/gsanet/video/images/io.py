@@ -21,6 +21,7 @@ from numpy.typing import NDArray
 from PIL import Image, PngImagePlugin, UnidentifiedImageError
 
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.extras import install_hint
 from gsanet.utils.files import atomic_write
 from gsanet.utils.limits import MAX_IMAGE_PIXELS
 from gsanet.utils.masks import object_mask
@@ -197,7 +198,7 @@ def _open(path: Path) -> Image.Image:
         import pillow_heif
     except ImportError:
         raise GsanetError(
-            f'{path} is a HEIC photograph, and these need pillow-heif: pip install "gsanet[heif]", or save it as JPEG'
+            f"{path} is a HEIC photograph, and these need pillow-heif: {install_hint('heif')}, or save it as JPEG"
         ) from None
     pillow_heif.register_heif_opener()
     return Image.open(path)
