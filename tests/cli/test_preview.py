@@ -10,8 +10,8 @@ from rich.console import Console
 
 from gsanet.cli.progress import Preview, frame_progress, half_blocks
 from gsanet.results.jobs import plan_clips
-from gsanet.results.render import TINT
 from gsanet.segment import FrameResult, Segmenter, segment_clip
+from gsanet.segment.matting.overlay import TINT
 
 
 def result():

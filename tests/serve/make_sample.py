@@ -8,9 +8,9 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from gsanet.results.background import composite
 from gsanet.segment import Segmenter
 from gsanet.serve.sample import MASKS, QUALITY, TIMES, sample_results
+from gsanet.video.color.layer import Layer
 from gsanet.video.open_clip import open_clip
 from gsanet.video.sample_clip import sample_clip
 from gsanet.video.writers.video_writer import VideoWriter
@@ -34,7 +34,7 @@ def write_animation() -> None:
     steps = [*results, *results[-2:0:-1]]
     with VideoWriter(ANIMATION, open_clip(sample_clip()).fps, crf=26, preset="veryslow") as writer:
         for angle, result in zip(np.linspace(0, 2 * np.pi, len(steps)), steps, strict=True):
-            image = composite(result.cutout, np.full_like(result.image, COLOR))
+            image = Layer(result.cutout[..., :3], result.cutout[..., 3]).over(np.full_like(result.image, COLOR))
             split = round(image.shape[1] * (0.33 + 0.25 * np.sin(angle)))
             image[:, :split] = result.image[:, :split]
             image[:, split - 1 : split + 1] = 255

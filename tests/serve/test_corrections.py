@@ -225,7 +225,7 @@ def test_only_the_clicked_thing_changes(source, correct, monkeypatch):
                 ids[44:60, 70:90], ids[48:62, 4:24] = ids[ADDED[::-1]], 0
             yield result.copy_with(ids=ids, probability=(ids > 0).astype(np.float32))
 
-    monkeypatch.setattr("gsanet.serve.corrections.follow_objects", with_errors)
+    monkeypatch.setattr("gsanet.results.corrector.follow_objects", with_errors)
     assert shown(correct(source, time=0.5, hint=[ADDED])) == {ADDED, SQUARE, SMALL}
 
 

@@ -1,5 +1,7 @@
 """Crops around objects."""
 
+from unittest.mock import patch
+
 import numpy as np
 import pytest
 
@@ -11,7 +13,8 @@ from gsanet.serve.previews import PreviewFrame
 def crops(*boxes, size=(200, 400), fps=25, **options):
     """Crops of frames with a box of object 1, or with None. Object 2 is not chosen."""
     frames = [PreviewFrame(0, 0, 0, 0, ((2, (0, 0, 9, 9)), *([(1, box)] if box else []))) for box in boxes]
-    return crops_around(frames, ExportOptions("mp4", objects=(1,), **options), size, 1.0, fps)
+    with patch("gsanet.serve.framing.read_image", return_value=np.full((*size, 3), 99, np.uint8)):
+        return crops_around(frames, ExportOptions("mp4", objects=(1,), **options), size, 1.0, fps, None)
 
 
 def test_the_crop_is_as_high_as_the_frame_and_follows_the_object():

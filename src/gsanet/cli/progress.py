@@ -121,7 +121,7 @@ def frame_progress(label: str, preview: Preview | None = None) -> Iterator[Calla
             yield self.make_tasks_table(self.tasks)
 
     console = Console(stderr=True) if preview is None else preview.console
-    progress = ProgressWithPreview(*columns(" frames"), console=console)
+    progress = ProgressWithPreview(*columns(" frames"), console=console, refresh_per_second=1 / _PREVIEW_INTERVAL)
     task = progress.add_task(label, total=None)
 
     def show(done: int, total: int | None) -> None:
@@ -222,6 +222,15 @@ def result_line(outcome: ClipReport) -> str:
         f"{outcome.clip}: {outcome.frames} {noun} in {outcome.seconds:.1f} s ({speed:.1f} per second) "
         f"-> {outcome.folder}"
     )
+
+
+def print_viewers(file: Path, content: str, background: str | None) -> None:
+    """Says which programs show the transparency of a video. Scripts read paths from stdout, so it goes to stderr."""
+    from gsanet.video.writers.output_file import VIEWERS
+
+    is_transparent = content == "cutout" or (content, background) == ("composite", "transparent")
+    if is_transparent and (viewers := VIEWERS.get(file.suffix.lower())):
+        typer.echo(f"{file.name}: {viewers}. Most players show black instead", err=True)
 
 
 def _clock(seconds: float) -> str:

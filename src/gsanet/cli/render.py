@@ -9,7 +9,7 @@ from gsanet.cli import options as opt
 from gsanet.cli.app import add_options, command
 from gsanet.cli.choices import SAVES, choice
 from gsanet.cli.help import CUTOUT, RESULTS
-from gsanet.cli.progress import frame_progress
+from gsanet.cli.progress import frame_progress, print_viewers
 from gsanet.cli.stopping import handle_stop
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import is_url
@@ -57,6 +57,7 @@ def render(
     """
     from gsanet.results import render_again
     from gsanet.results.clip_warnings import printed_notes
+    from gsanet.results.file_writer import choose_content
 
     if out is not None and is_url(out):
         raise GsanetError(f"render writes only local files and folders, and {out} is a URL")
@@ -66,3 +67,5 @@ def render(
     with handle_stop("stopped; nothing was written"), printed_notes(), frame_progress(label) as progress:
         render_again.render(folder, out, progress=progress, on_file=written.append, **options, **arguments)
     typer.echo("\n".join(map(str, written)))
+    if written[0].is_file():
+        print_viewers(written[0], choose_content(written[0], save, background, edits), background)

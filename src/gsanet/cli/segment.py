@@ -15,7 +15,7 @@ from gsanet.cli.app import add_options, command
 from gsanet.cli.batch import BatchRun
 from gsanet.cli.choices import SAVES, choice, split_commas
 from gsanet.cli.help import CUTOUT, FRAMES, MANY_CLIPS, RESULTS
-from gsanet.cli.progress import MAX_NAMES, frame_progress, result_line
+from gsanet.cli.progress import MAX_NAMES, frame_progress, print_viewers, result_line
 from gsanet.cli.stopping import handle_stop
 from gsanet.utils.errors import GsanetError, Interrupted
 from gsanet.utils.files import is_url
@@ -181,7 +181,7 @@ def _write_files(
     from gsanet.segment import Segmenter
     from gsanet.video.inputs.image_sequence import shorten_list
 
-    choose_content(file, options["save"], options["background"], edits)
+    content = choose_content(file, options["save"], options["background"], edits)
     warn_of_typos(file)
     names = [FileName.parse(file, name) for name in unique_folder_names(clips)]
     if len({*names}) < len(clips):
@@ -209,6 +209,8 @@ def _write_files(
             failed.append(clip.display_name)
         else:
             typer.echo("\n".join(map(str, written)))
+    if len(failed) < len(clips):
+        print_viewers(file, content, options["background"])
     return failed
 
 
@@ -258,7 +260,7 @@ def demo(
     """Cut the rabbit out of the clip that comes with gsanet.
 
     Writes the rabbit on another background, as an MP4 file. Also writes masks, the clip with the object tinted, and
-    images of the optical flow and the slot maps.
+    images of the optical flow and the slot maps of the key frames.
 
     Args:
         out: Folder of the results, which go to FOLDER/bunny/.
@@ -274,7 +276,9 @@ def demo(
     with handle_stop("stopped; nothing was written"), frame_progress(folder.name) as progress:
         segmenter = Segmenter.from_pretrained(model, **arguments)
         save = ("masks", "overlay", "panel", "composite")
-        summary = segment_clip(segmenter, job, save=save, background=str(_DEMO_BACKGROUND), progress=progress)
+        summary = segment_clip(
+            segmenter, job, save=save, background=str(_DEMO_BACKGROUND), progress=progress, keyframe_panels=True
+        )
     frames, seconds = summary["frames"], summary["seconds"]
     typer.echo(result_line(ClipReport(job.source.display_name, str(folder), "done", frames, seconds)))
     typer.echo(f"overlay   {folder / 'overlay.mp4'}")

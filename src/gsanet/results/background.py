@@ -7,7 +7,6 @@ from fractions import Fraction
 from functools import cache, partial
 from pathlib import Path
 
-import cv2
 import numpy as np
 
 from gsanet.results.edits import BLUR as BLUR
@@ -110,13 +109,6 @@ def background_hash(text: str) -> dict[str, str]:
         "background": text,
         "background_hash": str(source_fingerprint(parse_clip(text)).get("hash", "")) if is_file else "",
     }
-
-
-def composite(cutout: ImageArray, background_image: ImageArray) -> ImageArray:
-    """Blends the object (RGBA, colors not multiplied by alpha) over an RGB image of the same size."""
-    alpha = cutout[..., 3].astype(np.float32) / 255
-    foreground = cv2.cvtColor(cutout, cv2.COLOR_RGBA2RGB)
-    return np.asarray(cv2.blendLinear(foreground, background_image, alpha, 1 - alpha))
 
 
 def _fill_frame(image: ImageArray, size: tuple[int, int], relative_aspect: float) -> ImageArray:

@@ -14,8 +14,8 @@ from gsanet.results.clip_warnings import with_warnings
 from gsanet.results.edits import Edits
 from gsanet.results.file_names import FileName
 from gsanet.results.file_writer import FileWriter
-from gsanet.results.framing import box_at, choose_crop
-from gsanet.results.render import FrameRenderer
+from gsanet.results.framing import choose_crop
+from gsanet.results.renderer import Renderer
 from gsanet.segment.object_choice import ALL, prompt_text
 from gsanet.segment.options import OptionChanges
 from gsanet.segment.prompts.mask_sources import mask_files
@@ -162,8 +162,8 @@ def remove(
     elif isinstance(data, np.ndarray) and data.ndim == 3:
         clip = open_clip(to_frames(data) if data.shape[-1] == 3 else [Image.fromarray(data)])
         (frame,) = with_warnings(segmenter.stream(clip), clip, segmenter)
-        box = choose_crop([[item.box for item, _ in frame.selected_objects()]], data.shape[:2], edits)
-        result = FrameRenderer(frame, edits=edits, box=box_at(box, 0)).cutout
+        box = choose_crop([[item.box for item, _ in frame.selected_objects()]], [frame.shot], clip, edits)
+        result = Renderer(clip, edits, crop=box)(frame).cutout
     else:
         raise GsanetError(f"remove() takes a path, bytes, a PIL image or an array (H,W,3), not {type(data).__name__}")
     return result

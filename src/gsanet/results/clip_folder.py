@@ -55,6 +55,7 @@ def segment_clip(
     progress: Callable[[int, int | None], None] | None = None,
     watch: Callable[[FrameResult], None] | None = None,
     already_locked: bool = False,
+    keyframe_panels: bool = False,
 ) -> dict[str, Any]:
     """Segments one clip into its folder and returns the summary.
 
@@ -68,6 +69,7 @@ def segment_clip(
         progress: called with the number of finished frames and the number of all frames, if it is known.
         watch: called with each saved result, in another thread. The results then have images and slot maps.
         already_locked: the caller has locked the folder (:func:`gsanet.results.folders.lock_folders`).
+        keyframe_panels: whether only key frames get a ``panel``. GSA-Net then skips the other frames.
 
     Raises:
         GsanetError: the clip cannot be read, the results cannot be written, or another run is writing them.
@@ -92,12 +94,20 @@ def segment_clip(
         slots = watch is not None or not NEED_SLOTS.isdisjoint(save)
         images = watch is not None or not NO_IMAGE.issuperset(save)
         replaced = read_summary(job.folder) or {}
-        results = segmenter.stream(clip, slots=slots, images=images, **tracked)
+        results = segmenter.stream(clip, slots="keyframes" if keyframe_panels else slots, images=images, **tracked)
         with atomic_folder(job.folder) as folder, find_crop(results, clip, job.edits, progress) as cropped:
             results, box, progress = cropped
             settings |= {"crop_box": list(box)} if box else {}
             with ClipWriter(
-                folder, clip, save, background=background, truth=truth, fps=job.source.fps, edits=job.edits, box=box
+                folder,
+                clip,
+                save,
+                background=background,
+                truth=truth,
+                fps=job.source.fps,
+                edits=job.edits,
+                box=box,
+                keyframe_panels=keyframe_panels,
             ) as writer:
                 write_results(results, clip, writer.add, progress, watch, segmenter)
             copy_tree(job.folder, folder, ignore=partial(is_output_of, summary=replaced))

@@ -2,33 +2,31 @@
 
 import logging
 import os
-from collections.abc import Callable, Collection, Mapping, Sequence
-from functools import partial
-from itertools import pairwise
+from collections.abc import Callable, Mapping, Sequence, Set
+from itertools import pairwise, starmap
+from math import inf
 from pathlib import Path
 from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
 
+from gsanet.results.corrector import Corrector
 from gsanet.results.edits import Edits
 from gsanet.results.folders import lock_folders
 from gsanet.results.ground_truth import PANELS
-from gsanet.results.stored_masks import FROM_OBJECTS, find_masks, read_results, read_stored_mask
+from gsanet.results.stored_masks import FROM_OBJECTS, find_masks, read_stored_mask
 from gsanet.results.stored_results import StoredResults
 from gsanet.results.summary import hash_mask
 from gsanet.results.two_passes import Results
-from gsanet.segment.motion.frames import FrameInfo
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.options import Options
-from gsanet.segment.prompts.follow import follow_objects, link_frames, with_removed
+from gsanet.segment.prompts.follow import Masks, with_removed
 from gsanet.segment.prompts.mask_frames import frame_index
 from gsanet.utils.config import parse_config
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.types import ProbMap
 from gsanet.video.clip import Clip
 from gsanet.video.inputs.image_sequence import shorten_list
-from gsanet.video.trim import TimeRange, TrimmedClip, parse_time
+from gsanet.video.trim import parse_time
 from gsanet.weights.packaged import REFINER, find_sam2
 
 log = logging.getLogger("gsanet")
@@ -69,8 +67,7 @@ def correct_results(
     """
     stored = StoredResults.open(Path(folder), clip, matting, device)
     out, summary, opened, files = stored.folder, stored.summary, stored.clip, find_masks(stored.folder)
-    by_index = {opened.index_of(name): name for name in sorted(files, key=len)}  # frame 00005, not 5
-    indices = {name: index for index, name in by_index.items() if index is not None}
+    indices = {name: index for index, (name, _) in stored.mask_files.items()}
     masks = next(iter(files.values())).parent
     if unknown := [file.name for name, file in files.items() if name not in indices]:
         log.warning("not used, because no frame has this name: %s in %s", shorten_list(unknown, 3), masks)
@@ -79,11 +76,14 @@ def correct_results(
         raise GsanetError(f"no mask in {masks} was edited: paint over one. Changed IDs need --frames 42,57")
     given = _given_frames(opened, summary)
     corrected = sorted({*edited, *summary.get("corrected", ()), *(n for n, index in indices.items() if index in given)})
+    if missing := {*corrected} - indices.keys():
+        raise GsanetError(f"{out} has no mask {min(missing)}.png, which was corrected before: restore it")
     outputs = _correctable_outputs(stored)
     if background is not None and "composite" not in outputs:
         raise GsanetError(f"{out} has no composite: `gsanet segment --resume --save composite` adds it")
     text, edits = None if background is None else str(background), parse_config(Edits, summary.get("edits") or {})
-    results, protected = _follow_shots(stored, edited, corrected), [files[name] for name in corrected]
+    results = _follow_shots(stored, {indices[name] for name in edited}, {indices[name] for name in corrected})
+    protected = [files[name] for name in corrected]
     with (
         lock_folders([out]),
         stored.rewrite(results, outputs, text, edits, progress, protected=protected) as (new, written),
@@ -138,63 +138,54 @@ def _edited_masks(
     return [name for name, index in indices.items() if hash_mask(read_stored_mask(files[name])) != hashes.get(index)]
 
 
-def _follow_shots(stored: StoredResults, edited: Collection[str], corrected: Collection[str]) -> Results:
+def _follow_shots(stored: StoredResults, edited: Set[int], corrected: Set[int]) -> Results:
     """New results of the shots with *edited* masks, and the stored ones of all others.
 
     Args:
         corrected: frames whose masks hold exactly: those in *edited*, and those of earlier corrections.
     """
-    clip, out, summary = stored.clip, stored.folder, stored.summary
-    following = {name: value for name, value in stored.options.items() if name in _FOLLOWING}
-    options = Options(**following, matting=stored.matting)
-    threshold = options.threshold
-    refine = stored.options.get("refine") or REFINER
-    if refine != REFINER and not (find_sam2(refine) or Path(refine).is_file()):
-        clip.add_warning(f"{refine}, the tracker of the first run, is not there: the packaged one replaces it")
-        refine = REFINER
-    networks = Networks(options.change({"refine": refine}), stored.device)
-    starts = [shot["start"] for shot in summary.get("shots", ())][1:]
-    without_ids = {} if (out / "ids").is_dir() else {"ids": None, "objects": ()}
-    files = find_masks(out)
-
-    def last_mask(info: FrameInfo) -> ProbMap | None:
-        return read_stored_mask(files[info.name]).astype(np.float32) if info.name in files else None
-
-    first = 0
-    for number, (start, end) in enumerate(pairwise([0.0, *starts, None])):
-        shot = TrimmedClip(clip, TimeRange(start, end)) if starts else clip
-        indices = {name: index for name in files if (index := shot.index_of(name)) is not None}
-        masks: dict[int, NDArray[np.uint16]] = {}
-        if not indices.keys().isdisjoint(edited):
-            given = read_results(
-                shot.frames_at([indices[name] for name in corrected if name in indices]), out, threshold
-            )
-            main_id = _main_object(summary, start, end)
-            masks = {item.index: np.uint16(main_id) * item.mask if item.ids is None else item.ids for item in given}
-            unchanged = indices.keys() - {*corrected}
-            for name in indices.keys() & {*edited} if unchanged else ():
-                index = indices[name]
-                nearest = min(unchanged, key=lambda other: abs(indices[other] - index))
-                masks[index] = with_removed(masks[index], read_stored_mask(files[nearest]))
+    clip, corrector = stored.clip, Corrector(stored.clip, _networks(stored), stored)
+    fields = stored.cutout_fields | ({} if (stored.folder / "ids").is_dir() else {"ids": None, "objects": ()})
+    for number, shot in enumerate(starmap(range, pairwise([0, *stored.cuts, clip.length or 0]))):
+        masks = {} if edited.isdisjoint(shot) else _given_masks(stored, number, shot, edited, corrected)
         if any(mask.any() for mask in masks.values()):
-            link = partial(link_frames, options=options, known=last_mask)
-            followed = follow_objects(shot, masks, networks, options, link=link)
-            results = (own.copy_with(index=first + own.index, **stored.cutout_fields) for own in followed)
+            results = corrector.follow(shot, masks)
         else:
-            results = stored.read(frame.with_index(first + frame.index) for frame in shot)
+            results = stored.read(clip.frames_at(shot))
             if masks:
                 clip.add_warning(
                     "an empty mask changes only its own frame: paint the right object into a mask, or run "
                     "`gsanet segment` with --hint or --exclude"
                 )
-        for result in results:
-            yield result.copy_with(shot=number, **without_ids)
-        first += shot.length or 0
+        yield from (result.copy_with(shot=number, **fields) for result in results)
 
 
-def _main_object(summary: Mapping[str, Any], start: float, end: float | None) -> int:
+def _networks(stored: StoredResults) -> Networks:
+    """Those of the first run."""
+    refine = stored.options.get("refine") or REFINER
+    if refine != REFINER and not (find_sam2(refine) or Path(refine).is_file()):
+        stored.clip.add_warning(f"{refine}, the tracker of the first run, is not there: the packaged one replaces it")
+        refine = REFINER
+    following = {name: value for name, value in stored.options.items() if name in _FOLLOWING}
+    return Networks(Options(**following, refine=refine, matting=stored.matting), stored.device)
+
+
+def _given_masks(stored: StoredResults, number: int, shot: range, edited: Set[int], corrected: Set[int]) -> Masks:
+    """Object IDs of the *corrected* frames in the *shot* with this *number*, with what the user has just removed."""
+    starts = [0.0, *(own["start"] for own in stored.summary.get("shots", ())[1:]), inf]
+    main_id = np.uint16(_main_object(stored.summary, *starts[number : number + 2]))
+    given = stored.read(stored.clip.frames_at(corrected & {*shot}))
+    masks = {item.index: main_id * item.mask if item.ids is None else item.ids for item in given}
+    unchanged = sorted((stored.mask_files.keys() & shot) - corrected)
+    for index in masks.keys() & edited if unchanged else ():
+        _, nearest = stored.mask_files[min(unchanged, key=lambda other: abs(other - index))]
+        masks[index] = with_removed(masks[index], read_stored_mask(nearest))
+    return masks
+
+
+def _main_object(summary: Mapping[str, Any], start: float, end: float) -> int:
     """ID of the largest chosen object between two times; a new ID if there is none."""
-    objects, end = summary.get("ids", ()), end or float("inf")
+    objects = summary.get("ids", ())
     inside = [item for item in objects if item["picked"] and start <= item["last_time"] and item["first_time"] < end]
     largest = max(inside, key=lambda item: item["area"] * item["frames"], default=None)
     return int(largest["id"] if largest else 1 + max((item["id"] for item in objects), default=0))

@@ -12,12 +12,15 @@ import numpy as np
 from numpy.typing import NDArray
 from pydantic import Field
 
+from gsanet.segment.matting.overlay import TINT_WEIGHT
 from gsanet.segment.object_choice import prompt_text
 from gsanet.utils.colors import parse_color
 from gsanet.utils.config import config_dataclass
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import bounding_box
 from gsanet.utils.types import ImageArray
+from gsanet.video.color.layer import Layer
+from gsanet.video.color.yuv import Pixels, filled_like, planes_of, with_planes
 
 Box = tuple[int, int, int, int]
 """x, y, width and height in pixels of the frame."""
@@ -36,9 +39,6 @@ _STEP = 6
 
 _MARGIN = 0.02
 """Space around the masks in a crop, relative to the long side of the frame. Hair may reach this far beyond a mask."""
-
-_COLORED = np.ones((9, 9), np.uint8)
-"""Neighborhood of visible pixels that keeps its colors. Video encoders share colors between pixels."""
 
 
 @config_dataclass
@@ -129,8 +129,8 @@ class Edits:
 NO_EDITS = Edits()
 
 
-def edit_matte(matte: NDArray[np.uint16], edits: Edits) -> NDArray[np.uint16]:
-    """Grows, feathers and inverts a *matte* (H,W). The border of the frame is no edge of the subject."""
+def edit_matte(matte: NDArray[Any], edits: Edits) -> NDArray[Any]:
+    """Grows, feathers and inverts a *matte* (H,W) of 8 or 16 bits. The border of the frame is no edge."""
     if (edits.grow or edits.feather) and (place := bounding_box(matte > 0, edits.reach + 1)):
         part, matte = matte[place], matte.copy()
         part = _grow(part, edits.grow)
@@ -141,54 +141,50 @@ def edit_matte(matte: NDArray[np.uint16], edits: Edits) -> NDArray[np.uint16]:
     return ~matte if edits.invert else matte
 
 
-def with_alpha(cutout: ImageArray, image: ImageArray, alpha: ImageArray) -> ImageArray:
-    """A *cutout* (H,W,4) of an *image* (H,W,3) with another *alpha* (H,W). Added opacity shows the old background."""
-    before = cutout[..., 3]
-    edited = masked_image(image, alpha)
-    soft = np.nonzero((before > 0) & (before < 255) & (alpha > 0))
-    old, new = (values[soft][:, None] / np.float32(255) for values in (before, alpha))
+def with_alpha(cutout: Layer, image: Pixels, alpha: ImageArray) -> Layer:
+    """A *cutout* of an *image* with another *alpha* (H,W). Added opacity shows the old background."""
+    share = (cutout.alpha == 0).view(np.uint8) * np.uint8(255)
+    soft = np.flatnonzero((cutout.alpha > 0) & (cutout.alpha < alpha))
+    old, new = (values.take(soft) / np.float32(255) for values in (cutout.alpha, alpha))
     # The image is old * subject + (1 - old) * background. This share of it gives the background the weight new - old.
-    share = ((new - old) / ((1 - old) * new)).clip(0, 1)
-    edited[..., :3][soft] = np.rint((1 - share) * cutout[..., :3][soft] + share * image[soft])
-    opaque = (before == 255).view(np.uint8)  # these may have lost the tint of a green screen
-    return np.asarray(cv2.insertChannel(alpha, cv2.copyTo(cutout, opaque, edited), 3))
+    share.put(soft, np.rint(255 * (new - old) / ((1 - old) * new)).astype(np.uint8))
+    return Layer(Layer(image, share).over(cutout.colors), alpha)
 
 
-def draw_outline(cutout: ImageArray, color: str, width: float) -> ImageArray:
-    """A *cutout* (H,W,4) on an outline of *width* pixels."""
-    if not (place := bounding_box(cutout[..., 3] > 0, ceil(width) + len(_COLORED))):
+def draw_outline(cutout: Layer, color: str, width: float) -> Layer:
+    """A *cutout* on an outline of *width* pixels."""
+    if not (place := bounding_box(cutout.alpha > 0, ceil(width) + 1)):
         return cutout
-    outlined, part = cutout.copy(), cutout[place]
+    own, alpha, share = cutout.alpha[place], cutout.alpha.copy(), np.zeros_like(cutout.alpha)
     # The width may be a fraction of pixels. The steeper ramp keeps faint hair from getting a faint line.
-    inner, outer = (_grow(np.ascontiguousarray(part[..., 3]), int(width) + more) for more in (0, 1))
-    grown = cv2.addWeighted(inner, 1 - width % 1, outer, width % 1, 0).astype(np.float32) / np.float32(255)
-    own = part[..., 3] * np.float32(1 / 255)
-    alpha = own + (1 - own) * (2 * grown - 0.5).clip(0, 1)
-    share = own / np.maximum(alpha, np.float32(1e-6))
-    line = np.full_like(part[..., :3], parse_color(color))
-    colors = cv2.blendLinear(cv2.cvtColor(part, cv2.COLOR_RGBA2RGB), line, share, 1 - share)
-    outlined[place] = np.dstack([colors, cv2.convertScaleAbs(alpha, alpha=255)])
-    return outlined
+    inner, outer = (_grow(own, int(width) + more) for more in (0, 1))
+    line = cv2.addWeighted(inner, 2 * (1 - width % 1), outer, 2 * (width % 1), -255 / 2)
+    alpha[place] += cv2.multiply(~own, line, scale=1 / 255)
+    share[place] = cv2.divide(own, alpha[place], scale=255)
+    return Layer(Layer(cutout.colors, share).over(filled_like(cutout.colors, parse_color(color))), alpha)
 
 
-def masked_image(image: ImageArray, alpha: ImageArray) -> ImageArray:
-    """RGBA (H,W,4) of an *image* (H,W,3). Transparent areas are black, so a file holds nothing that was dropped."""
-    colors = cv2.copyTo(cv2.cvtColor(image, cv2.COLOR_RGB2RGBA), cv2.dilate(alpha, _COLORED))
-    return np.asarray(cv2.insertChannel(alpha, colors, 3))
+def tinted(cutout: Layer, color: str) -> Layer:
+    """A *cutout* with a share of a *color*."""
+    planes = zip(planes_of(cutout.colors), planes_of(filled_like(cutout.colors, parse_color(color))), strict=True)
+    mixed = (cv2.addWeighted(own, 1 - TINT_WEIGHT, tint, TINT_WEIGHT, 0) for own, tint in planes)
+    return Layer(with_planes(cutout.colors, mixed), cutout.alpha)
 
 
 def steady_box(boxes: Iterable[Box], size: tuple[int, int], edits: Edits) -> Box:
     """One crop of frames with the *size* (H,W) around the *boxes* of all masks; the whole frame without any.
 
     Its position and its sides are even where the frame allows it, because encoders share colors between two pixels.
+    It reaches beyond the frame where an outline needs that.
     """
     found = np.array([*boxes]).reshape(-1, 4)
     if not len(found):
         return 0, 0, size[1], size[0]
     margin = ceil(_MARGIN * max(size)) + edits.reach
-    low = (found[:, :2].min(0) - margin).clip(0) // 2 * 2
+    beyond = 0 if edits.outline is None else ceil(edits.line_width(size)) + 1
+    low = (found[:, :2].min(0) - margin).clip(-beyond) // 2 * 2
     high = ((found[:, :2] + found[:, 2:]).max(0) + margin + 1) // 2 * 2
-    (left, top), (right, bottom) = low.tolist(), np.minimum(high, size[::-1]).tolist()
+    (left, top), (right, bottom) = low.tolist(), np.minimum(high, np.add(size[::-1], beyond + beyond % 2)).tolist()
     return left, top, right - left, bottom - top
 
 

@@ -8,16 +8,14 @@ from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
-from gsanet.results.background import TRANSPARENT, Background, check_background, open_background
+from gsanet.results.background import TRANSPARENT, check_background, open_background
 from gsanet.results.edits import NO_EDITS, Edits
 from gsanet.results.file_names import FileName, warn_of_typos
-from gsanet.results.framing import Crop, box_at
-from gsanet.results.planes import YuvRenderer
-from gsanet.results.render import FrameRenderer
+from gsanet.results.framing import Crop
+from gsanet.results.renderer import Renderer
 from gsanet.results.two_passes import Progress, Results, TwoPasses
 from gsanet.results.write_loop import write_results
 from gsanet.results.writer import CUTOUTS, VIDEOS
-from gsanet.segment.matting.tiles import TileCache
 from gsanet.segment.options import warn_no_effect
 from gsanet.segment.result import FrameResult
 from gsanet.segment.segmenter import Segmenter
@@ -33,18 +31,17 @@ from gsanet.video.writers.formats import H264
 from gsanet.video.writers.output_file import CLIP_FORMATS, IMAGE_FORMATS, OutputFile, is_transparent
 
 CONTENTS = ("cutout", "overlay", "composite", "masks", "matte")
-"""Contents of an output file, attributes of a :class:`FrameRenderer`."""
+"""Contents of an output file, for :meth:`gsanet.results.renderer.RenderedFrame.for_file`."""
 
 _MATTES = ("masks", "matte")
 
 
-class _Target(NamedTuple):
-    """An open file, with its object (None for all), its crop and its background."""
+class Target(NamedTuple):
+    """An open file, with its object (None for all)."""
 
     output: OutputFile
     id: int | None
-    crop: Crop | None
-    background: Background | None
+    renderer: Renderer
 
 
 class FileWriter:
@@ -116,40 +113,39 @@ class FileWriter:
                 raise GsanetError(
                     f"no object was found in {clip.name}, so {path} was not written: show one with --hint"
                 )
-            targets = []
+            targets, source = [], SourceColors.of(clip) if Path(name).suffix.lower() == ".mov" else None
             for id, crop in crops.items():
                 make_folder(name.path(id).parent)
                 output = OutputFile(name.path(id), clip, fps=self._fps, is_matte=self.content in _MATTES)
                 background = open_background(self._background, clip.pixel_aspect, edits.blur)
-                targets.append(_Target(stack.enter_context(output), id, crop, background))
-            self._write_targets(results, targets, progress, segmenter)
+                renderer = Renderer(clip, edits, background, crop, source=source)
+                targets.append(Target(stack.enter_context(output), id, renderer))
+            write_targets(results, clip, targets, self.content, progress, segmenter)
         written = [target.output.path for target in targets]
         if earlier := [str(path) for path in self._existing if path not in written]:
             clip.add_warning(f"this run has no object for {shorten_list(earlier)}: the files of an earlier run stay")
         return written
 
-    def _write_targets(
-        self, results: Results, targets: Sequence[_Target], progress: Progress | None, segmenter: Segmenter | None
-    ) -> None:
-        """Renders the results in one thread, and encodes them in another one."""
-        clip, content = self._clip, self.content
-        takes_more_bits = targets[0].output.path.suffix.lower() == ".mov" and content in ("cutout", "composite")
-        source = SourceColors.of(clip) if takes_more_bits else None
-        renderers = [YuvRenderer(content, target.output) for target in targets]
-        caches = [None if clip.length == 1 else TileCache() for _ in targets]
-        depth = queue_depth("rendered", clip, bytes_per_pixel=8 if source else 4)
-        with BackgroundWriter[Callable[[], None]](lambda encode: encode(), depth) as encoder:
 
-            def write(result: FrameResult) -> None:
-                remainder = source.remainder(result.name, result.image) if source else None
-                for (output, id, crop, background), render, tiles in zip(targets, renderers, caches, strict=True):
-                    own = result if id is None else result.only(id)
-                    frame = FrameRenderer(
-                        own, background, edits=self._edits, box=box_at(crop, result.index), tiles=tiles
-                    )
-                    encoder.put(partial(output.write, render(frame, remainder), result.time))
+def write_targets(
+    results: Results,
+    clip: Clip,
+    targets: Sequence[Target],
+    content: str,
+    progress: Progress | None,
+    segmenter: Segmenter | None = None,
+    start: float = 0,
+) -> None:
+    """Renders the *results* in one thread, and encodes them in another one. *start* is subtracted from their times."""
+    depth = queue_depth("rendered", clip, bytes_per_pixel=8 if targets[0].renderer.source else 4)
+    with BackgroundWriter[Callable[[], None]](lambda encode: encode(), depth) as encoder:
 
-            write_results(results, clip, write, progress, segmenter=segmenter)
+        def write(result: FrameResult) -> None:
+            for output, id, renderer in targets:
+                image = renderer(result if id is None else result.only(id)).for_file(content, output)
+                encoder.put(partial(output.write, image, result.time - start))
+
+        write_results(results, clip, write, progress, segmenter=segmenter)
 
 
 def choose_content(file: Path, save: str | None, background: str | None = None, edits: Edits = NO_EDITS) -> str:

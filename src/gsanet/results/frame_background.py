@@ -8,10 +8,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.results.edits import DEFAULT_BLUR, Box
-from gsanet.results.framing import cut, fit_inside
+from gsanet.results.framing import cut, fit_inside, moved
+from gsanet.segment.backdrop.bars import area_between_bars
 from gsanet.segment.result import FrameResult
 from gsanet.utils.types import ImageArray
-from gsanet.video.color.yuv import resized_rgb
+from gsanet.video.color.yuv import Pixels, as_rgb, resized_rgb
 from gsanet.video.resize import resize
 
 _SIGMA_PER_STRENGTH = 1 / 400
@@ -31,7 +32,10 @@ class FrameBackground:
 
     def __call__(self, result: FrameResult, alpha: ImageArray) -> ImageArray:
         """The background (H,W,3) of a whole frame, behind a cut-out with this *alpha* (H,W)."""
-        image = result.image if self.blur is None else _blurred(result, alpha, self.blur)
+        return self._of_image(result.pixels, alpha)
+
+    def _of_image(self, pixels: Pixels, alpha: ImageArray) -> ImageArray:
+        image = as_rgb(pixels) if self.blur is None else _blurred(pixels, alpha, self.blur)
         return cv2.cvtColor(cv2.cvtColor(image, cv2.COLOR_RGB2GRAY), cv2.COLOR_GRAY2RGB) if self.gray else image
 
     def cropped(
@@ -45,25 +49,31 @@ class FrameBackground:
         Args:
             unplaced: the crop before the subject was scaled and moved.
         """
-        frame_size, whole = (alpha.shape[0], alpha.shape[1]), self(result, alpha)
+        pixels = result.pixels
+        if unplaced != (0, 0, alpha.shape[1], alpha.shape[0]):  # a new framing leaves out black bars
+            top, bottom, left, right = (end for own in area_between_bars(pixels) for end in (own.start, own.stop))
+            if (bottom - top, right - left) != alpha.shape:
+                pixels, alpha = as_rgb(pixels)[top:bottom, left:right], alpha[top:bottom, left:right]
+                crop, unplaced = moved((crop, unplaced), -left, -top)
+        frame_size, whole = (alpha.shape[0], alpha.shape[1]), self._of_image(pixels, alpha)
         moves = self.blur is None or inverted
         if moves and fit_inside(crop, frame_size) == crop:
             return cut(whole, crop, size)
-        blurred = whole if self.blur else FrameBackground(DEFAULT_BLUR, self.gray)(result, alpha)
+        blurred = whole if self.blur else FrameBackground(DEFAULT_BLUR, self.gray)._of_image(pixels, alpha)
         fill = cut(blurred, fit_inside(unplaced, frame_size), size)
         if not moves:
             return fill
         return np.where(cut(np.ones_like(alpha), crop, size)[..., None] > 0, cut(whole, crop, size), fill)
 
 
-def _blurred(result: FrameResult, alpha: ImageArray, strength: int) -> ImageArray:
+def _blurred(pixels: Pixels, alpha: ImageArray, strength: int) -> ImageArray:
     """The blurred frame without the subject, whose colors would glow around its edges."""
     height, width = alpha.shape
     sigma = max(height, width) * strength * _SIGMA_PER_STRENGTH
     reduction = max(1.0, sigma / _SMALL_SIGMA)
     size = (ceil(height / reduction), ceil(width / reduction))
     small_alpha = cv2.dilate(resize(alpha, size), np.ones((3, 3), np.uint8))
-    image = _fill_holes(resized_rgb(result.pixels, size).astype(np.float32), 1 - small_alpha.astype(np.float32) / 255)
+    image = _fill_holes(resized_rgb(pixels, size).astype(np.float32), 1 - small_alpha.astype(np.float32) / 255)
     blurred = cv2.GaussianBlur(image, (0, 0), sigma / reduction, borderType=cv2.BORDER_REPLICATE)
     return resize(cv2.convertScaleAbs(blurred), (height, width))
 

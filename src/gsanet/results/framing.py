@@ -1,18 +1,24 @@
 """Crops a clip around its objects: to one steady box, or to an aspect ratio that follows them."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Sequence
+from itertools import accumulate, groupby, pairwise
 from math import ceil, nan
-from typing import Any
+from typing import Any, NamedTuple
 
 import cv2
 import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.results.edits import Box, Edits, steady_box
+from gsanet.segment.backdrop.bars import area_between_bars, scaled_place
+from gsanet.utils.types import Place
+from gsanet.video.clip import Clip
+from gsanet.video.color.layer import Layer
+from gsanet.video.color.yuv import Pixels, planes_of, with_planes
 from gsanet.video.resize import resize
 
 Crop = Box | list[Box]
-"""One box for the whole clip, or one for each frame. All have the same size, and may reach beyond the frame."""
+"""One box for the whole clip, or one for each frame. Those of a shot have one size. They may reach beyond the frame."""
 
 _FLOOR = 0.92
 """Lowest place of the objects before an image or video, as a fraction of the height of the result."""
@@ -28,6 +34,33 @@ camera, and each round moves it back over the objects."""
 def box_at(crop: Crop | None, index: int) -> Box | None:
     """The box of the frame with this *index*."""
     return crop[index] if isinstance(crop, list) else crop
+
+
+def crop_size(crop: Crop) -> tuple[int, int]:
+    """Size (h,w) of the result: that of the largest box, so no shot loses detail."""
+    return max((height, width) for _, _, width, height in (crop if isinstance(crop, list) else [crop]))
+
+
+class Shot(NamedTuple):
+    """Consecutive frames that share a path of the crop."""
+
+    frames: slice
+    area: Place
+    """Between its black bars."""
+
+
+def find_shots(
+    numbers: Iterable[int], size: tuple[int, int], read: Callable[[list[int]], Iterable[Pixels]]
+) -> list[Shot]:
+    """The shots of frames with these shot *numbers* and this *size* (H,W). The middle of each shows its bars.
+
+    Args:
+        read: returns the images of the frames with these indices, at any size.
+    """
+    limits = [*pairwise(accumulate((len([*own]) for _, own in groupby(numbers)), initial=0))]
+    images = read([(start + end) // 2 for start, end in limits])
+    areas = (scaled_place(area_between_bars(image), image.shape, size) for image in images)
+    return [Shot(slice(*own), next(areas, np.s_[0 : size[0], 0 : size[1]])) for own in limits]
 
 
 def widen(box: Box, ratio: float, size: tuple[int, int]) -> Box:
@@ -81,13 +114,32 @@ def following_crops(
     return [(x, y, *crop.tolist()) for x, y in (path.round().astype(int) + padding).tolist()]
 
 
-def choose_crop(
-    frames: Sequence[Sequence[Box]], size: tuple[int, int], edits: Edits, pixel_aspect: float = 1, fps: float = 1
-) -> Crop | None:
-    """The crop that the *edits* ask for, if any. Arguments as for :func:`following_crops`."""
+def crops_by_shot(
+    frames: Sequence[Sequence[Box]], shots: Iterable[Shot], ratio: float, fps: float, reach: int, stands: bool = False
+) -> list[Box]:
+    """The :func:`following_crops` of each shot as if it were alone, and had no black bars."""
+    crops = []
+    for shot, (rows, columns) in shots:
+        size = (rows.stop - rows.start, columns.stop - columns.start)
+        boxes = [moved(own, -columns.start, -rows.start) for own in frames[shot]]
+        crops += moved(following_crops(boxes, size, ratio, fps, reach, stands), columns.start, rows.start)
+    return crops
+
+
+def moved(boxes: Iterable[Box], right: int, down: int) -> list[Box]:
+    """The *boxes*, moved by some pixels."""
+    return [(x + right, y + down, width, height) for x, y, width, height in boxes]
+
+
+def choose_crop(frames: Sequence[Sequence[Box]], shot_numbers: Iterable[int], clip: Clip, edits: Edits) -> Crop | None:
+    """The crop that the *edits* ask for, if any. *frames* has the boxes of the objects in each frame of the *clip*."""
+    size, pixel_aspect = (clip.height, clip.width), float(clip.pixel_aspect)
     if edits.crop:
         return steady_crop(frames, size, edits, pixel_aspect)
-    return None if edits.ratio is None else following_crops(frames, size, edits.ratio / pixel_aspect, fps, edits.reach)
+    if edits.ratio is None:
+        return None
+    shots = find_shots(shot_numbers, size, lambda indices: (frame.pixels for frame in clip.frames_at(indices)))
+    return crops_by_shot(frames, shots, edits.ratio / pixel_aspect, float(clip.fps), edits.reach)
 
 
 def fit_inside(box: Box, size: tuple[int, int]) -> Box:
@@ -109,18 +161,30 @@ def cut(image: NDArray[Any], box: Box | None, size: tuple[int, int] | None = Non
         return image
     (x, y, width, height), (rows, columns) = box, image.shape[:2]
     size = size or (height, width)
+    part = _resample(image, box, size)
+    left, right = (max(0, round((side - x) * size[1] / width)) for side in (0, columns))
+    top, bottom = (max(0, round((side - y) * size[0] / height)) for side in (0, rows))
+    part[:top] = part[bottom:] = part[:, :left] = part[:, right:] = 0
+    return part
+
+
+def cut_layer(layer: Layer, box: Box, size: tuple[int, int]) -> Layer:
+    """Like :func:`cut`. Planes need an even *size*."""
+    first, *chroma = planes_of(layer.colors)
+    halves = (_resample(plane, [value / 2 for value in box], (size[0] // 2, size[1] // 2)) for plane in chroma)
+    return Layer(with_planes(layer.colors, (_resample(first, box, size), *halves)), cut(layer.alpha, box, size))
+
+
+def _resample(image: NDArray[Any], box: Sequence[float], size: tuple[int, int]) -> NDArray[Any]:
+    """Repeats the border of the *image*, because a constant one would darken its outermost pixels."""
+    (x, y, width, height), (rows, columns) = box, image.shape[:2]
     if size[0] < height:  # interpolation alone would skip pixels
         image = resize(image, (max(1, round(rows * size[0] / height)), max(1, round(columns * size[1] / width))))
     reduction = np.divide(image.shape[1::-1], (columns, rows))
     step = reduction * (width, height) / size[::-1]
     matrix = np.column_stack([np.diag(step), reduction * (x, y) + (step - 1) / 2])
-    flags = cv2.WARP_INVERSE_MAP | (cv2.INTER_NEAREST if size == (height, width) else cv2.INTER_LINEAR)
-    # A constant border would darken the outermost pixels of an enlarged image.
-    part: NDArray[Any] = cv2.warpAffine(image, matrix, size[::-1], flags=flags, borderMode=cv2.BORDER_REPLICATE)
-    left, right = (max(0, round((side - x) * size[1] / width)) for side in (0, columns))
-    top, bottom = (max(0, round((side - y) * size[0] / height)) for side in (0, rows))
-    part[:top] = part[bottom:] = part[:, :left] = part[:, right:] = 0
-    return part
+    flags = cv2.WARP_INVERSE_MAP | (cv2.INTER_LINEAR if (matrix % 1).any() else cv2.INTER_NEAREST)
+    return cv2.warpAffine(image, matrix, size[::-1], flags=flags, borderMode=cv2.BORDER_REPLICATE)
 
 
 def _bounds(boxes: Sequence[Box]) -> tuple[float, ...]:

@@ -10,11 +10,13 @@ from functools import cached_property
 from pathlib import Path, PureWindowsPath
 from typing import Any
 
+import numpy as np
+
 from gsanet.results.background import DEFAULT_BACKGROUND, background_hash, check_background
 from gsanet.results.edits import Edits
 from gsanet.results.folders import atomic_folder, copy_tree
 from gsanet.results.output_paths import is_output_of
-from gsanet.results.stored_masks import find_masks, read_results
+from gsanet.results.stored_masks import find_masks, read_results, read_stored_mask
 from gsanet.results.summary import hash_mask
 from gsanet.results.summary_file import matting_hash, read_summary, source_mismatch, write_summary
 from gsanet.results.two_passes import Progress, Results, find_crop
@@ -28,6 +30,7 @@ from gsanet.utils.errors import GsanetError
 from gsanet.utils.input_files import protect_inputs
 from gsanet.utils.masks import THRESHOLD
 from gsanet.utils.text_files import check_schema
+from gsanet.utils.types import ProbMap
 from gsanet.video.clip import Clip, Frame
 from gsanet.video.inputs.clip_spec import ClipSpec, parse_clip
 from gsanet.video.inputs.file_kinds import SUMMARY, folders_in
@@ -125,6 +128,16 @@ class StoredResults:
             shot, is_edited = self._shot_at(result.index), hash_mask(result.mask) != hashes.get(result.index)
             from_user = is_edited or shot in corrected_shots or self._has_prompts
             yield result.copy_with(shot=shot, from_user=from_user, **self.cutout_fields)
+
+    @cached_property
+    def mask_files(self) -> dict[int, tuple[str, Path]]:
+        """Index of each frame with a mask -> the name of this mask, and its file. ``00005`` wins over ``5``."""
+        files = sorted(find_masks(self.folder).items(), key=lambda item: len(item[0]))
+        return {index: (name, file) for name, file in files if (index := self.clip.index_of(name)) is not None}
+
+    def probability(self, index: int) -> ProbMap | None:
+        """The mask (H,W) of a frame as a map, if it has one."""
+        return read_stored_mask(self.mask_files[index][1]).astype(np.float32) if index in self.mask_files else None
 
     @property
     def _has_prompts(self) -> bool:

@@ -33,6 +33,7 @@ class TwoPasses:
         self._clip, self._progress = clip, progress
         self._buffer = ResultBuffer(clip)
         self._frames: list[dict[int, Box]] = []
+        self._shots: list[int] = []
         self._ids: set[int] = set()
 
     def read(self, results: Results, *, per_object: bool = False) -> None:
@@ -45,6 +46,7 @@ class TwoPasses:
             for result in results:
                 self._buffer.put(result)
                 self._frames.append({item.id: item.box for item, _ in result.selected_objects()})
+                self._shots.append(result.shot)
                 self._ids.update(self._frames[-1])
                 if per_object and len(self._ids) > MAX_OBJECTS:
                     raise GsanetError(
@@ -59,8 +61,8 @@ class TwoPasses:
 
     def box(self, edits: Edits, id: int | None = None) -> Crop | None:
         """Crop around one object, or around all. None if the *edits* have no crop."""
-        clip, boxes = self._clip, [[frame[own] for own in frame if id in (None, own)] for frame in self._frames]
-        return choose_crop(boxes, (clip.height, clip.width), edits, float(clip.pixel_aspect), float(clip.fps))
+        boxes = [[frame[own] for own in frame if id in (None, own)] for frame in self._frames]
+        return choose_crop(boxes, self._shots, self._clip, edits)
 
     def results(self) -> Results:
         """The second pass."""

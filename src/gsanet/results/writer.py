@@ -15,13 +15,13 @@ from gsanet.results.annotations import RECORDS, yolo_name
 from gsanet.results.background import DEFAULT_BACKGROUND, TRANSPARENT, open_background
 from gsanet.results.edits import NO_EDITS, Edits
 from gsanet.results.folders import link_or_copy
-from gsanet.results.framing import Crop, box_at
+from gsanet.results.framing import Crop
 from gsanet.results.ground_truth import PANELS, open_ground_truth
-from gsanet.results.planes import YuvRenderer
-from gsanet.results.render import FrameRenderer, to_uint8_gray
+from gsanet.results.panel import to_uint8_gray
+from gsanet.results.renderer import RenderedFrame, Renderer
 from gsanet.results.stored_masks import FROM_OBJECTS
 from gsanet.results.summary import ClipSummary
-from gsanet.segment.matting.tiles import TileCache
+from gsanet.segment.matting.alpha import LONG_SIDE
 from gsanet.segment.result import FrameResult
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import make_folder
@@ -33,7 +33,7 @@ from gsanet.video.writers.exr import write_exr
 from gsanet.video.writers.metadata import photo_metadata
 from gsanet.video.writers.output_file import OutputFile
 
-IMAGES: dict[str, Callable[[FrameRenderer], Mapping[str, NDArray[Any]]]] = {
+IMAGES: dict[str, Callable[[RenderedFrame], Mapping[str, NDArray[Any]]]] = {
     "masks": lambda frame: {"masks": frame.result.mask},
     "cutout": lambda frame: {"cutout": frame.cutout},
     "matte": lambda frame: {"matte": frame.alpha},
@@ -51,7 +51,7 @@ class VideoOutput(NamedTuple):
     """A video file, named after its output."""
 
     content: str
-    """Attribute of a :class:`FrameRenderer`."""
+    """For :meth:`RenderedFrame.for_file`."""
     suffix: str = ".mp4"
     """Format (:data:`gsanet.video.writers.output_file.CLIP_FORMATS`)."""
 
@@ -78,6 +78,10 @@ NO_IMAGE = frozenset({"masks", "probability", "slots", "flow", "ids", "rle", "co
 """Outputs that need no image of the frame. Without images, less memory is needed."""
 
 DEFAULT = ("masks", "overlay")
+
+
+def _keyframe_panel(frame: RenderedFrame) -> Mapping[str, NDArray[Any]]:
+    return {"panel": frame.panel} if frame.result.slots else {}
 
 
 def video_name(kind: str, background: str | None, is_photo: bool) -> str:
@@ -119,7 +123,8 @@ class ClipWriter(AbstractContextManager["ClipWriter"]):
         background: of a composite (:func:`gsanet.results.background.open_background`).
         truth: a folder of ground truth, for panels (:func:`gsanet.results.ground_truth.open_ground_truth`).
         fps: constant frame rate of the videos. If None, frames keep their times.
-        edits, box: as for :class:`FrameRenderer`; the crop may differ between frames.
+        edits, box: the edits and the crop of the :class:`Renderer`.
+        keyframe_panels: whether only frames with slot maps get a panel.
 
     Raises:
         GsanetError: the background is invalid, or the clip has no ground truth.
@@ -136,18 +141,26 @@ class ClipWriter(AbstractContextManager["ClipWriter"]):
         fps: Fraction | None = None,
         edits: Edits = NO_EDITS,
         box: Crop | None = None,
+        keyframe_panels: bool = False,
     ) -> None:
         self.folder = folder
         self.summary = ClipSummary()
-        self._edits, self._box = edits, box
-        self._source = SourceColors.of(clip) if "prores" in kinds else None
-        self._truth = None if truth is None else open_ground_truth(Path(truth), clip.name)
-        self._background = open_background(background, clip.pixel_aspect, edits.blur) if "composite" in kinds else None
-        self._images = [IMAGES[kind] for kind in kinds if kind in IMAGES]
+        self._renderer = Renderer(
+            clip,
+            edits,
+            open_background(background, clip.pixel_aspect, edits.blur) if "composite" in kinds else None,
+            box,
+            truth=None if truth is None else open_ground_truth(Path(truth), clip.name),
+            source=SourceColors.of(clip) if "prores" in kinds else None,
+            # With tiles, small frames get coarser edges. Only the encoder of a video hides that.
+            reuses_tiles=max(clip.height, clip.width) >= LONG_SIDE or CUTOUTS.intersection(kinds).isdisjoint(IMAGES),
+        )
+        images = IMAGES | ({"panel": _keyframe_panel} if keyframe_panels else {})
+        self._images = [images[kind] for kind in kinds if kind in images]
         if "masks" in kinds and not FROM_OBJECTS.isdisjoint(kinds):  # corrected masks need the IDs of their objects
             self._images.append(lambda frame: {} if frame.result.ids is None else {"ids": frame.ids})
         self._unfinished = ExitStack()
-        self._videos: list[tuple[OutputFile, YuvRenderer]] = []
+        self._videos: list[tuple[OutputFile, str]] = []
         is_photo = clip.length == 1 and clip.path is not None and clip.path.is_file() and may_be_image(clip.path)
         self._write_image = partial(write_image, exif=photo_metadata(clip) if is_photo else b"")
         self._writers: dict[str, Callable[[Path, Any], None]] = {"masks": write_mask, "ids": write_ids}
@@ -156,9 +169,7 @@ class ClipWriter(AbstractContextManager["ClipWriter"]):
             if kind in VIDEOS:
                 content, path = VIDEOS[kind].content, folder / video_name(kind, background, is_photo)
                 file = OutputFile(path, clip, fps=fps, keep_aspect=content != "panel")
-                self._videos.append((self._unfinished.enter_context(file), YuvRenderer(content, file)))
-        has_only_videos = clip.length != 1 and CUTOUTS.intersection(kinds).isdisjoint(IMAGES)
-        self._tiles = TileCache() if has_only_videos else None  # `gsanet correct` rewrites single images
+                self._videos.append((self._unfinished.enter_context(file), content))
         self._records = [RECORDS[kind](folder, clip.files) for kind in kinds if kind in RECORDS]
 
     def add(self, result: FrameResult) -> None:
@@ -167,18 +178,14 @@ class ClipWriter(AbstractContextManager["ClipWriter"]):
         Raises:
             GsanetError: a file cannot be written.
         """
-        frame = FrameRenderer(
-            result, self._background, self._truth, self._edits, box_at(self._box, result.index), self._tiles
-        )
+        frame = self._renderer(result)
         for images_of in self._images:
             for folder, image in images_of(frame).items():
                 make_folder(self.folder / folder)
                 write = self._writers.get(folder, self._write_image)
                 write(self.folder / folder / f"{result.name}.{'exr' if folder == 'exr' else 'png'}", image)
-        for file, render in self._videos:
-            source = self._source if file.path.suffix == ".mov" else None
-            remainder = source.remainder(result.name, result.image) if source else None
-            file.write(render(frame, remainder), result.time)
+        for file, content in self._videos:
+            file.write(frame.for_file(content, file), result.time)
         for record in self._records:
             record.add(result)
         self.summary.add(result)

@@ -19,7 +19,7 @@ from gsanet.segment.backdrop.surface import Backdrop
 from gsanet.segment.label_images import Ids, nearest_label, visible_ids
 from gsanet.segment.matting import overlay
 from gsanet.segment.matting.alpha import AnyRegion, estimate_alpha, limit_alpha, matte
-from gsanet.segment.matting.colors import cutout
+from gsanet.segment.matting.colors import cut_out
 from gsanet.segment.matting.key import key_alpha
 from gsanet.segment.matting.network import matting_name, open_matting
 from gsanet.segment.matting.tiles import TileCache
@@ -32,7 +32,7 @@ from gsanet.utils.lazy import Lazy
 from gsanet.utils.masks import THRESHOLD, object_mask
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.clip import Frame
-from gsanet.video.color.yuv import Pixels, YuvImage
+from gsanet.video.color.yuv import Pixels, YuvImage, as_rgb
 from gsanet.video.resize import resize
 
 _TRANSPARENT_FORMATS = frozenset(("PNG", "WEBP", "TIFF", "AVIF", "JPEG2000"))
@@ -188,12 +188,12 @@ class FrameResult:
     @property
     def cutout(self) -> ImageArray:
         """The object on transparency, RGBA (H,W,4). Colors are not multiplied by alpha."""
-        return cutout(self.image, self.estimate_alpha())
+        return as_rgb(cut_out(self.image, self.estimate_alpha()).packed())
 
     @property
     def matte(self) -> NDArray[np.uint16]:
         """Alpha of the cut-out, from 0 to 65535, (H,W)."""
-        return matte(self.image, self.estimate_alpha())
+        return matte(self.pixels, self.estimate_alpha())
 
     def estimate_alpha(self, tiles: TileCache | None = None) -> AnyRegion | None:
         """The common part of :attr:`cutout` and :attr:`matte`.

@@ -9,7 +9,7 @@ from contextlib import suppress
 from copy import copy
 from fractions import Fraction
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Literal
 from weakref import WeakSet
 
 import numpy as np
@@ -152,7 +152,7 @@ class Segmenter:
         source: Source,
         *,
         batch: int | None = None,
-        slots: bool = False,
+        slots: bool | Literal["keyframes"] = False,
         images: bool = True,
         **changes: Unpack[OptionChanges],
     ) -> Generator[FrameResult, None, None]:
@@ -163,7 +163,7 @@ class Segmenter:
                 iterable of frames (H,W,3). An iterable is segmented online. An array may also be one image (H,W,3),
                 uint16, or float from 0 to 1.
             batch: replaces that of the segmenter.
-            slots: whether results have slot maps.
+            slots: whether results have slot maps. With ``keyframes``, only key frames do, which costs no time.
             images: whether results have the images of the frames. Without them, less memory is needed. Images above
                 2560x1440 are decoded a second time.
             changes: fields of the options, which replace those of the segmenter.

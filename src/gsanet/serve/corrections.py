@@ -3,18 +3,17 @@
 from collections.abc import Callable, Generator
 from contextlib import ExitStack, closing
 from dataclasses import replace
-from functools import partial
 from heapq import merge
 from pathlib import Path
 
 import cv2
 import numpy as np
 
+from gsanet.results.corrector import Corrector
 from gsanet.segment import FrameResult, Segmenter
 from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.label_images import Ids, nearest_label, visible_ids
-from gsanet.segment.motion.frames import FrameInfo
-from gsanet.segment.prompts.follow import OTHER, follow_objects, link_frames, with_removed
+from gsanet.segment.prompts.follow import OTHER, with_removed
 from gsanet.segment.result import result_from_masks
 from gsanet.serve.changes import ClickedChanges
 from gsanet.serve.clicks import corrected_ids, features_for_clicks
@@ -24,27 +23,25 @@ from gsanet.serve.preview_options import Correction
 from gsanet.serve.previews import decode_ids, decode_mask, mask_size
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import object_mask
-from gsanet.utils.types import ProbMap
 from gsanet.video.clip import Clip, Frame
-from gsanet.video.frame_range import FrameRange
 from gsanet.video.resize import resize
 
 _QUIET_SECONDS = 2.0
 """A corrected part is followed until the old masks have been right for this time."""
 
 
-class Corrector:
+class JobCorrections:
     """Applies the new corrections of a *job* to its *drafts*, one after the other.
 
-    The stored masks take the place of GSA-Net. Frames without a change keep their images and mattes.
+    Frames without a change keep their images and mattes.
 
     Attributes:
         parts: the new entries of :attr:`ServedJob.parts`.
     """
 
     def __init__(self, segmenter: Segmenter, clip: Clip, job: ServedJob, drafts: Drafts) -> None:
-        self._clip, self._job, self._drafts, self._options = clip, job, drafts, segmenter.options
-        self._networks = segmenter.networks
+        self._clip, self._job, self._drafts = clip, job, drafts
+        self._corrector = Corrector(clip, segmenter.networks, drafts)
         self._size, self._length = (clip.height, clip.width), clip.length or 0
         self.parts: dict[int, int] = {}
         indices, *stored = np.load(EARLIER_MASKS).values() if job.applied else [[]]
@@ -62,7 +59,7 @@ class Corrector:
                 step = replace(step, objects=None, replace=False)
                 (frame,) = self._clip.frames_at([index])
                 before = self._stored_ids(index)
-                after = corrected_ids(features_for_clicks(self._networks.tracker, frame.image), before, step)
+                after = corrected_ids(features_for_clicks(self._corrector.networks.tracker, frame.image), before, step)
             else:  # the mask that the client has seen
                 before, after = (decode_ids(Path(name).read_bytes(), self._size) for name in (BEFORE, AFTER))
             for done in self._apply(index, step, before, after):
@@ -95,29 +92,22 @@ class Corrector:
 
     def _follow(self, indices: range, step: Correction, before: Ids, after: Ids) -> Generator[int, None, None]:
         """Corrects the frames with these *indices*, from the clicked one on. Yields the distance of each from it."""
-
-        def stored_map(info: FrameInfo) -> ProbMap | None:
-            return decode_mask(png)[0] if (png := self._drafts.mask(indices[info.index])) else None
-
-        masks, changes = {0: self._masks[indices[0]]}, None
+        clicked = last_change = indices[0]
+        masks, changes = {clicked: self._masks[clicked]}, None
         if (step.hint or step.exclude) and not step.replace:
             changes = ClickedChanges(_reduced(_only_kept(before, step)), _reduced(after))
         else:  # all masks are new, and earlier corrections must hold in them
             for index in self._masks.keys() & indices[1:]:
-                masks[indices.index(index)] = with_removed(_only_kept(self._masks[index], step), self._masks[index] > 0)
+                masks[index] = with_removed(_only_kept(self._masks[index], step), self._masks[index] > 0)
         may_stop = changes and not changes.has_whole_objects and step.objects is None
-        last_change, part = 0, FrameRange(self._clip, indices)
-        link = partial(link_frames, options=self._options, known=stored_map, offset=indices.start * indices.step)
-        for result in follow_objects(part, masks, self._networks, self._options, link=link):
-            stored = self._drafts.mask(indices[result.index])
-            new = _merged(result, stored, changes, step) if changes and stored else result
-            if new is not None and (result.index or indices.step > 0):
-                self._drafts.put(
-                    indices[result.index], new.copy_with(device=self._networks.device), is_partial=new is not result
-                )
+        for result in self._corrector.follow(indices, masks):
+            stored, is_clicked = self._drafts.mask(result.index), result.index == clicked
+            new = _merged(result, stored, changes, step, is_clicked) if changes and stored else result
+            if new is not None and (not is_clicked or indices.step > 0):
+                self._drafts.put(result.index, new, is_partial=new is not result)
                 last_change = result.index
-            yield result.index
-            is_quiet = result.index - last_change > _QUIET_SECONDS * self._clip.fps
+            yield abs(result.index - clicked)
+            is_quiet = abs(result.index - last_change) > _QUIET_SECONDS * self._clip.fps
             if may_stop and is_quiet and indices[-1] in self._drafts.views:
                 return
 
@@ -135,7 +125,9 @@ class Corrector:
         return table[after]
 
 
-def _merged(followed: FrameResult, stored: bytes, changes: ClickedChanges, step: Correction) -> FrameResult | None:
+def _merged(
+    followed: FrameResult, stored: bytes, changes: ClickedChanges, step: Correction, is_clicked: bool
+) -> FrameResult | None:
     """The *stored* mask of a frame with the clicked *changes* of the *followed* one. None if it stays as it is."""
     assert followed.ids is not None
     new_ids = _reduced(followed.ids)
@@ -144,7 +136,7 @@ def _merged(followed: FrameResult, stored: bytes, changes: ClickedChanges, step:
     new = resize(followed.low_res_probability, new_ids.shape[:2])
     kept = old if step.objects is None else old * np.isin(nearest, step.objects)
     probability = np.where((gained & (new > kept)) | (lost & (new < kept)), new, kept)
-    if followed.index == 0:  # the clicked frame has every change that the client has seen
+    if is_clicked:  # this frame has every change that the client has seen
         probability = np.where(object_mask(probability) == (new_ids > 0), probability, new)
     ids = np.where((new_ids > 0) & ~object_mask(kept), new_ids, nearest.clip(1))
     if np.array_equal(ids * object_mask(probability), nearest * object_mask(old)):

@@ -6,7 +6,8 @@ from pathlib import Path
 
 from gsanet.segment import FrameResult
 from gsanet.serve.job import DRAFTS, EARLIER_PREVIEW, ServedJob
-from gsanet.serve.previews import PREVIEW, PreviewFrame, read_mask, write_frame
+from gsanet.serve.previews import PREVIEW, PreviewFrame, decode_mask, read_mask, write_frame
+from gsanet.utils.types import ProbMap
 
 
 class Drafts:
@@ -27,6 +28,10 @@ class Drafts:
     def mask(self, index: int) -> bytes | None:
         """The PNG file with the mask of a frame, if it has one."""
         return read_mask(Path(), self.views[index], DRAFTS) if index in self.views else None
+
+    def probability(self, index: int) -> ProbMap | None:
+        """The map (h,w) in that file."""
+        return decode_mask(png)[0] if (png := self.mask(index)) else None
 
     def put(self, index: int, result: FrameResult, *, is_partial: bool = False) -> None:
         """Replaces a frame. If the change *is_partial*, an unsure mask stays so: its other parts are as they were."""

@@ -14,19 +14,23 @@ from typing import Any
 import numpy as np
 from PIL import Image
 
-from gsanet.results import render, render_again
+from gsanet.results import render_again
 from gsanet.results.background import open_background
 from gsanet.results.clip_warnings import with_warnings
+from gsanet.results.file_writer import Target, write_targets
 from gsanet.results.frame_background import FrameBackground
+from gsanet.results.framing import crop_size
+from gsanet.results.panel import colormap
+from gsanet.results.renderer import Renderer
 from gsanet.results.two_passes import MAX_OBJECTS, Progress
 from gsanet.results.writer import ClipWriter
 from gsanet.runtime.interface import Runtime
+from gsanet.runtime.load import resolve_device
 from gsanet.segment import FrameResult, Segmenter
 from gsanet.segment.result import result_from_masks
 from gsanet.serve import social
-from gsanet.serve.framing import crops_around
+from gsanet.serve.framing import crops_around, placed
 from gsanet.serve.job import RESULTS, STORED, ServedJob
-from gsanet.serve.look import styled
 from gsanet.serve.preview_options import NO_CUTOUT, ExportOptions
 from gsanet.serve.previews import SOUND, decode_mask, read_mask, write_sound
 from gsanet.serve.worker import Messages, pack, publish, run_jobs
@@ -53,6 +57,7 @@ def run_exports(pipe: Connection, arguments: Mapping[str, Any]) -> None:
     load_segmenter = cache(partial(Segmenter.from_pretrained, **arguments))
 
     def run(job: ServedJob) -> Messages:
+        job.device = resolve_device(arguments.get("device", "auto"))
         if job.export is None:
             return _render_again(job, lambda done, total: pipe.send(("frames", done, total)))
         folder = Path(RESULTS)
@@ -83,6 +88,7 @@ def _render_again(job: ServedJob, progress: Progress) -> Messages:
         save=request.save,
         background=job.background or request.background,
         clip=job.clip,
+        device=job.device,
         progress=progress,
         **request.edits.given(),
     )
@@ -121,8 +127,10 @@ def _write_cutout(
 ) -> None:
     name = name or ("cutout" if export.background == "transparent" else "composite")
     path = folder / f"{name}.{'mov' if export.format == 'prores' else export.format}"
-    crops = crops_around(job.views, export, (clip.height, clip.width), float(clip.pixel_aspect), float(clip.fps))
-    size, start, max_bytes = (crops[0][3], crops[0][2]), 0.0, (export.max_megabytes or inf) * 1e6
+    crops = crops_around(
+        job.views, export, (clip.height, clip.width), float(clip.pixel_aspect), float(clip.fps), Path()
+    )
+    size, start, max_bytes = crop_size(crops), 0.0, (export.max_megabytes or inf) * 1e6
     side, social_side = min(export.size or inf, max(size)), float(_MIN_SIDE)
     if export.social:
         aspect = export.ratio or size[1] / size[0] * float(clip.pixel_aspect)
@@ -143,11 +151,11 @@ def _write_cutout(
         pixel_aspect = Fraction(1) if export.social else clip.pixel_aspect
         background = FrameBackground() if text == "original" else open_background(text, pixel_aspect, export.blur)
         source = SourceColors.of(clip) if export.format == "prores" else None
+        scaled, place = limited_size(size, int(long_side)), partial(placed, export=export)
+        renderer = Renderer(clip, export, background, crops, scaled, place, export.tint, source=source)
         with open_file(long_side) as file:
-            results = with_warnings(_results(job, export, clip, on_frame), clip)
-            for result, crop in zip(results, crops, strict=False):
-                image = styled(result, export, background, crop, limited_size(size, int(long_side)), source)
-                file.write(image, result.time - start)
+            results = _results(job, export, clip, on_frame)
+            write_targets(results, clip, [Target(file, None, renderer)], "composite", None, start=start)
         return path.stat().st_size
 
     side, written = _shrink_until_it_fits(write, side, social_side, max_bytes)
@@ -185,7 +193,7 @@ def _results(
         if export.objects is not None:
             probability[~np.isin(nearest_ids, (0, *export.objects))] = 0
         ids = nearest_ids if export.format == "coco" else None
-        yield result_from_masks(frame, probability, ids, export.threshold).copy_with(**edges)
+        yield result_from_masks(frame, probability, ids, export.threshold).copy_with(shot=view.shot, **edges)
         on_frame(done)
 
 
@@ -199,6 +207,6 @@ def _write_maps(job: ServedJob, network: Runtime, folder: Path) -> None:
         raise GsanetError("cannot read this frame of the clip: choose another one")
     size = limited_size((clip.height, clip.width), _MAP_SIZE)
     images = {"flow": resize(result.flow, size)}
-    images |= {name: render.colormap(resize(slot, size)) for name, slot in result.slots.items()}
+    images |= {name: colormap(resize(slot, size)) for name, slot in result.slots.items()}
     for name, image in images.items():
         Image.fromarray(image).save(folder / f"{name}.jpg", quality=88)

@@ -1,18 +1,28 @@
 """The part of each frame that a download shows."""
 
 from collections.abc import Sequence
+from pathlib import Path
 
 from gsanet.results.edits import Box
-from gsanet.results.framing import following_crops, steady_crop, widen
+from gsanet.results.framing import crops_by_shot, find_shots, following_crops, steady_crop, widen
 from gsanet.serve.preview_options import ExportOptions
-from gsanet.serve.previews import PreviewFrame
+from gsanet.serve.previews import PreviewFrame, read_image
 from gsanet.serve.social import SIDES
 
 
 def crops_around(
-    frames: Sequence[PreviewFrame], export: ExportOptions, size: tuple[int, int], pixel_aspect: float, fps: float
+    frames: Sequence[PreviewFrame],
+    export: ExportOptions,
+    size: tuple[int, int],
+    pixel_aspect: float,
+    fps: float,
+    folder: Path,
 ) -> list[Box]:
-    """The crop of each frame with the *size* (H,W), before the subject is scaled and moved."""
+    """The crop of each frame with the *size* (H,W), before the subject is scaled and moved.
+
+    Args:
+        folder: has the preview of the *frames*.
+    """
     boxes = [[box for id, box in frame.boxes if export.objects is None or id in export.objects] for frame in frames]
     if export.crop:
         box = steady_crop(boxes, size, export, pixel_aspect)
@@ -20,7 +30,12 @@ def crops_around(
             box = widen(box, _ratio(export, box[2] / box[3], pixel_aspect), size)
         return [box] * len(frames)
     ratio = _ratio(export, size[1] / size[0], pixel_aspect)
-    return following_crops(boxes, size, ratio, fps, export.reach, stands=export.background == "file")
+    stands = export.background == "file"
+    if export.ratio is None:
+        return following_crops(boxes, size, ratio, fps, export.reach, stands)
+    numbers = (frame.shot for frame in frames)
+    shots = find_shots(numbers, size, lambda indices: (read_image(folder, frames[index]) for index in indices))
+    return crops_by_shot(boxes, shots, ratio, fps, export.reach, stands)
 
 
 def placed(crop: Box, export: ExportOptions) -> Box:

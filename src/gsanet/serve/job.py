@@ -77,6 +77,8 @@ class ServedJob:
     """Frames in :data:`DRAFTS` until a correction is over. At first, they are those of its source."""
     free_weights: bool = False
     """Whether the server has the model for commercial use."""
+    device: str = "cpu"
+    """Of the matting network. The process that runs the job sets it."""
     state: State = "waiting"
     frames: int = 0
     """Number of finished frames."""
@@ -105,6 +107,7 @@ class ServedJob:
         options = self.request.options
         is_before_backdrops = any(view.boxes and not view.areas for view in self.views)
         return {
+            "device": self.device,
             "free_weights": self.free_weights,
             "backdrop_choice": NO_BACKDROP if is_before_backdrops else options.backdrop,
             "from_user": bool(self.corrections) or options.has_prompts,

@@ -168,7 +168,9 @@ def export_crops(source: ServedJob, form: UploadForm) -> list[Box]:
     """The crop of each frame in a download. Raises the errors of :func:`submit_export`."""
     options, info = _with_parts(parse_config(ExportOptions, _options(form)), source), source.clip_info
     size = source.media.height, source.media.width
-    crops = crops_around(_exported_frames(source, options), options, size, info["pixel_aspect"], info["fps"])
+    crops = crops_around(
+        _exported_frames(source, options), options, size, info["pixel_aspect"], info["fps"], source.folder
+    )
     return [placed(crop, options) for crop in crops]
 
 

@@ -18,7 +18,7 @@ from gsanet.results.clip_warnings import warn_of_unsure_times, with_warnings
 from gsanet.results.summary import UnsureTimes
 from gsanet.results.two_passes import Progress
 from gsanet.segment import Segmenter
-from gsanet.serve.corrections import Corrector
+from gsanet.serve.corrections import JobCorrections
 from gsanet.serve.drafts import Drafts
 from gsanet.serve.job import RESULTS, ServedJob
 from gsanet.serve.previews import PREVIEW, PreviewFrame, write_frame, write_sound
@@ -90,7 +90,7 @@ def _segment(pipe: Connection, segmenter: Segmenter, max_frames: int, job: Serve
             )
         pipe.send(("frames", done, total))
 
-    request = job.request
+    request, job.device = job.request, segmenter.networks.device
     segmenter = Segmenter(segmenter.runtime, request.options, batch=segmenter.batch, name=segmenter.name)
     if job.watch:
         return _write_preview(pipe, segmenter, job, progress)
@@ -140,9 +140,9 @@ def _corrected_frames(
 ) -> Iterator[PreviewFrame]:
     drafts = Drafts(job, lambda index, view: pipe.send(("draft", index, view)))
     segmenter = segmenter.with_options(object=None, hint=None, exclude=None)
-    corrector = Corrector(segmenter, clip, job, drafts)
-    masks = corrector.run(progress)
-    pipe.send(("parts", corrector.parts))
+    corrections = JobCorrections(segmenter, clip, job, drafts)
+    masks = corrections.run(progress)
+    pipe.send(("parts", corrections.parts))
     if job.runs_again or not job.drafts:
         return _segmented_frames(pipe, segmenter.with_options(masks=masks), clip, progress)
     progress(len(drafts.views), clip.length)

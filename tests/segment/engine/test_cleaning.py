@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from gsanet.segment import Segmenter
-from gsanet.segment.engine.cleaning import remove_specks
+from gsanet.segment.engine.cleaning import join_objects, remove_specks
 
 SIZE = (60, 90)
 OBJECT = (slice(10, 50), slice(10, 60))
@@ -68,3 +68,10 @@ def test_option_clean(tiny_runtime, tiny_frames):
     segmenter = Segmenter(tiny_runtime)
     cleaned, plain = segmenter.segment(tiny_frames), segmenter.segment(tiny_frames, clean=False)
     assert (cleaned != plain).any()
+
+
+def test_only_the_seam_between_two_objects_is_filled():
+    left, right = np.zeros((2, 360, 640), np.float32)
+    left[:, 100:300], left[:, 200:202], right[:180, 302:400], right[180:, 312:400] = 1, 0, 1, 1
+    joined = join_objects([left, right])
+    assert joined[:180, 202:400].all() and not joined[:, 200:202].any() and not joined[180:, 300:312].any()

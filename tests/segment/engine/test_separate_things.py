@@ -35,3 +35,20 @@ def test_a_thing_keeps_its_id_while_an_object_passes():
 def test_a_thing_keeps_its_id_when_the_networks_take_it_up():
     frames = [({}, box(100, 140)), ({7: box(102, 142)}, box(0, 0)), ({7: box(104, 144)}, box(0, 0))]
     assert [ids[120] for ids in ids_of(frames, used=())] == [1, 1, 1]
+
+
+def test_an_object_keeps_its_id_when_the_networks_lose_it_and_find_it_anew():
+    thing, nothing = box(100, 140), box(0, 0)
+    frames = [
+        ({1: thing}, nothing),
+        ({1: nothing, 2: thing}, nothing),
+        ({2: nothing}, thing),
+        ({}, thing),
+        ({3: thing}, nothing),
+    ]
+    assert [ids[120] for ids in ids_of(frames, used=(3,))] == [1] * 5
+
+
+def test_a_sliver_beside_an_object_is_no_object():
+    (ids,) = ids_of([({1: box(10, 30)}, box(32, 33))])
+    assert ids[32] == ids.max() == 1

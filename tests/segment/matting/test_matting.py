@@ -11,9 +11,9 @@ import numpy as np
 import pytest
 
 from gsanet import GsanetError, open_clip
-from gsanet.results.background import composite
 from gsanet.segment import FrameResult, Segmenter
 from gsanet.segment.matting import network
+from gsanet.video.color.layer import Layer
 
 HEIGHT, WIDTH = 240, 426
 BACKGROUNDS = {"white": (255, 255, 255), "black": (0, 0, 0), "green": (0, 255, 0)}
@@ -69,7 +69,7 @@ def test_composites_are_close_to_the_true_ones(seed, soft):
         expected = foreground * alpha[..., None] + background * (1 - alpha[..., None])
 
         def error(rgba, background=background, expected=expected):
-            return float(np.abs(composite(rgba, background) - expected)[edge].mean())
+            return float(np.abs(Layer(rgba[..., :3], rgba[..., 3]).over(background) - expected)[edge].mean())
 
         assert error(result_cutout) < 14
         assert error(result_cutout) < 0.7 * error(plain)

@@ -7,11 +7,12 @@ from fractions import Fraction
 import numpy as np
 import pytest
 
-from gsanet.results.background import check_background, composite, open_background
+from gsanet.results.background import check_background, open_background
 from gsanet.results.writer import parse_outputs
 from gsanet.segment import FrameResult
 from gsanet.utils.errors import GsanetError
 from gsanet.video import VideoWriter
+from gsanet.video.color.layer import Layer
 from gsanet.video.images.io import write_rgb
 
 SIZE = (48, 80)
@@ -109,7 +110,7 @@ def test_transparent_background():
 def test_composite_mixes_by_alpha():
     foreground = np.full((4, 4, 4), (200, 100, 0, 0), np.uint8)
     foreground[..., 3] = [0, 51, 204, 255]
-    mixed = composite(foreground, np.full((4, 4, 3), (0, 0, 100), np.uint8))
+    mixed = Layer(foreground[..., :3], foreground[..., 3]).over(np.full((4, 4, 3), (0, 0, 100), np.uint8))
     np.testing.assert_allclose(mixed[0], [[0, 0, 100], [40, 20, 80], [160, 80, 20], [200, 100, 0]], atol=1)
 
 

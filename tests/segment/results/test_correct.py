@@ -13,7 +13,7 @@ from PIL import Image
 
 from gsanet import open_clip
 from gsanet.cli.main import main
-from gsanet.results import correct
+from gsanet.results import corrector
 from gsanet.results.clip_folder import segment_clip
 from gsanet.results.correct import correct_results
 from gsanet.results.jobs import plan_clips
@@ -342,8 +342,10 @@ def test_the_options_and_the_network_of_the_first_run_hold(results, monkeypatch)
     options = {"clean": False, "keyframe_interval": 3, "refine": str(file)}
     file.write_text(json.dumps({**json.loads(file.read_text()), "options": options}))
     monkeypatch.setattr("gsanet.segment.networks.load.load_tracker", lambda name, *_: used.append(name) or Network())
-    follow = correct.follow_objects
-    monkeypatch.setattr(correct, "follow_objects", lambda *args, **more: used.append(args[3]) or follow(*args, **more))
+    follow = corrector.follow_objects
+    monkeypatch.setattr(
+        corrector, "follow_objects", lambda *args, **more: used.append(args[3]) or follow(*args, **more)
+    )
     paint(results, 4)
     correct_results(results)
     assert (used[0], used[1].clean, used[1].keyframe_interval) == (str(file), False, 3)

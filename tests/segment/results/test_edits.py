@@ -13,6 +13,7 @@ from gsanet import GsanetError, open_clip, remove, segment_to_file, segment_to_f
 from gsanet.results.correct import correct_results
 from gsanet.results.edits import Edits, edit_matte, steady_box, with_alpha
 from gsanet.results.file_names import FileName
+from gsanet.video.color.layer import Layer
 
 pytestmark = [pytest.mark.one_network, pytest.mark.usefixtures("known_masks")]
 
@@ -39,8 +40,12 @@ def test_the_border_of_the_frame_is_no_edge(value):
 
 def test_added_opacity_shows_the_image_and_the_rest_keeps_the_estimated_color():
     cutout = np.array([[(200, 0, 0, alpha) for alpha in (255, 128, 128, 0)]], np.uint8)
-    edited = with_alpha(cutout, np.full((1, 4, 3), 100, np.uint8), np.array([[90, 60, 255, 255]], np.uint8))
-    assert edited[0].tolist() == [[200, 0, 0, 90], [200, 0, 0, 60], [100, 100, 100, 255], [100, 100, 100, 255]]
+    edited = with_alpha(
+        Layer(cutout[..., :3], cutout[..., 3]),
+        np.full((1, 4, 3), 100, np.uint8),
+        np.array([[90, 60, 255, 255]], np.uint8),
+    )
+    assert edited.packed()[0].tolist() == [[200, 0, 0, 90], [200, 0, 0, 60], [100, 100, 100, 255], [100, 100, 100, 255]]
 
 
 def test_invert_leaves_nothing_of_the_subject(segmenter, clip):

@@ -10,12 +10,14 @@ import pytest
 from gsanet import open_clip, sample_clip, segment_to_file
 from gsanet.results.background import open_background
 from gsanet.results.edits import Edits
-from gsanet.results.planes import YuvRenderer
-from gsanet.results.render import FrameRenderer
+from gsanet.results.renderer import Renderer
 from gsanet.segment.matting import tiles
 from gsanet.segment.matting.alpha import estimate_alpha
 from gsanet.segment.result import result_from_masks
+from gsanet.utils.masks import distance_to
 from gsanet.video import VideoWriter
+from gsanet.video.color.frame_to_rgb import DisplayInfo, RgbConverter
+from gsanet.video.color.orientation import of_exif
 from gsanet.video.color.yuv import YuvImage, resized_rgb
 from gsanet.video.resize import resize
 from gsanet.video.writers.output_file import OutputFile
@@ -38,10 +40,10 @@ def disc(x=300, y=160):
 
 def render(clip, name, content, probability, background=None, **fields):
     """What the file gets, and the same through RGB."""
-    first, second = (
-        FrameRenderer(result_from_masks(next(iter(clip)), probability), background, **fields) for _ in "12"
-    )
-    return YuvRenderer(content, OutputFile(clip.path.with_name(name), clip))(first), second.render(content)
+    first, second = (result_from_masks(next(iter(clip)), probability) for _ in "12")
+    second.image = second.image  # without its planes
+    file = OutputFile(clip.path.with_name(name), clip)
+    return [Renderer(clip, background=background, **fields)(own).for_file(content, file) for own in (first, second)]
 
 
 def test_a_frame_keeps_its_planes_until_its_image_is_read(clip):
@@ -69,9 +71,42 @@ def test_a_composite_equals_that_in_rgb(clip, background, visible):
     assert cv2.absdiff(planes(), rgb).mean() < 1.5
 
 
-@pytest.mark.parametrize(("name", "edits"), [("a.mov", Edits()), ("a.gif", Edits()), ("a.webm", Edits(grow=3))])
-def test_other_formats_and_edits_take_rgb(clip, name, edits):
-    np.testing.assert_array_equal(*render(clip, name, "cutout", disc(), edits=edits))
+@pytest.mark.parametrize(("name", "crop"), [("a.mov", None), ("a.gif", None), ("a.webm", (0, 0, 1301, 726))])
+def test_other_formats_and_odd_crops_take_rgb(clip, name, crop):
+    image, rgba = render(clip, name, "cutout", disc(), crop=crop)
+    opaque = (image[..., 3] == 255) & (rgba[..., 3] == 255)
+    assert opaque.mean() > 0.03 and cv2.absdiff(image, rgba).mean() < 0.1
+    assert cv2.absdiff(image, rgba)[opaque].max() <= 1
+
+
+@pytest.mark.parametrize(
+    "look",
+    [
+        {"edits": Edits(grow=9, feather=4)},
+        {"edits": Edits(invert=True)},
+        {"edits": Edits(outline="yellow", outline_width=9), "tint": "blue"},
+        {"crop": (131, -21, 500, 700), "size": (840, 600)},
+    ],
+)
+def test_edits_in_planes_equal_those_in_rgb(clip, look):
+    planes, rgb = render(clip, "a.mp4", "composite", disc(100, 80), open_background("gray"), **look)
+    assert cv2.absdiff(planes(), rgb).mean() < 1.5 and (cv2.absdiff(planes(), rgb) > 40).mean() < 0.002
+
+
+@pytest.mark.parametrize("edits", [Edits(), Edits(feather=3), Edits(outline="white"), Edits(invert=True)])
+def test_hidden_colors_reach_as_far_as_an_encoder_needs(clip, edits):
+    planes, rgba = render(clip, "a.webm", "cutout", disc(100, 80), edits=edits)
+    for colors, alpha in ((planes(), planes.alpha), (rgba[..., :3], rgba[..., 3])):
+        distance = distance_to(alpha > 0)
+        assert not colors[distance > 8].any() and colors[(distance > 0) & (distance <= 3)].mean() > 40
+
+
+@pytest.mark.parametrize("exif", range(2, 9))
+def test_a_rotated_frame_has_upright_planes(clip, exif):
+    with av.open(str(clip.path)) as file:
+        frame = next(file.decode(video=0))
+    converter = RgbConverter(DisplayInfo(1, 1, 1, of_exif(exif)))
+    np.testing.assert_array_equal(converter.to_pixels(frame)(), converter.to_displayed(frame))
 
 
 def test_a_close_up_in_a_small_video_is_not_enlarged():

@@ -14,6 +14,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.model.input_size import MULTIPLE, SMALLEST
+from gsanet.runtime.allocator import give_back_freed_memory
 from gsanet.runtime.interface import NetworkInput, Prediction, Reference, Runtime
 from gsanet.runtime.onnx.graph import Graph
 from gsanet.runtime.onnx.metadata import INPUTS, KEY, OWN, PROBABILITY, OnnxMetadata, packaged_graph
@@ -237,6 +238,7 @@ class OnnxSession(Runtime):
 
         is_packaged = info.plan is not None and info.precision == "float32"
         graph = Graph(GSANET if is_packaged else self._name, source, device=self.device)
+        give_back_freed_memory()  # opening has left several copies of the weights
         self.device = graph.device
         inputs, outputs = ({value.name for value in values} for values in (graph.inputs, graph.outputs))
         if not inputs <= set(INPUTS) or PROBABILITY not in outputs:

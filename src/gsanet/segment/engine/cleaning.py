@@ -1,12 +1,28 @@
-"""Removes specks from the masks and fills small holes."""
+"""Removes specks from the masks, and fills small holes and the seams between objects."""
+
+from collections.abc import Sequence
 
 import cv2
 import numpy as np
 
 from gsanet.segment.settings import SETTINGS
-from gsanet.utils.masks import bounding_box, object_mask
+from gsanet.utils.masks import bounding_box, dilated, object_mask
 from gsanet.utils.timing import timed
 from gsanet.utils.types import ProbMap
+
+_SEAM = 1 / 320
+"""Half the width of a seam, relative to the long side."""
+
+
+def join_objects(maps: Sequence[ProbMap]) -> ProbMap:
+    """The map (h,w) of all objects together. Each map fades at its outline, so their sum dips where two touch."""
+    if len(maps) == 1:
+        return maps[0]
+    total = np.minimum(np.sum(maps, axis=0), 1)
+    radius = max(1, round(_SEAM * max(total.shape)))
+    between = np.sum([dilated(object_mask(own), 2 * radius) for own in maps], axis=0, dtype=np.uint16) > 1
+    closed = cv2.morphologyEx(total, cv2.MORPH_CLOSE, np.ones((2 * radius + 1,) * 2, np.uint8))
+    return np.where(between, closed, total)
 
 
 @timed("smooth")
@@ -23,6 +39,8 @@ def remove_specks(probability: ProbMap, threshold: float) -> ProbMap:
 
 def _clean(probability: ProbMap, threshold: float) -> ProbMap:
     mask = object_mask(probability, threshold)
+    if len(cv2.findContours(mask.view(np.uint8), cv2.RETR_LIST, cv2.CHAIN_APPROX_SIMPLE)[0]) == 1:
+        return probability  # one piece without a hole
     _, labels, stats, _ = cv2.connectedComponentsWithStats(mask.view(np.uint8), connectivity=8)
     areas = stats[:, cv2.CC_STAT_AREA]
     largest = areas[1:].max(initial=0)  # label 0 is the background

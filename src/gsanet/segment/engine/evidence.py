@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import replace
-from functools import cached_property, reduce
+from functools import reduce
 from itertools import compress
 
 import cv2
@@ -87,6 +87,7 @@ class Evidence:
         self.things = [thing for thing in FrameFeatures.of(frame, network).things if thing.is_candidate]
         size = (self.saliency.shape[0], self.saliency.shape[1])
         self.image = resize(frame.image, size)
+        self._appearances: dict[int, Appearance] = {}
         self._network, self.votes = network, np.zeros(len(self.things))
         if self.things:
             flow = frame.inputs.computed_flow() if frame.inputs else None
@@ -101,15 +102,27 @@ class Evidence:
         """What was found, with all that may be a part of a subject, (h,w)."""
         self._camera = frame.camera(self._foreground)
 
-    @cached_property
-    def appearances(self) -> list[Appearance]:
-        """Of each thing."""
-        return [Appearance.of(self.image, object_mask(thing.probability), self._network) for thing in self.things]
+    def _appearance(self, number: int) -> Appearance:
+        """Of one thing. Each takes a pass of the encoder."""
+        if number not in self._appearances:
+            mask = object_mask(self.things[number].probability)
+            self._appearances[number] = Appearance.of(self.image, mask, self._network)
+        return self._appearances[number]
 
     def votes_for(self, other: "Evidence", number: int, minimum: float) -> list[float]:
         """Votes of the things that resemble thing *number* of an *other* frame most, with this *minimum* similarity."""
-        rows = ([own.similarity(view) for view in other.appearances] for own in self.appearances)
-        return [vote for vote, row in zip(self.votes, rows, strict=True) if row[number] == max(*row, minimum)]
+        return [vote for own, vote in enumerate(self.votes) if self._resembles(own, other, number, minimum)]
+
+    def may_vote_for(self, other: "Evidence", number: int, minimum: float) -> bool:
+        """Whether any of :meth:`votes_for` is positive. This needs fewer appearances."""
+        return any(self._resembles(own, other, number, minimum) for own, vote in enumerate(self.votes) if vote > 0)
+
+    def _resembles(self, own: int, other: "Evidence", number: int, minimum: float) -> bool:
+        def similarity(to: int) -> float:
+            return self._appearance(own).similarity(other._appearance(to))
+
+        best = similarity(number)
+        return best >= minimum and all(similarity(rival) <= best for rival in range(len(other.things)))
 
     def vote_for_belonging(self, thing: Detection, owners: Sequence[ProbMap]) -> float:
         """Positive if GSA-Net finds most of a *thing*, or if it reaches into one of its *owners*."""
@@ -118,9 +131,10 @@ class Evidence:
         in_hull = max(weighted_mean(convex_hull(object_mask(own)).astype(np.float32), weights) for own in owners)
         return max(found - THRESHOLD, in_hull - SETTINGS.in_hull)
 
-    def overlap(self, other: "Evidence") -> float:
+    def overlap(self, other: FrameState) -> float:
         """The share of this frame that the optical flow finds in an *other* one."""
-        return float(photometric_similarity(self.image, other.image, DISFlow()(self.image, other.image)).mean())
+        image = resize(other.image, (self.image.shape[0], self.image.shape[1]))
+        return float(photometric_similarity(self.image, image, DISFlow()(self.image, image)).mean())
 
     def unchanged(self, other: "Evidence") -> ProbMap:
         """How much each pixel (h,w) equals that of an *other* frame, from 0 to 1."""

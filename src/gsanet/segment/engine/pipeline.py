@@ -7,14 +7,14 @@ it and fills in its own fields.
 from abc import ABC, abstractmethod
 from collections.abc import Generator, Iterable, Iterator
 from contextlib import closing, nullcontext
-from functools import reduce
+from typing import Literal
 
 import numpy as np
 
 from gsanet.flow.dis import DIS_METHODS
 from gsanet.segment.backdrop.finder import BackdropFinder, KeyedFrame
-from gsanet.segment.engine.cleaning import remove_specks
-from gsanet.segment.engine.follower import Follower, add_maps
+from gsanet.segment.engine.cleaning import join_objects, remove_specks
+from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.live import follow_camera
 from gsanet.segment.engine.loop import follow
 from gsanet.segment.engine.objects import ObjectManager
@@ -49,7 +49,7 @@ class Pipeline(ABC):
 
     Args:
         batch: frames per forward pass.
-        slots: whether results have slot maps.
+        slots: as for :meth:`gsanet.Segmenter.stream`.
         images: whether results have the frames' images. Large images are decoded a second time for it.
         threads: whether to decode ahead and to process several frames in parallel. Without threads, each frame passes
             all stages before the next one is read: for live frames and for profiling.
@@ -65,7 +65,7 @@ class Pipeline(ABC):
         clip: Clip,
         *,
         batch: int = 1,
-        slots: bool = False,
+        slots: bool | Literal["keyframes"] = False,
         images: bool = True,
         threads: bool = True,
         wait: bool | None = True,
@@ -101,7 +101,8 @@ class Pipeline(ABC):
             runtime,
             self.views,
             wait=options.sparse and not (clip.live or self._skips),
-            slots=slots,
+            slots=bool(slots) and slots != "keyframes",
+            keyframe_slots=bool(slots),
             batch=batch,
             # All threads work on the newest frame of a live clip.
             workers=1 if clip.live or not threads else runtime.workers,
@@ -233,5 +234,5 @@ class Pipeline(ABC):
         for frame, maps in followed:
             frame.maps = maps if self.options.choice else {}
             frame.render_flow = frame.get_inputs().flow_renderer(self.views[0])
-            frame.finish(reduce(add_maps, maps.values()) if maps else np.zeros(self.views[0].size, np.float32))
+            frame.finish(join_objects([*maps.values()]) if maps else np.zeros(self.views[0].size, np.float32))
             yield frame

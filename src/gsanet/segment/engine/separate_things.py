@@ -18,23 +18,28 @@ class SeparateThings:
         self._objects = objects
         self._last: dict[int, Mask] = {}
         """The surroundings of each thing in the last frame, by its ID."""
+        self._last_followed: dict[int, Mask] = {}
+        """The same for the objects of the networks. A thing keeps its ID when they lose it, or find it anew."""
         self._earlier_ids: dict[int, int] = {}
-        """ID of an object of the networks -> the ID that it had as a separate thing."""
+        """ID of an object of the networks -> the ID that it had before."""
         self._seen: set[int] = set()
 
     def start_shot(self) -> None:
         """Gives the things of the next frame new IDs."""
-        self._last = {}
+        self._last, self._last_followed = {}, {}
 
     def add_to(self, maps: ObjectMaps, mask: Mask) -> ObjectMaps:
         """The *maps* of the next frame with one more for each separate thing in its keyed *mask* (h,w)."""
-        followed = self._followed(maps, mask)
+        visible = {self._earlier_ids.get(id, id) for id, own in maps.items() if object_mask(own).any()}
+        self._last |= {id: own for id, own in self._last_followed.items() if id not in visible}
+        followed, band = self._followed(maps, mask, visible), band_width(mask.shape)
+        self._last_followed = {id: dilated(object_mask(own), band) for id, own in followed.items() if id in visible}
         known = np.any([np.zeros_like(mask), *map(object_mask, followed.values())], axis=0)
-        rest, attached = mask & ~known, overlapping_components(mask, known)
+        rest, attached = mask & ~known, overlapping_components(mask, dilated(known, band))
         for own in self._last.values():  # a thing stays separate while an object touches it
             attached &= ~overlapping_components(rest & ~dilated(known, 2), own)
         rest &= ~attached
-        count, groups = cv2.connectedComponents(dilated(rest, band_width(mask.shape)).view(np.uint8))
+        count, groups = cv2.connectedComponents(dilated(rest, band).view(np.uint8))
         things: dict[int, Mask] = {}
         for group in sorted((groups == label for label in range(1, count)), key=np.count_nonzero, reverse=True):
             id = self._last_id_at(group & rest) or self._objects.new_id()
@@ -44,16 +49,22 @@ class SeparateThings:
             followed[id] = np.maximum(followed.get(id, 0), group & rest, dtype=np.float32)
         return followed
 
-    def _followed(self, maps: ObjectMaps, mask: Mask) -> ObjectMaps:
-        """The *maps* at the size of the *mask*. An object that the networks take up later keeps its ID."""
-        followed = {}
+    def _followed(self, maps: ObjectMaps, mask: Mask, visible: set[int]) -> ObjectMaps:
+        """The *maps* at the size of the *mask*. An object that the networks take up later keeps its ID.
+
+        Args:
+            visible: the IDs that are taken in this frame.
+        """
+        followed: ObjectMaps = {}
         for id, probability in maps.items():
             own = resize(probability, (mask.shape[0], mask.shape[1]))
             if id not in self._seen and (pixels := object_mask(own) & mask).any():
                 self._seen.add(id)
-                if (earlier := self._last_id_at(pixels)) and earlier not in self._earlier_ids.values():
+                if (earlier := self._last_id_at(pixels)) and earlier not in visible:
+                    visible.add(earlier)
                     self._earlier_ids[id] = earlier
-            followed[self._earlier_ids.get(id, id)] = own
+            kept_id = self._earlier_ids.get(id, id)
+            followed[kept_id] = np.maximum(followed.get(kept_id, 0), own)
         return followed
 
     def _last_id_at(self, pixels: Mask) -> int:

@@ -180,10 +180,9 @@ class _Shot:
         elif -SETTINGS.nearly_sure < votes.score <= 0 and votes in visible:
             number = visible.index(votes)
             if now.things[number].score >= SETTINGS.reliable:
-                later_votes = sum(
-                    vote for later in self._later() for vote in later.votes_for(now, number, SETTINGS.same_appearance)
-                )
-                votes.is_reviewed, votes.later = True, max(0, later_votes)
+                votes.is_reviewed, samples, thing = True, self._later(), (now, number, SETTINGS.same_appearance)
+                if any(later.may_vote_for(*thing) for later in samples):
+                    votes.later = max(0, sum(vote for later in samples for vote in later.votes_for(*thing)))
 
     def _neighbor(self, evidence: Evidence) -> Evidence | None:
         """The newest key frame beside this one."""
@@ -210,8 +209,8 @@ class _Shot:
     def _sample_shot(self, seconds: Sequence[float]) -> list[Evidence]:
         """The frames these *seconds* after the newest key frame, up to the first one that shows another place."""
         now = self._recent[-1].evidence
-        samples = (Evidence(frame, self._network) for frame in self._sample(now.info, seconds))
-        return [*takewhile(lambda sample: now.overlap(sample) >= CUT, samples)]
+        frames = takewhile(lambda frame: now.overlap(frame) >= CUT, self._sample(now.info, seconds))
+        return [Evidence(frame, self._network) for frame in frames]
 
 
 def choose_subjects(

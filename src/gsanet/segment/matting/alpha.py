@@ -71,7 +71,7 @@ class KeyedRegion(NamedTuple):
     alpha: ProbMap
     """(H,W)"""
     colors: ImageArray
-    """Of the object, (H,W,3). Black far from it."""
+    """Of the object, (H,W,3)."""
 
 
 AnyRegion: TypeAlias = Region | KeyedRegion
@@ -96,7 +96,7 @@ def limit_alpha(region: AnyRegion, image: Pixels, source_alpha: ImageArray | Non
     return region._replace(alpha=alpha, soft=soft, soft_colors=colors_at(region.image, soft).astype(np.float32))
 
 
-def matte(image: ImageArray, region: AnyRegion | None) -> NDArray[np.uint16]:
+def matte(image: Pixels, region: AnyRegion | None) -> NDArray[np.uint16]:
     """Alpha of the cut-out of a frame (H,W,3), from 0 to 65535: (H,W)."""
     values = np.zeros(image.shape[:2], np.uint16)
     if region is not None:
@@ -111,7 +111,7 @@ def estimate_alpha(
 
     Args:
         network: from :func:`gsanet.segment.matting.network.open_matting`.
-        tiles: of the earlier frames of a video. Large frames in planes reuse them, and small frames get larger cells.
+        tiles: of the earlier frames of a video. Large frames reuse them, and small frames get larger cells.
             Without them, alpha depends only on this frame.
     """
     if (box := bounding_box(object_mask(probability, threshold))) is None:
@@ -135,7 +135,7 @@ def estimate_alpha(
         probability = np.interp(probability, (0, threshold, 1), (0, 0.5, 1)).astype(np.float32)
     inside = resize(probability, (size[0] // CELL, size[1] // CELL)) > 0.5
     if inside.any():
-        run = partial(tiles.estimate, place) if tiles and isinstance(image, YuvImage) else estimate
+        run = partial(tiles.estimate, place) if tiles and long_side >= LONG_SIDE else estimate
         alpha, slopes = run(pixels, probability, network)
         _limit_to_band(alpha, inside, max(2.0, BAND * long_side / (CELL * scale) - 1))
     else:  # the object is smaller than a cell
@@ -200,7 +200,7 @@ def _enlarge(small: Estimate, slopes: ProbMap, image: Pixels) -> Region:
 
 def sample(images: Iterable[NDArray[Any]], indices: NDArray[np.intp], size: tuple[int, ...]) -> list[NDArray[Any]]:
     """Values (n,3) that each of the *images* (h,w,3) would have at flat *indices*, if it were resized to *size*."""
-    square = np.resize(indices, (math.isqrt(len(indices)) + 1,) * 2)  # OpenCV limits the sides
+    square = np.resize(indices.astype(np.int32), (math.isqrt(len(indices)) + 1,) * 2)  # OpenCV limits the sides
     rows = square // size[1]
     y, x = (rows.astype(np.float32) + 0.5) / size[0], ((square - rows * size[1]).astype(np.float32) + 0.5) / size[1]
     maps = ((image, x * image.shape[1] - 0.5, y * image.shape[0] - 0.5) for image in images)

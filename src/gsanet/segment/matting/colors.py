@@ -4,68 +4,50 @@ Pixels at the outline mix object and background. The color of the object is esti
 Foreground Colour Estimation", ICIP 2021), so the cut-out fits any background.
 """
 
-from dataclasses import replace
-
 import cv2
 import numpy as np
 
 from gsanet.segment.matting.alpha import AnyRegion, KeyedRegion, Region, paste, sample
 from gsanet.segment.matting.network import CELL
 from gsanet.utils.types import ImageArray, Maps, ProbMap
-from gsanet.video.color.yuv import YuvImage, as_rgb, chroma_indices, chroma_place
+from gsanet.video.color.layer import Layer
+from gsanet.video.color.yuv import Pixels, YuvImage, as_rgb, chroma_indices, chroma_place, filled_like, planes_of
 from gsanet.video.resize import resize
-
-COLORED = 4
-"""Distance from the mask at which transparent pixels still have a color, in cells. Video encoders share colors between
-two pixels there."""
 
 _WIDE, _NARROW = 12, 3
 """Radii of the two box filters that average the colors of object and background, in cells."""
 
 
-def cutout(image: ImageArray, region: AnyRegion | None) -> ImageArray:
-    """Cuts the object out of a frame (H,W,3): RGBA (H,W,4).
-
-    Colors are not multiplied by alpha. Far from the object, all values are 0.
-    """
-    rgba = np.zeros((*image.shape[:2], 4), np.uint8)
-    if region is not None:
-        colors = region.colors if isinstance(region, KeyedRegion) else _rgb_colors(region)
-        opacity = cv2.convertScaleAbs(region.alpha, alpha=255)
-        paste(cv2.insertChannel(opacity, cv2.cvtColor(colors, cv2.COLOR_RGB2RGBA), 3), rgba, region.place)
-    return rgba
-
-
-def cutout_planes(image: YuvImage, region: AnyRegion | None) -> YuvImage:
-    """Like :func:`cutout`, in YUVA. Without a backdrop, the inside of the object has the source's own values."""
-    black = image.colors_to_yuv(np.zeros((1, 1, 3), np.uint8))[0, 0]
-    y, u, v = (np.full(plane.shape, value, np.uint8) for plane, value in zip(image.yuv, black, strict=True))
-    alpha = np.zeros_like(y)
-    if region is not None:
-        opacity = cv2.convertScaleAbs(region.alpha, alpha=255)
-        if isinstance(region, KeyedRegion):  # the tint of a backdrop reaches far into the object
-            luma, *full = cv2.split(image.colors_to_yuv(region.colors))
-            chroma = [resize(plane, (len(plane) // 2, plane.shape[1] // 2)) for plane in full]
-        else:
-            luma, *chroma = _yuv_colors(region, opacity)
-        paste(opacity, alpha, region.place)
-        paste(luma, y, region.place)
-        for plane, values in zip((u, v), chroma, strict=True):
-            paste(values, plane, chroma_place(region.place))
-    return replace(image, y=y, u=u, v=v, alpha=alpha)
+def cut_out(image: Pixels, region: AnyRegion | None) -> Layer:
+    """The object of a frame, in the kind of its *image*. Without a backdrop, its inside has the source's own values."""
+    layer = Layer(filled_like(image, (0, 0, 0)), np.zeros(image.shape[:2], np.uint8))
+    if region is None:
+        return layer
+    opacity = cv2.convertScaleAbs(region.alpha, alpha=255)
+    if not isinstance(image, YuvImage):
+        planes = [region.colors if isinstance(region, KeyedRegion) else _rgb_colors(region, opacity)]
+    elif isinstance(region, KeyedRegion):  # the tint of a backdrop reaches far into the object
+        luma, *chroma = cv2.split(image.colors_to_yuv(region.colors))
+        planes = [luma, *(resize(plane, (len(plane) // 2, plane.shape[1] // 2)) for plane in chroma)]
+    else:
+        planes = _yuv_colors(region, opacity)
+    paste(opacity, layer.alpha, region.place)
+    for number, (values, plane) in enumerate(zip(planes, planes_of(layer.colors), strict=True)):
+        paste(values, plane, chroma_place(region.place) if number else region.place)
+    return layer
 
 
-def _rgb_colors(region: Region) -> ImageArray:
-    """Colors of the object (H,W,3). Black far from it."""
+def _rgb_colors(region: Region, opacity: ImageArray) -> ImageArray:
+    """Colors of the object (H,W,3). *opacity* (H,W) is alpha from 0 to 255."""
     around, soft = _estimate_colors(region)
     colors = resize(cv2.convertScaleAbs(around), region.alpha.shape[:2])
-    cv2.copyTo(as_rgb(region.image), (region.alpha == 1).view(np.uint8), colors)
-    colors.reshape(-1, 3)[region.soft] = np.rint(soft)
+    cv2.copyTo(as_rgb(region.image), opacity, colors)
+    colors.view("V3").put(region.soft, np.rint(soft).astype(np.uint8).view("V3"))  # whole pixels are copied faster
     return colors
 
 
 def _yuv_colors(region: Region, opacity: ImageArray) -> list[ImageArray]:
-    """The same as three planes. *opacity* (H,W) is alpha from 0 to 255."""
+    """The same as three planes."""
     source, (around, soft) = region.image, _estimate_colors(region)
     assert isinstance(source, YuvImage)
     half = resize(opacity, source.u.shape[:2])
@@ -93,7 +75,6 @@ def _estimate_colors(region: Region) -> tuple[Maps, ProbMap]:
     foreground, background = _mean(means, weight, _WIDE), _mean(means, 1 - weight, _WIDE)
     foreground = _mean(_without_background(means, weight, foreground, background), weight, _NARROW)
     background = _mean(background, 1 - weight, _NARROW)
-    foreground *= cv2.dilate(weight, np.ones((2 * COLORED + 1,) * 2, np.uint8)) > 0
     sides = sample([foreground, background], region.soft, region.alpha.shape)
     alpha = region.alpha.take(region.soft).repeat(3).reshape(-1, 3)
     return foreground, _without_background(region.soft_colors, alpha, *sides)
@@ -107,4 +88,4 @@ def _mean(values: Maps, weight: Maps, radius: int) -> Maps:
 
 def _without_background(image: Maps, alpha: ProbMap, foreground: Maps, background: Maps) -> Maps:
     """Corrects the mean color of the object by the color of each pixel, which also has some of the background."""
-    return np.clip(foreground + alpha * (image - alpha * foreground - (1 - alpha) * background), 0, 255)
+    return np.clip(foreground + alpha * (image - background - alpha * (foreground - background)), 0, 255)

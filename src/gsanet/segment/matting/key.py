@@ -23,7 +23,6 @@ from gsanet.segment.backdrop.surface import (
 )
 from gsanet.segment.backdrop.things import FAINT, band_width
 from gsanet.segment.matting.alpha import KeyedRegion, sample
-from gsanet.segment.matting.colors import COLORED
 from gsanet.segment.matting.spill import remove_spill
 from gsanet.utils.masks import bounding_box, dilated, distance_to, eroded, object_mask, overlapping_components
 from gsanet.utils.types import ImageArray, Maps, ProbMap
@@ -134,8 +133,7 @@ class _Crop:
         if backdrop.tolerance > TOLERANCE:  # noise leaves specks
             alpha *= overlapping_components(alpha > 0.03, self.mask)
 
-        near = cv2.dilate(resize(alpha, (len(means), means.shape[1])), np.ones((2 * COLORED + 1,) * 2, np.uint8)) > 0
-        colors = resize(cv2.copyTo(cv2.convertScaleAbs(means), near.view(np.uint8)), (len(alpha), alpha.shape[1]))
+        colors = resize(cv2.convertScaleAbs(means), (len(alpha), alpha.shape[1]))
         cv2.copyTo(self.image, self.mask.view(np.uint8), colors)
         colors.reshape(-1, 3)[soft] = np.rint(_without_backdrop(own, alpha.take(soft)[:, None], front, back, is_key))
         return alpha, colors

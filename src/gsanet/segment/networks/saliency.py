@@ -33,7 +33,9 @@ class SaliencyPredictor:
     wait: bool = False
     """Whether frames that need no prediction wait for the next one that does, so that more run in parallel."""
     slots: bool = False
-    """Whether frames get slot maps."""
+    """Whether all frames get slot maps."""
+    keyframe_slots: bool = False
+    """Whether those get slot maps on which the network runs anyway."""
     batch: int = 1
     """Frames per forward pass."""
     workers: int = 1
@@ -85,7 +87,8 @@ class SaliencyPredictor:
             inputs = [[frame.full_frame(view) for frame in frames] for view in self.views]
         references = references or [()] * len(self.views)  # each frame is its own reference
         # Slot maps come from the first view.
-        predictions = [self.runtime(view, references[k], self.slots and k == 0) for k, view in enumerate(inputs)]
+        slots = self.slots or self.keyframe_slots
+        predictions = [self.runtime(view, references[k], slots and k == 0) for k, view in enumerate(inputs)]
         maps = [average_views(frame_predictions, self.views) for frame_predictions in zip(*predictions, strict=True)]
         return maps, [prediction.slots for prediction in predictions[0]]
 
@@ -94,7 +97,8 @@ class SaliencyPredictor:
         if frame.saliency is not None:
             return frame.saliency
         # With as many threads as in other frames, which changes the rounding.
-        ((maps, _),) = self._parallel([partial(self._predict_full_frames, [frame.get_inputs()], frame.references)])
+        ((maps, slots),) = self._parallel([partial(self._predict_full_frames, [frame.get_inputs()], frame.references)])
+        frame.slots = slots[0]
         return maps[0]
 
 

@@ -11,7 +11,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.segment.engine.cleaning import remove_specks
+from gsanet.segment.engine.cleaning import join_objects, remove_specks
 from gsanet.segment.engine.loop import follow
 from gsanet.segment.engine.prompt_follower import KnownFrame, PromptFollower
 from gsanet.segment.motion.frames import FrameInfo, FrameState
@@ -267,6 +267,7 @@ def _result(frame: Frame, maps: Maps, ids: Sequence[int], threshold: float, *, c
     maps = np.stack([remove_specks(own_map, threshold) if clean else own_map for own_map in maps[: len(own)]])
     large = (resize(probability, frame.size) for probability in maps)
     nearest = np.stack([*large]).argmax(0) if len(own) > 1 else np.zeros((1, 1), int)
-    result = result_from_masks(frame, maps.sum(0).clip(0, 1), np.array(own, np.uint16)[nearest], threshold)
+    together = join_objects([*maps]) if clean else maps.sum(0).clip(0, 1)
+    result = result_from_masks(frame, together, np.array(own, np.uint16)[nearest], threshold)
     result.from_user = True
     return result

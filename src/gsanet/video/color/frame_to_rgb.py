@@ -21,7 +21,7 @@ from gsanet.video.color.container_crop import Crop
 from gsanet.video.color.hdr import HLG, LINEAR, PQ, tone_map
 from gsanet.video.color.orientation import UPRIGHT, Orientation, of_angle, of_matrix
 from gsanet.video.color.tags import SWSCALE_MATRICES, default_matrix
-from gsanet.video.color.yuv import Pixels, YuvImage, is_plain_yuv
+from gsanet.video.color.yuv import Pixels, YuvImage, is_plain_yuv, ten_bits_to_rgb, with_planes
 
 _KINDS = {LINEAR: "linear light", PQ: "high dynamic range (PQ)", HLG: "high dynamic range (HLG)"}
 """Display names of transfer functions."""
@@ -111,10 +111,11 @@ class RgbConverter:
         return self._info.orientation.apply(self._info.crop.apply(self.to_rgb(frame)))
 
     def to_pixels(self, frame: VideoFrame) -> Pixels:
-        """As :meth:`to_displayed`. The frame stays in its planes if it is large and needs only a color matrix."""
-        is_as_stored = self._tone is None and self._info.orientation == UPRIGHT and self._info.crop == Crop()
+        """As :meth:`to_displayed`. A large frame that needs only a color matrix gives its planes, upright."""
+        is_as_stored = self._tone is None and self._info.crop == Crop()
         if is_as_stored and is_plain_yuv(frame) and frame.width * frame.height >= _MIN_PLANES:
-            return YuvImage.of(frame, self._color_space(frame))
+            stored = YuvImage.of(frame, self._color_space(frame))
+            return with_planes(stored, map(self._info.orientation.apply, stored.yuv))
         return self.to_displayed(frame)
 
     def to_rgb(self, frame: VideoFrame) -> NDArray[np.uint8]:
@@ -124,6 +125,8 @@ class RgbConverter:
                 # swscale would treat single-channel floats as limited range.
                 gray = self._converter.reformat(frame, format=f"grayf32{_ORDER}").to_ndarray()
                 stored = np.repeat((np.clip(np.nan_to_num(gray), 0, 1) * 65535).astype(np.uint16)[..., None], 3, 2)
+            elif is_plain_yuv(frame, bits=10):
+                stored = ten_bits_to_rgb(frame, self._color_space(frame))
             else:
                 stored = self._converted(frame, _WITH_ALPHA if _has_alpha(frame) else _SIXTEEN_BITS)
             return self._tone(unpremultiply(stored) if is_float(frame) else stored)

@@ -7,6 +7,7 @@ import math
 from collections.abc import Sequence
 from typing import NamedTuple, TypeVar
 
+import cv2
 import numpy as np
 from numpy.typing import NDArray
 
@@ -30,6 +31,10 @@ class Orientation(NamedTuple):
         contiguous."""
         if self == UPRIGHT:
             return image
+        if image.dtype == np.uint8 and image.shape[2:] in ((), (3,), (4,)):  # OpenCV is several times as fast
+            image = cv2.transpose(image) if self.transposed else image
+            axes = -1 if self.flipped_x and self.flipped_y else int(self.flipped_x)
+            return cv2.flip(image, axes) if self.flipped_x or self.flipped_y else image
         if self.transposed:
             image = image.swapaxes(0, 1)
         return np.ascontiguousarray(image[:: -1 if self.flipped_y else 1, :: -1 if self.flipped_x else 1])

@@ -4,6 +4,7 @@ The fast code of swscale rounds down, which makes frames one to two levels darke
 OpenCV.
 """
 
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import cache
 from typing import Any, TypeAlias
@@ -17,7 +18,7 @@ from numpy.typing import NDArray
 from gsanet.utils.types import ImageArray, Place
 from gsanet.video.resize import resize
 
-_FORMATS = ("yuv420p", "yuvj420p")
+_FORMATS = {8: ("yuv420p", "yuvj420p"), 10: ("yuv420p10le",)}
 
 _STRIP = 128
 """Rows that are converted at once. Small temporary arrays stay in the cache."""
@@ -26,9 +27,18 @@ _LUMA = {1: (0.2126, 0.0722), 4: (0.30, 0.11), 5: (0.299, 0.114), 7: (0.212, 0.0
 """Color space of swscale -> weights of red and blue in luma (ITU-T H.273)."""
 
 
-def is_plain_yuv(frame: VideoFrame) -> bool:
-    """Whether :meth:`YuvImage.of` takes this frame: 8-bit 4:2:0 with even sides, stored from top to bottom."""
-    return frame.format.name in _FORMATS and frame.width % 2 == frame.height % 2 == 0 and frame.planes[0].line_size > 0
+def is_plain_yuv(frame: VideoFrame, bits: int = 8) -> bool:
+    """Whether a frame is 4:2:0 with these *bits* and even sides, stored from top to bottom."""
+    is_even = frame.width % 2 == frame.height % 2 == 0
+    return frame.format.name in _FORMATS[bits] and is_even and frame.planes[0].line_size > 0
+
+
+def ten_bits_to_rgb(frame: VideoFrame, color_space: int) -> NDArray[np.uint16]:
+    """RGB (H,W,3) with 16 bits of a frame that :func:`is_plain_yuv` with 10, as phones store HDR."""
+    y, *chroma = _arrays(frame, "<u2")
+    is_full = frame.color_range == ColorRange.JPEG
+    matrix = _matrix(color_space, is_full) * (1 / 4, 1 / 4, 1 / 4, 1) * (65535 / 255.75 if is_full else 257)
+    return cv2.transform(cv2.merge([y, *(cv2.resize(plane, y.shape[::-1]) for plane in chroma)]), matrix)
 
 
 @dataclass(frozen=True, eq=False)
@@ -102,6 +112,25 @@ def as_rgb(image: Pixels) -> ImageArray:
     return image() if isinstance(image, YuvImage) else image
 
 
+def planes_of(image: Pixels) -> Sequence[ImageArray]:
+    """Y, U and V, or RGB as one plane (H,W,3). Code that works plane by plane serves both."""
+    return image.yuv if isinstance(image, YuvImage) else [image]
+
+
+def with_planes(image: Pixels, planes: Iterable[ImageArray]) -> Pixels:
+    """An image of the same kind with other *planes*."""
+    first, *chroma = planes
+    return replace(image, y=first, u=chroma[0], v=chroma[1]) if isinstance(image, YuvImage) else first
+
+
+def filled_like(image: Pixels, color: Sequence[int]) -> Pixels:
+    """An image of the same kind and size with one RGB *color*."""
+    if not isinstance(image, YuvImage):
+        return np.tile(np.full_like(image[:1], color), (len(image), 1, 1))  # faster than broadcasting three values
+    values = image.colors_to_yuv(np.array([[color]], np.uint8))[0, 0]
+    return with_planes(image, map(np.full_like, image.yuv, values))
+
+
 def resized_rgb(image: Pixels, size: tuple[int, int]) -> ImageArray:
     """RGB of an image with *size* (h,w). Planes are reduced before they are converted."""
     if not isinstance(image, YuvImage) or size[0] >= image.shape[0]:
@@ -142,8 +171,7 @@ def colors_at(image: Pixels, indices: NDArray[np.intp]) -> ImageArray:
 
 def chroma_indices(indices: NDArray[np.intp], width: int) -> NDArray[np.intp]:
     """Flat indices in the planes U and V for those in a plane Y of this *width*."""
-    rows = indices // width
-    return rows // 2 * (width // 2) + (indices - rows * width) // 2
+    return (indices >> 1) - (indices // width + 1 >> 1) * (width // 2)
 
 
 def _padded_crop(array: ImageArray, place: Place) -> ImageArray:
@@ -151,9 +179,10 @@ def _padded_crop(array: ImageArray, place: Place) -> ImageArray:
     return cv2.copyMakeBorder(array[place], 0, below, 0, right, cv2.BORDER_REPLICATE)
 
 
-def _arrays(frame: VideoFrame) -> list[ImageArray]:
+def _arrays(frame: VideoFrame, dtype: str = "u1") -> list[NDArray[Any]]:
+    step = np.dtype(dtype).itemsize
     return [
-        np.ndarray((plane.height, plane.width), np.uint8, memoryview(plane), strides=(plane.line_size, 1))
+        np.ndarray((plane.height, plane.width), dtype, memoryview(plane), strides=(plane.line_size, step))
         for plane in frame.planes
     ]
 

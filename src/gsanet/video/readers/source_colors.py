@@ -1,6 +1,7 @@
 """Gives cut-outs the colors of a source with more than 8 bits. The source is decoded a second time for them."""
 
 from collections.abc import Iterator
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -17,6 +18,7 @@ class SourceColors:
     def __init__(self, video: VideoFile) -> None:
         self._video = video.with_16_bits()
         self._frames: Iterator[Frame] | None = None
+        self._last: Frame | None = None  # the files of several objects ask for the same frame
 
     @classmethod
     def of(cls, clip: Clip) -> "SourceColors | None":
@@ -32,13 +34,14 @@ class SourceColors:
         """
         if self._frames is None:
             self._frames = self._video.frames_at(range(int(name), self._video.length))
-        frame = next((frame for frame in self._frames if frame.name == name), None)
-        if frame is None:
+        if self._last is None or self._last.name != name:
+            self._last = next((frame for frame in self._frames if frame.name == name), None)
+        if (frame := self._last) is None:
             raise GsanetError(f"{self._video.path} changed while it was read: frame {name} is missing")
         return (frame.image - 256 * image.astype(np.int32)).clip(-256, 256).astype(np.int16)
 
 
-def add_remainder(image: ImageArray, alpha: ImageArray, remainder: NDArray[np.int16]) -> NDArray[np.uint16]:
+def add_remainder(image: ImageArray, alpha: ImageArray, remainder: NDArray[np.int16]) -> NDArray[Any]:
     """16-bit RGBA (H,W,4) of an RGB or RGBA *image*, with the *remainder* where the subject's *alpha* (H,W) is above 0.
 
     Colors have 256 times their 8-bit values, which swscale expects. Alpha has the full range.

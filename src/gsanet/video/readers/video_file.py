@@ -88,13 +88,15 @@ class VideoFile(Clip):
             if first is None:
                 raise GsanetError(f"{path}: no frame could be decoded; is the file complete?")
             self._display_info = display_info.with_first_frame(first, stream)
+            # Phones rotate their clips, and record no fields.
+            is_rotated = self._display_info.orientation.transposed
+            self._may_have_fields = first.height <= MAX_HEIGHT and not (is_float(first) or is_rotated)
             height, width = self._display_info.orientation.size(*display_info.crop.size(first.height, first.width))
             notes = RgbConverter(self._display_info).conversion_notes(first)
             self.has_more_bits = RgbConverter(self._display_info).has_more_bits(first) and ON_WHITE not in notes
             self._first = first.pts
             self._is_16_bit = is_16_bit(first)
             self._marked_interlaced = bool(first.interlaced_frame)
-            self._may_have_fields = first.height <= MAX_HEIGHT and not is_float(first)
             self._time_base = stream.time_base or Fraction(1)
             self._in_stored_order = has_decode_order_times(stream)
             self._period = field_period(stream, chain((first,), frames))

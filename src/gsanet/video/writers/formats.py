@@ -64,12 +64,12 @@ class VideoFormat:
         """Width and height of frames of this size after padding."""
         return max(self.smallest, width + self.even * width % 2), max(self.smallest, height + self.even * height % 2)
 
-    def takes(self, planes: YuvImage) -> bool:
-        """Whether the encoder takes these planes as they are."""
-        height, width, _ = planes.shape
+    def takes(self, planes: YuvImage, size: tuple[int, int] | None = None) -> bool:
+        """Whether the encoder takes these planes, or a crop of them with *size* (h,w), without a conversion."""
+        height, width = size or planes.shape[:2]
         same_colors = planes.color_space == SWSCALE_MATRICES[default_matrix(width, height)] and not planes.full_range
         fits = self.smallest <= min(width, height) and max(width, height) <= self.largest
-        return self.pixels in ("yuv420p", "yuva420p") and same_colors and fits
+        return self.pixels in ("yuv420p", "yuva420p") and same_colors and fits and width % 2 == height % 2 == 0
 
     def options_for(self, pixels: int) -> dict[str, str]:
         """Options of the first encoder for frames with this number of pixels."""
@@ -131,7 +131,8 @@ PRORES_4444 = VideoFormat(
         frozenset({"pcm_s16le", "pcm_s16be", "pcm_s24le", "pcm_s24be", "pcm_s32le"}),
         encoder="pcm_s16le",
     ),
-    options={"profile": "4444", "alpha_bits": "8", "vendor": "apl0"},
+    # The finest quantizer, in units of 118. The search for one takes four fifths of the time, and finds the same.
+    options={"profile": "4444", "alpha_bits": "8", "vendor": "apl0", "flags": "+qscale", "global_quality": "118"},
     alpha=True,
 )
 """ProRes 4444 in QuickTime: for video editors; large files."""

@@ -33,6 +33,13 @@ CLIP_FORMATS: dict[str, VideoFormat | type[AnimationWriter]] = {
 IMAGE_FORMATS = {".png": "PNG", ".webp": "WEBP", ".jpg": "JPEG", ".jpeg": "JPEG"}
 """Suffixes of files that show one frame, with the name of the format in PIL."""
 
+VIEWERS = {
+    ".webm": "Chrome, Edge and Firefox show its transparency",
+    ".mov": "video editors show its transparency",
+    ".mkv": "FFmpeg and some video editors show its transparency",
+}
+"""Suffixes of files whose alpha most players ignore."""
+
 
 def is_transparent(suffix: str) -> bool:
     """Whether files with this suffix can be transparent."""
@@ -87,10 +94,10 @@ class OutputFile(AbstractContextManager["OutputFile"]):
         self._image: Pixels | None = None
         self._repeated = 0
 
-    def takes(self, planes: YuvImage) -> bool:
-        """Whether the file is a video that stores these planes as they are."""
+    def takes(self, planes: YuvImage, size: tuple[int, int] | None = None) -> bool:
+        """Whether the file is a video whose format takes these planes (:meth:`VideoFormat.takes`)."""
         format = self._format or CLIP_FORMATS.get(self.path.suffix.lower())
-        return isinstance(format, VideoFormat) and format.takes(planes) and self._pixel_aspect == 1
+        return isinstance(format, VideoFormat) and format.takes(planes, size) and self._pixel_aspect == 1
 
     def write(self, image: Pixels, time: float) -> None:
         """Appends the image of a frame with this time in the clip.

@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from gsanet.results import render
+from gsanet.results import panel as panels
 from gsanet.segment import FrameResult
 
 
@@ -44,17 +44,17 @@ def test_overlay_without_an_object_is_the_frame(result):
 
 
 def test_panel_shows_errors_against_the_true_mask(result):
-    without = render.panel(result)
+    without = panels.panel(result)
     truth = result.mask.copy()
     truth[:, :50] = False
     truth[40:50, 30:70] = True
-    image = render.panel(result, truth)
+    image = panels.panel(result, truth)
     assert (image.shape[0], image.shape[1] - without.shape[1]) == (without.shape[0], 324)
     np.testing.assert_array_equal(image[:, : without.shape[1]], without)
     tile = image[image.shape[0] // 2 + 20 :, -320:]
     colors, counts = np.unique(tile.reshape(-1, 3), axis=0, return_counts=True)
     pixels = {tuple(color): count for color, count in zip(colors.tolist(), counts.tolist(), strict=True)}
-    too_much, missed = pixels[tuple(render.TINT)], pixels[(40, 90, 255)]
+    too_much, missed = pixels[tuple(panels.TINT)], pixels[(40, 90, 255)]
     assert 0.8 < too_much / missed < 1.3  # 20 x 20 and 40 x 10 pixels
 
 
@@ -62,7 +62,7 @@ def test_panel_shows_errors_against_the_true_mask(result):
 def test_panel_shows_ten_images(result, size):
     result.image = np.full((*size, 3), 100, np.uint8)
     result.probability = np.zeros(size, np.float32)
-    image = render.panel(result)
+    image = panels.panel(result)
     height = max(1, round(320 * size[0] / size[1]))
     assert image.shape == (2 * (height + 18) + 4, 5 * 320 + 4 * 4, 3)
     assert (image[18, 0] == 100).all()
@@ -70,14 +70,14 @@ def test_panel_shows_ten_images(result, size):
 
 def test_gray_values_are_rounded():
     np.testing.assert_array_equal(
-        render.to_uint8_gray(np.array([[-1, 0, 0.5, 1, 2]], np.float32)), [[0, 0, 128, 255, 255]]
+        panels.to_uint8_gray(np.array([[-1, 0, 0.5, 1, 2]], np.float32)), [[0, 0, 128, 255, 255]]
     )
 
 
 def test_panel_without_some_slot_maps(result):
-    complete = render.panel(result)
+    complete = panels.panel(result)
     result.slots = {name: value for name, value in result.slots.items() if not name.startswith("coarse")}
-    fewer = render.panel(result)
+    fewer = panels.panel(result)
     assert fewer.shape == complete.shape
     different = (fewer != complete).any(-1)
     assert different.any() and (fewer[different] == 255).all()

@@ -1,0 +1,47 @@
+"""Crops across cuts, between black bars, and around outlines."""
+
+import numpy as np
+
+from gsanet import open_clip
+from gsanet.results.background import open_background
+from gsanet.results.edits import Edits
+from gsanet.results.framing import choose_crop
+from gsanet.results.renderer import Renderer
+from gsanet.segment.result import result_from_masks
+from gsanet.video.writers.output_file import OutputFile
+
+UPRIGHT = Edits(aspect="9:16")
+
+
+def gray_clip(frames, bar=0):
+    images = np.zeros((frames, 180, 320, 3), np.uint8)
+    images[:, bar : 180 - bar] = 150
+    return open_clip(images)
+
+
+def rendered(clip, renderer):
+    whole = np.ones((clip.height, clip.width), np.float32)
+    return [renderer(result_from_masks(frame, whole).copy_with(backdrop_choice="none")) for frame in clip]
+
+
+def test_each_shot_is_framed_as_if_it_were_alone():
+    shots = [[[box]] * 2 for box in ((40, 40, 30, 140), (240, 40, 30, 140), (60, 20, 200, 160))]
+    alone = [box for shot in shots for box in choose_crop(shot, [0, 0], gray_clip(2), UPRIGHT)]
+    crops = choose_crop([boxes for shot in shots for boxes in shot], [0, 0, 1, 1, 2, 2], clip := gray_clip(6), UPRIGHT)
+    assert crops == alone
+    assert {frame.cutout.shape for frame in rendered(clip, Renderer(clip, UPRIGHT, crop=crops))} == {(384, 216, 4)}
+
+
+def test_black_bars_stay_out_of_a_new_aspect(tmp_path):
+    clip = gray_clip(1, bar=26)
+    assert choose_crop([[(140, 60, 40, 94)]], [0], clip, UPRIGHT) == [(124, 26, 72, 128)]
+    wide = choose_crop([[(60, 60, 200, 94)]], [0], clip, UPRIGHT)
+    (frame,) = rendered(clip, Renderer(clip, UPRIGHT, open_background("blur"), wide))
+    assert frame.for_file("composite", OutputFile(tmp_path / "a.png", clip)).min() > 140
+
+
+def test_an_outline_is_closed_where_the_subject_touches_the_frame():
+    clip, edits = gray_clip(1), Edits(crop=True, outline="white", outline_width=10)
+    (frame,) = rendered(clip, Renderer(clip, edits, crop=choose_crop([[(0, 0, 320, 180)]], [0], clip, edits)))
+    for line in (frame.cutout[100], frame.cutout[:, 100]):
+        assert (line == 255).all(1).sum() == 20 and not line[[0, -1], 3].any()
