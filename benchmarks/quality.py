@@ -18,7 +18,7 @@ import numpy as np
 import onnxruntime
 from belongings import Faults
 from cached_session import CachedSession, prune_cache
-from quality_sets import ALPHA_ERRORS, FAULTS, HELD_OUT_MODEL, HELD_OUT_SETS, SETS, SHARED, WARNINGS, Score
+from quality_sets import ALPHA_ERRORS, FAULTS, HELD_OUT_MODEL, HELD_OUT_SETS, KEY_GAINS, SETS, SHARED, WARNINGS, Score
 
 from gsanet import Segmenter
 from gsanet.evaluation.compare import bootstrap
@@ -95,6 +95,9 @@ def main() -> None:
             stored[name] = before | {clip: [round(value, 2) for value in score] for clip, score in scores.items()}
             arguments.stored.write_text(json.dumps(stored).replace("], ", "],\n  ").replace("}, ", "},\n ") + "\n")
     print_alpha_errors()
+    if KEY_GAINS:
+        losses = sum(gain < -1 for gain in KEY_GAINS)
+        print(f"even: backdrops change J by {np.mean(KEY_GAINS):+.2f}, and cost more than 1 in {losses} photographs")
     if FAULTS:
         kept, holes, pieces = Faults(*np.nanmean(FAULTS, axis=0))
         print(

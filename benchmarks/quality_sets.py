@@ -7,6 +7,7 @@ The sets are in `../shared`, or in the folder GSANET_SHARED:
 - held: J with the things that subjects hold and wear, in clips from COCO (belongings.py) and in those of `subjects`.
 - every_frame: clips with true alpha in all frames. The score is the share of the cut-outs without a visible fault.
 - plain: the same for things on plain backdrops.
+- even: J of 60 photographs of DUTS with even backgrounds (even_photos.py), also against `--backdrop none`.
 - scenes: rendered clips with a second object (objects.py). In `entering`, there is no prompt, and both objects count.
   In the others, the pasted object is followed from its true first mask. J is of all frames together.
 - ids: all scenes of objects.py, with `--object all`. The score is the share of the found pixels with the correct ID.
@@ -25,7 +26,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import closing
 from functools import cache, partial
-from itertools import pairwise, product
+from itertools import islice, pairwise, product
 from pathlib import Path
 from typing import NamedTuple
 from zlib import crc32
@@ -34,6 +35,7 @@ import cv2
 import numpy as np
 import objects
 from belongings import Label, find_faults, find_owners, render_owner
+from even_photos import even_photos
 from objects import ObjectSequence, load_sequence, render_clip
 from rooms import FPS, ROOMS, render_room, room_files
 
@@ -185,6 +187,26 @@ def score_alpha(clip: Path, alphas: Path, segmenter: Segmenter) -> Score:
     return Score(float(np.mean(scores)), min(scores))
 
 
+KEY_GAINS: list[float] = []
+"""J of each photograph with an even background, minus its J with ``--backdrop none``."""
+
+
+def score_even_photo(file: Path, label: Path, segmenter: Segmenter) -> Score:
+    """J of a photograph. What its backdrop has changed is recorded in :data:`KEY_GAINS`."""
+    keyed, unkeyed = (
+        100 * region_similarity(segmenter.segment(file, **changes)[0], read_mask_annotation(label))
+        for changes in ({}, {"backdrop": "none"})
+    )
+    KEY_GAINS.append(keyed - unkeyed)
+    return Score(keyed, keyed)
+
+
+def even_clips() -> Clips:
+    """Real photographs before the sky, water, walls and studio sweeps."""
+    for file, label in islice(even_photos(SHARED / "data/DUTS_train"), 60):
+        yield file.stem, partial(score_even_photo, file, label)
+
+
 @cache
 def davis_videos() -> dict[str, Video]:
     """The videos of DAVIS train by name."""
@@ -266,6 +288,7 @@ SETS: dict[str, Callable[[], Clips]] = {
     "held": held_clips,
     "every_frame": partial(alpha_clips, "every_frame"),
     "plain": partial(alpha_clips, "plain"),
+    "even": even_clips,
     "moving": partial(labelled_clips, "subjects/moving"),
     "everyday": partial(labelled_clips, "everyday"),
     "scenes": partial(rendered_clips, score_scene, SCENES),

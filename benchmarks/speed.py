@@ -4,7 +4,7 @@
     python benchmarks/speed.py ../shared/subjects/clips/striped_shirt.mp4 --phone --revision 4d278477
 
 ``--phone`` measures 48 frames of each clip as phones store them, a download from the page, and the demo.
-Otherwise, each clip is enlarged to each height first. Revisions take turns, so that they share the state of the machine.
+Otherwise, each clip is enlarged to each height. Revisions take turns, so that they share the state of the machine.
 ``--mediapipe`` names a Python with ``mediapipe==0.10.14``. Its selfie segmenter knows only people, and its row
 includes decoding, but no cut-out and no encoding. ``--stages`` adds the table of ``gsanet bench``, whose sum is the CPU
 time of the command without its imports.

@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 from bundled_weights.precision import mixed_precision
 from bundled_weights.views import StoredViews
 from gsanet.data.mask_errors import random_pixel
-from gsanet.segment.backdrop.things import border_of
+from gsanet.segment.backdrop.surface import border_of
 from gsanet.utils.masks import distance_to
 from gsanet.video.images.io import Mask
 

@@ -165,8 +165,8 @@ class Options:
     threshold: Annotated[float, Field(gt=0, lt=1)] = THRESHOLD
     """Minimum probability of a pixel in the mask. A lower value finds more."""
     backdrop: Annotated[str, BeforeValidator(_backdrop_name)] = AUTO
-    """The plain backdrop of the clip: auto finds it, none ignores it, and a color (white, #00b140) names it. All
-    things before a backdrop are kept, with exact edges.
+    """The plain backdrop of the clip: auto finds it, none ignores it, and a color (white, #00b140) forces a key.
+    All things before a drawn backdrop are kept, with exact edges.
 
     In Python also (0, 177, 64) (:mod:`gsanet.segment.backdrop.finder`)."""
     object: Annotated[str | None, BeforeValidator(prompt_text)] = None

@@ -8,7 +8,7 @@ CHROMA_GREEN = (0, 177, 64)
 """RGB of ``green``: the color of green screens, which video editors key out. In CSS, green is (0,128,0)."""
 
 
-def parse_color(text: str) -> tuple[int, ...]:
+def parse_color(text: str) -> tuple[int, int, int]:
     """RGB of ``#00ff00``, ``00ff00``, ``0,255,0``, ``0 255 0``, a CSS color or ``green`` (:data:`CHROMA_GREEN`).
 
     Raises a ValueError for other texts.
@@ -21,4 +21,4 @@ def parse_color(text: str) -> tuple[int, ...]:
     rgb = ImageColor.getrgb(f"rgb({text})" if re.fullmatch(r"\d+,\d+,\d+", text) else text)[:3]
     if max(rgb) > 255:
         raise ValueError(f"{text} has a value above 255")
-    return rgb
+    return rgb[0], rgb[1], rgb[2]

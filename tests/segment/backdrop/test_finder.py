@@ -39,15 +39,15 @@ BACKDROPS = {
     "white": flat(WHITE),
     "black": flat((0, 0, 0)),
     "magenta": flat(MAGENTA),
-    "sweep": lit(WALL),
-    "green screen": lit(GREEN),
+    "pale": flat(WALL),
+    "green": flat(GREEN),
     "gradient": np.linspace((90, 160, 250), (230, 235, 250), HEIGHT)[:, None].repeat(WIDTH, 1),
     "stripes": sky_and_ground(),
 }
 
 
 @pytest.mark.parametrize("backdrop", BACKDROPS.values(), ids=BACKDROPS)
-def test_all_things_before_a_backdrop_are_kept(backdrop):
+def test_all_things_before_a_drawn_backdrop_are_kept(backdrop):
     text, resting = letters(190, 60), shape("rectangle", (250, 130, 300, 180))
     image = compose(backdrop, (DISC, textured((170, 90, 40))), (text, (200, 30, 30)), (resting, (30, 60, 160)))
     result = keyed(image, DISC)
@@ -84,7 +84,7 @@ def test_gaps_lose_a_key_color():
     assert (cutout[..., [0, 2]].min(2) - cutout[..., 1])[cutout[..., 3] > 25].max() < 10
 
 
-@pytest.mark.parametrize("backdrop", [flat(WHITE), lit(WALL), lit(GREEN)], ids=["white", "sweep", "green"])
+@pytest.mark.parametrize("backdrop", [flat(WHITE), flat(WALL), lit(GREEN)], ids=["white", "pale", "green"])
 @pytest.mark.parametrize("softness", [0.5, 6])
 def test_shadows_stay_out(backdrop, softness):
     shadow = cv2.GaussianBlur(shape("ellipse", (80, 140, 220, 175)), (0, 0), softness)
@@ -92,16 +92,23 @@ def test_shadows_stay_out(backdrop, softness):
     assert result.backdrop and alpha_error(result, DISC) < 0.03
 
 
-@pytest.mark.parametrize("backdrop", [flat(WHITE), lit(WALL)], ids=["white", "sweep"])
+@pytest.mark.parametrize("backdrop", [flat(WHITE), flat(WALL)], ids=["white", "pale"])
 def test_a_deep_tinted_contact_shadow_stays_out(backdrop):
     shadow = cv2.GaussianBlur(shape("ellipse", (70, 145, 160, 168)), (0, 0), 4)
     result = keyed(compose(backdrop, (shadow, (50, 20, 10)), (DISC, textured((200, 40, 30)))), DISC)
     assert result.backdrop and alpha_error(result, DISC) < 0.03
 
 
-def test_a_label_in_the_color_of_a_lit_screen_stays():
-    image = compose(lit(GREEN), (DISC, textured(BROWN)), (shape("rectangle", (90, 90, 130, 130)), lit(GREEN)))
-    assert alpha_error(keyed(image, DISC), DISC) < 0.02
+@pytest.mark.parametrize("color", [WALL, (235, 235, 240), (110, 160, 230)], ids=["sweep", "snow", "sky"])
+def test_the_networks_decide_before_other_filmed_surfaces(color):
+    trim = shape("rectangle", (60, 105, 160, 110))
+    result = keyed(compose(lit(color), (DISC + SWITCH, (20, 20, 20)), (trim, lit(color))), DISC)
+    assert result.backdrop is None and np.array_equal(result.mask, DISC > 0.5)
+
+
+def test_a_round_portrait_with_a_margin_is_a_scene():
+    disk = shape("ellipse", (92, 8, 292, 208))
+    assert keyed(compose(flat(WHITE), (disk, textured(WALL)), (BUST * disk, BROWN)), BUST * disk).backdrop is None
 
 
 def test_a_reflection_stays_out():

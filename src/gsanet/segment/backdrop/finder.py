@@ -1,31 +1,35 @@
 """Finds the plain backdrop of a shot, and corrects the masks of the networks with it.
 
-The first frame that shows anything decides what its shot has: see :func:`_decide`.
+A drawn backdrop keeps all that differs from it. A filmed screen keys what the networks have chosen. Before anything
+else, such as a wall or the sky, the networks decide alone.
 """
 
+from collections.abc import Callable
 from dataclasses import replace
-from enum import Enum, auto
+from functools import cache, cached_property, partial
 from typing import NamedTuple
 
 import cv2
 import numpy as np
 
 from gsanet.segment.backdrop.bars import area_between_bars, scaled_place, without_bars
+from gsanet.segment.backdrop.drawn import FAINT, Separation, separate
+from gsanet.segment.backdrop.screen import ScreenMattes, find_screen, has_hue_of, is_smooth, purity, screen_color
 from gsanet.segment.backdrop.surface import (
     TOLERANCE,
     Backdrop,
+    band_width,
+    border_of,
     difference,
     fit_stripes,
     fit_surface,
     is_key_color,
-    is_key_for,
-    is_shade,
+    median_color,
     with_shading,
 )
-from gsanet.segment.backdrop.things import FAINT, Separation, border_of, separate
 from gsanet.segment.options import AUTO, NO_BACKDROP
 from gsanet.utils.colors import parse_color
-from gsanet.utils.masks import THRESHOLD, bounding_box, dilated, object_mask, overlapping_components
+from gsanet.utils.masks import THRESHOLD, bounding_box, dilated, eroded, fill_holes, object_mask, overlapping_components
 from gsanet.utils.timing import timed
 from gsanet.utils.types import Color, ImageArray, Place, ProbMap
 from gsanet.video.color.yuv import Pixels, resized_rgb
@@ -44,6 +48,15 @@ _SMALLEST = 8
 _NAMED_COLOR = 100
 """Largest difference of a backdrop from the color that the user names."""
 
+_MUCH = 0.4
+"""Lowest share of the ring around a subject that shows its backdrop."""
+
+_EXACT = 1
+"""Largest difference of most pixels of a drawn backdrop from its surface. Real light is less regular."""
+
+_LIGHT_CHANGE = 0.1
+"""Relative change of the brightness after which a screen is judged again."""
+
 _WHITE: Color = (255, 255, 255)
 
 
@@ -58,34 +71,6 @@ class KeyedFrame(NamedTuple):
     def corrected_iou(self, predicted: float | None) -> float | None:
         """The IoU that the tracker has *predicted*, without its doubt about this share."""
         return None if predicted is None else predicted + (1 - predicted) * self.by_color
-
-
-class _Keep(Enum):
-    """What the masks of a shot keep."""
-
-    UNCHANGED = auto()
-    """The shot has no backdrop."""
-    SUBJECT = auto()
-    """What the networks have chosen, as before a green screen with stands."""
-    INSIDE = auto()
-    """Also all other things, except those that have reached the border of the frame ever since they appeared."""
-    ALL = auto()
-
-
-class _Fit(NamedTuple):
-    """A surface, and how well it describes a thumbnail outside the subject."""
-
-    color: Color
-    surface: ImageArray
-    at_border: float
-    """Share of the border of the frame that shows the surface."""
-    at_subject: float
-    """The same for the surroundings of the subject, or for the whole frame without one."""
-    is_key: bool
-    is_drawn: bool
-    """Both as in :class:`Backdrop`."""
-    is_empty: bool
-    """Whether the frame shows nothing else."""
 
 
 class BackdropFinder:
@@ -107,8 +92,9 @@ class BackdropFinder:
 
     def start_shot(self) -> None:
         """Lets the next frame decide anew."""
-        self._keep = _Keep.UNCHANGED if self._choice == NO_BACKDROP else None
-        self._last: Mask | None = None
+        self._is_drawn: bool | None = None
+        self._screen: Color | None = None
+        self._judged_light: float | None = None
 
     def key(self, pixels: Pixels, probability: ProbMap, alpha: ImageArray | None = None) -> KeyedFrame:
         """The map of the next frame (H,W,3). It is 0 in black bars, and where the source is transparent.
@@ -121,7 +107,7 @@ class BackdropFinder:
         if alpha is not None:
             probability = probability * (resize(alpha, (probability.shape[0], probability.shape[1])) > 0)
         probability = without_bars(probability, area, pixels.shape)
-        keyed = None if self._keep is _Keep.UNCHANGED else self._key(pixels, area, probability, alpha)
+        keyed = None if self._choice == NO_BACKDROP else self._key(pixels, area, probability, alpha)
         return keyed or KeyedFrame(probability)
 
     @timed("smooth")
@@ -129,103 +115,130 @@ class BackdropFinder:
         thumbnail = _View(pixels, area, probability, self._threshold, _THUMBNAIL)
         if min(thumbnail.size) < _SMALLEST:
             return None
-        is_cutout = alpha is not None and _share(thumbnail.crop(alpha) < 128, _surroundings(thumbnail.mask)) > 0.4
-        transparent = _Fit(_WHITE, thumbnail.image, 1, 1, is_key=False, is_drawn=True, is_empty=False)
-        fit = transparent if is_cutout else self._fit(thumbnail)
-        if fit is None or not self._is_plain(fit):
-            self._keep = _Keep.UNCHANGED
-            return None
-        if fit.is_empty and self._keep is None:  # a clip may fade in
-            return None
-        view = _View(pixels, area, probability, self._threshold, self._side)
-        if is_cutout:
-            assert alpha is not None
-            backdrop = Backdrop(_WHITE, np.full_like(view.image, 255), alpha=view.crop(alpha))
-        else:
-            visible = ~dilated(view.mask, 2)
-            surface = fit_stripes(view.image, visible)
-            surface = resize(fit.surface, view.size) if surface is None else surface
-            backdrop = with_shading(view.image, surface, visible, fit.color)
-            backdrop = replace(backdrop, is_drawn=fit.is_drawn, is_key=fit.is_key)
-        things = separate(view.image, backdrop, view.mask)
-        # Lettering that slides in looks like clutter until it has left the border.
-        if self._keep is None or (self._keep is _Keep.SUBJECT and fit.is_drawn):
-            self._keep = _decide(fit, things, is_named=self._color is not None)
-        if self._keep in (None, _Keep.UNCHANGED):
-            return None
-        self._last = mask = things.subject | self._kept_of(things.others)
-        by_color = 1 if is_cutout else _share(difference(view.image, backdrop.plate) >= FAINT, mask)
-        plate = cv2.copyTo(view.image, (dilated(things.shadows, 2) & ~mask).view(np.uint8), backdrop.plate.copy())
-        whole = replace(backdrop, plate=view.pad(plate), alpha=alpha if is_cutout else None)
-        return KeyedFrame(view.pad(mask.astype(np.float32)), whole, by_color)
+        view = cache(partial(_View, pixels, area, probability, self._threshold, self._side))
+        if self._is_drawn is not False and (keyed := self._key_drawn(thumbnail, view, alpha)):
+            return keyed
+        self._judge_screen(thumbnail)
+        return None if self._screen is None else self._key_screen(view(), self._screen)
 
-    def _fit(self, view: "_View") -> _Fit | None:
-        """None if the color that the user names is missing, or if the subject fills the frame."""
+    def _key_drawn(
+        self, thumbnail: "_View", open_view: Callable[[], "_View"], alpha: ImageArray | None
+    ) -> KeyedFrame | None:
+        """The first frame that shows anything decides whether a shot is drawn. A clip may fade in."""
+        if alpha is not None and _share(thumbnail.crop(alpha) < 128, thumbnail.ring) > _MUCH:
+            view = open_view()
+            backdrop = Backdrop(_WHITE, np.full_like(view.image, 255), is_drawn=True, alpha=view.crop(alpha))
+        elif (surface := self._drawn_surface(thumbnail)) is None:
+            self._is_drawn = False
+            return None
+        elif self._is_drawn is None and difference(thumbnail.image, surface.plate).max() < FAINT:
+            return None
+        else:
+            view = open_view()
+            backdrop = replace(_with_detail(surface, view), is_forced=self._color is not None)
+        things = separate(view.image, backdrop, view.mask)
+        if self._is_drawn is None:
+            self._is_drawn = self._decide(backdrop, things)
+        if not self._is_drawn:
+            return None
+        mask = things.subject | (things.others & self._adds_things)
+        plate = cv2.copyTo(view.image, (dilated(things.shadows, 2) & ~mask).view(np.uint8), backdrop.plate.copy())
+        return view.keyed(mask, replace(backdrop, plate=plate, alpha=None if backdrop.alpha is None else alpha))
+
+    def _drawn_surface(self, view: "_View") -> Backdrop | None:
+        """The flat color, the gradient or the stripes of a thumbnail, if it has such a backdrop."""
         image, visible = view.image, ~dilated(view.mask, 1)
-        border, around = border_of(view.size) & visible, _surroundings(view.mask)
-        samples = border
-        if self._color is not None:
-            samples = visible & (difference(image, np.full_like(image, self._color)) <= _NAMED_COLOR)
-            samples &= _share(samples, visible) > 0.1
-        elif around.any() and is_key_color(_median_color(image[around])):  # a screen need not fill the frame
-            samples = around
+        border = border_of(view.size) & visible
+        samples = border if self._color is None else visible & _is_near(image, self._color)
         if np.count_nonzero(samples) < min(view.size):
             return None
-        color = _median_color(image[samples])
-        stripes = fit_stripes(image, visible)
+        color, stripes = median_color(image[samples]), fit_stripes(image, visible)
+        is_forced = self._color is not None and not is_key_color(color)  # a saturated color can be a screen
         surface = fit_surface(image, visible, color) if stripes is None else stripes
         distance = difference(image, surface)
-        is_rough = cv2.morphologyEx(image, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8)).max(2) > TOLERANCE
-        shows = (distance <= TOLERANCE // 2) | (~is_rough & ((distance <= TOLERANCE) | is_shade(image, surface)))
-        is_flat = stripes is not None or np.ptp(surface, axis=(0, 1)).max() <= TOLERANCE // 2
-        is_pure = is_key_color(color) or min(color) >= 255 - TOLERANCE or max(color) <= TOLERANCE // 2
-        at_border, at_subject = _share(shows, border), _share(shows, around if around.any() else visible)
-        is_key = is_key_for(image, view.mask, color)
-        return _Fit(color, surface, at_border, at_subject, is_key, bool(is_flat and is_pure), distance.max() < FAINT)
+        if self._is_drawn or is_forced:  # things may cover much of it
+            is_plain = max(_share(distance <= TOLERANCE, own) for own in (border, view.ring)) > _MUCH
+        else:
+            is_flat = stripes is not None or np.ptp(surface, axis=(0, 1)).max() <= TOLERANCE // 2
+            is_plain = _share(distance <= _EXACT, border) > (0.7 if is_flat else 0.95)
+            is_plain &= _share(distance <= TOLERANCE, view.ring) > _MUCH
+            is_plain &= is_flat or screen_color(image, view.mask, view.ring) is None
+        return Backdrop(color, surface, is_drawn=True, is_key=_is_key_for(view, color)) if is_plain else None
 
-    def _is_plain(self, fit: _Fit) -> bool:
-        """Whether a frame may have a backdrop. Things may cover much of one that is known."""
-        if self._keep is not None or self._color is not None:
-            return max(fit.at_border, fit.at_subject) > 0.4
-        is_screen = fit.is_key and fit.at_subject > 0.75
-        return is_screen or (fit.at_border > (0.7 if fit.is_drawn else 0.9) and fit.at_subject > 0.4)
+    def _decide(self, backdrop: Backdrop, things: Separation) -> bool | None:
+        """Whether a shot with a plain surface is drawn. None leaves it to the next frame."""
+        color = backdrop.color
+        if backdrop.is_forced and not backdrop.is_key:
+            return True
+        if _is_picture(things):
+            return False
+        if not (is_key_color(color) or min(color) >= 255 - TOLERANCE or max(color) <= TOLERANCE):
+            # A wall has such a pale color. Its room shows at the border of the frame, or this cuts off the subject.
+            return not (things.has_clutter or (things.subject & border_of(things.subject.shape)).any())
+        if things.has_clutter:  # or lettering that slides in
+            self._screen = color if backdrop.is_key else None
+            return None
+        return True
 
-    def _kept_of(self, others: Mask) -> Mask:
-        if self._keep is _Keep.SUBJECT or not self._adds_things:
-            return np.zeros_like(others)
-        if self._keep is _Keep.ALL:
-            return others
-        at_border = overlapping_components(others, border_of(others.shape))
-        if self._last is not None and self._last.shape == others.shape:
-            at_border &= ~overlapping_components(at_border, self._last)
-        return others & ~at_border
+    def _judge_screen(self, view: "_View") -> None:
+        """Looks for a screen when a subject appears, and again when the light changes."""
+        light, last = float(view.image.mean()), self._judged_light
+        is_due = last is None or abs(light - last) > _LIGHT_CHANGE * last
+        if self._color is not None:
+            if is_key_color(self._color) and (is_due or self._screen is None):
+                self._screen, self._judged_light = _named_screen(view, self._color), light
+        elif is_due and view.mask.any():
+            still_shows = self._screen and _share(_is_like(view.image, self._screen), view.ring) > _MUCH
+            self._screen = screen_color(view.image, view.mask, view.ring) or (self._screen if still_shows else None)
+            self._judged_light = light
 
-
-def _decide(fit: _Fit, things: Separation, *, is_named: bool) -> _Keep | None:
-    """What the masks of a shot keep, by its first frame with a plain surface. None leaves it to the next frame.
-
-    A room shows itself at the border of the frame: there is clutter, or the frame cuts off the subject. Its walls have
-    pale colors and uneven light.
-    """
-    if not is_named and _is_framed(things):
-        return _Keep.UNCHANGED
-    if fit.is_drawn and not things.has_clutter:
-        return _Keep.ALL
-    is_cut_off = (things.subject & border_of(things.subject.shape)).any()
-    if is_named or not (things.has_clutter or is_cut_off):
-        return _Keep.INSIDE
-    if fit.is_key:
-        return _Keep.SUBJECT
-    return None if fit.is_drawn else _Keep.UNCHANGED
+    def _key_screen(self, view: "_View", color: Color) -> KeyedFrame | None:
+        if (screen := find_screen(view.image, view.mask, color)) is None:
+            return None
+        return view.keyed(ScreenMattes(view.image, screen, view.mask).keyed_mask(self._adds_things), screen)
 
 
-def _is_framed(things: Separation) -> bool:
-    """Whether the other things are a scene around the subject, as in a photograph with a white margin."""
+def _with_detail(surface: Backdrop, view: "_View") -> Backdrop:
+    """The drawn *surface* of a thumbnail at the size of a *view*, with its soft shadows."""
+    visible = ~dilated(view.mask, 2)
+    stripes = fit_stripes(view.image, visible)
+    plate = resize(surface.plate, view.size) if stripes is None else stripes
+    return replace(with_shading(view.image, plate, visible, surface.color), is_drawn=True, is_key=surface.is_key)
+
+
+def _is_near(image: ImageArray, color: Color) -> Mask:
+    return difference(image, np.full_like(image, color)) <= _NAMED_COLOR
+
+
+def _is_like(image: ImageArray, key: Color) -> Mask:
+    """The pixels (h,w) that have a third of the purity of a *key* color, or more."""
+    return purity(image, key) >= purity(np.array([[key]], np.uint8), key) / 3
+
+
+def _named_screen(view: "_View", named: Color) -> Color | None:
+    """The color in a thumbnail that the user means. It may lie inside the subject, as a display does."""
+    shows = eroded(_is_like(view.image, named) & is_smooth(view.image), 1)
+    return median_color(view.image[shows]) if shows.any() else None
+
+
+def _is_key_for(view: "_View", color: Color) -> bool:
+    """Whether a *color* is saturated, and most of the subject has another hue."""
+    plate = np.full_like(view.image, color)
+    subject = view.mask & (difference(view.image, plate) > 2 * TOLERANCE)
+    return is_key_color(color) and _share(~(has_hue_of(view.image, plate) & _is_like(view.image, color)), subject) > 0.5
+
+
+def _is_picture(things: Separation) -> bool:
+    """Whether the other things are a scene around the subject, as in a round or square photograph with a margin."""
     rest = things.others | things.shadows
-    inner, outer = bounding_box(things.subject), bounding_box(rest)
-    if inner is None or outer is None or rest.mean() < 0.2:
+    whole = fill_holes(overlapping_components(rest | things.subject, things.subject))
+    inner, outer = bounding_box(things.subject, band_width(rest.shape)), bounding_box(whole)
+    if inner is None or outer is None or (rest & whole).mean() < 0.1:
         return False
-    return all(around.start < own.start and own.stop < around.stop for own, around in zip(inner, outer, strict=True))
+    sides = sum((out.start < own.start) + (own.stop < out.stop) for own, out in zip(inner, outer, strict=True))
+    y, x = np.meshgrid(*(np.linspace(-1, 1, side) for side in whole[outer].shape), indexing="ij")
+    is_regular = any(np.mean(whole[outer] == shape) > 0.95 for shape in (True, np.hypot(x, y) <= 1))
+    return sides >= (2 if is_regular else 4)
 
 
 class _View:
@@ -238,6 +251,19 @@ class _View:
         self.mask = np.ascontiguousarray(object_mask(resize(probability, self._whole), threshold)[self._area])
         self.size = (self.image.shape[0], self.image.shape[1])
 
+    @cached_property
+    def ring(self) -> Mask:
+        """Around the subject of a thumbnail, beyond its hair. Without one, it is all that is not in the mask."""
+        ring = dilated(self.mask, 5) & ~dilated(self.mask, 2)
+        return ring if ring.any() else ~self.mask
+
+    def keyed(self, mask: Mask, backdrop: Backdrop) -> KeyedFrame:
+        """The whole frame, from the *mask* and the *backdrop* of this part."""
+        by_color = _share(difference(self.image, backdrop.plate) >= FAINT, mask) if backdrop.alpha is None else 1
+        noise = None if backdrop.noise is None else self.pad(backdrop.noise)
+        whole = replace(backdrop, plate=self.pad(backdrop.plate), noise=noise)
+        return KeyedFrame(self.pad(mask.astype(np.float32)), whole, by_color)
+
     def crop(self, alpha: ImageArray) -> ImageArray:
         """The same part of a plane (H,W)."""
         return np.ascontiguousarray(resize(alpha, self._whole)[self._area])
@@ -249,16 +275,6 @@ class _View:
         return whole
 
 
-def _surroundings(mask: Mask) -> Mask:
-    """A ring around a *mask* (h,w), beyond its hair."""
-    return dilated(mask, 5) & ~dilated(mask, 2)
-
-
 def _share(mask: Mask, where: Mask) -> float:
     """The share of the pixels *where* that are in a *mask*; 1 without such pixels."""
     return float(mask[where].mean()) if where.any() else 1.0
-
-
-def _median_color(colors: ImageArray) -> Color:
-    red, green, blue = np.median(colors, axis=0).astype(int).tolist()
-    return red, green, blue

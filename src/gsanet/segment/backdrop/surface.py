@@ -14,8 +14,9 @@ from gsanet.video.resize import limit_size, resize, resize_mask
 TOLERANCE = 8
 """Largest difference of a channel from the backdrop that encoders cause."""
 
-NEUTRAL = 128
-"""The :func:`key_distance` of black, gray and white."""
+_BAND = 0.02
+"""Distance to which hair and leaves reach beyond a mask of the networks, relative to the long side."""
+
 
 _SATURATED = 70
 """Lowest difference between the channels of a key color."""
@@ -41,11 +42,15 @@ class Backdrop:
     tolerance: int = TOLERANCE
     """Largest difference of a channel from the plate that is noise."""
     is_drawn: bool = False
-    """Whether its colors are exact ones that no wall has: white, black or saturated, and without a gradient."""
+    """Whether it is drawn or generated. Otherwise it is a filmed screen."""
     is_key: bool = False
-    """Whether its hue alone tells it from the subject (:func:`is_key_for`)."""
+    """Whether its hue alone tells it from the subject."""
     alpha: ImageArray | None = field(default=None, repr=False)
     """(h,w), if the source is a cut-out already. Its transparent pixels are the backdrop then."""
+    noise: ProbMap | None = field(default=None, repr=False)
+    """Of the color difference of a screen, (h,w)."""
+    is_forced: bool = False
+    """Whether the user has named its color. This color is then transparent inside the subject, too."""
 
     @property
     def name(self) -> str:
@@ -63,18 +68,22 @@ def difference(image: ImageArray, other: ImageArray) -> ImageArray:
     return largest_channel(cv2.absdiff(image, other))
 
 
-def key_distance(image: ImageArray, color: Color) -> ImageArray:
-    """Distance (h,w) of the pixels of an *image* (h,w,3) from a key *color*, whatever their brightness."""
-    chroma = np.array(color) - np.mean(color)
-    return np.asarray(cv2.transform(image, NEUTRAL * np.array([[*(-chroma / (chroma @ chroma)), 1]])))
+def band_width(size: tuple[int, ...]) -> int:
+    """Pixels on each side of an outline in which colors decide, for a frame of this *size*."""
+    return max(2, round(_BAND * max(size)))
 
 
-def is_key_for(image: ImageArray, mask: Mask, color: Color) -> bool:
-    """Whether a *color* is saturated, and most of the subject in an *image* (h,w,3) has another hue."""
-    if not is_key_color(color):
-        return False
-    subject = mask & (difference(image, np.full_like(image, color)) > 2 * TOLERANCE)
-    return not subject.any() or bool(np.median(key_distance(image, color)[subject]) > NEUTRAL / 3)
+def border_of(size: tuple[int, ...]) -> Mask:
+    """The two outermost pixels at each side of an image with this *size* (h,w)."""
+    border = np.ones(size[:2], bool)
+    border[2:-2, 2:-2] = False
+    return border
+
+
+def median_color(colors: ImageArray) -> Color:
+    """Of some pixels (n,3)."""
+    red, green, blue = np.median(colors, axis=0).astype(int).tolist()
+    return red, green, blue
 
 
 def is_even(image: ImageArray) -> Mask:
@@ -83,12 +92,12 @@ def is_even(image: ImageArray) -> Mask:
     return np.asarray(cv2.morphologyEx(gray, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8)) < _EDGE)
 
 
-def is_shade(image: ImageArray, surface: ImageArray, darkest: int = 40, tolerance: int = 2 * TOLERANCE) -> Mask:
-    """Pixels (h,w) of an *image* (h,w,3) that may be the *surface* in other light, of at least *darkest* percent."""
+def is_shade(image: ImageArray, surface: ImageArray) -> Mask:
+    """Pixels (h,w) of an *image* (h,w,3) that may be the *surface* in other light."""
     brightness, own = (cv2.cvtColor(colors, cv2.COLOR_RGB2GRAY) for colors in (image, surface))
     factor = cv2.divide(brightness, cv2.max(own, 1), scale=100)
     shaded = cv2.multiply(surface, cv2.merge([factor] * 3), scale=0.01)
-    return np.asarray((difference(image, shaded) <= tolerance) & (factor >= darkest) & (factor <= 140))
+    return np.asarray((difference(image, shaded) <= 2 * TOLERANCE) & (factor >= 40) & (factor <= 140))
 
 
 def fit_surface(image: ImageArray, visible: Mask, color: Color) -> ImageArray:

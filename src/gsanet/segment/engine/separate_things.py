@@ -3,7 +3,7 @@
 import cv2
 import numpy as np
 
-from gsanet.segment.backdrop.things import band_width
+from gsanet.segment.backdrop.surface import band_width
 from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.motion.frames import ObjectMaps
 from gsanet.utils.masks import dilated, object_mask, overlapping_components

@@ -1,5 +1,7 @@
 """Alpha and colors before a known backdrop, at the resolution of the frame.
 
+A filmed screen has its own key (:mod:`gsanet.segment.matting.screen_key`). The rest of this module is for drawn ones.
+
 A pixel mixes the color of the object with that of the backdrop. The first comes from opaque pixels nearby, and the
 second is known. Alpha is the pixel's position on the line between both, as in "A Bayesian Approach to Digital Matting"
 (Chuang, Curless, Salesin and Szeliski, 2001).
@@ -13,16 +15,17 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.segment.backdrop.bars import area_between_bars
+from gsanet.segment.backdrop.drawn import FAINT
+from gsanet.segment.backdrop.screen import color_difference
 from gsanet.segment.backdrop.surface import (
-    NEUTRAL,
     TOLERANCE,
     Backdrop,
+    band_width,
     difference,
     fill_in,
-    key_distance,
 )
-from gsanet.segment.backdrop.things import FAINT, band_width
 from gsanet.segment.matting.alpha import KeyedRegion, sample
+from gsanet.segment.matting.screen_key import key_screen
 from gsanet.segment.matting.spill import remove_spill
 from gsanet.utils.masks import bounding_box, dilated, distance_to, eroded, object_mask, overlapping_components
 from gsanet.utils.types import ImageArray, Maps, ProbMap
@@ -65,10 +68,13 @@ def key_alpha(
     crop = _Crop(as_rgb(padded_crop(pixels, place)), mask, band, math.ceil(max(size) / max(backdrop.plate.shape)))
     if backdrop.alpha is not None:
         alpha, colors = crop.of_cutout(backdrop.alpha[place])
-    else:
+    elif backdrop.is_drawn:
         alpha, colors = crop.unmix(resize(backdrop.plate, size)[place], backdrop)
-    if backdrop.is_key:
-        remove_spill(colors, alpha, backdrop.color, max(size))
+        if backdrop.is_key:
+            remove_spill(colors, alpha, backdrop.color, max(size))
+    else:
+        small = object_mask(resize(probability, backdrop.plate.shape[:2]), threshold)
+        alpha, colors = key_screen(pixels, backdrop, small, crop.image, place)
     if keeps_mask:
         held = _held_pixels(mask, alpha, max(2, round(_OUTLINE_ERROR * max(size))))
         if backdrop.alpha is None:
@@ -143,14 +149,8 @@ class _Crop:
         is_peak = distance >= cv2.convertScaleAbs(cv2.dilate(distance, self._square(2)), alpha=0.8)  # of thin lines
         opaque = self.mask & (is_peak | eroded(self.mask, 2 * self.unit))
         if backdrop.is_key:  # it also shows through hair and motion blur, deep in the mask
-            own, window = key_distance(self.image, backdrop.color), (self.band // 2 | 1,) * 2
-            coarse = (max(1, len(own) // 8), max(1, own.shape[1] // 8))
-            total, weight = (
-                cv2.blur(resize(values, coarse).astype(np.float32), window)
-                for values in (own * opaque, opaque.view(np.uint8) * np.uint8(255))
-            )
-            usual = cv2.convertScaleAbs(total / (weight + 1e-3), alpha=0.9 * 255).clip(0, 1.2 * NEUTRAL)
-            is_pure = own >= resize(usual.astype(np.uint8), (len(own), own.shape[1]))
+            own = color_difference(self.image, backdrop.color)
+            is_pure = own <= cv2.add(cv2.erode(own, np.ones((2 * self.band + 1,) * 2, np.uint8)), TOLERANCE)
             is_surface = (cv2.morphologyEx(own, cv2.MORPH_GRADIENT, self._square(2)) < 20) & (distance >= FAINT)
             opaque &= is_pure | is_surface | eroded(self.mask, self.band)
         return np.asarray(opaque if opaque.any() else self.mask)

@@ -1,4 +1,4 @@
-"""Removes the tint that a key color gives an object: in fine gaps, and as light on its rim."""
+"""Removes the tint of a drawn backdrop from an object. It may have any hue, such as that of skin."""
 
 from itertools import permutations
 

@@ -1,4 +1,4 @@
-"""Separates things from a plain backdrop by their colors. The networks decide where colors cannot."""
+"""Separates things from a drawn or generated backdrop by their colors. The networks decide where colors cannot."""
 
 from typing import NamedTuple
 
@@ -6,13 +6,14 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet.segment.backdrop.screen import color_difference
 from gsanet.segment.backdrop.surface import (
-    NEUTRAL,
     Backdrop,
+    band_width,
+    border_of,
     difference,
     is_even,
     is_shade,
-    key_distance,
     largest_channel,
 )
 from gsanet.utils.masks import dilated, eroded, overlapping_components
@@ -21,9 +22,6 @@ from gsanet.video.images.io import Mask
 
 FAINT, STRONG = 32, 64
 """Differences from the backdrop. Fainter things count only if the networks see them. Weaker ones are pale."""
-
-_BAND = 0.02
-"""Distance to which hair and leaves reach beyond a mask of the networks, relative to the long side."""
 
 
 class Separation(NamedTuple):
@@ -39,18 +37,6 @@ class Separation(NamedTuple):
     """Whether something else than the subject reaches the border of the frame, such as a floor, a wire or a stand."""
 
 
-def band_width(size: tuple[int, ...]) -> int:
-    """Pixels on each side of an outline in which colors decide, for a frame of this *size*."""
-    return max(2, round(_BAND * max(size)))
-
-
-def border_of(size: tuple[int, ...]) -> Mask:
-    """The two outermost pixels at each side of an image with this *size* (h,w)."""
-    border = np.ones(size[:2], bool)
-    border[2:-2, 2:-2] = False
-    return border
-
-
 def separate(image: ImageArray, backdrop: Backdrop, mask: Mask) -> Separation:
     """Splits all that differs from the *backdrop* in an *image* (h,w,3) by the *mask* (h,w) of the networks."""
     if backdrop.alpha is not None:
@@ -61,10 +47,10 @@ def separate(image: ImageArray, backdrop: Backdrop, mask: Mask) -> Separation:
     differs = _differs(distance, backdrop.tolerance)
     if backdrop.is_key:
         subject = mask & ~_colored_gaps(image, backdrop, differs, mask)
+    elif backdrop.is_forced:
+        subject = mask & differs
     else:
-        subject = mask & ~_neutral_gaps(distance, differs, mask)
-        if backdrop.is_drawn:
-            subject &= ~_around_one_color(image, distance, differs, mask)
+        subject = mask & ~_neutral_gaps(distance, differs, mask) & ~_around_one_color(image, distance, differs, mask)
 
     parts = _Parts(differs & ~mask)
     is_attached = parts.share(dilated(subject, 2)) > 0
@@ -113,8 +99,7 @@ def _is_shadow_or_reflection(
     """A shadow is an even shade of the backdrop, or it has a soft outline. A reflection is fainter than the subject."""
     if not subject.any():
         return np.zeros(len(parts.areas), bool)
-    # Real shadows are deeper than drawn ones, and take on the colors of things.
-    shade = is_shade(image, backdrop.plate) if backdrop.is_drawn else is_shade(image, backdrop.plate, 0, FAINT)
+    shade = is_shade(image, backdrop.plate)
     is_even_shade = parts.share(shade & dilated(shade & differs & is_even(image), 3)) > 0.75
     outline = dilated(~differs & ~subject, 1)
     step = largest_channel(cv2.morphologyEx(image, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8)))
@@ -127,25 +112,26 @@ def _is_shadow_or_reflection(
 
 
 def _colored_gaps(image: ImageArray, backdrop: Backdrop, differs: Mask, mask: Mask) -> Mask:
-    """The pixels of a *mask* that show a key color: narrow places from the outline inward, and an exact drawn color."""
-    distance = key_distance(image, backdrop.color)
-    narrow = mask & (distance < 0.6 * np.minimum(_closed(distance), NEUTRAL))
-    certain = ~differs if backdrop.is_drawn else ~differs & overlapping_components(~differs, dilated(~mask, 3))
-    return certain | _chained(narrow, certain | ~mask)
+    """The pixels of a *mask* that show a key color. In narrow gaps, encoders have weakened it."""
+    distance = cv2.subtract(color_difference(backdrop.plate, backdrop.color), color_difference(image, backdrop.color))
+    around = cv2.morphologyEx(distance, cv2.MORPH_CLOSE, np.ones((band_width(mask.shape) | 1,) * 2, np.uint8))
+    return ~differs | _chained(mask & (distance < 0.6 * around), ~differs | ~mask)
 
 
 def _neutral_gaps(distance: ImageArray, differs: Mask, mask: Mask) -> Mask:
     """The pixels of a *mask* that show a white, gray or black backdrop. Others with its color belong to a thing.
 
-    Only things without pale parts have gaps: inlets of their outline, and narrow places beside these, as among leaves.
+    Only things without pale parts have gaps: inlets of their outline, and places beside these, as among leaves.
     """
     band = band_width(mask.shape)
-    pale = dilated(eroded(mask & differs & (distance < STRONG), 1), 1)
-    window = (6 * band + 1,) * 2
-    pale_area, area = (cv2.boxFilter(own.view(np.uint8), cv2.CV_32F, window) for own in (pale, mask))
-    is_plain = mask & (pale_area <= area / 200)
-    inlets = is_plain & overlapping_components(~differs, border_of(mask.shape)) & dilated(~mask, band)
-    narrow = is_plain & (distance < np.minimum(0.4 * _closed(distance), 1.5 * FAINT))
+    pale = eroded(mask & differs & (distance < STRONG), 1)
+    clear = mask & ~differs & ~dilated(pale, 3 * band)
+    inlets = clear & overlapping_components(~differs, border_of(mask.shape)) & dilated(~mask, band)
+    narrow = (
+        clear
+        & (distance < FAINT)
+        & (cv2.morphologyEx(distance, cv2.MORPH_CLOSE, np.ones((band | 1,) * 2, np.uint8)) >= FAINT)
+    )
     return inlets | _chained(narrow, inlets & eroded(mask, 3))
 
 
@@ -165,12 +151,6 @@ def _around_one_color(image: ImageArray, distance: ImageArray, differs: Mask, ma
     ink, fill = (np.bincount(nearest[where], minlength=count) for where in (differs, clear))
     is_pale = np.bincount(shapes, distance.take(inner) < FAINT, count) > areas / 2
     return np.asarray(clear & ((spread < FAINT / 2) & ~is_pale & (2 * ink > fill)).take(nearest))
-
-
-def _closed(distance: ImageArray) -> ImageArray:
-    """A map (h,w) without its narrow dips."""
-    side = band_width(distance.shape) | 1
-    return np.asarray(cv2.morphologyEx(distance, cv2.MORPH_CLOSE, np.ones((side, side), np.uint8)))
 
 
 def _chained(places: Mask, start: Mask) -> Mask:
