@@ -7,6 +7,7 @@ import hashlib
 import json
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass
+from importlib.metadata import distributions
 from pathlib import Path
 
 from gsanet.runtime.onnx.metadata import part_file
@@ -42,11 +43,10 @@ class Verdict:
 
 def verdicts_file(gpu: str) -> Path:
     """The file for a device. Other adapters and other versions have other files."""
-    adapters = [
-        (own.device.vendor_id, own.device.device_id, own.ep_metadata.get("version", ""))
-        for own in provider_devices(gpu)
-    ]
-    key = repr((sorted(adapters), import_onnxruntime().__version__, __version__))
+    adapters = sorted((own.device.vendor_id, own.device.device_id) for own in provider_devices(gpu))
+    # A device's ep_metadata has this version, too. On Windows, it cannot be read if the plug-in's path is not ASCII.
+    plugin = [package.version for package in distributions(name="onnxruntime-ep-webgpu")]
+    key = repr((adapters, plugin, import_onnxruntime().__version__, __version__))
     return cache_folder() / "gpu" / f"{gpu}-{hashlib.sha256(key.encode()).hexdigest()[:16]}.json"
 
 
