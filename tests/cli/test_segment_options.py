@@ -41,6 +41,10 @@ def test_render_and_correct_take_the_matting_network(gsanet, short_clip, tiny_we
     assert gsanet("render", folder, "--overwrite", "--matting", "none")[0] == 0
     assert json.loads((folder / "summary.json").read_text())["matting"] == "none"
     assert packaged.any() and not np.array_equal(cutout(), rendered)
+    assert gsanet("correct", folder, "--frames", "1")[0] == 0
+    summary = json.loads((folder / "summary.json").read_text())
+    assert summary["matting"] == "none"
+    (folder / "summary.json").write_text(json.dumps(summary | {"matting": "own.onnx"}))
     assert "another --matting" in gsanet("correct", folder, "--frames", "1")[2]
     assert gsanet("correct", folder, "--frames", "1", "--matting", "none")[0] == 0
 

@@ -61,7 +61,7 @@ def test_model_learns_from_refined_masks(tiny_weights, tiny_clip, tmp_path, monk
             images.append(image)
             return np.ones(image.shape[:2], np.float32)
 
-    monkeypatch.setattr("gsanet.segment.networks.load.load_tracker", lambda *_: Network())
+    monkeypatch.setattr("gsanet.segment.networks.load.load_refinement_network", lambda *_: Network())
     file = tmp_path / "refiner.onnx"
     file.touch()
     work = tmp_path / "work"

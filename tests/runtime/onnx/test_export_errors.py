@@ -139,7 +139,7 @@ def test_errors_without_torch(tiny_weights, monkeypatch):
     for arguments, message in (
         (("lite", "torch"), r'the runtime torch need PyTorch: run `pip install "\.\[torch\]"`'),
         ((tiny_weights,), r"tiny\.safetensors has another structure than the packaged models and needs PyTorch"),
-        (("lite", "auto", "cuda"), "GPUs, .* need PyTorch: run"),
+        (("lite", "auto", "cuda"), "this device, .* need PyTorch: run"),
     ):
         with pytest.raises(GsanetError, match=message):
             load_runtime(*arguments)

@@ -11,8 +11,7 @@ from gsanet.segment.networks.tracker import Click, EncodedCrop
 class Session:
     """Predicts a map of ones, and records its inputs."""
 
-    def get_providers(self):
-        return ["CPUExecutionProvider"]
+    device = "cpu"
 
     def run(self, names, inputs):
         self.inputs = inputs

@@ -149,6 +149,8 @@ def test_existing_results_are_kept_or_replaced(segmenter, short_clip, tmp_path, 
         (tmp_path / "tiny" / name).write_text("hours of work")
     for name in ("coco.json", "yolo/train.txt", "yolo/images/train/00003.JPG"):
         (tmp_path / "tiny" / name).write_text("old")
+    summary = tmp_path / "tiny" / "summary.json"
+    summary.write_text(json.dumps(json.loads(summary.read_text()) | {"saved": ["coco", "masks", "yolo"]}))
     assert len(save_all(segmenter, [short_clip], tmp_path, "overwrite")) == 1
     assert read_mask(mask).shape == (64, 96)
     names = {name for name in file_names(tmp_path / "tiny") if not re.fullmatch("masks/.....[.]png", name)}

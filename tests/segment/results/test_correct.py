@@ -338,14 +338,14 @@ def test_an_empty_mask_changes_only_its_frame_and_says_so(results, monkeypatch, 
 
 
 def test_the_options_and_the_network_of_the_first_run_hold(results, monkeypatch):
-    file, used = results / "summary.json", []
+    file, names, used = results / "summary.json", set(), []
     options = {"clean": False, "keyframe_interval": 3, "refine": str(file)}
     file.write_text(json.dumps({**json.loads(file.read_text()), "options": options}))
-    monkeypatch.setattr("gsanet.segment.networks.load.load_tracker", lambda name, *_: used.append(name) or Network())
+    monkeypatch.setattr("gsanet.segment.networks.load.load_tracker", lambda name, *_: names.add(name) or Network())
     follow = corrector.follow_objects
     monkeypatch.setattr(
         corrector, "follow_objects", lambda *args, **more: used.append(args[3]) or follow(*args, **more)
     )
     paint(results, 4)
     correct_results(results)
-    assert (used[0], used[1].clean, used[1].keyframe_interval) == (str(file), False, 3)
+    assert (names, used[0].clean, used[0].keyframe_interval) == ({str(file)}, False, 3)

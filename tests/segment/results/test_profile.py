@@ -55,7 +55,7 @@ def test_command_prints_measured_stages_and_writes_json(tiny_weights, short_clip
     assert "cannot divide 20% of the CPU time, so up to 5 cores help" in result.stdout
     written = json.loads(file.read_text())
     assert written["runs"] == [measured]
-    assert written["machine"]["GSA-Net"].startswith("cpu, ") and written["machine"]["tracker"] == "none"
+    assert written["machine"]["first network"].startswith("cpu, ") and written["machine"]["second network"] == "none"
 
 
 @pytest.mark.process
