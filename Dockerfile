@@ -15,7 +15,7 @@ RUN pip wheel --no-cache-dir --no-deps --wheel-dir /wheels .
 FROM python:3.11-slim
 COPY constraints.txt /tmp/constraints.txt
 COPY --from=wheel /wheels /wheels
-RUN pip install --no-cache-dir -c /tmp/constraints.txt "$(echo /wheels/*.whl)[serve]" && rm -r /wheels
+RUN pip install --no-cache-dir -c /tmp/constraints.txt "$(echo /wheels/*.whl)" && rm -r /wheels
 RUN useradd --create-home --uid 10001 gsanet
 USER gsanet
 WORKDIR /home/gsanet

@@ -4,6 +4,7 @@
 #   make test-all   the same with the slow tests and the lowest allowed versions: run it before a release
 #   make fast       the quick tests: files, images, videos, datasets, scores and the engine
 #   make quality    score the masks of all clips with labels, and compare them with the stored run
+#   make installer  build the installer for Windows into dist; make test-windows tests it under Wine
 #   make docs       build the site with the manual and the Python API into build/site
 
 PYTHON ?= python3
@@ -15,10 +16,10 @@ READY  := $(VENV)/.ready
 PIP    := $(BIN)/python -m pip install --quiet --prefer-binary --disable-pip-version-check \
           $$($(BIN)/python -c 'import sys; print("-c constraints.txt" * (sys.version_info >= (3, 11) and sys.platform == "linux"))')
 
-.PHONY: help demo quality test test-all lowest wheels docs chromium fast lint format graph clean
+.PHONY: help demo quality test test-all test-windows installer lowest wheels docs chromium fast lint format graph clean
 
 help:
-	@sed -n '2,8s/^#   //p' Makefile
+	@sed -n '2,9s/^#   //p' Makefile
 
 # Where python3-venv is missing, as on Debian, half of .venv is made; with its python gone the next call makes it whole.
 .DELETE_ON_ERROR:
@@ -57,7 +58,7 @@ lint: $(READY)
 # sake. Each on one thread, or they wait for each other.
 # Byte code is kept, whatever the machine says: each process that a test starts would compile half a second of source.
 test: selected = -m 'not slow'
-test-all: lowest wheels
+test-all: lowest wheels test-windows
 test test-all: lint chromium
 	at_once=$$($(BIN)/python -c 'import os; print(min(4, os.cpu_count() + 1))'); \
 	PYTHONDONTWRITEBYTECODE= OMP_NUM_THREADS=1 $(BIN)/pytest -n $$at_once --dist loadscope --no-loadscope-reorder $(selected)
@@ -71,11 +72,19 @@ wheels:
 # For the tests of the page: Debian's own, since the browsers that drivers bring come from elsewhere.
 # The headless shell opens a page faster than the whole browser, which works, too.
 chromium:
-	@command -v chromium-headless-shell >/dev/null || command -v chromium >/dev/null || { \
-	    command -v apt-get >/dev/null || { echo "the tests of the page need Chromium as the command chromium: install it" >&2; exit 1; }; \
-	    as=; [ "$$(id -u)" = 0 ] || as=sudo; \
-	    [ -z "$$as" ] || command -v sudo >/dev/null || { echo "run as root: apt-get install chromium-headless-shell" >&2; exit 1; }; \
-	    $$as apt-get update -qq && DEBIAN_FRONTEND=noninteractive $$as apt-get install -y -qq --no-install-recommends chromium-headless-shell >/dev/null; }
+	@command -v chromium-headless-shell >/dev/null || command -v chromium >/dev/null || .ci/debian-packages chromium-headless-shell
+
+installer: $(LIGHT)
+	.ci/debian-packages nsis
+	$(PIP) uv
+	PYTHON=$(BIN)/python installer/build_python.sh
+	mkdir -p dist
+	makensis -V2 -DVERSION=$$($(BIN)/python -c 'import gsanet; print(gsanet.__version__)') \
+	    -DPYAV=$$(basename build/windows/av-*.whl) installer/gsanet.nsi
+
+test-windows: $(READY) chromium installer
+	.ci/debian-packages wine wine64 binutils-mingw-w64-x86-64 xvfb xauth
+	xvfb-run --auto-servernum $(BIN)/pytest tests/serve/windows_installer.py
 
 fast: $(READY)
 	OMP_NUM_THREADS=1 $(BIN)/pytest -m 'not slow and not process' -x -n 3 \

@@ -4,15 +4,46 @@
 
 A frame is late if its step ends after the next frame has come. The first frame is left out: it opens the networks. IoU
 compares the masks with those of the default preset, which sees the whole clip.
+
+``--stream`` measures `gsanet live` instead, from the arrival of a frame until it is read from the socket.
 """
 
 import argparse
 import time
+from concurrent.futures import ThreadPoolExecutor
+from itertools import islice
 
+import av
 import numpy as np
 
 from gsanet import Segmenter, open_clip, sample_clip
 from gsanet.evaluation import region_similarity
+from gsanet.serve.live import cut_out_live
+from gsanet.serve.live_stream import LiveImage, serve_frames
+from gsanet.utils.latest import Latest
+
+
+def measure_stream(source: str, seconds: float = 15) -> None:
+    """Prints the frame rate and the delay of the stream."""
+    clip, frames, delays = open_clip(source), Latest[LiveImage](), []
+
+    def send(frame: LiveImage) -> None:
+        if frames.closed:
+            raise InterruptedError
+        frame.image[0, :2] = np.frombuffer(np.float64(frame.time).tobytes(), np.uint8).reshape(2, 4)
+        frames.put(frame)
+
+    with ThreadPoolExecutor(1) as pool, serve_frames(frames, clip.fps, 0) as address:
+        pool.submit(cut_out_live, clip, Segmenter.from_pretrained(quality="fast"), None, send)
+        with av.open(address, format="nut", options={"probesize": "32", "analyzeduration": "0"}) as stream:
+            decoded = islice(stream.decode(video=0), 5, None)  # the first frames open the networks
+            next(decoded)
+            end = time.monotonic() + seconds
+            while time.monotonic() < end:
+                (arrival,) = np.frombuffer(next(decoded).to_ndarray()[0, :2][:, [2, 1, 0, 3]].tobytes())
+                delays.append(1000 * (time.monotonic() - arrival))
+    print("| frames per second | delay in ms: median | 95th percentile |\n|---|---|---|")
+    print(f"| {len(delays) / seconds:.1f} | {np.median(delays):.0f} | {np.percentile(delays, 95):.0f} |")
 
 
 def main() -> None:
@@ -20,7 +51,11 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("clip", nargs="?", default=sample_clip())
     parser.add_argument("--fps", type=float, default=30)
+    parser.add_argument("--stream", action="store_true")
     arguments = parser.parse_args()
+    if arguments.stream:
+        measure_stream(arguments.clip)
+        return
     images = [frame.image for frame in open_clip(arguments.clip)]
     offline = Segmenter.from_pretrained().segment(images)
     print("| wait | frames per second | step in ms: median | maximum | late frames | IoU |\n" + "|---" * 6 + "|")

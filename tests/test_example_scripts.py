@@ -10,7 +10,6 @@ import zipfile
 from pathlib import Path
 from types import SimpleNamespace
 
-import cv2
 import numpy as np
 import pytest
 import yaml
@@ -76,39 +75,6 @@ def test_camera_without_a_frame_rate(run, tiny_frames, tiny_model, monkeypatch, 
     monkeypatch.setattr("cv2.VideoCapture", lambda number: camera)
     monkeypatch.setattr(gsanet.Segmenter, "from_pretrained", lambda quality: gsanet.Segmenter(tiny_model))
     assert run("camera.py", "0").splitlines()[-1].startswith("0.03 s: ")
-
-
-def test_virtual_camera(run, tiny_clip, tiny_model, monkeypatch):
-    """The virtual camera gets the object on a color, in RGB."""
-    sent = []
-
-    class Camera:
-        device = "virtual"
-        sleep_until_next_frame = staticmethod(lambda: None)
-        send = staticmethod(sent.append)
-
-        def __init__(self, width, height, fps):
-            assert (width, height, fps) == (96, 64, 12)
-
-        def __enter__(self):
-            return self
-
-        def __exit__(self, *error):
-            sent.append("closed")
-
-    monkeypatch.setitem(sys.modules, "pyvirtualcam", SimpleNamespace(Camera=Camera))
-    segmenter = gsanet.Segmenter(tiny_model, quality="plain")  # its live sessions wait, and give the same masks again
-    monkeypatch.setattr(gsanet.Segmenter, "from_pretrained", lambda quality: segmenter)
-    assert run("camera.py", tiny_clip, "--virtual", "10,20,200") == "virtual camera: virtual\n"
-    assert sent.pop() == "closed" and len(sent) == 12
-    video = cv2.VideoCapture(str(tiny_clip))  # as in the example: OpenCV rounds colors differently
-    with segmenter.live(fps=12) as live:
-        for image in sent:
-            result = live.step(video.read()[1][..., ::-1])
-            assert image.dtype == np.uint8 and image.shape == (64, 96, 3)
-            assert (image[result.matte == 0] == (10, 20, 200)).all()
-            opaque = result.matte == 65535
-            assert np.abs(image[opaque].astype(int) - result.image[opaque]).mean() < 5
 
 
 @pytest.mark.slow

@@ -43,7 +43,7 @@ NOT_RUN = {
     r"--mask |--exclude |correct ": "tests/segment/test_guidance.py and test_correct.py",
     r"average lite": "tests/cli/test_average_command.py",
     r"info ": "tests/cli/test_import_command.py",
-    r"serve ": "runs until it is stopped; tests/serve",
+    r"serve |app |live ": "runs until it is stopped; tests/serve",
 }
 """Commands that are only parsed, and why."""
 

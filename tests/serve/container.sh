@@ -21,7 +21,7 @@ for name in pyproject.toml LICENSE src constraints.txt; do cp -r "$repository/$n
 "$python" -m venv "$folder/env"
 pip="$folder/env/bin/pip --disable-pip-version-check -q"
 (cd "$folder/src" && $pip wheel --no-deps --wheel-dir "$folder/wheels" .)
-$pip install -c "$folder/src/constraints.txt" "$(echo "$folder"/wheels/*.whl)[serve]"
+$pip install -c "$folder/src/constraints.txt" "$(echo "$folder"/wheels/*.whl)"
 if "$folder/env/bin/python" -c 'import torch' 2>/dev/null; then echo "PyTorch was installed" >&2; exit 1; fi
 
 # The command at the end of the Dockerfile.

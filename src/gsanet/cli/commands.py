@@ -4,7 +4,15 @@ from collections.abc import Sequence
 from importlib import import_module
 
 GROUPS = {
-    "Segment": {"segment": "segment", "correct": "segment", "render": "render", "demo": "segment", "serve": "serve"},
+    "Segment": {
+        "segment": "segment",
+        "app": "desktop",
+        "correct": "segment",
+        "render": "render",
+        "live": "live",
+        "demo": "segment",
+        "serve": "serve",
+    },
     "Measure": {"score": "evaluate", "evaluate": "evaluate", "bench": "bench"},
     "Train": {
         **dict.fromkeys(("prepare", "flow"), "prepare"),

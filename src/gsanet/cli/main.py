@@ -6,7 +6,7 @@ import sys
 import warnings
 from collections.abc import Sequence
 
-from gsanet.cli.standard_streams import protect_standard_streams
+from gsanet.cli.standard_streams import protect_standard_streams, show_without_console
 from gsanet.utils.extras import install_hint
 from gsanet.utils.startup import stop_signal
 
@@ -22,6 +22,7 @@ def main() -> None:
     except (KeyboardInterrupt, Exception) as error:
         # Libraries replace a KeyboardInterrupt that reaches them inside an import or a callback.
         if not stop_signal.code and not isinstance(error, KeyboardInterrupt):
+            show_without_console(f"{type(error).__name__}: {error}")
             raise
         code = stop_signal.code or 130
         _print_error("stopped")
@@ -44,7 +45,7 @@ def _run() -> int | str | None:
     try:
         register(sys.argv[1:])
         stop_signal.running = True
-        app()
+        app(windows_expand_args=False)  # take[1].jpg is a name. find_clips expands patterns that name no file
     except GsanetError as error:
         _print_error(str(error))
         return error.code if isinstance(error, Interrupted) else 1
@@ -102,6 +103,7 @@ def _print_error(message: str, prefix: str = "gsanet: ") -> None:
     """Prints one line on stderr."""
     line = message.replace("\n", "\\n")  # names of files may contain line breaks
     print(f"{prefix}{line}", file=sys.stderr)
+    show_without_console(line)
 
 
 EXTRAS = {
@@ -112,7 +114,6 @@ EXTRAS = {
     "export": ("onnx", "onnx_ir", "onnxscript"),
     "eval": ("py_sod_metrics",),
     "heif": ("pillow_heif",),
-    "serve": ("anyio", "fastapi", "python_multipart", "starlette", "uvicorn"),
     "sam2": ("transformers",),
     "ray": ("fsspec", "ray"),
 }

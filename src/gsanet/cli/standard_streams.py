@@ -48,8 +48,18 @@ def protect_standard_streams() -> None:
     """
     for name in ("stdout", "stderr"):
         stream = getattr(sys, name)
+        if stream is None:  # pythonw has no console, and libraries expect a stream
+            stream = os.fdopen(os.open(os.devnull, os.O_WRONLY), "w", encoding="utf-8")
         if isinstance(stream, TextIOWrapper):
-            if stream.errors == "strict":
+            if stream.errors in ("strict", "surrogateescape"):
                 is_utf8 = stream.encoding.lower().replace("-", "") == "utf8"
                 stream.reconfigure(errors="surrogateescape" if is_utf8 else "backslashreplace")
             setattr(sys, name, SafeStream(stream))
+
+
+def show_without_console(message: str) -> None:
+    """Shows an error in a window if the program was started without a console, as from the Start menu."""
+    if sys.platform == "win32" and sys.__stderr__ is None:
+        import ctypes
+
+        ctypes.windll.user32.MessageBoxW(None, message, "gsanet", 0x10)  # MB_ICONERROR

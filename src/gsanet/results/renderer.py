@@ -87,17 +87,13 @@ class RenderedFrame:
             self._box = None
 
     def for_file(self, content: str, file: OutputFile) -> Pixels:
-        """``composite`` or an attribute of this class, in the form that is best for a *file*."""
+        """The attribute *content*, in the form that is best for a *file*."""
         if content not in ("cutout", "composite"):
             return getattr(self, content)
         renderer, pixels = self._renderer, self._unconverted.pixels
         in_planes = isinstance(pixels, YuvImage) and file.takes(pixels, renderer.size)
         whole_alpha, layer = self._layer_of(pixels) if in_planes else self._rgb_layer
-        if content == "cutout" or renderer.background is None:
-            image = layer.packed()
-        else:
-            background = self._background(renderer.background, whole_alpha, layer.alpha)
-            image = layer.over(renderer.background_like(layer.colors, background))
+        image = layer.packed() if content == "cutout" else self._on_background(whole_alpha, layer)
         if renderer.source is None or file.path.suffix.lower() != ".mov":
             return image
         remainder = renderer.source.remainder(self.result.name, self.result.image)
@@ -107,6 +103,11 @@ class RenderedFrame:
     def cutout(self) -> ImageArray:
         """:attr:`gsanet.segment.result.FrameResult.cutout` after the edits."""
         return as_rgb(self._rgb_layer[1].packed())
+
+    @property
+    def composite(self) -> ImageArray:
+        """The subject on the background, RGB. Without a background it is the cut-out, RGBA."""
+        return as_rgb(self._on_background(*self._rgb_layer))
 
     @cached_property
     def alpha(self) -> NDArray[np.uint16]:
@@ -165,8 +166,12 @@ class RenderedFrame:
             layer = draw_outline(layer, edits.outline, scale * edits.line_width(image.shape))
         return whole_alpha, layer
 
-    def _background(self, background: Background, whole_alpha: ImageArray, alpha: ImageArray) -> ImageArray:
-        result, box, size = self._unconverted, self._box, self._renderer.size
+    def _on_background(self, whole_alpha: ImageArray, layer: Layer) -> Pixels:
+        result, box, size, background = self._unconverted, self._box, self._renderer.size, self._renderer.background
+        if background is None:
+            return layer.packed()
         if box and size and isinstance(background, FrameBackground):
-            return background.cropped(result, whole_alpha, box, size, self._unplaced or box, self._edits.invert)
-        return background(result, alpha)  # it fills the crop
+            behind = background.cropped(result, whole_alpha, box, size, self._unplaced or box, self._edits.invert)
+        else:  # it fills the crop
+            behind = background(result, layer.alpha)
+        return layer.over(self._renderer.background_like(layer.colors, behind))

@@ -50,6 +50,8 @@ class ServedJob:
     """Random ID. Every client that knows it may read the results."""
     folder: Path
     kind: Kind = "segmentation"
+    origin: str = ""
+    """ID of the job that got the upload, if this is a later job of the same clip."""
     name: str = ""
     """Display name of the upload. It is never part of a path."""
     media: MediaInfo = field(default=MediaInfo("", 0, 0, 0.0))

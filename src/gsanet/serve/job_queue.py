@@ -40,6 +40,7 @@ class JobQueue:
     Args:
         root: private folder for the files of all jobs. The queue continues with the jobs in it, and deletes the rest.
         arguments: of :meth:`gsanet.Segmenter.from_pretrained`, for the workers.
+        keeps_work: whether only downloads expire. All other jobs then stay until a client deletes them.
 
     Attributes:
         probe: reads the metadata of uploads.
@@ -47,12 +48,20 @@ class JobQueue:
         clicked_masks: corrects masks of single frames. Its process starts with the first click.
     """
 
-    def __init__(self, root: Path, limits: Limits | None = None, arguments: Mapping[str, Any] | None = None) -> None:
+    def __init__(
+        self,
+        root: Path,
+        limits: Limits | None = None,
+        arguments: Mapping[str, Any] | None = None,
+        *,
+        keeps_work: bool = False,
+    ) -> None:
+        self._keeps_work = keeps_work
         self.root, self.limits, arguments = root, limits or Limits(), arguments or {}
         self.probe = MediaProbe(self.limits)
         self.free_weights = arguments.get("name_or_path") == FREE
         self.clicked_masks = ClickedMasks(arguments.get("device", "auto"), self.free_weights)
-        self._jobs = {job.id: job for job in _stored_jobs(root)}
+        self._jobs = {job.id: job for job in _stored_jobs(root, keeps_work)}
         self._closed = threading.Event()
         self._lock = threading.RLock()
         self._arriving: Counter[Kind] = Counter()  # uploads in progress
@@ -119,6 +128,10 @@ class JobQueue:
         """Find a job by its ID. None if it does not exist or was deleted."""
         return self._jobs.get(id)
 
+    def jobs(self) -> list[ServedJob]:
+        """All jobs, the oldest first."""
+        return [*self._jobs.copy().values()]
+
     def status(self, job: ServedJob) -> JobStatus:
         """Current state of a job, as the REST service returns it."""
         with self._lock:
@@ -134,7 +147,7 @@ class JobQueue:
                 width=job.media.width,
                 height=job.media.height,
                 results=[ResultFile(name=name, bytes=size, url=f"{url}/{name}") for name, size in job.results.items()],
-                expires_in=None if job.ended is None else round(self._seconds_kept(job)),
+                expires_in=round(self._seconds_kept(job)) if self._expires(job) else None,
                 media=job.media.kind,
                 corrections=[correction for _, correction in job.corrections],
             )
@@ -175,8 +188,8 @@ class JobQueue:
         """
         while True:
             jobs = self._jobs.copy().values()
-            finished = [job for job in jobs if job.ended is not None]
-            is_full = _folder_bytes(self.root) > self.limits.max_disk * 1e9 - self.limits.max_size * 1e6
+            finished = [job for job in jobs if self._expires(job)]
+            is_full = folder_bytes(self.root) > self.limits.max_disk * 1e9 - self.limits.max_size * 1e6
             if not finished:
                 if is_full and not all(job.over for job in jobs):
                     raise RequestError("unfinished jobs use all disk space: try again later", 429, 30)
@@ -184,6 +197,9 @@ class JobQueue:
             if not is_full and shutil.disk_usage(self.root).free >= _MIN_FREE:
                 return
             self.remove(min(finished, key=lambda job: job.ended or 0))
+
+    def _expires(self, job: ServedJob) -> bool:
+        return job.ended is not None and (job.kind == "export" or not self._keeps_work)
 
     def _seconds_kept(self, job: ServedJob) -> float:
         """Time until a finished job is deleted."""
@@ -196,12 +212,12 @@ class JobQueue:
                 remove_expired_jobs(self.root)
                 next_sweep = time.monotonic() + _SWEEP_INTERVAL
             for job in self._jobs.copy().values():
-                if job.ended is not None and not self._seconds_kept(job):
+                if self._expires(job) and not self._seconds_kept(job):
                     self.remove(job)
             self._closed.wait(_EXPIRY_INTERVAL)
 
 
-def _stored_jobs(root: Path) -> Iterator[ServedJob]:
+def _stored_jobs(root: Path, keeps_unreadable: bool) -> Iterator[ServedJob]:
     """Jobs of an earlier server, the oldest first. Folders without one, such as incomplete uploads, are deleted."""
     for folder in sorted(filter(Path.is_dir, root.iterdir()), key=os.path.getmtime):
         try:
@@ -209,13 +225,16 @@ def _stored_jobs(root: Path) -> Iterator[ServedJob]:
             if job.request:  # it raises an error for options that are no longer valid
                 yield replace(job, folder=folder)
         except (OSError, ValueError, GsanetError):
-            shutil.rmtree(folder, ignore_errors=True)
+            if not (keeps_unreadable and (folder / STATE).exists()):  # a later version may have written it
+                shutil.rmtree(folder, ignore_errors=True)
 
 
-def _folder_bytes(folder: Path) -> int:
-    size = 0
+def folder_bytes(folder: Path) -> int:
+    """Size of all files in a folder. The jobs of a clip share hard links, which count once."""
+    sizes = {}
     for parent, _, names in os.walk(folder):
         for name in names:
             with suppress(OSError):  # another thread may delete it
-                size += Path(parent, name).stat().st_size
-    return size
+                status = Path(parent, name).stat()
+                sizes[status.st_ino or (parent, name)] = status.st_size
+    return sum(sizes.values())

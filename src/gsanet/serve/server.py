@@ -8,8 +8,9 @@ from contextlib import asynccontextmanager, closing
 from pathlib import Path
 from typing import Any
 
+import uvicorn
 from anyio import to_thread
-from fastapi import FastAPI
+from fastapi import APIRouter, FastAPI
 from fastapi.exceptions import RequestValidationError
 from starlette.requests import Request
 from starlette.responses import FileResponse, JSONResponse
@@ -49,6 +50,7 @@ def application(
     page: bool = True,
     option_help: Mapping[str, str] | None = None,
     on_stop: Callable[[str], object] = lambda line: None,
+    routes: APIRouter | None = None,
 ) -> ASGIApp:
     """Create the ASGI application. It closes the job queue *queue* at shutdown.
 
@@ -58,6 +60,7 @@ def application(
         page: whether to add the web page to the REST service.
         option_help: help text of each option, for the documentation page.
         on_stop: called at shutdown, with a line that says where the files of the jobs are.
+        routes: further routes.
     """
 
     @asynccontextmanager
@@ -73,6 +76,7 @@ def application(
     app = FastAPI(title="gsanet", version=__version__, description=_ABOUT, lifespan=life, docs_url=None, redoc_url=None)
     app.add_exception_handler(GsanetError, error_response)
     app.include_router(create_routes(queue, option_help or {}))
+    app.include_router(routes or APIRouter())
     app.add_exception_handler(RequestValidationError, _invalid)
     app.mount("/static", StaticFiles(directory=_STATIC))
     pages = {"/docs": "docs.html", "/favicon.ico": "icon.svg"} | ({"/": "index.html"} if page else {})
@@ -125,33 +129,41 @@ def serve(
         GsanetError: the host needs a token, the port is in use, the model cannot be loaded, or the temporary folder
             cannot be created.
     """
-    import uvicorn
-
     check_host(host, token)
     limits = limits or Limits()
     with (
-        _listening(host, port) as server_socket,
+        listen(host, port) as server_socket,
         jobs_folder(port, limits.keep) as root,
         closing(JobQueue(root, limits, arguments)) as queue,
     ):
         address = address_of(host, server_socket.getsockname()[1])
-        with ThreadPoolExecutor(1) as pool:
-            sample = pool.submit(add_sample, queue) if page else None
-            queue.start()
-        if sample is not None:
-            sample.result()
-            queue.clicked_masks.start()  # the first click then takes no longer than others
+        start_queue(queue, page)
         app = application(
             queue, lambda: on_ready(address), token=token, page=page, option_help=option_help, on_stop=on_stop
         )
-        config = uvicorn.Config(
-            app, log_level="critical", server_header=False, http="h11", ws="none",
-            timeout_graceful_shutdown=3, timeout_keep_alive=20,
-        )  # fmt: skip
-        uvicorn.Server(config).run([server_socket])
+        http_server(app).run([server_socket])
 
 
-def _listening(host: str, port: int) -> socket.socket:
+def start_queue(queue: JobQueue, page: bool) -> None:
+    """Load the model, and meanwhile prepare the sample of the *page*."""
+    with ThreadPoolExecutor(1) as pool:
+        sample = pool.submit(add_sample, queue) if page else None
+        queue.start()
+    if sample is not None:
+        sample.result()
+        queue.clicked_masks.start()  # the first click then takes no longer than others
+
+
+def http_server(app: ASGIApp) -> uvicorn.Server:
+    """The server for an :func:`application`."""
+    config = uvicorn.Config(
+        app, log_level="critical", server_header=False, http="h11", ws="none",
+        timeout_graceful_shutdown=3, timeout_keep_alive=20,
+    )  # fmt: skip
+    return uvicorn.Server(config)
+
+
+def listen(host: str, port: int) -> socket.socket:
     """Open the server socket. The system queues connections until the server runs."""
     try:
         return socket.create_server((host, port), family=socket.AF_INET6 if ":" in host else socket.AF_INET)

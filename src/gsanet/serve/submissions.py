@@ -233,7 +233,7 @@ def _options(form: UploadForm) -> dict[str, Any]:
 
 
 def _take_clip(job: ServedJob, source: ServedJob) -> None:
-    job.name, job.media = source.name, source.media
+    job.name, job.media, job.origin = source.name, source.media, source.origin or source.id
     link_or_copy(source.folder / source.clip, job.folder / job.clip)  # *source* may expire before the job runs
 
 

@@ -21,13 +21,15 @@ from gsanet.utils.input_files import check_not_input
 
 if sys.platform == "win32":
     import msvcrt
+
+    from gsanet.utils.processes import is_running_on_windows
 else:
     import fcntl
 
 ENDING = ".part"
 """Suffix of temporary files."""
 
-_TEMPORARY = re.compile(r"\..*\.\d+-\d+\.part", re.DOTALL)
+_TEMPORARY = re.compile(r"\..*\.(\d+)-\d+\.part", re.DOTALL)
 """Pattern of the names of temporary files."""
 
 
@@ -151,13 +153,20 @@ def _create_locked(temp: Path) -> int:
 
 def remove_leftovers(folder: Path) -> None:
     """Deletes the temporary files of killed processes in *folder*. Files of running processes stay."""
-    if sys.platform == "win32":  # temporary files are not locked there
-        return
     with suppress(OSError), os.scandir(folder) as entries:
-        for name in [entry.name for entry in entries if _TEMPORARY.fullmatch(entry.name)]:
-            with suppress(OSError), (folder / name).open("r+b") as file:
-                if try_lock(file, inherited=True):
-                    (folder / name).unlink()
+        for match in [match for entry in entries if (match := _TEMPORARY.fullmatch(entry.name))]:
+            with suppress(OSError):
+                _remove_unless_in_use(folder / match[0], int(match[1]))
+
+
+def _remove_unless_in_use(temp: Path, process: int) -> None:
+    if sys.platform == "win32":  # temporary files are not locked there, but an open one cannot be deleted
+        if not is_running_on_windows(process):
+            temp.unlink()
+    else:
+        with temp.open("r+b") as file:
+            if try_lock(file, inherited=True):
+                temp.unlink()
 
 
 def check_writable(*paths: Path | None) -> None:

@@ -2,6 +2,7 @@
 
 import os
 import signal
+import sys
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
@@ -68,6 +69,21 @@ def exit_with_parent() -> None:
             os._exit(1)
 
     threading.Thread(target=wait_and_exit, daemon=True).start()
+
+
+if sys.platform == "win32":
+    import _winapi
+
+    def is_running_on_windows(process: int) -> bool:
+        """Whether a process with this ID runs. There, ``os.kill`` cannot test that."""
+        try:
+            handle = _winapi.OpenProcess(_winapi.SYNCHRONIZE, False, process)
+        except OSError as error:
+            return isinstance(error, PermissionError)
+        try:
+            return _winapi.WaitForSingleObject(handle, 0) == _winapi.WAIT_TIMEOUT
+        finally:
+            _winapi.CloseHandle(handle)
 
 
 def exit_reason(code: int | None) -> str:

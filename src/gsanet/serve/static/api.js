@@ -76,3 +76,7 @@ export async function finished(job, onStatus = () => {}) {
   if (job.state !== 'done') throw new Error(job.error || 'Cancelled.');
   return job;
 }
+
+export const getApp = () => json('/v1/app');
+export const deleteClip = key => call(`/v1/app/clips/${key}`, { method: 'DELETE' });
+export const quitApp = () => call('/v1/app/quit', { method: 'POST' });

@@ -1,5 +1,6 @@
 // Entry point: connects the parts of the page.
 
+import { connectDesktop } from './desktop.js';
 import { Editor } from './editor.js';
 import { Files, SAMPLE } from './files.js';
 import { $, clearNotices, mayAutoplay } from './page.js';
@@ -36,4 +37,4 @@ addEventListener('drop', event => {
 addEventListener('paste', event => { if (event.clipboardData.files.length) open(event.clipboardData.files); });
 
 if (mayAutoplay()) $('demo').play().catch(() => {}); // it may also be hidden by now
-files.restore();
+connectDesktop(files).then(() => files.restore());

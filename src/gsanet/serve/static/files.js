@@ -168,6 +168,7 @@ export class Files {
   /** Stops the jobs of a clip and deletes their files. */
   #remove(key) {
     for (const id of new Set(clip(key)?.steps.map(step => step.id))) if (id !== SAMPLE) deleteJob(id).catch(() => {});
+    this.onDelete?.(key);
     this.#forget(key);
     this.#draw();
   }

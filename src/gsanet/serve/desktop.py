@@ -1,0 +1,128 @@
+"""The server as a personal program: one process for each user, whose work stays in their data folder."""
+
+import json
+import os
+import secrets
+import socket
+import time
+from collections.abc import Callable, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, suppress
+from functools import partial
+from http.client import HTTPConnection, HTTPException
+from itertools import chain
+from pathlib import Path
+from typing import Any
+
+from platformdirs import user_data_path
+
+from gsanet.serve.desktop_routes import Desktop
+from gsanet.serve.job_queue import JobQueue
+from gsanet.serve.limits import Limits
+from gsanet.serve.server import address_of, application, http_server, listen, start_queue
+from gsanet.serve.submissions import shown_name
+from gsanet.utils.errors import GsanetError, error_reason
+from gsanet.utils.files import try_lock, write_text
+from gsanet.utils.limits import MAX_IMAGE_PIXELS
+
+HOST = "127.0.0.1"
+
+_MEGAPIXELS = MAX_IMAGE_PIXELS / 1e6
+
+_LIMITS = Limits(
+    max_size=1e8, max_seconds=1e8, max_disk=1e8, max_pixels=_MEGAPIXELS, max_photo_pixels=_MEGAPIXELS, queue=10_000
+)
+"""Beyond any disk. JSON has no infinity."""
+
+_START_SECONDS = 120
+"""Time for which a second start waits for the first one."""
+
+
+def data_folder() -> Path:
+    """``GSANET_DATA``, or else ``gsanet`` in the user's data folder."""
+    return Path(os.environ.get("GSANET_DATA") or user_data_path("gsanet", appauthor=False)).expanduser().absolute()
+
+
+def run_app(clip: Path | None, arguments: Mapping[str, Any], show: Callable[[str], object]) -> None:
+    """Runs the app until it is quit or idle. If it runs already, this only shows its page.
+
+    Args:
+        clip: a file to open. The app works on a copy.
+        arguments: of :meth:`gsanet.Segmenter.from_pretrained`.
+        show: called with the address of the page.
+
+    Raises:
+        GsanetError: the clip cannot be read, or the app cannot start.
+    """
+    if clip is not None and not clip.is_file():
+        raise GsanetError(f"no such file: {clip}")
+    root, deadline = data_folder() / "jobs", time.monotonic() + _START_SECONDS
+    root.mkdir(mode=0o700, parents=True, exist_ok=True)
+
+    def show_page(port: int) -> None:
+        show(address_of(HOST, port) + ("" if clip is None else f"/#{_upload(port, clip)}"))
+
+    with (root / "lock").open("ab") as lock:
+        while try_lock(lock) is False:  # the other process may be starting or ending
+            if _answers(port := _last_port(root)):
+                return show_page(port)
+            if time.monotonic() > deadline:
+                raise GsanetError(f"another gsanet app uses {root}, and does not answer: end its process")
+            time.sleep(0.2)
+        return _serve(root, arguments, show_page)
+
+
+def _serve(root: Path, arguments: Mapping[str, Any], show_page: Callable[[int], None]) -> None:
+    with _listen(root) as server_socket, closing(JobQueue(root, _LIMITS, arguments, keeps_work=True)) as queue:
+        start_queue(queue, page=True)
+        desktop = Desktop(queue)
+        server = http_server(application(queue, lambda: None, routes=desktop.routes()))
+        with ThreadPoolExecutor(1) as pool:
+            running = pool.submit(server.run, [server_socket])
+            running.add_done_callback(lambda _: desktop.quit())
+            try:
+                show_page(server_socket.getsockname()[1])
+                desktop.wait()
+            finally:
+                server.should_exit = True
+            running.result()
+
+
+def _last_port(root: Path) -> int:
+    with suppress(OSError, ValueError):
+        return int((root / "port").read_text("utf-8")) % 65536
+    return 0
+
+
+def _listen(root: Path) -> socket.socket:
+    """The last port if it is free, because the browser keeps settings and Undo for each address. Otherwise any."""
+    try:
+        server_socket = listen(HOST, _last_port(root))
+    except GsanetError:
+        server_socket = listen(HOST, 0)
+    write_text(root / "port", str(server_socket.getsockname()[1]))
+    return server_socket
+
+
+def _answers(port: int) -> bool:
+    with suppress(OSError, HTTPException), closing(HTTPConnection(HOST, port, timeout=5)) as connection:
+        connection.request("GET", "/v1/app")
+        return connection.getresponse().status == 200
+    return False
+
+
+def _upload(port: int, clip: Path) -> str:
+    """Sends a file as the page does, and returns the ID of its job. So no route needs to read the user's files."""
+    boundary, name = secrets.token_hex(), shown_name(clip.name).replace('"', "%22")
+    part = f"--{boundary}\r\nContent-Disposition: form-data; name="
+    head = f'{part}"preview"\r\n\r\ntrue\r\n{part}"file"; filename="{name}"\r\n\r\n'
+    with clip.open("rb") as file, closing(HTTPConnection(HOST, port)) as connection:
+        body = chain([head.encode()], iter(partial(file.read, 1 << 20), b""), [f"\r\n--{boundary}--\r\n".encode()])
+        try:
+            connection.request("POST", "/v1/jobs", body, {"Content-Type": f"multipart/form-data; boundary={boundary}"})
+            answer = json.load(connection.getresponse())
+        except (OSError, HTTPException) as error:
+            raise GsanetError(f"cannot copy {clip} to {data_folder()} ({error_reason(error)})") from None
+    if "id" not in answer:
+        raise GsanetError(f"{clip}: {answer['detail']}")
+    return str(answer["id"])

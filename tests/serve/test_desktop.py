@@ -1,0 +1,67 @@
+"""``gsanet app``."""
+
+import os
+import socket
+import subprocess
+import sys
+from contextlib import ExitStack, closing
+from unittest.mock import Mock
+
+import httpx
+import pytest
+from desktop_helpers import download_and_quit, open_result
+from page_helpers import wait_until
+
+from gsanet.serve.desktop_routes import IDLE_SECONDS, Desktop
+from gsanet.serve.job import ServedJob
+from gsanet.serve.job_queue import JobQueue
+from gsanet.serve.limits import Limits
+
+
+@pytest.fixture
+def start(tmp_path):
+    def start(*arguments):
+        environment = os.environ | {"GSANET_DATA": str(tmp_path / "data"), "BROWSER": "true"}
+        command = [sys.executable, "-m", "gsanet", "app", *arguments]
+        process = stack.enter_context(subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, text=True))
+        stack.callback(process.kill)
+        return process, process.stdout.readline().strip()
+
+    with ExitStack() as stack:
+        yield start
+
+
+@pytest.mark.process
+def test_work_stays_until_it_is_deleted_on_the_page(start, browser, tiny_clip, tmp_path):
+    (file := tmp_path / 'Fähre "1".mp4').write_bytes(tiny_clip.read_bytes())
+    first, address = start()
+    second, with_clip = start(file)
+    assert second.wait(60) == 0 and with_clip.startswith(f"{address}/#")
+    assert httpx.post(f"{address}/v1/app/quit", headers={"Origin": "http://other.example"}).status_code == 403
+    assert download_and_quit(open_result(browser, with_clip)).startswith(b"\x1aE") and first.wait(60) == 0
+
+    with socket.create_server(("127.0.0.1", httpx.URL(address).port)):  # another program has taken its port
+        page = open_result(browser, start()[1])
+    assert file.name in page.inner_text("#jobs") and "deleted in" not in page.inner_text("#jobs")
+    assert "1 MB" in page.inner_text("#space") and "CC BY-NC" in page.text_content("#license")
+    page.click("#jobs li button:last-child")
+    wait_until(page, "fetch('/v1/health').then(answer => answer.json()).then(counts => !counts.kept)")
+    assert file.read_bytes() == tiny_clip.read_bytes()
+
+
+def test_the_app_ends_without_a_page_but_never_during_a_job():
+    busy = iter(range(2 * IDLE_SECONDS, 0, -1))
+    queue = Mock(counts=Mock(side_effect=lambda: {"waiting": 0, "running": next(busy, 0)}))
+    Desktop(queue).wait(tick=0)
+    assert queue.counts.call_count == 3 * IDLE_SECONDS
+
+
+def test_a_full_disk_deletes_only_downloads(tmp_path):
+    (tmp_path / "later").mkdir()
+    (tmp_path / "later" / "job.json").write_text("of a later version")
+    with closing(JobQueue(tmp_path, Limits(max_disk=1e-9), keeps_work=True)) as queue:
+        for kind in ("segmentation", "export"):
+            queue.submit(ServedJob(kind, tmp_path / kind, kind, state="done", ended=1.0))
+        with queue.reserve():
+            assert [job.id for job in queue.jobs()] == ["segmentation"]
+    assert (tmp_path / "later" / "job.json").exists()

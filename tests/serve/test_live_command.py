@@ -1,0 +1,81 @@
+"""``gsanet live``: the stream, the camera and the virtual camera."""
+
+import subprocess
+import sys
+from fractions import Fraction
+from itertools import islice
+from unittest.mock import MagicMock, Mock
+
+import av
+import httpx
+import numpy as np
+import pytest
+from typer.testing import CliRunner
+
+from gsanet import GsanetError
+from gsanet.cli.app import app
+from gsanet.serve.live_stream import LiveImage, serve_frames
+from gsanet.utils.latest import Latest
+
+pytestmark = pytest.mark.process
+
+
+def read_stream(address):
+    with av.open(address, format="nut", options={"probesize": "32", "analyzeduration": "0"}, timeout=120) as stream:
+        yield from (frame.to_ndarray(format="rgba") for frame in stream.decode(video=0))
+
+
+def test_a_slow_reader_gets_the_newest_value():
+    reader = iter(latest := Latest())
+    latest.put(1)
+    assert next(reader) == 1
+    for value in (2, 3, 4):
+        latest.put(value)
+    latest.close()
+    assert [*reader] == [4]
+
+
+def test_programs_get_exact_alpha_and_web_pages_get_nothing():
+    image, frames = np.random.default_rng(0).integers(0, 256, (35, 51, 4), np.uint8), Latest()
+    with serve_frames(frames, Fraction(30), 0) as address:
+        frames.put(LiveImage(image, 5.0))
+        frames.close()
+        assert np.array_equal([*read_stream(address)], [image])
+        for headers in ({"Origin": "null"}, {"Sec-Fetch-Mode": "no-cors"}, {"Host": "other.example"}):
+            assert httpx.get(address, headers=headers).status_code == 403
+        with pytest.raises(GsanetError, match="another --port"), serve_frames(frames, 30, httpx.URL(address).port):
+            pass
+
+
+def test_a_file_plays_again_and_again_until_it_is_stopped(tiny_clip):
+    command = [sys.executable, "-m", "gsanet", "live", tiny_clip, "--port", "0"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
+        try:
+            frames = np.stack([*islice(read_stream(process.stdout.readline().strip()), 14)])
+        finally:
+            process.terminate()
+        assert (process.wait(60), process.stderr.read()) == (143, "gsanet: stopped\n")
+    assert frames.shape == (14, 64, 96, 4) and np.ptp(frames[..., 3]) == 255
+
+
+def test_a_virtual_camera_gets_the_background_until_the_camera_is_unplugged(tiny_frames, monkeypatch, caplog):
+    camera = Mock(get=lambda _: 12, read=Mock(side_effect=[*((True, own) for own in tiny_frames), (False, None)]))
+    monkeypatch.setattr("cv2.VideoCapture", lambda _: camera)
+    monkeypatch.setattr("gsanet.video.readers.stream.sys", Mock(platform="darwin"))
+    monkeypatch.setitem(sys.modules, "pyvirtualcam", virtual := MagicMock())
+    virtual.Camera.return_value.__exit__.return_value = False
+    command = ["live", "0", "--port", "0", "--virtual-camera", "--background", "10,20,200"]
+    assert CliRunner().invoke(app, command, catch_exceptions=False).exit_code == 1
+    assert len(caplog.messages) == 1 and "the camera sends no more frames" in caplog.text
+    virtual.Camera.assert_called_once_with(96, 64, 12)
+    (image,) = virtual.Camera.return_value.send.call_args.args
+    assert image.shape == (64, 96, 3) and (image == (10, 20, 200)).all(2).any()
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [(["57"], "camera"), (["0", "--virtual-camera", "--background", "transparent"], "no transparency")],
+)
+def test_errors_name_their_cause(arguments, message):
+    with pytest.raises(GsanetError, match=message):
+        CliRunner().invoke(app, ["live", *arguments], catch_exceptions=False)

@@ -1,0 +1,99 @@
+"""The command line and the server with Python for Windows. ``make test-windows`` runs this file there."""
+
+import json
+import os
+import socket
+import subprocess
+import sys
+import time
+from pathlib import Path
+from urllib.request import urlopen
+
+import pytest
+from PIL import Image
+
+from gsanet import open_clip, render, sample_clip
+from gsanet.utils.files import remove_leftovers
+
+GSANET = [sys.executable, "-m", "gsanet"]
+QUICK = ["--quality", "plain", "--size", "64"]
+
+
+@pytest.fixture(autouse=True)
+def _in_empty_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def segment(*arguments):
+    process = subprocess.run([*GSANET, "segment", *arguments, *QUICK], capture_output=True)
+    assert process.returncode == 0, process.stderr
+
+
+def photo(name, width=96):
+    Image.effect_mandelbrot((width, 64), (-2, -1, 1, 1), 20).save(name)
+    return name
+
+
+def wait_for(condition):
+    end = time.monotonic() + 200
+    while not condition():
+        assert time.monotonic() < end
+        time.sleep(0.1)
+
+
+def test_brackets_are_part_of_a_name_and_any_name_can_be_printed():
+    photo("take1.jpg", 80)
+    segment(photo("take[1].jpg"), "-o", "切り抜き.png")
+    assert open_clip("切り抜き.png").width == 96
+
+
+def test_a_pattern_runs_in_two_processes_and_is_written_again():
+    photo("cat.png"), photo("Möwe.png")
+    segment("*.png", "-o", "out", "--each", "--jobs", "2")
+    assert sorted(path.name for path in Path("out").iterdir()) == ["Möwe", "cat"]
+    assert (render("out/Möwe", save="cutout") / "cutout" / "Möwe.png").is_file()
+
+
+@pytest.mark.parametrize("out", ["out", "out/bunny.webm"])
+def test_the_next_run_removes_what_a_killed_one_has_left(out):
+    with subprocess.Popen([*GSANET, "segment", sample_clip(), "-o", out, *QUICK]) as process:
+        wait_for(lambda: any(Path().glob("out/.*.part")))
+        process.kill()
+    segment(sample_clip(), "-o", out, "--end", "0.1")
+    assert [path.stem for path in Path("out").iterdir()] == ["bunny"]
+
+
+def test_the_temporary_file_of_a_running_process_stays():
+    (file := Path(f".a.png.{os.getpid()}-1.part")).touch()
+    remove_leftovers(Path())
+    assert file.exists()
+
+
+def test_ctrl_c_leaves_nothing():
+    """Wine has no console here that could send it, so the process raises the signal itself."""
+    program = """
+import pathlib, signal, threading, time
+from gsanet.cli.main import main
+
+def interrupt():
+    while not any(pathlib.Path().glob(".*.part")):
+        time.sleep(0.1)
+    signal.raise_signal(signal.SIGINT)
+
+threading.Thread(target=interrupt, daemon=True).start()
+main()
+"""
+    process = subprocess.run([sys.executable, "-c", program, "segment", sample_clip(), "-o", "a.webm", *QUICK])
+    assert process.returncode == 130 and not any(Path().iterdir())
+
+
+def test_the_server_runs_without_a_console():
+    program = "import sys; sys.stdout = sys.stderr = None; from gsanet.cli.main import main; main()"
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        port = free.getsockname()[1]
+    with subprocess.Popen([sys.executable, "-c", program, "serve", "--no-page", "--port", str(port)]) as server:
+        try:
+            wait_for(lambda: socket.socket().connect_ex(("127.0.0.1", port)) == 0)
+            assert json.load(urlopen(f"http://127.0.0.1:{port}/v1/health"))["status"] == "ok"
+        finally:
+            server.kill()
