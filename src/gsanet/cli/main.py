@@ -45,7 +45,7 @@ def _run() -> int | str | None:
     try:
         register(sys.argv[1:])
         stop_signal.running = True
-        app(windows_expand_args=False)  # take[1].jpg is a name. find_clips expands patterns that name no file
+        app(windows_expand_args=False)  # take[1].jpg is a name. The commands expand patterns that name no file
     except GsanetError as error:
         _print_error(str(error))
         return error.code if isinstance(error, Interrupted) else 1

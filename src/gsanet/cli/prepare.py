@@ -57,7 +57,9 @@ def prepare(
     from gsanet.prepare import PrepareOptions
     from gsanet.prepare import prepare_dataset as run
     from gsanet.utils.files import write_text
+    from gsanet.video.inputs.clip_spec import expand_patterns
 
+    source = [Path(name) for name in expand_patterns(source)]
     options = PrepareOptions(resolution=cast(Any, resolution), name=label)
     with frame_progress(name) as progress:
         report = run(name, source, root, choices=options, dry_run=dry_run, jobs=jobs, progress=progress)

@@ -237,11 +237,13 @@ def average(models: Annotated[list[str], typer.Argument(metavar="MODEL")], outpu
 
     from gsanet.data.flow_info import trained_flow
     from gsanet.model import GSANet
+    from gsanet.video.inputs.clip_spec import expand_patterns
     from gsanet.weights.average import average_of
     from gsanet.weights.checkpoint import save_model
     from gsanet.weights.header import read_header
     from gsanet.weights.packaged import find_weights
 
+    models = expand_patterns(models)
     with ExitStack() as stack:
         files = [stack.enter_context(find_weights(name)) for name in models]
         model, flow = average_of(files), trained_flow(read_header(files[0])[2])

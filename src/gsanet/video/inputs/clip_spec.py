@@ -5,6 +5,7 @@ No clip is opened here, so invalid names fail before any work is done.
 
 import os
 import re
+from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass
 from fractions import Fraction
@@ -154,6 +155,11 @@ def matches(pattern: str) -> list[Path]:
     if not paths:
         raise GsanetError(f"nothing matches {pattern}")
     return [Path(path) for path in sorted(paths, key=natural_key)]
+
+
+def expand_patterns(names: Iterable[str | Path]) -> list[str]:
+    """Replaces each pattern by its :func:`matches`. The shells of Windows leave that to the program."""
+    return [str(path) for name in map(str, names) for path in (matches(name) if is_pattern(name) else [name])]
 
 
 def _glob(pattern: str) -> list[str]:
