@@ -61,7 +61,7 @@ test: selected = -m 'not slow'
 test-all: lowest wheels test-windows
 test test-all: lint chromium
 	at_once=$$($(BIN)/python -c 'import os; print(min(4, os.cpu_count() + 1))'); \
-	PYTHONDONTWRITEBYTECODE= OMP_NUM_THREADS=1 $(BIN)/pytest -n $$at_once --dist loadscope --no-loadscope-reorder $(selected)
+	PYTHONDONTWRITEBYTECODE= OMP_NUM_THREADS=1 $(BIN)/pytest -n $$at_once --dist loadscope --no-loadscope-reorder --durations 20 $(selected)
 
 lowest:
 	PYTHON=$(PYTHON) .ci/lowest

@@ -34,7 +34,7 @@ NOT_RUN = {
     r"score runs/half": "needs benchmarks/folds.py before it",
     r"score benchmarks/": "needs DAVIS, and takes a quarter of an hour",
     r"bench loader": "tests/training/test_loader_profile.py",
-    r"--method raft|--flow gmflow": "needs a GPU or downloaded weights",
+    r"--method raft|--flow (gmflow|raft)": "needs a GPU or downloaded weights",
     r"rtsp:|segment 0 |s3:|SLURM|segment - ": "needs a camera, a pipe, a network or a cluster",
     r"import ": "published checkpoint; tests/cli/test_import_command.py makes one",
     r"adapt|mine.safetensors": "trains for minutes; tests/training/test_adapt.py",
