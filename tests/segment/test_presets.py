@@ -121,3 +121,8 @@ def test_live_frames_between_key_frames_do_not_wait(tiny_runtime, tiny_frames):
 def test_presets_differ_only_after_the_choice_of_subjects():
     same = {"refine_size": 224, "keyframe_overlap": 0.5}
     assert preset("fast", same) == preset("balanced", same) == preset("best", same)
+
+
+def test_two_things_on_a_compressed_green_keep_their_ids(shared, segmenter):
+    results = segmenter.stream(shared / "released/4d278477/screen.mp4", object="all")
+    assert [np.unique(result.ids).tolist() for result in results] == [[0, 1, 2]] * 3

@@ -160,7 +160,8 @@ class BackdropFinder:
             is_plain = max(_share(distance <= TOLERANCE, own) for own in (border, view.ring)) > _MUCH
         else:
             is_flat = stripes is not None or np.ptp(surface, axis=(0, 1)).max() <= TOLERANCE // 2
-            is_plain = _share(distance <= _EXACT, border) > (0.7 if is_flat else 0.95)
+            rounding = is_flat and is_key_color(color)  # one step of chroma is two steps of RGB
+            is_plain = _share(distance <= _EXACT + rounding, border) > (0.7 if is_flat else 0.95)
             is_plain &= _share(distance <= TOLERANCE, view.ring) > _MUCH
             is_plain &= is_flat or screen_color(image, view.mask, view.ring) is None
         return Backdrop(color, surface, is_drawn=True, is_key=_is_key_for(view, color)) if is_plain else None
