@@ -93,6 +93,8 @@ def test_mistakes_are_one_line(gsanet, weights, tmp_path):
 
 def test_a_pattern_needs_no_shell(gsanet, weights, tmp_path):
     files = [weights(GSANet), weights(GSANet, 1)]
-    assert gsanet("average", files[0].with_name("GSANet[01].safetensors"), "-o", tmp_path / "pattern.safetensors")[0] == 0
+    assert (
+        gsanet("average", files[0].with_name("GSANet[01].safetensors"), "-o", tmp_path / "pattern.safetensors")[0] == 0
+    )
     assert gsanet("average", *files, "-o", tmp_path / "names.safetensors")[0] == 0
     torch.testing.assert_close(*(load_file(tmp_path / f"{name}.safetensors") for name in ("pattern", "names")))

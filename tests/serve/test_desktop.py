@@ -39,9 +39,13 @@ def test_work_stays_until_it_is_deleted_on_the_page(start, browser, tiny_clip, t
     assert second.wait(60) == 0 and with_clip.startswith(f"{address}/#")
     assert httpx.post(f"{address}/v1/app/quit", headers={"Origin": "http://other.example"}).status_code == 403
     assert download_and_quit(open_result(browser, with_clip)).startswith(b"\x1aE") and first.wait(60) == 0
+    preview = next(tmp_path.rglob("sample/preview.bin"))
+    written = preview.stat().st_mtime_ns
 
     with socket.create_server(("127.0.0.1", httpx.URL(address).port)):  # another program has taken its port
         page = open_result(browser, start()[1])
+    sample = page.evaluate("fetch('/v1/jobs/sample').then(answer => answer.json())")
+    assert (sample["state"], preview.stat().st_mtime_ns) == ("done", written)
     assert file.name in page.inner_text("#jobs") and "deleted in" not in page.inner_text("#jobs")
     assert "1 MB" in page.inner_text("#space") and "CC BY-NC" in page.text_content("#license")
     page.click("#jobs li button:last-child")

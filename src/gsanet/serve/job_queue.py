@@ -56,7 +56,7 @@ class JobQueue:
         *,
         keeps_work: bool = False,
     ) -> None:
-        self._keeps_work = keeps_work
+        self.keeps_work = keeps_work
         self.root, self.limits, arguments = root, limits or Limits(), arguments or {}
         self.probe = MediaProbe(self.limits)
         self.free_weights = arguments.get("name_or_path") == FREE
@@ -199,7 +199,7 @@ class JobQueue:
             self.remove(min(finished, key=lambda job: job.ended or 0))
 
     def _expires(self, job: ServedJob) -> bool:
-        return job.ended is not None and (job.kind == "export" or not self._keeps_work)
+        return job.ended is not None and (job.kind == "export" or not self.keeps_work)
 
     def _seconds_kept(self, job: ServedJob) -> float:
         """Time until a finished job is deleted."""

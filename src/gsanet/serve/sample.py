@@ -35,9 +35,14 @@ def sample_results() -> Iterator[FrameResult]:
 
 
 def add_sample(queue: JobQueue) -> None:
-    """Add a finished job for the sample clip. Its preview is written from the stored masks."""
+    """Add a finished job for the sample clip. Its preview is written from the stored masks.
+
+    That takes most of a start, so the app keeps the job.
+    """
+    if queue.find(ID):
+        return
     job = ServedJob(ID, queue.root / ID, name="Big Buck Bunny.mp4", media=probe(sample_clip()), watch=True)
-    job.folder.mkdir()
+    job.folder.mkdir(exist_ok=True)
     shutil.copyfile(sample_clip(), job.folder / job.clip)
     with (job.folder / PREVIEW).open("wb") as file:
         results = (result.copy_with(free_weights=queue.free_weights) for result in sample_results())
@@ -45,4 +50,6 @@ def add_sample(queue: JobQueue) -> None:
     job.options = {"quality": QUALITY, **TIMES}
     job.clip_info = {"fps": float(open_clip(sample_clip()).fps), "pixel_aspect": 1.0}
     job.state, job.frames, job.total = "done", len(job.views), len(job.views)
+    if queue.keeps_work:
+        job.save()
     queue.submit(job)
