@@ -51,6 +51,7 @@ SMALLER = {
     "320,180@1.5": "0,0,96,64",
     "80,255@2": "0,0,96,64",
     'start=10, end="0:12.5"': 'start=0.1, end="0:00.9"',
+    "--object people": "--object people --refine lite",  # the presets of these tests lack the tracker
     "range(60)": "range(4)",
     "[0, 20, 40]": "[0, 1, 2]",
 }
