@@ -107,15 +107,14 @@ def test_every_imported_library_has_an_extra():
     default_packages = {
         "PIL", "av", "backports", "cv2", "google", "jinja2", "markupsafe", "numpy", "onnxruntime", "platformdirs",
         "pycocotools", "pydantic", "pydantic_core", "rich", "safetensors", "tifffile", "tomli", "typer",
-        "typing_extensions",
+        "typing_extensions", "anyio", "fastapi", "starlette", "uvicorn",
     }  # fmt: skip
     text = "\n".join(file.read_text(encoding="utf-8") for file in (ROOT / "src").rglob("*.py"))
     imported = set(re.findall(r"^ *(?:import|from) (\w+)(?:[\w.]* import .*|[\w.]*(?: as \w+)?)$", text, re.MULTILINE))
-    default_packages |= {"anyio", "fastapi", "starlette", "uvicorn"}
     assert imported - default_packages - {"gsanet"} - sys.stdlib_module_names <= set(chain(*EXTRAS.values()))
 
 
 def test_every_extra_has_a_library():
-    """Exceptions are the extras for developers and an empty extra of gsanet 0.1."""
+    """Exceptions are the extras for developers and the empty extras of earlier releases."""
     project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
     assert set(project["optional-dependencies"]) - {"dev", "docs", "onnx", "serve"} <= set(EXTRAS)
