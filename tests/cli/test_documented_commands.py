@@ -182,7 +182,7 @@ def files(template, short_clip, tiny_weights, tmp_path, monkeypatch):
     monkeypatch.setattr("gsanet.runtime.onnx.export_refiner.export_refiner", export_refiner)
     monkeypatch.setattr("gsanet.training.pretrain.pretrain", train)
     monkeypatch.setattr("gsanet.training.train_stage.train", train)
-    monkeypatch.setattr("gsanet.training.refine_stage.train_refiner", train_refiner)
+    monkeypatch.setattr("gsanet.compat.training_refiner.train_refiner", train_refiner)
     return folder
 
 

@@ -6,8 +6,8 @@ from itertools import count, islice
 import numpy as np
 import pytest
 
-from gsanet.data.refiner_dataset import RefinerDataset
-from gsanet.data.refiner_views import View
+from gsanet.compat.data_refiner_dataset import RefinerDataset
+from gsanet.compat.data_refiner_views import View
 from gsanet.data.sample import SampleSpec
 
 SIZE = (84, 112)

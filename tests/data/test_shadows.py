@@ -4,9 +4,9 @@ import cv2
 import numpy as np
 import pytest
 
-from gsanet.data import refiner_dataset
-from gsanet.data.refiner_dataset import RefinerDataset
-from gsanet.data.refiner_views import View
+from gsanet.compat import data_refiner_dataset as refiner_dataset
+from gsanet.compat.data_refiner_dataset import RefinerDataset
+from gsanet.compat.data_refiner_views import View
 from gsanet.data.sample import SampleSpec
 from gsanet.data.shadows import add_reflection, add_shadow, match_colors
 

@@ -10,6 +10,7 @@ from safetensors import safe_open
 from safetensors.torch import save_file
 
 from gsanet import Segmenter
+from gsanet.compat.training_refiner import RefineStage, train_refiner
 from gsanet.data.layout import image_pairs
 from gsanet.model.mask_refiner import ADDED, MaskRefiner
 from gsanet.runtime.onnx.export import export_weights
@@ -19,7 +20,6 @@ from gsanet.segment.networks.load import load_refinement_network
 from gsanet.segment.networks.tracker import FULL_FRAME, Click
 from gsanet.training.batches import samples_of_step
 from gsanet.training.config import load_config
-from gsanet.training.refine_stage import RefineStage, train_refiner
 from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import read_mask, write_ids
 from gsanet.weights.checkpoint import load_any, load_model, load_saliency, save_model
@@ -89,8 +89,8 @@ def test_a_run_from_the_packaged_network_of_an_earlier_release_continues(world, 
     options = {"image_model": pretrained, "pretrained": Path("lite"), "quiet": True}
     with monkeypatch.context() as patch:
         earlier = MaskRefiner(load_config("lite-refiner").model)
-        patch.setattr("gsanet.training.refine_stage.load_refiner", lambda _: earlier)
-        patch.setattr("gsanet.training.refine_stage.read_refiner", lambda _: (earlier.config, {}))
+        patch.setattr("gsanet.compat.training_refiner.load_refiner", lambda _: earlier)
+        patch.setattr("gsanet.compat.training_refiner.read_refiner", lambda _: (earlier.config, {}))
         train_refiner(recipe_for(world, "refine.steps=1"), tmp_path / "run", **options)
     with pytest.raises(GsanetError, match="differs in: pretrained"):
         train_refiner(recipe_for(world, "refine.steps=2"), tmp_path / "run", **options)

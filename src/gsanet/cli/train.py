@@ -125,7 +125,7 @@ def refiner(
     *,
     recipe: Any,
 ) -> None:
-    """Third stage of training: correct masks, for --refine.
+    """Train a simpler tracker on your own data, for --refine.
 
     Reads DUTS_train and DUTS_val in the folder --data. The same command resumes a stopped run. `gsanet export` converts
     best.safetensors in the folder of the run for `gsanet segment --refine`.
@@ -134,7 +134,7 @@ def refiner(
         image_model: Weights of a `gsanet pretrain`. The network learns to correct masks of that model.
         pretrained: Weights to start from, of another `gsanet refiner`, or lite for those in the package.
     """
-    from gsanet.training.refine_stage import train_refiner as run
+    from gsanet.compat.training_refiner import train_refiner as run
 
     _run_stage(run, out, quiet, image_model=image_model, pretrained=pretrained, recipe=recipe)
 

@@ -9,9 +9,9 @@ from numpy.typing import NDArray
 from torch import Tensor
 from torch.utils.data import Dataset
 
+from gsanet.compat.data_refiner_views import View, ViewStore
 from gsanet.data.mask_errors import add_mask_errors
 from gsanet.data.prompts import click_on_errors, draw_box, draw_clicks, less_certain, random_box
-from gsanet.data.refiner_views import View, ViewStore
 from gsanet.data.sample import SampleSpec
 from gsanet.utils.types import ProbMap
 from gsanet.video.images.io import Mask
@@ -45,7 +45,7 @@ EXACT = 0.7
 """Share of earlier frames whose mask is the true one. The others have random errors."""
 
 CONFUSED = 0.7
-"""Share of the masks that include :attr:`~gsanet.data.refiner_views.View.confusable`."""
+"""Share of the masks that include :attr:`~gsanet.compat.data_refiner_views.View.confusable`."""
 
 CONFUSION_REMEMBERED = 0.5
 """Share of these samples whose earlier masks include it, too."""
@@ -57,7 +57,7 @@ BYSTANDER = 0.3
 """Share of the masks that include another object, or lack a segment of their own."""
 
 WITH_HELD = 0.85
-"""Probability that :attr:`~gsanet.data.refiner_views.View.held` is a part of the prominent object."""
+"""Probability that :attr:`~gsanet.compat.data_refiner_views.View.held` is a part of the prominent object."""
 
 CHANGED = (0.6, 0.12)
 """Probability that a distractor or a segment is added to the prominent object or removed from it, if clicks correct

@@ -1,4 +1,8 @@
-"""Stage 3: trains the network that corrects masks and follows objects, on images and videos."""
+"""The trainer of ``gsanet refiner``. It serves the recipes and run folders of that command.
+
+``bundled_weights/decoder`` trains the bundled decoder, and gets all new work. It cannot continue these runs: it has
+other samples, and learns from non-commercial weights.
+"""
 
 from collections import defaultdict
 from collections.abc import Callable
@@ -12,12 +16,12 @@ import torch.nn.functional as F
 from numpy.typing import NDArray
 from torch import Tensor
 
+from gsanet.compat.data_refiner_dataset import RefinerDataset, RefinerSample
+from gsanet.compat.data_refiner_views import ViewGroup, ViewStore
 from gsanet.data.datasets import DistractorSet
 from gsanet.data.layout import Video, sequences
 from gsanet.data.mask_file import list_masks
 from gsanet.data.prompts import click_on_errors, draw_clicks
-from gsanet.data.refiner_dataset import RefinerDataset, RefinerSample
-from gsanet.data.refiner_views import ViewGroup, ViewStore
 from gsanet.data.sample import SampleSpec
 from gsanet.model.input_size import REFINER_MULTIPLE
 from gsanet.model.mask_refiner import MaskRefiner, Memory, RefinerOutput, last_block, patch_masks
