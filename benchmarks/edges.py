@@ -34,8 +34,12 @@ KEYFRAMES = 8
 def photo_error(image_file: Path, alpha_file: Path) -> float:
     """Error of alpha in a photograph, given its true mask."""
     image, truth = read_rgb(image_file), read_rgb(alpha_file)[..., 0] / np.float32(255)
-    matte = FrameResult(0, 0, "", image, (truth > 0.5).astype(np.float32), image, {}).matte / 65535
-    return float(np.abs(matte - truth)[distance_to((truth > 0.02) & (truth < 0.98)) <= BAND].mean())
+    return edge_error(FrameResult(0, 0, "", image, (truth > 0.5).astype(np.float32), image, {}), truth)
+
+
+def edge_error(result: FrameResult, truth: np.ndarray) -> float:
+    """Mean error of alpha near all that is partly transparent in the *truth* (H,W)."""
+    return float(np.abs(result.matte / 65535 - truth)[distance_to((truth > 0.02) & (truth < 0.98)) <= BAND].mean())
 
 
 def flicker(results: Iterable[FrameResult]) -> dict[int, float]:

@@ -7,6 +7,8 @@ The sets are in `../shared`, or in the folder GSANET_SHARED:
 - held: J with the things that subjects hold and wear, in clips from COCO (belongings.py) and in those of `subjects`.
 - every_frame: clips with true alpha in all frames. The score is the share of the cut-outs without a visible fault.
 - plain: the same for things on plain backdrops.
+- fur: photographs with true alpha, set in motion (fur.py). The score is 100 minus the error of their edges in percent.
+- cases: J in the labelled boxes of clips that once went wrong (cases.py).
 - even: J of 60 photographs of DUTS with even backgrounds (even_photos.py), also against `--backdrop none`.
 - scenes: rendered clips with a second object (objects.py). In `entering`, there is no prompt, and both objects count.
   In the others, the pasted object is followed from its true first mask. J is of all frames together.
@@ -35,7 +37,10 @@ import cv2
 import numpy as np
 import objects
 from belongings import Label, find_faults, find_owners, render_owner
+from cases import CASES, Case, case_j
+from edges import edge_error
 from even_photos import even_photos
+from fur import render_fur
 from objects import ObjectSequence, load_sequence, render_clip
 from rooms import FPS, ROOMS, render_room, room_files
 
@@ -187,6 +192,25 @@ def score_alpha(clip: Path, alphas: Path, segmenter: Segmenter) -> Score:
     return Score(float(np.mean(scores)), min(scores))
 
 
+def fur_clips() -> Clips:
+    """Toys with fur and hair, plants and nets."""
+    for image in sorted((SHARED / "alpha/images").iterdir()):
+        yield image.stem, partial(score_fur, image, SHARED / "alpha/alpha" / f"{image.stem}.png")
+
+
+def score_fur(image: Path, alpha: Path, segmenter: Segmenter) -> Score:
+    """Accuracy of alpha at the edges."""
+    frames, truths = render_fur(image, alpha)
+    scores = [100 * (1 - error) for error in map(edge_error, segmenter.stream(frames), truths)]
+    return Score(float(np.mean(scores)), min(scores))
+
+
+def score_case(case: Case, segmenter: Segmenter) -> Score:
+    """J in the boxes of its frame."""
+    j = case_j(SHARED / "cases", case, segmenter)
+    return Score(j, j)
+
+
 KEY_GAINS: list[float] = []
 """J of each photograph with an even background, minus its J with ``--backdrop none``."""
 
@@ -288,6 +312,8 @@ SETS: dict[str, Callable[[], Clips]] = {
     "held": held_clips,
     "every_frame": partial(alpha_clips, "every_frame"),
     "plain": partial(alpha_clips, "plain"),
+    "fur": fur_clips,
+    "cases": lambda: ((name, partial(score_case, case)) for name, case in CASES.items()),
     "even": even_clips,
     "moving": partial(labelled_clips, "subjects/moving"),
     "everyday": partial(labelled_clips, "everyday"),

@@ -1,6 +1,5 @@
 """The packaged networks on clips with known masks."""
 
-from itertools import islice
 from pathlib import Path
 
 import cv2
@@ -51,54 +50,6 @@ def test_subjects_are_whole_and_bystanders_stay_out(shared, segmenter, name):
     label = cv2.imread(str(shared / f"subjects/labels/{name}/00000.png"), cv2.IMREAD_GRAYSCALE)
     mask = next(segmenter.stream(open_clip(shared / f"subjects/clips/{name}.mp4", end=0.7))).mask
     assert region_similarity(mask & (label != 128), label == 255) > 0.92
-
-
-@pytest.fixture(scope="module")
-def earlier_masks():
-    """The masks of each run up to its checked frame. Of two checks of one run, that of the later frame comes first."""
-    return {}
-
-
-@pytest.mark.parametrize(
-    ("clip", "options", "frame", "inside", "outside"),
-    [
-        ("65_enters_empty_room/clip.mp4", {}, 30, [(410, 300)], [(120, 290)]),
-        ("65_enters_empty_room/clip.mp4", {}, 5, [], [(120, 290), (530, 310)]),
-        ("66_listener_dropped/clip.mp4", {}, 16, [(170, 290), (450, 290)], [(320, 60)]),
-        ("67_after_dissolve/clip.mp4", {}, 28, [(250, 236)], [(520, 60)]),
-        ("67_after_dissolve/clip.mp4", {}, 10, [(250, 200)], [(520, 60)]),
-        ("68_hint_after_return/clip.mp4", {"hint": "340,260"}, 39, [(340, 260)], [(120, 290)]),
-        ("68_hint_after_return/clip.mp4", {}, 20, [], [(120, 290), (530, 320)]),
-        ("70_hint_and_cuts/clip.mp4", {"hint": "210,290"}, 14, [(320, 290)], [(60, 60)]),
-        ("71_thing_before_body/ball.mp4", {}, 10, [(225, 280), (330, 290)], [(60, 60)]),
-        ("69_box_takes_neighbor/mug.mp4", {"hint": "396,200,86,104"}, 8, [(435, 260)], [(340, 60)]),
-        (
-            "73_second_mask_replaces/clip.mp4",
-            {"masks": ["man.png@0", "woman.png@0.5"]},
-            20,
-            [(170, 290), (450, 290)],
-            [],
-        ),
-        ("74_game_sky/clip.mp4", {}, 0, [(305, 245)], [(100, 100), (550, 100)]),
-        ("76_glossy_floor/clip.mp4", {}, 0, [(200, 100)], [(200, 300), (200, 340)]),
-        ("75_turntable_handle/clip.mp4", {}, 0, [(469, 199)], []),
-        ("82_print_on_shirt/picture.mp4", {}, 0, [(269, 233)], []),
-        ("83_facecam/clip.mp4", {}, 0, [(419, 206)], [(151, 124)]),
-        ("84_first_frame/print.mp4", {}, 11, [(261, 235)], []),
-        ("85_room_kept/desk.mp4", {}, 0, [], [(143, 273)]),
-        ("84_first_frame/armchair.mp4", {}, 0, [(79, 156)], []),
-        ("85_room_kept/gap.mp4", {}, 5, [], [(273, 181)]),
-        ("102_cups/clip.mp4", {}, 0, [(192, 210), (332, 230), (472, 230)], []),
-    ],
-    ids=lambda value: value[:2] if isinstance(value, str) else "",
-)
-def test_clips_that_went_wrong(shared, segmenter, earlier_masks, monkeypatch, clip, options, frame, inside, outside):
-    monkeypatch.chdir((shared / "cases" / clip).parent)
-    if (run := (clip, repr(options))) not in earlier_masks:
-        results = segmenter.stream(Path(clip).name, **options)
-        earlier_masks[run] = [result.mask for result in islice(results, frame + 1)]
-    mask = earlier_masks[run][frame]
-    assert all(mask[y, x] for x, y in inside) and not any(mask[y, x] for x, y in outside)
 
 
 def test_a_click_on_a_shoe_takes_the_whole_person_and_a_kind_takes_only_its_own(shared, segmenter):
