@@ -30,12 +30,13 @@ def main() -> None:
     parser.add_argument("--scale", type=float, default=1, help="share of the clips and steps, for a trial")
     parser.add_argument("--only", nargs="+", choices=STAGES, default=STAGES, metavar="STAGE", help=", ".join(STAGES))
     parser.add_argument("--labels", type=Path, default=COMMITTED, help="a file of bundled_weights.labels")
+    parser.add_argument("--pretrained", type=Path, metavar="FOLDER", help="continue the decoder of these weights")
     arguments = parser.parse_args()
     keep_freed_memory()
     cv2.setNumThreads(0)
     torch.set_flush_denormal(True)  # denormal numbers are ten times slower
     recipe = Recipe(arguments.recipe, arguments.set, arguments.scale)
-    run = Run(arguments.data, arguments.out, recipe, arguments.labels)
+    run = Run(arguments.data, arguments.out, recipe, arguments.labels, arguments.pretrained)
     for name in sorted(arguments.only, key=STAGES.index):
         stage = getattr(run, name)
         print(f"{name}: {stage.__doc__}", flush=True)

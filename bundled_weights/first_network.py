@@ -3,7 +3,6 @@
 from functools import cache
 
 from bundled_weights.clips.layers import Clip
-from gsanet.flow.color_wheel import Flow
 from gsanet.flow.methods import flow_method
 from gsanet.model.input_size import network_size
 from gsanet.runtime.interface import NetworkInput
@@ -18,10 +17,10 @@ SIDE = 384
 _load = cache(load_runtime)
 
 
-def find_moving(clip: Clip, time: int, image: ImageArray) -> tuple[ProbMap, Flow]:
-    """The map (h,w) of the *image* that a *clip* has at a *time*, and the flow that the network got."""
+def find_moving(clip: Clip, time: int, image: ImageArray) -> ProbMap:
+    """The map (h,w) of the *image* that a *clip* has at a *time*."""
     network = _load("lite", device="cpu", precision="int8")
     size = network_size(*clip.size, network.config, SIDE)
     image = resize(image, size)
     flow = flow_method("dis-sharp")(image, resize(clip.render(time + 1).image, size))
-    return network([NetworkInput(image, flow_input_image(flow, size, True, False))], [])[0].probability, flow
+    return network([NetworkInput(image, flow_input_image(flow, size, True, False))], [])[0].probability

@@ -1,7 +1,8 @@
 """The stages of a run. Each learns from the exported files of those before it, and continues where it was stopped."""
 
 import json
-from dataclasses import dataclass
+import shutil
+from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from pathlib import Path
 
@@ -9,7 +10,9 @@ import numpy as np
 import torch
 
 from bundled_weights import export
-from bundled_weights.choice import Examples, draw_examples, fit_weights
+from bundled_weights.choice.fit import Examples, describe_errors, find_examples, fit_weights
+from bundled_weights.choice.real_clips import CHOICES, ClipWithBoxes, ClipWithMasks, davis_clips, read_choices
+from bundled_weights.choice.rendered_clips import RenderedClip
 from bundled_weights.clips.library import Library
 from bundled_weights.decoder.prompts import Proposals, propose
 from bundled_weights.decoder.segments import Segments, find_segments
@@ -29,10 +32,12 @@ from bundled_weights.things.network import ThingsHead
 from bundled_weights.things.stage import ThingsStage
 from bundled_weights.things.validation import EncodedPhotograph, encode_photograph
 from bundled_weights.views import StoredViews, draw_views
+from gsanet import Segmenter
 from gsanet.model.mask_refiner import MaskRefiner
 from gsanet.runtime.onnx.metadata import part_file, subject_weights_file
 from gsanet.runtime.onnx.providers import new_session
 from gsanet.runtime.onnx.weights import find_encoder
+from gsanet.runtime.torch_refiner import load_refiner
 from gsanet.segment.networks.load import load_tracker
 from gsanet.segment.networks.tracker import Tracker
 from gsanet.segment.propagation.network import Encoder, PropagationNetwork
@@ -52,12 +57,19 @@ class Run:
     out: Path
     recipe: Recipe
     labels_file: Path = COMMITTED
+    pretrained: Path | None = None
+    """A folder with exported weights. The decoder continues from them. They replace stages that do not run."""
 
     def __post_init__(self) -> None:
         self.refiner = self.out / "weights" / "lite.refiner.onnx"
         self._head, self._propagation = part_file(self.refiner, "things"), part_file(self.refiner, "propagation")
         self._matting, self._choice = self.refiner.with_name("matting.onnx"), subject_weights_file(self.refiner)
         self._views = Samples(self.out / "views" / "clips", StoredViews, self.recipe.clips("views"))
+        if self.pretrained and not self.refiner.parent.exists():
+            self.refiner.parent.mkdir(parents=True)
+            for file in (*self.pretrained.glob("lite.refiner.*"), self.pretrained / self._matting.name):
+                if file != part_file(self.pretrained / self.refiner.name, "encoder"):  # all runs share the bundled one
+                    shutil.copy(file, self.refiner.parent)
 
     def labels(self) -> None:
         """Checks that the data has all labelled images."""
@@ -92,7 +104,10 @@ class Run:
             [self.labels_file],
         )
         torch.manual_seed(recipe.seed)
-        decoder = MaskRefiner(recipe.model)
+        if self.pretrained:  # the export has folded the batch norms
+            decoder, recipe = load_refiner(self.pretrained / self.refiner.name), replace(recipe, norm="frozen")
+        else:
+            decoder = MaskRefiner(recipe.model)
         del decoder.backbone  # the views are encoded, so the checkpoints can be small
         DecoderStage(recipe, self._views, proposals, segments).fit(
             decoder, self.out / "decoder", export.export_decoder, self.refiner
@@ -118,18 +133,27 @@ class Run:
         stage.fit(MattingNetwork(), self.out / "edges", export.export_edges, self._matting)
 
     def choice(self) -> None:
-        """Fits the weights that choose the subjects among the things of the head."""
-        examples = Samples(self.out / "choice" / "clips", Examples, self.recipe.clips("choice"))
-        draw = partial(draw_examples, self._library.for_choice(self.data, self._records), self._tracker)
-        examples.draw(draw, self._seed("choice"), [self._head])
-        write_text(self._choice, json.dumps(fit_weights(examples), indent=1) + "\n")
+        """Fits the weights that choose the subjects among the detections."""
+        clips: list[ClipWithBoxes | ClipWithMasks] = [*read_choices(), *davis_clips(self._library.videos)]
+        segmenter = Segmenter.from_pretrained(runtime="onnx", device="cpu", refine=str(self.refiner))
+        find = partial(find_examples, segmenter, data=self.data)
+        real = Samples(self.out / "choice" / "clips", Examples, len(clips))
+        real.write(lambda number: find(clips[number]), [self._head, CHOICES])
+        library = self._library.for_choice(self.data, self._records)
+        rendered = Samples(self.out / "choice" / "rendered", Examples, self.recipe.clips("choice"))
+        rendered.draw(lambda rng: find(RenderedClip(rng, library)), self._seed("choice"), [self._head])
+        fitted = [real[number] for number, clip in enumerate(clips) if not clip.is_held_out]
+        weights = fit_weights(Examples.join([*fitted, *(rendered[number] for number in range(len(rendered)))]))
+        held_out = Examples.join(real[number] for number, clip in enumerate(clips) if clip.is_held_out)
+        print(f"In the held-out clips, {describe_errors(held_out, weights)}")
+        write_text(self._choice, json.dumps(weights, indent=1) + "\n")
 
     def export(self) -> None:
         """Writes the log of all stages, and the manifest."""
         trained = [self.out / name for name in ("head", "decoder", "propagation", "edges")]
         files = [self.refiner, self._head, self._propagation, part_file(self._propagation, "encoder")]
         files += [self._matting, self._choice, *(folder / WEIGHTS for folder in trained)]
-        inputs = [self.labels_file, find_encoder(self.refiner), PROPAGATION_ENCODER]
+        inputs = [self.labels_file, CHOICES, find_encoder(self.refiner), PROPAGATION_ENCODER]
         export.write_manifest(self.out, files, inputs, self.recipe.tables)
         export.join_logs(trained, self.out / "metrics.csv")
 

@@ -19,6 +19,7 @@ from bundled_weights.stage import ModuleStage
 from gsanet.data.augment import Augmentation, color_jitter
 from gsanet.data.sample import SampleSpec
 from gsanet.segment.networks.tracker import MARGIN, WIDE_MARGIN
+from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ImageArray, Maps, Place, ProbMap
 from gsanet.video.color.brightness import brighten_shadows
 from gsanet.video.images.io import Mask
@@ -31,9 +32,11 @@ STYLE = Style(photographs=0.55, videos=0.12, sides=(0.25, 1.5), arms=0.1, titles
 
 MISLEADING = (
     Style(photographs=0.5, videos=0, sides=(0.7, 1.5), still=1),
-    Style(photographs=0, videos=0, sides=(0.3, 0.6), still=0, has_glossy_floor=True),
+    Style(photographs=0, videos=0, sides=(0.3, 0.6), still=0, floor="glossy"),
+    Style(photographs=1, videos=0, sides=(0.4, 1), hollows=1),
+    *[Style(photographs=0, videos=0, sides=(0.2, 0.6), still=0, floor="sunlit")] * 3,
 )
-"""Clips in which GSA-Net finds too much: the room around a resting subject, and a reflection."""
+"""Clips in which GSA-Net finds too much: the background of a resting subject, a reflection, and shadows."""
 
 STYLES = (*[STYLE] * 14, *MISLEADING)
 """Of consecutive clips."""
@@ -129,14 +132,20 @@ def draw_views(rng: Generator, library: Library, number: int) -> StoredViews:
     is_misleading = style in MISLEADING
     focus = pick(rng, visible) if visible and not is_misleading and rng.random() < 0.25 else clip.subject
     shown = np.isin(ids[1], with_belongings(clip.things, [focus]))
-    if style.has_glossy_floor:  # the engine's crop would include the reflection
+    if style.floor == "glossy":  # the engine's crop would include the reflection
         shown = np.logical_or.accumulate(shown)
+    elif style.floor == "sunlit":
+        shown |= object_mask(clip.shadows(times[1]))
     places = (np.s_[:, :], _crop_around(rng, shown))
     has_found, views = is_misleading or rng.random() < WITH_FIRST_NETWORK, []
     for time, (image, _), own_ids, place in zip(times, frames, ids, places, strict=True):
         rgb = brighten_shadows(resize(image[place], size), limit_size(image, max(size)))
-        found = find_moving(clip, time, image)[0] if has_found else np.zeros((2, 2), np.float32)
-        found = resize(resize(found, clip.size)[place], (size[0] // 2, size[1] // 2))
+        found = find_moving(clip, time, image) if has_found else np.zeros((2, 2), np.float32)
+        found = resize(found, clip.size)
+        if style.floor == "sunlit":  # GSA-Net takes real shadows far more often than rendered ones
+            with_shadow = object_mask(clip.shadows(time)) | (own_ids == focus)
+            found = np.maximum(found, cv2.GaussianBlur(with_shadow.astype(np.float32), (0, 0), 2))
+        found = resize(found[place], (size[0] // 2, size[1] // 2))
         own_ids = resize_mask(own_ids[place], size)
         if time and rng.random() < CHANGED:
             rgb, own_ids, found = color_jitter(rng, rgb[:, ::-1].copy(), COLORS), own_ids[:, ::-1], found[:, ::-1]

@@ -151,6 +151,15 @@ class Clip:
         """Their IDs."""
         return with_belongings(self.things, [self.subject])
 
+    def shadows(self, time: int) -> ProbMap:
+        """Opacity (H,W) of the shadows and reflections at a *time*, also where an object hides them."""
+        opacity = np.zeros(self.size, np.float32)
+        for layer in self.layers:
+            if layer.is_light and (rendered := layer.render(time, self.size, self.shutter)):
+                place, sprite = rendered
+                opacity[place] = np.maximum(opacity[place], sprite.rgba[..., 3] / 255)
+        return opacity
+
     def render(self, time: int) -> Frame:
         """The frame at a *time*."""
         canvas = np.zeros((*self.size, 4), np.uint8)

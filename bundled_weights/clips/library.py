@@ -72,7 +72,7 @@ class Library:
         files = [pair.rgb for pair in image_pairs(data / "DUTS_val", check_sizes=False)]
         duts = [partial(read_prominent, file) for file in files]
         coco = [partial(read_labelled, data, record) for record in records if record.source == COCO]
-        return replace(self, photographs=[(0.67, duts), (0.33, coco)] if coco else [(1, duts)])
+        return replace(self, photographs=[(0.33, duts), (0.67, coco)] if coco else [(1, duts)])
 
     def photograph(self, rng: Generator) -> Photograph:
         """Any photograph."""

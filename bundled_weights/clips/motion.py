@@ -42,13 +42,16 @@ class Motion:
     velocity: Vector = field(default_factory=lambda: np.zeros(2))
     angle: float = 0
     scale: tuple[float, float] = (1, 1)
+    shear: float = 0
+    """Shift along x for each pixel along y."""
     parent: "Motion | None" = None
 
     def pose(self, time: float) -> Vector:
         """Matrix (3,3) from the sprite to the frame."""
         x, y, turn, zoom = self.sway(time) if self.sway else np.zeros(4)
         cos, sin = np.cos(self.angle + turn), np.sin(self.angle + turn)
-        linear = (1 + zoom) * np.array([[cos, -sin], [sin, cos]]) * self.scale
+        shape = np.array([[self.scale[0], self.shear], [0, self.scale[1]]])
+        linear = (1 + zoom) * np.array([[cos, -sin], [sin, cos]]) @ shape
         shift = self.position + time * self.velocity + (x, y) - linear @ self.pivot
         own = np.vstack([np.column_stack([linear, shift]), [0, 0, 1]])
         return own if self.parent is None else self.parent.pose(time) @ own

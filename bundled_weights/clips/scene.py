@@ -115,12 +115,22 @@ class Scene:
             self.layers.append(Layer(sprite, motion))
 
     def add_shadow(self, figure: Figure) -> None:
-        """The shadow of a figure falls on the backdrop."""
-        rng, blur = self.rng, int(self.rng.integers(2, 25))
-        alpha = cv2.convertScaleAbs(cv2.blur(figure.sprite.rgba[..., 3], (blur, blur)), alpha=rng.uniform(0.15, 0.65))
-        foot = self._foot(figure)
+        """The soft shadow of a figure falls on a wall or on the floor."""
+        rng, foot = self.rng, self._foot(figure)
         shift, squeeze = rng.normal(0, 0.05 * figure.side, 2), rng.choice([1, 0.3, -0.3])
         projection = Motion(foot, foot + shift, angle=rng.normal(0, 0.3), scale=(1, squeeze))
+        self._cast_shadow(figure, projection, blur=int(rng.integers(2, 25)), opacity=rng.uniform(0.15, 0.65))
+
+    def add_hard_shadow(self, figure: Figure) -> None:
+        """The sun casts a dark, sharp shadow from the foot of a figure. It may stretch far to one side."""
+        rng, foot = self.rng, self._foot(figure)
+        squeeze = rng.choice([1, 1, -1]) * rng.uniform(0.08, 0.4)
+        lift = np.array([0, rng.uniform(-0.01, 0.06) * figure.side])
+        projection = Motion(foot, foot - lift, scale=(1, squeeze), shear=rng.uniform(-1.6, 1.6))
+        self._cast_shadow(figure, projection, blur=int(rng.integers(1, 6)), opacity=rng.uniform(0.6, 0.95))
+
+    def _cast_shadow(self, figure: Figure, projection: Motion, *, blur: int, opacity: float) -> None:
+        alpha = cv2.convertScaleAbs(cv2.blur(figure.sprite.rgba[..., 3], (blur, blur)), alpha=opacity)
         sprite = Sprite.of(np.zeros((*alpha.shape, 3), np.uint8), alpha)
         self.insert([Layer(sprite, figure.motion.under(projection), is_light=True)], in_front=False)
 

@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from typing import Literal
 
 import cv2
 import numpy as np
@@ -23,7 +24,7 @@ from bundled_weights.labels.photographs import (
     with_belongings,
 )
 from bundled_weights.matting.natural_edges import has_plain_background
-from gsanet.data.shadows import match_colors
+from gsanet.data.shadows import add_shadow, match_colors
 from gsanet.segment.networks.detector import Kind
 from gsanet.utils.types import ImageArray
 
@@ -52,8 +53,10 @@ class Style:
     """Range of the others, in radians of their swing per frame."""
     has_passers: bool = True
     """Whether people may pass the subject."""
-    has_glossy_floor: bool = False
-    """Whether the subject of each composite stands high in the frame, above its reflection."""
+    floor: Literal["glossy", "sunlit"] | None = None
+    """With one, the subject of each composite stands high in the frame, on its reflection or its hard shadow."""
+    hollows: float = 0.05
+    """Share of the photographs with a black hollow beside the subject."""
     titles: float = 0
     pans: float = 0
     """Shares of the shots with lettering, and with a fast subject. Both take the place of composites."""
@@ -83,6 +86,9 @@ class _Shot:
         photograph, id = self._vary(*self._library.subject(rng, is_exact=self._style.exact_outlines))
         if self._chance(0.2):
             photograph = photograph._replace(rgb=match_colors(rng, photograph.rgb, photograph.ids == id))
+        if self._chance(self._style.hollows):
+            whole = np.isin(photograph.ids, with_belongings(photograph.things, [id]))
+            photograph = photograph._replace(rgb=add_shadow(rng, photograph.rgb, whole)[0])
         photograph, _ = scene.register(photograph)
         left, top, width, height = cv2.boundingRect((photograph.ids == id).view(np.uint8))
         scale = min(self._side / max(width, height), _MAX_ZOOM)
@@ -112,7 +118,7 @@ class _Shot:
         sprite, id = self._cut_out(photograph, id, self._side, 1, edge)
         position = scene.extent * rng.uniform(0.35, 0.65, 2)
         position[1] = max(position[1], 0.45 * sprite.extent[1])
-        if self._style.has_glossy_floor:
+        if self._style.floor:
             position[1] = rng.uniform(0, 0.15) * scene.size[0] + 0.5 * sprite.extent[1]
         elif sprite.rgba[-2:, :, 3].any():  # the photograph has cut it off
             position[1] = max(position[1], scene.size[0] - 0.42 * sprite.extent[1])
@@ -123,9 +129,11 @@ class _Shot:
         if self._chance(0.45):
             self._give_thing(subject)
         self._add_neighbors(subject)
-        if self._chance(0.3):
+        if self._style.floor == "sunlit" or self._chance(0.1):
+            scene.add_hard_shadow(subject)
+        elif self._chance(0.3):
             scene.add_shadow(subject)
-        if self._style.has_glossy_floor or self._chance(0.15):
+        if self._style.floor == "glossy" or self._chance(0.15):
             scene.add_reflection(subject)
         self._add_obstacles(subject, backdrop, 0.15)
         return scene.film(id, self._speed)

@@ -1,4 +1,4 @@
-"""The tuned constants of the engine. ``make quality`` judges a change of one; docs/results.md has what they gain."""
+"""The tuned constants of the engine. ``make quality`` judges a change of one."""
 
 from dataclasses import dataclass
 
@@ -12,10 +12,8 @@ class EngineSettings:
     """Time for which a frame with a new thing waits, so that later frames help to choose its subjects."""
     samples: tuple[float, ...] = (2, 4, 8, 16, 32)
     """Times after it at which single frames are sampled, if the choice is in doubt."""
-    nearly_sure: float = 4.0
-    """Later frames vote on a thing whose mean logit is less than this below 0."""
     still: float = 0.7
-    """Minimum share of a found piece that other frames show unchanged, for a part of the room."""
+    """Minimum share of a found piece that other frames show unchanged, for a part of the background."""
     quiet: float = 0.8
     """A key frame is skipped if the flow fails on less than this share of what ``keyframe_overlap`` allows."""
     longest_skip: int = 4
@@ -32,8 +30,6 @@ class EngineSettings:
     """Minimum intersection over union of two masks of the same object."""
 
     # Following
-    previews: int = 2
-    """Later key frames that fill the memory before the first frame of a shot."""
     remembered: int = 5
     """Frames in the memory of an object, beside the given ones. They are evenly spread over the shot."""
     certain: float = 0.6
@@ -48,8 +44,6 @@ class EngineSettings:
     """Minimum width of a part of an object, relative to the frame. Narrower differences are of the outline."""
     missing: float = 0.1
     """GSA-Net lacks a part of a thing if it misses this share of it, apart from the outline."""
-    in_hull: float = 0.3
-    """A thing with this share in the convex hull of a person or an animal belongs to it."""
     searched: float = 1.5
     """Time for which the network searches for a missing object beside others. Then it is away."""
 
@@ -60,8 +54,10 @@ class EngineSettings:
     """Objects that are away, at most. With more, a stranger would too often resemble one of them."""
     min_component: float = 0.05
     """Minimum area of a component, relative to the largest one. A smaller one is no object, and enlarges no crop."""
+    large_component: float = 0.2
+    """Minimum area of a component that counts as much as another one, relative to that one."""
 
-    # Things
+    # Detections
     min_score: float = 0.3
     """Minimum predicted IoU of a thing."""
     reliable: float = 0.7
@@ -72,10 +68,6 @@ class EngineSettings:
     """Minimum share of the frame of a thing that the page lists."""
     whole_object: float = 0.8
     """A thing with a larger share of an object is this object."""
-    own_thing: float = 0.15
-    """Smallest part of a proposal that is a thing of its own, relative to its largest part."""
-    thing_reach: float = 0.01
-    """Distance by which a closer view may extend a thing, relative to the long side."""
 
     # Subjects of the model "free"
     other_weight: float = 0.1
@@ -100,10 +92,6 @@ class EngineSettings:
     """Minimum width of a removed part that is followed, relative to the frame. Others only correct the outline."""
     given_masks: int = 4
     """Most masks in the memory at once. A clip may have hundreds."""
-    distractor_area: float = 0.2
-    """Of a distractor, relative to the objects."""
-    distractor_found: float = 0.7
-    """Minimum probability of a distractor's pixels, by GSA-Net."""
     apart: float = 0.1
     """Two masks with a smaller intersection over union show different objects."""
     same_given: float = 0.5
@@ -112,22 +100,18 @@ class EngineSettings:
     # Corrections on the page
     rim: float = 0.006
     """Width by which two outlines of the same object may differ, relative to the frame."""
-    remains: float = 0.01
-    """Maximum width of the remains that go with a removed thing, likewise. They lie within :attr:`removed_width`."""
+    coarse_rim: float = 0.01
+    """The same if one outline is that of a detection."""
     changed_part: float = 0.02
     """Minimum area of a changed part that is followed, relative to the largest one."""
     jump: float = 0.1
     """Largest gap between the places of a changed part in two frames, relative to the width of the frame."""
-    after_jump: float = 0.3
-    """Smallest region after such a gap, relative to the part in the clicked frame."""
 
     # Unsure frames
     unsure: float = 0.92
     """A frame is worth a look if its predicted IoU is lower, also without the error of its outline."""
     outline_error: float = 0.004
     """Width of that error in a right mask, relative to the side of a square with its area."""
-    undecided: float = 0.1
-    """A probability that is further from both 0 and 1 is undecided."""
     undecided_width: float = 0.1
     """Minimum width of an undecided part that lowers the predicted IoU, relative to the same side."""
 
@@ -155,4 +139,4 @@ SUBJECT_WEIGHTS = {
     "sharpness_beside_main": 1.23,
     "bias": -5.39,
 }
-"""Of the logistic regression that chooses subjects, for a head without its own beside it, as in earlier releases."""
+"""Of the logistic regression that chooses subjects, for a detector without its own, as in earlier releases."""

@@ -42,9 +42,9 @@ class _Change:
     def _nearest(self, candidates: Mask) -> Mask:
         """The region after fast motion. A whole object may also return anywhere."""
         distance = distance_to(self.place)
-        regions = large_components(candidates, SETTINGS.after_jump)
+        regions = large_components(candidates, SETTINGS.large_component)
         if not self.id:
-            regions = [region for region in regions if region.sum() >= SETTINGS.after_jump * self.area]
+            regions = [region for region in regions if region.sum() >= SETTINGS.large_component * self.area]
             regions = [region for region in regions if distance[region].min() < SETTINGS.jump * region.shape[1]]
         return min(regions, key=lambda region: distance[region].min(), default=np.zeros_like(candidates))
 

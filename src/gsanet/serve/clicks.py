@@ -133,7 +133,7 @@ def corrected_ids(frame: FrameFeatures, ids: NDArray[np.uint16], correction: Cor
             continue
         if not click.on_object:  # thin remains of its border go with it
             is_far = distance_to(mask) > SETTINGS.removed_width * ids.shape[1]
-            stays = wide_parts((ids > 0) & ~mask, SETTINGS.remains) | is_far
+            stays = wide_parts((ids > 0) & ~mask, SETTINGS.coarse_rim) | is_far
             ids = np.where(stays, ids, np.uint16(0))
         elif 2 * np.count_nonzero(ids[mask]) < mask.sum():
             ids = np.where(mask, np.uint16(correction.object or ids.max() + 1), ids)

@@ -36,7 +36,7 @@ def thing_at(frame: FrameFeatures, pixel: tuple[int, int]) -> Mask | None:
         if (mask := resize_mask(small, frame.size))[pixel]:
             closer = overlapping_components(object_mask(frame.refine(mask.astype(np.float32))), mask)
             return (
-                closer & (distance_to(mask) <= SETTINGS.thing_reach * max(mask.shape)) if kind == Kind.OTHER else closer
+                closer & (distance_to(mask) <= SETTINGS.coarse_rim * max(mask.shape)) if kind == Kind.OTHER else closer
             )
     return None
 
@@ -53,7 +53,7 @@ def segment_things(frame: FrameFeatures, *, clear: bool = True) -> Iterator[tupl
         coarse, is_other = crop.take(thing.probability), thing.kind == Kind.OTHER
         is_reliable = thing.score >= (SETTINGS.candidate if is_other else SETTINGS.reliable)
         whole = overlapping_components(object_mask(frame.network.segment(crop, coarse)) & ~taken, object_mask(coarse))
-        for mask in large_components(whole, SETTINGS.own_thing) if is_other else [whole]:
+        for mask in large_components(whole, SETTINGS.large_component) if is_other else [whole]:
             if not clear or (is_reliable and mask.mean() >= SETTINGS.listed_area):
                 yield thing.kind, mask
         taken |= whole

@@ -7,6 +7,7 @@ import pytest
 from movers import texture
 
 from gsanet.segment.engine.evidence import Evidence
+from gsanet.segment.engine.subject_features import subject_features
 from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.motion.inputs import FrameInputs
 from gsanet.segment.networks.detector import Detection, Kind
@@ -63,14 +64,14 @@ def test_motion_is_unknown_without_a_flow_in_pixels():
     assert motion_votes({FlowKey("forward"): 0 * flow}).tolist() == [0.5, 0.5], "as in a photograph"
 
 
-def test_a_thing_between_the_arms_belongs_to_a_person_and_one_beside_them_does_not():
-    person, between, beside = np.zeros((3, *SIZE), np.float32)
-    person[10:60, 20:80] = between[40:80, 40:60] = beside[40:80, 80:100] = 1
+def test_features_say_what_touches_a_found_person_and_what_lies_between_the_arms():
+    person, between, beside, far = maps = np.zeros((4, *SIZE), np.float32)
+    person[10:60, 20:80] = between[40:80, 40:60] = beside[40:80, 80:100] = far[40:80, 150:170] = 1
     person[40:, 30:70] = 0
-    votes = [
-        evidence(0, 160).vote_for_belonging(Detection(own, Kind.OTHER, 0.9, 0), [person]) for own in (between, beside)
-    ]
-    assert votes[0] > 0 > votes[1]
+    detections = [Detection(own, Kind.OTHER, 0.9, 0) for own in maps]
+    features = subject_features(detections, person, texture(0, SIZE, 0, 160), None)
+    assert features["touches_found"].tolist() == [0, 1, 1, 0]
+    assert features["in_hull_of_found"].tolist() == [0, 0.5, 0, 0]
 
 
 @pytest.mark.parametrize(("score", "vote"), [(0.35, 0), (0.9, -1)])

@@ -147,12 +147,6 @@ def test_an_unknown_thing_follows_at_once_unless_a_person_may_be_hidden(subjects
     assert [[*own] for own in masks] == [[]] * delay + [[2]] * (9 - delay)
 
 
-def test_later_key_frames_give_the_first_one_a_memory():
-    later = frame(1, {RED: HERE}, found=HERE)
-    assert_shows(follow(frame(0, {RED: HERE}, previews=[later]))[0], {1: HERE})
-    assert overlap(later.maps[1] > 0.5, HERE) > 0.8
-
-
 @pytest.mark.parametrize(("shows_motion", "iou", "memory"), [(True, 0.9, [{1}]), (False, 0.9, []), (True, 0.4, [{1}])])
 def test_only_a_key_frame_with_motion_is_remembered(shows_motion, iou, memory):
     class Scoring(ByColor):

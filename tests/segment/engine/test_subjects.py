@@ -85,13 +85,6 @@ def test_a_subject_is_in_the_mask_before_it_moves(lookahead, cuts, is_in):
     assert choose([[MAN._replace(prominence=0)]] * 4, found, lookahead, cuts=cuts, samples=False)[0].any() == is_in
 
 
-@pytest.mark.parametrize(("samples", "acts", "is_in"), [(True, True, True), (True, False, False), (False, True, False)])
-def test_somebody_who_acts_later_in_the_shot_is_a_subject_from_its_start(samples, acts, is_in):
-    things = [[MAN, WOMAN._replace(prominence=2)]] * 30
-    found = [MAN.probability + WOMAN.probability * (acts and t > 9) for t in range(30)]
-    assert shows(choose(things, found, samples=samples)[0], WOMAN.probability) == is_in
-
-
 @pytest.mark.parametrize(("frames", "joins"), [(2, False), (8, False), (16, True)])
 def test_a_passer_by_stays_out_although_gsanet_finds_her(frames, joins):
     things = [*[[MAN]] * 6, *[[MAN, WOMAN]] * frames, *[[MAN]] * 12]
@@ -109,12 +102,6 @@ def test_a_newcomer_who_is_not_found_joins_if_she_is_prominent(prominence, joins
 def test_a_room_is_empty_until_its_subject_enters():
     chosen = choose([[]] * 10 + [[MAN]] * 20, [CUSHION] * 10 + [MAN.probability] * 20)
     assert not np.any(chosen[:10]) and all(shows(found, MAN.probability) for found in chosen[10:])
-
-
-@pytest.mark.parametrize(("start", "has_previews"), [(CUSHION, False), (NOTHING, True)], ids=["furniture", "missed"])
-def test_an_empty_room_gets_no_memory_of_later_frames(start, has_previews):
-    first, *_ = decide([[]] * 2 + [[MAN]] * 20, [start] * 2 + [MAN.probability] * 20)
-    assert not first.saliency.any() and bool(first.previews) == has_previews
 
 
 def test_a_still_object_stays_if_the_shot_has_no_subject():
@@ -178,7 +165,7 @@ def test_a_thing_beside_a_subject_gets_one_decision_from_all_frames(moves, is_in
     cup = Detection(square(14), Kind.OTHER, 0.8, -5)
     found = [MAN.probability + own * cup.probability for own in moves]
     images = [draw([MAN, cup]) + np.uint8(60 * t) * (cup.probability[..., None] > 0) for t in range(3)]
-    frames = decide([[MAN, cup]] * 3, found, images=images)
+    frames = decide([[MAN, cup]] * 3, found, images=images, weights={"found": 2, "bias": -1})
     assert detected_kinds(frames) == [["living"]] * 3
     assert [shows(frame.subjects, cup.probability) for frame in frames] == [is_in] * 3
 
@@ -207,3 +194,27 @@ def test_a_held_thing_is_found_inside_its_holder():
     outputs = [array[None] for array in (masks, np.eye(3)[[0, 2]], scores, scores)]
     _, cup = detect(SimpleNamespace(run=lambda *_: outputs), NOTHING)
     np.testing.assert_array_equal(cup.probability, square(14))
+
+
+def test_a_chosen_object_stays_whole_although_it_rests():
+    bowl = Detection(CUSHION, Kind.OTHER, 0.9, 0)
+    assert all(shows(own, CUSHION) for own in choose([[MAN, bowl]] * 12, [MAN.probability] * 12, weights={"bias": 1}))
+
+
+PAIR = square(8) + square(20)
+
+
+@pytest.mark.parametrize(
+    ("maps", "kind", "count"),
+    [
+        ([PAIR] * 4, Kind.ANIMAL, 2),
+        ([PAIR] * 4, Kind.OTHER, 1),
+        ([PAIR, *[PAIR + square(14)] * 3], Kind.PERSON, 1),
+        ([square(0) + square(20)] * 4, Kind.PERSON, 1),
+    ],
+    ids=["two cats", "not alive", "behind a post", "two hands"],
+)
+def test_living_pieces_that_stay_apart_are_two_subjects(maps, kind, count):
+    first, *_ = decide([[Detection(own, kind, 0.9, 0)] for own in maps], maps, weights={"bias": 1})
+    assert len(first.detections) == count
+    np.testing.assert_array_equal(sum(own.probability for own in first.detections), maps[0])

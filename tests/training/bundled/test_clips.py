@@ -91,8 +91,17 @@ def test_the_subject_of_a_title_is_its_letters_without_the_gaps(library):
 
 def test_a_glossy_floor_shows_the_reflection_below_the_subject(library):
     for seed in range(10):
-        clip = draw_clip(np.random.default_rng(seed), library, SIZE, Style(0, 0, (0.3, 0.4), has_glossy_floor=True))
+        clip = draw_clip(np.random.default_rng(seed), library, SIZE, Style(0, 0, (0.3, 0.4), floor="glossy"))
         light = next(layer for layer in clip.layers if layer.is_light and layer.sprite.rgba[..., :3].any())
         (rows, _), reflection = light.render(0, SIZE, 0)
         reflected_rows = rows.start + np.nonzero(reflection.rgba[..., 3])[0]
         assert reflected_rows.mean() > np.nonzero(clip.render(0).alpha([clip.subject]))[0].mean()
+
+
+def test_a_sunlit_floor_has_dark_shadows_that_stretch_sideways(library):
+    widths = []
+    for seed in range(10):
+        clip = draw_clip(np.random.default_rng(seed), library, SIZE, Style(0, 0, (0.3, 0.4), floor="sunlit"))
+        shadow, subject = clip.shadows(0) > 0.5, clip.render(0).alpha([clip.subject]) > 0.5
+        widths.append(shadow.any(0).sum() / subject.any(0).sum())
+    assert np.median(widths) > 1.2

@@ -2,6 +2,7 @@
 
 import json
 import math
+from dataclasses import replace
 
 import numpy as np
 import pytest
@@ -10,6 +11,7 @@ from safetensors.torch import load_file
 
 from bundled_weights import run as stages
 from bundled_weights import views
+from bundled_weights.choice.real_clips import ClipWithBoxes
 from bundled_weights.decoder.segments import Segments
 from bundled_weights.matting import samples as edges
 from bundled_weights.recipe import Recipe
@@ -25,6 +27,7 @@ from gsanet.runtime.torch_refiner import open_refiner
 from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import write_text
+from gsanet.weights.packaged import PACKAGED_MATTING
 
 pytestmark = pytest.mark.process
 
@@ -81,10 +84,7 @@ def test_the_head_continues_bit_for_bit(make_run, tmp_path, monkeypatch):
 @pytest.mark.parametrize("stage", ["decoder", "propagation", "edges"])
 def test_a_stage_learns_from_the_files_before_it(make_run, tmp_path, monkeypatch, stage):
     """The bundled files stand for those of the earlier stages. The exports are slow."""
-    run, bundled = make_run(tmp_path), stages.find_encoder(tmp_path / "none.onnx").parent
-    run.refiner.parent.mkdir()
-    for part in ("", ".things", ".propagation", ".propagation.encoder"):
-        run.refiner.with_suffix(f"{part}.onnx").write_bytes((bundled / f"lite.refiner{part}.onnx").read_bytes())
+    run = replace(make_run(tmp_path), pretrained=PACKAGED_MATTING.parent)
     for name in ("export_decoder", "export_propagation_encoder", "export_propagation", "export_edges"):
         monkeypatch.setattr(stages.export, name, lambda *_: None)
     if stage == "decoder":
@@ -95,8 +95,11 @@ def test_a_stage_learns_from_the_files_before_it(make_run, tmp_path, monkeypatch
 
 
 @pytest.mark.slow
-def test_the_files_of_a_whole_run_work_in_the_engine(make_run, tmp_path, tiny_frames, monkeypatch):
+def test_the_files_of_a_whole_run_work_in_the_engine(make_run, tmp_path, tiny_frames, tiny_clip, monkeypatch):
     monkeypatch.setattr("bundled_weights.decoder.prompts.TASKS", {Task.SUBJECT: 1})  # four samples may lack this task
+    boxes = {"0": [[444, 444, 556, 556]]}, {"0": [[0, 0, 111, 111]]}
+    clips = [ClipWithBoxes("owner/name", str(tiny_clip), 0, is_held_out, *boxes) for is_held_out in (False, True)]
+    monkeypatch.setattr(stages, "read_choices", lambda: clips)
     run = make_run(tmp_path, "choice.clips=6")
     maps = np.zeros((2, 9, 9), np.float32)
     maps[0, 4, 4] = maps[1, 0, 0] = 1

@@ -28,7 +28,7 @@ class Interpolator:
 
     def start(self, frame: FrameState, maps: ObjectMaps) -> ObjectMaps:
         """Begins a shot. If the next key frame has maps, it takes the place of the frame before this one."""
-        later = frame.previews[0] if self._network and frame.previews and frame.previews[0].maps else None
+        later = frame.next_keyframe if self._network and frame.next_keyframe and frame.next_keyframe.maps else None
         self._last = (later or frame).info
         self._propagators = {id: self._new_propagator(own) for id, own in (later.maps if later else maps).items()}
         self._size = next((own.shape[:2] for own in maps.values()), frame.info.size)

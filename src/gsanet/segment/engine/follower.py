@@ -22,7 +22,7 @@ from gsanet.segment.networks.tracker import (
     box_around,
 )
 from gsanet.segment.settings import SETTINGS
-from gsanet.utils.masks import object_mask
+from gsanet.utils.masks import object_mask, uncertain_pixels
 from gsanet.utils.timing import timed
 from gsanet.utils.types import Maps, ProbMap
 from gsanet.video.images.io import Mask
@@ -58,6 +58,11 @@ class Hint(NamedTuple):
     """As :attr:`EncodedCrop.detected`. With it, the object includes what it holds or wears."""
     reach: Mask | None = None
     """The pixels (h,w) that the object may have. None: all."""
+
+    @classmethod
+    def near(cls, item: ClipObject, expected: ProbMap) -> "Hint":
+        """For an object whose *expected* map (h,w) is nearly right."""
+        return cls(less_certain(expected), np.zeros_like(expected) if item.is_subject else None)
 
     @property
     def is_lost(self) -> bool:
@@ -95,16 +100,12 @@ class ObjectFollower(Follower):
         hints = {}
         for item in self._objects:
             if (probability := expected.get(self._result_id(item))) is not None:
-                hints[item] = self._hint_between(item, probability)
+                hints[item] = Hint.near(item, probability)
         if not hints:
             frame.predicted_iou = 1.0  # the shot has no object yet
             return expected
         segmented = self._segment(frame, hints, certain=np.stack([*expected.values()]))
         return self._by_id(self._finish(frame, segmented))
-
-    def _hint_between(self, item: ClipObject, expected: ProbMap) -> Hint:
-        """For a frame between key frames."""
-        return Hint(less_certain(expected))
 
     def _result_id(self, item: ClipObject) -> int:
         """The ID of an object in the results. 0 if they leave it out."""
@@ -221,7 +222,7 @@ def undecided_share(probability: ProbMap) -> float:
     """
     mask = object_mask(probability)
     width = max(3, round(SETTINGS.undecided_width * np.sqrt(mask.sum())))
-    undecided = (np.minimum(probability, 1 - probability) > SETTINGS.undecided).view(np.uint8)
+    undecided = uncertain_pixels(probability).view(np.uint8)
     parts = cv2.morphologyEx(undecided, cv2.MORPH_OPEN, np.ones((width, width), np.uint8)) > 0
     return float(parts.sum() / max(1, (mask | parts).sum()))
 

@@ -1,6 +1,7 @@
 """The one list of the objects of a clip, after the ``ObjectManager`` of Cutie (Cheng et al., CVPR 2024).
 
-Each object has its own map and memory. Only this list hands out IDs. The objects of a user bring those of their masks.
+Each object has its own map and memory. The engine takes its IDs from this list.
+The objects of a user bring those of their masks.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -36,10 +37,10 @@ class Role(Enum):
 class ObjectMemory:
     """The frames in which the tracker has seen an object (:meth:`Tracker.remember`)."""
 
-    def __init__(self) -> None:
+    def __init__(self, frames: dict[int, Any] | None = None) -> None:
         self.given: list[Any] = []
         """Those with a mask of the user. They hold in all shots."""
-        self._frames: dict[int, Any] = {}
+        self._frames = frames or {}
 
     def __len__(self) -> int:
         return len(self.given) + len(self._frames)

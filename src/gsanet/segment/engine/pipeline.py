@@ -25,9 +25,7 @@ from gsanet.segment.motion.frames import FrameState, ObjectMaps
 from gsanet.segment.motion.large_frames import NETWORK_SIDE, reread_images
 from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.motion.planning import plan_frames, skip_quiet_keyframes
-from gsanet.segment.networks.load import (
-    Networks,
-)
+from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.saliency import SaliencyPredictor
 from gsanet.segment.options import NO_BACKDROP
 from gsanet.segment.propagation.network import PropagationNetwork
@@ -121,6 +119,10 @@ class Pipeline(ABC):
         """Adds the subjects to the saliency of the key frames."""
         return iter(frames)
 
+    def _follow(self, frames: Iterable[FrameState], follower: Follower) -> Iterator[tuple[FrameState, ObjectMaps]]:
+        """All *frames* with the maps of their objects."""
+        return follow(frames, follower, self.options, self._propagation)
+
     def _prepare(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
         """Adds what GSA-Net needs beside the frame and its flow."""
         return iter(frames)
@@ -139,7 +141,7 @@ class Pipeline(ABC):
             if self._threads and options.refine and not self.clip.live:
                 states = prefetch(states, queue_depth("found", self.clip))
             with closing(states):
-                yield from self._finish(follow(self._choose(states), follower, options, self._propagation))
+                yield from self._finish(self._follow(self._choose(states), follower))
         else:
             states, may_wait = self._plan(self.clip, linker, self._image_side), self._wait is None
             live = follow_camera(states, self._find_subjects, follower, options, self._propagation, may_wait=may_wait)

@@ -5,7 +5,6 @@ from collections.abc import Sequence
 import numpy as np
 
 from gsanet.data.prompts import less_certain
-from gsanet.flow.warping import AccumulatedFlow
 from gsanet.segment.engine.association import Masks, around, associate, divide_frame, share_in, unknown_objects
 from gsanet.segment.engine.follower import Hint, MapsByObject, ObjectFollower, Predictions, compete
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, Role
@@ -41,41 +40,21 @@ class SubjectFollower(ObjectFollower):
         self._last_found = 0.0
         """Time of the last key frame in which a subject was found."""
 
-    @timed("refine")
     def start_shot(self, frame: FrameState) -> ObjectMaps:
-        """Segments the next key frames first, last to first, so that this one has a memory, too."""
         for item in self._objects:
             self._objects.retire(item)
-        previews, flow = frame.previews[: SETTINGS.previews], None
-        later_maps: MapsByObject = {}
-        for later in reversed(previews):
-            later_maps = self._segment_keyframe(later, flow, is_start=True)
-            if later.to_keyframe is not None:  # where the flow is smooth, its negative leads back
-                flow = later.to_keyframe._replace(flow=np.negative(later.to_keyframe.flow))
-        maps = self._segment_keyframe(frame, flow, is_start=True)
-        self._identify(frame, maps)
-        if previews:
-            previews[0].maps = self._by_id(later_maps)
-        return self._by_id(maps)
+        return self.step(frame)
 
     @timed("refine")
     def step(self, frame: FrameState) -> ObjectMaps:
-        maps = self._segment_keyframe(frame, frame.to_keyframe, is_start=False)
+        maps = self._segment_keyframe(frame)
         self._identify(frame, maps)
         return self._by_id(maps)
 
-    def _segment_keyframe(self, frame: FrameState, flow: AccumulatedFlow | None, *, is_start: bool) -> MapsByObject:
-        """The map of each object in a key frame.
-
-        Args:
-            flow: to the frame that was segmented last.
-            is_start: whether it is the first frame of a shot, or one of its previews.
-        """
+    def _segment_keyframe(self, frame: FrameState) -> MapsByObject:
+        """The map of each object in a key frame."""
         found = frame.get_saliency()
-        last = {item: resize(item.probability, found.shape[:2]) for item in self._objects}
-        if is_start and not object_mask(found).any():  # the objects of later frames may not have entered yet
-            last = {item: np.zeros_like(found) for item in last}
-        expected = {item: own if flow is None else flow.warp(own) for item, own in last.items()}
+        expected = {item: frame.from_keyframe(resize(item.probability, found.shape[:2])) for item in self._objects}
         if not (expected or object_mask(found).any()):
             frame.predicted_iou = 1.0  # the shot has no object yet
             return {}
@@ -86,8 +65,8 @@ class SubjectFollower(ObjectFollower):
             objects, regions = self._predict_keyframe(frame, crop, expected)
             return objects
 
-        known, certain = _plan_crop(frame, expected, is_start=is_start)
-        is_wide = is_start or not any(item.memory for item in expected)
+        known, certain = _plan_crop(frame, expected)
+        is_wide = not any(item.memory for item in expected)
         segmented = self._segment_around(frame, known, predict, certain, is_wide=is_wide)
         self._end_objects(frame.info.time, segmented.objects, regions)
         for item, own in segmented.objects.items():
@@ -167,9 +146,6 @@ class SubjectFollower(ObjectFollower):
     def _result_id(self, item: ClipObject) -> int:
         return item.id if self._with_ids else 1
 
-    def _hint_between(self, item: ClipObject, expected: ProbMap) -> Hint:
-        return Hint(less_certain(expected), np.zeros_like(expected))
-
 
 def _subject_hint(frame: FrameState, item: ClipObject, region: Mask) -> Hint:
     """What was found and chosen in the *region* (h,w) of a subject.
@@ -220,15 +196,12 @@ def _follows_flow(expected: Sequence[Mask], foreground: Mask) -> bool:
     return len(expected) == 1 and bool(foreground.any()) and iou_at_least(expected[0], foreground, SETTINGS.same_object)
 
 
-def _plan_crop(frame: FrameState, expected: MapsByObject, *, is_start: bool) -> tuple[list[ProbMap], Maps | None]:
+def _plan_crop(frame: FrameState, expected: MapsByObject) -> tuple[list[ProbMap], Maps | None]:
     """The maps that the crop of a key frame covers, and those that are nearly final. The frame may have none."""
     found, foreground = frame.get_saliency(), object_mask(frame.get_saliency())
     known = [found, *(thing.probability for thing in frame.detections)]
-    if not is_start:  # at the start of a shot, the flow leads from later frames, and is too rough to place a subject
-        known += [own for own in expected.values() if share_in(object_mask(own), foreground) < THRESHOLD]
-    if is_start and frame.link is not None:
-        return known, found[None]
+    known += [own for own in expected.values() if share_in(object_mask(own), foreground) < THRESHOLD]
     together = np.max([0 * found, *expected.values()], axis=0)
     if iou_at_least(object_mask(together), foreground, SETTINGS.same_object):
         return known, np.stack([np.float32(0.5) * (together + found), *[*expected.values()][1:]])
-    return known + [item.probability for item in expected if not is_start], None  # a part may be missing
+    return known + [item.probability for item in expected], None  # a part may be missing

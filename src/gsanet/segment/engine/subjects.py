@@ -1,8 +1,8 @@
 """Decides which whole things of a shot are in the masks (docs/engine.md).
 
 GSA-Net finds what moves or stands out, often only a head or a lid. The detector sees whole things. Each of
-them is linked from key frame to key frame, and gets one decision from all frames that show it. If its first second
-leaves a doubt, samples from the rest of the shot vote, too.
+them is linked from key frame to key frame, and gets one decision from all frames that show it. Samples from the
+rest of the shot reveal passers-by and background.
 """
 
 from collections import deque
@@ -13,6 +13,7 @@ from typing import NamedTuple, TypeAlias
 
 import numpy as np
 
+from gsanet.segment.backdrop.surface import border_of
 from gsanet.segment.engine.association import around, lacks_parts, match_masks, share_in
 from gsanet.segment.engine.evidence import Evidence
 from gsanet.segment.motion.frames import DetectedSubject, FlowLink, FrameInfo, FrameState
@@ -21,7 +22,7 @@ from gsanet.segment.motion.links import CUT
 from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.networks.tracker import Tracker
 from gsanet.segment.settings import SETTINGS
-from gsanet.utils.masks import CERTAIN, THRESHOLD, object_mask
+from gsanet.utils.masks import CERTAIN, THRESHOLD, distance_to, large_components, object_mask
 from gsanet.utils.threads import DeferredErrors
 from gsanet.utils.types import ProbMap
 from gsanet.video.images.io import Mask
@@ -44,19 +45,27 @@ class Votes:
     """It appeared beside a subject."""
     total: float = 0
     """Sum of the votes for a subject."""
-    held: float = 0
-    """Sum of the votes for a belonging."""
     count: int = 0
+    apart: int = 0
+    """Key frames in which it consists of separate pieces."""
     is_reviewed: bool = False
-    later: float = 0
-    """Sum of the votes in samples."""
     passes_until: float = -np.inf
     """Time at which it has left, if it is a passer-by."""
 
     @property
     def score(self) -> float:
         """Positive for a subject."""
-        return self.total / self.count + self.later
+        return self.total / self.count
+
+    @property
+    def needs_review(self) -> bool:
+        """Whether it is chosen, but may be a passer-by."""
+        return self.is_newcomer and self.score > 0 and not self.is_reviewed
+
+    @property
+    def stays_apart(self) -> bool:
+        """Whether most key frames show it in pieces. A post in front of it divides it only for a moment."""
+        return self.apart > max(1, self.count / 2)
 
 
 class _KeyFrame(NamedTuple):
@@ -78,8 +87,6 @@ class _Shot:
         """The key frame with the highest votes, as soon as there is one."""
         self._samples: list[Evidence] = []
         self._sampled = -np.inf
-        self.begins_empty = False
-        """Whether its first frame shows an empty room. :meth:`with_subjects` finds that out."""
 
     def add(self, frame: FrameState) -> _KeyFrame | None:
         """Adds the next frame. Returns None unless it is a key frame."""
@@ -93,11 +100,7 @@ class _Shot:
         for votes, thing, vote in zip(linked, evidence.things, evidence.votes, strict=True):
             votes.total += vote if self._kind is None else (thing.kind == self._kind) - 0.5
             votes.count += 1
-        owners = [
-            thing.probability for thing, votes in zip(evidence.things, linked, strict=True) if _is_owner(thing, votes)
-        ]
-        for votes, thing in zip(linked, evidence.things, strict=True) if owners else ():
-            votes.held += evidence.vote_for_belonging(thing, owners)
+            votes.apart += len(_separate_pieces(thing)) > 1
         self._clearest = [max([*self._clearest, evidence], key=lambda own: own.strength)]
         self._recent.append(_KeyFrame(evidence, linked))
         self._links = []
@@ -131,7 +134,7 @@ class _Shot:
         ]
         has_owner = False
         for thing, votes in things:
-            if self._kind is None and thing.is_living and not votes.is_reviewed:
+            if self._kind is None and thing.is_living and votes.needs_review:
                 self._review(votes)
             if evidence.time < votes.passes_until:
                 found = found * (thing.probability < CERTAIN)
@@ -149,10 +152,11 @@ class _Shot:
             found = subjects
         elif not has_owner and self._is_furniture(evidence, object_mask(subjects if subjects.any() else found)):
             found, subjects = np.zeros_like(found), np.zeros_like(found)
-            self.begins_empty |= frame.link is None
         elif subjects.any():
             active = found if difference is None else np.maximum(found, difference)
-            background = self._find_background(evidence, subjects, active)
+            objects = [*belongings, *(own.probability for own in detections if not own.is_living)]
+            beside_objects = np.all([own < CERTAIN for own in objects], axis=0)  # a chosen bowl rests, and stays whole
+            background = self._find_background(evidence, subjects * beside_objects, active) * beside_objects
         found, subjects = np.maximum(found, subjects) * (1 - background), subjects * (1 - background)
         detections = [own for own in detections if _is_found(own, found)]
         return replace(frame, saliency=found, detections=detections, subjects=subjects, frame_difference=difference)
@@ -167,22 +171,14 @@ class _Shot:
         return evidence.background([*self._clearest, *samples])
 
     def _review(self, votes: Votes) -> None:
-        """Lets later frames vote: a newcomer may only pass by, and somebody who rests may act later."""
-        now, visible = self._recent[-1]
-        if votes.is_newcomer and votes.score > 0:
-            votes.is_reviewed = True
-            if votes not in visible:
-                votes.passes_until = now.time
-                return
-            for later in self._sample_shot(SETTINGS.samples[:1]):
-                if later.strength and not later.votes_for(now, visible.index(votes), 0):
-                    votes.passes_until = later.time
-        elif -SETTINGS.nearly_sure < votes.score <= 0 and votes in visible:
-            number = visible.index(votes)
-            if now.things[number].score >= SETTINGS.reliable:
-                votes.is_reviewed, samples, thing = True, self._later(), (now, number, SETTINGS.same_appearance)
-                if any(later.may_vote_for(*thing) for later in samples):
-                    votes.later = max(0, sum(vote for later in samples for vote in later.votes_for(*thing)))
+        """Checks in a later frame whether a chosen newcomer only passes by."""
+        (now, visible), votes.is_reviewed = self._recent[-1], True
+        if votes not in visible:
+            votes.passes_until = now.time
+            return
+        for later in self._sample_shot(SETTINGS.samples[:1]):
+            if later.strength and not later.shows(now, visible.index(votes)):
+                votes.passes_until = later.time
 
     def _neighbor(self, evidence: Evidence) -> Evidence | None:
         """The newest key frame beside this one."""
@@ -228,24 +224,18 @@ def choose_subjects(
         sample: reads later frames of the clip. Without it, the frames that wait decide alone.
     """
     waiting: deque[tuple[FrameState, _KeyFrame | None]] = deque()
-
-    def pop() -> FrameState:
-        oldest = shot.with_subjects(*waiting.popleft())
-        if oldest.link is None and not shot.begins_empty:  # a memory of later frames might bring the furniture back
-            oldest.previews = [shot.with_subjects(later, key) for later, key in waiting if key]
-        return oldest
-
+    shot = _Shot(network, kind, sample)
     source = DeferredErrors(frames)
     for frame in source:
         if frame.link is None:
             while waiting:
-                yield pop()
+                yield shot.with_subjects(*waiting.popleft())
             shot = _Shot(network, kind, sample)
         waiting.append((frame, shot.add(frame)))
         while waiting and _has_waited(waiting, lookahead):
-            yield pop()
+            yield shot.with_subjects(*waiting.popleft())
     while waiting:
-        yield pop()
+        yield shot.with_subjects(*waiting.popleft())
     source.raise_deferred()
 
 
@@ -260,13 +250,26 @@ def _belongings_and_subjects(
     belongings, subjects, near_owners = [], [], around(object_mask(owners))
     for thing, votes in things:
         is_living, is_chosen = thing.kind != Kind.OTHER, votes.score > 0 and time >= votes.passes_until
-        if thing.score < (SETTINGS.candidate if is_living else SETTINGS.reliable):
+        if not is_chosen or thing.score < (SETTINGS.candidate if is_living else SETTINGS.reliable):
             continue
-        if not is_living and (is_chosen or votes.held > 0) and near_owners[object_mask(thing.probability)].any():
+        if not is_living and near_owners[object_mask(thing.probability)].any():
             belongings.append(thing.probability)
-        elif is_chosen:
-            subjects.append(DetectedSubject(thing.probability, is_living))
+        else:
+            maps = _separate_pieces(thing) if votes.stays_apart else [thing.probability]
+            subjects += [DetectedSubject(own, is_living) for own in maps]
     return belongings, subjects
+
+
+def _separate_pieces(thing: Detection) -> list[ProbMap]:
+    """The map (h,w) of each large piece of a person or an animal. The detector may take two similar ones for one.
+
+    Pieces at the border may be connected outside the frame, as two hands are. They stay one map.
+    """
+    pieces = large_components(object_mask(thing.probability), SETTINGS.similar_area)
+    if thing.kind == Kind.OTHER or len(pieces) < 2 or any(own[border_of(own.shape)].any() for own in pieces):
+        return [thing.probability]
+    nearest = np.argmin([*map(distance_to, pieces)], axis=0)
+    return [thing.probability * (nearest == number) for number in range(len(pieces))]
 
 
 def _is_owner(thing: Detection, votes: Votes) -> bool:
@@ -292,7 +295,7 @@ def _has_waited(waiting: Sequence[tuple[FrameState, _KeyFrame | None]], lookahea
     (oldest, key), (newest, _) = waiting[0], waiting[-1]
     if not lookahead or len(waiting) > _MAX_WAITING:
         return True
-    if oldest.link is None:  # at the start of a shot, all is new, and the memory needs a later key frame
-        has_preview = any(later for _, later in islice(waiting, 1, None))
-        return has_preview and newest.info.time - oldest.info.time >= lookahead
+    if oldest.link is None:  # at the start of a shot, all is new, and a second key frame shows what rests
+        has_neighbor = any(later for _, later in islice(waiting, 1, None))
+        return has_neighbor and newest.info.time - oldest.info.time >= lookahead
     return key is None or all(newest.info.time - votes.since >= lookahead for votes in key.votes)

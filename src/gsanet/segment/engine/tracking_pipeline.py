@@ -6,16 +6,15 @@ from typing import Any
 
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.pipeline import Pipeline
+from gsanet.segment.engine.second_pass import SecondPass
 from gsanet.segment.engine.subject_follower import SubjectFollower
 from gsanet.segment.engine.subjects import choose_subjects, with_mask_of
-from gsanet.segment.motion.frames import FrameInfo, FrameState
+from gsanet.segment.motion.frames import FrameInfo, FrameState, ObjectMaps
 from gsanet.segment.motion.large_frames import NETWORK_SIDE
 from gsanet.segment.networks.image_network import ImageNetwork
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.prominence import with_prominent_subjects
-from gsanet.segment.networks.references import (
-    sample_frames,
-)
+from gsanet.segment.networks.references import sample_frames
 from gsanet.segment.networks.saliency import ProminencePredictor
 from gsanet.segment.networks.tracker import FrameFeatures
 from gsanet.segment.propagation.network import PropagationNetwork
@@ -39,6 +38,12 @@ class TrackingPipeline(Pipeline):
     def _follower(self) -> Follower:
         with_ids = self.options.choice is not None
         return SubjectFollower(self._tracker, self.tracker_side, with_ids=with_ids, objects=self._objects)
+
+    def _follow(self, frames: Iterable[FrameState], follower: Follower) -> Iterator[tuple[FrameState, ObjectMaps]]:
+        if self.options.online or self.clip.length == 1:
+            return super()._follow(frames, follower)
+        second = SecondPass(follower, self._tracker)
+        return super()._follow(second.read_ahead(frames), second)
 
     def _choose(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
         tracker, refiner = self._tracker, self.networks.image_refiner

@@ -106,10 +106,10 @@ class FrameState:
     """The chosen things with their belongings, also unsure ones without a detection. None if no choice was made."""
     frame_difference: ProbMap | None = None
     """The pixels that have another color in a neighboring key frame, after the camera's motion. None without one."""
-    previews: Sequence[FrameState] = ()
-    """Of the first frame of a shot: the next key frames."""
+    next_keyframe: FrameState | None = None
+    """Of the first frame of a shot, with the maps of the first pass."""
     maps: ObjectMaps = field(default_factory=dict)
-    """Of its objects, if the results have IDs. A preview has those of the tracker."""
+    """Of its objects, if the results have IDs. Until then, a key frame has those of the first pass."""
     probability: ProbMap | None = None
     """The final map of all objects together."""
     predicted_iou: float | None = None
@@ -165,5 +165,5 @@ class FrameState:
         """Stores the map and frees what only further predictions would need."""
         self.probability = probability
         self.inputs = self.saliency = self.subjects = self.frame_difference = self.to_keyframe = None
-        self._rgb = self.features = self._camera = None
-        self.references = self.detections = self.previews = ()
+        self._rgb = self.features = self._camera = self.next_keyframe = None
+        self.references = self.detections = ()

@@ -237,6 +237,10 @@ class FrameFeatures:
         """Like :meth:`encode`, unless an earlier crop can replace the new one. It may have another box and size."""
         return self._cached_crop(box, side) or self.encode(box, side, expected)
 
+    def keep_only(self, crop: EncodedCrop) -> None:
+        """Releases the other crops."""
+        self._crops = [crop]
+
     def _cached_crop(self, box: CropBox, side: int) -> EncodedCrop | None:
         earlier = [crop for crop in self._crops if self.network.can_reuse(crop, box, side, self._min_share)]
         return max(earlier, key=lambda crop: crop.detail, default=None)

@@ -21,9 +21,9 @@ def find_distractors(frame: FrameFeatures, found: ProbMap, objects: Mask) -> Mas
 
     What touches them may be a part that a roughly painted mask lacks.
     """
-    mask = resize(found, (objects.shape[0], objects.shape[1])) > SETTINGS.distractor_found
+    mask = object_mask(resize(found, (objects.shape[0], objects.shape[1])))
     beside = mask & ~overlapping_components(mask, objects)
-    if np.count_nonzero(beside) <= SETTINGS.distractor_area * np.count_nonzero(objects):
+    if np.count_nonzero(beside) <= SETTINGS.large_component * np.count_nonzero(objects):
         return np.zeros_like(objects)
     return object_mask(frame.refine(beside.astype(np.float32))) & ~objects
 

@@ -1,0 +1,1 @@
+"""Fits the weights with which the engine chooses subjects among the detections."""

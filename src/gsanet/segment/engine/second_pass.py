@@ -1,0 +1,119 @@
+"""Segments each key frame again, with a memory of the key frames before and after it (docs/engine.md).
+
+The first pass knows only the past, and nothing at the start of a shot. The second one removes holes and scraps that the
+other key frames do not share.
+"""
+
+from collections import deque
+from collections.abc import Iterable, Iterator
+from functools import partial
+from typing import Any, TypeAlias
+
+import numpy as np
+
+from gsanet.segment.engine.follower import Follower, Hint, ObjectFollower
+from gsanet.segment.engine.objects import ClipObject, ObjectManager, ObjectMemory, Role
+from gsanet.segment.motion.frames import FlowLink, FrameState, ObjectMaps
+from gsanet.segment.motion.keyframes import continue_flow
+from gsanet.segment.networks.crops import on_grid
+from gsanet.segment.networks.tracker import MARGIN, FrameFeatures, ScoredMap, Tracker, box_around
+from gsanet.segment.settings import SETTINGS
+from gsanet.utils.threads import DeferredErrors
+from gsanet.utils.timing import timed
+
+_WINDOW = 32
+"""Frames that may wait with their images. As many wait between two key frames of a quiet scene."""
+
+_Remembered: TypeAlias = dict[int, dict[int, Any]]
+"""Results of :meth:`Tracker.remember`, by the index of a key frame and by ID."""
+
+
+class SecondPass(ObjectFollower):
+    """Revises the maps of a *first* follower. The frames must come from :meth:`read_ahead`.
+
+    Each ID is one object. So all subjects take one call of the decoder if the results have no IDs.
+    """
+
+    def __init__(self, first: Follower, network: Tracker) -> None:
+        super().__init__(ObjectManager(), network, first.input_side)
+        self._first = first
+        self._objects_at: dict[int, ObjectManager] = {}
+        """For each key frame between :meth:`read_ahead` and :meth:`step`, by its index."""
+
+    def read_ahead(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
+        """Runs the first pass. Yields a key frame with its maps when the next ones of its shot have theirs, too."""
+        waiting: deque[FrameState] = deque()
+        remembered: _Remembered = {}
+        links: list[FlowLink | None] = []  # since the last key frame
+        source = DeferredErrors(frames)
+        for frame in source:
+            if frame.link is None:
+                while waiting:
+                    yield from self._release_interval(waiting, remembered)
+                remembered.clear()
+            waiting.append(frame)
+            links.append(frame.link)
+            if frame.is_keyframe:
+                frame.to_keyframe, links = frame.to_keyframe or continue_flow(None, links), []
+                frame.maps = self._first.step(frame) if frame.link else self._first.start_shot(frame)
+                remembered[frame.info.index] = self._remember(frame)
+            if len(waiting) > _WINDOW:
+                yield from self._release_interval(waiting, remembered)
+        while waiting:
+            yield from self._release_interval(waiting, remembered)
+        source.raise_deferred()
+
+    @timed("refine")
+    def _remember(self, frame: FrameState) -> dict[int, Any]:
+        """The objects of a key frame, in a crop around their finished masks. The first crop serves if it fits."""
+        if not (maps := _visible(frame.maps)):
+            return {}
+        features = FrameFeatures.of(frame, self._network)
+        box = on_grid(box_around(maps.values(), (), features.size, MARGIN))
+        crop = features.crop(box, self.input_side, np.stack([*maps.values()]))
+        features.keep_only(crop)
+        return {id: self._network.remember(crop, crop.take(own)) for id, own in maps.items()}
+
+    def _release_interval(self, waiting: deque[FrameState], remembered: _Remembered) -> Iterator[FrameState]:
+        """Takes the *waiting* frames up to the first key frame. Forgets the key frames that no later one needs."""
+        while waiting and not waiting[0].is_keyframe:
+            yield waiting.popleft()
+        if not waiting:
+            return
+        frame = waiting.popleft()
+        index = frame.info.index
+        if frame.link is None:
+            frame.next_keyframe = next((own for own in waiting if own.is_keyframe), None)
+        self._objects_at[index] = _objects_near(index, remembered)
+        for earlier in [own for own in remembered if own <= index][: -SETTINGS.remembered]:
+            del remembered[earlier]
+        yield frame
+
+    @timed("refine")
+    def step(self, frame: FrameState) -> ObjectMaps:
+        self._objects, maps = self._objects_at.pop(frame.info.index), _visible(frame.maps)
+        if not maps and frame.next_keyframe:  # the first pass may have missed the objects, so the memory searches them
+            return self.segment_between(frame, {id: 0 * own for id, own in frame.next_keyframe.maps.items()})
+        hints = {item: Hint.near(item, maps[item.id]) for item in self._objects if item.id in maps}
+        if not any(item.memory.read(frame.info.index) for item in hints):
+            return frame.maps
+        known, predict = [*maps.values()], partial(self._predict, frame, hints=hints)
+        crop, objects = segmented = self._segment_around(frame, known, predict, np.stack(known), is_wide=False)
+        for item, found in objects.items():
+            if not found.iou:  # it differs from its memory, but the first pass has seen it
+                objects[item] = ScoredMap.of(crop.take(maps[item.id]))
+        return self._by_id(self._finish(frame, segmented))
+
+
+def _visible(maps: ObjectMaps) -> ObjectMaps:
+    return {id: own for id, own in maps.items() if not Hint(own).is_lost}
+
+
+def _objects_near(index: int, remembered: _Remembered) -> ObjectManager:
+    """The objects of the key frame with this *index* and of the nearest other ones, which are their memory."""
+    nearest = sorted(remembered, key=lambda own: abs(own - index))[: SETTINGS.remembered + 1]
+    objects = ObjectManager()
+    for id in sorted({id for own in nearest for id in remembered[own]}):
+        memory = ObjectMemory({own: remembered[own][id] for own in nearest if id in remembered[own]})
+        objects.add(ClipObject(Role.UNKNOWN, id, memory=memory))
+    return objects
