@@ -12,12 +12,12 @@ import numpy as np
 import pytest
 import torch
 
+from fake_networks import use_fake_networks
 from gsanet.cli.commands import register
 from gsanet.model import GSANet, mask_refiner
 from gsanet.runtime.onnx import graph
 from gsanet.runtime.onnx.verdicts import GSANET
 from gsanet.segment.networks.dino_tracker import DinoTracker
-from gsanet.segment.options import QUALITY
 from gsanet.video import VideoWriter
 from gsanet.weights.checkpoint import save_model
 from tiny import TINY, moving_square
@@ -25,15 +25,11 @@ from tiny import TINY, moving_square
 register()  # also for a test that runs alone
 
 
-_PRESETS = dict(QUALITY)
-_ONE_NETWORK = {"fast": {**QUALITY["fast"], "refine": None}, "balanced": {}}
-
-
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item):
-    """Tests run the presets of users, unless they have the mark `one_network`. It holds for their fixtures, too."""
-    mark = item.get_closest_marker("one_network")
-    QUALITY.update(_ONE_NETWORK if mark and mark.args != (False,) else _PRESETS)
+    """The mark `fake_networks` holds for the fixtures of a test, too."""
+    mark = item.get_closest_marker("fake_networks")
+    use_fake_networks(mark is not None and mark.args != (False,))
 
 
 @pytest.fixture(scope="session", autouse=True)

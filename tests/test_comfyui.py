@@ -13,7 +13,7 @@ import gsanet
 from gsanet.segment.options import QUALITY
 from gsanet.utils.text_files import parse_toml
 
-pytestmark = pytest.mark.one_network
+pytestmark = pytest.mark.fake_networks
 
 FOLDER = Path(__file__).parents[1] / "integrations" / "comfyui"
 

@@ -18,7 +18,7 @@ from PIL import Image
 import gsanet
 from gsanet.prepare import prepare_dataset
 
-pytestmark = pytest.mark.one_network
+pytestmark = pytest.mark.fake_networks
 
 EXAMPLES = Path(__file__).parents[1] / "examples"
 

@@ -29,7 +29,7 @@ from gsanet.weights.checkpoint import load_saliency
 from gsanet.weights.transfer import init_from_checkpoint
 from worlds import make_world
 
-pytestmark = pytest.mark.one_network
+pytestmark = pytest.mark.fake_networks
 
 SCRIPTS = Path(__file__).parents[2] / "benchmarks"
 SAMPLE_CLIP = "gsanet.video.sample_clip.sample_clip"

@@ -23,7 +23,7 @@ def test_json_file_that_cannot_be_written(gsanet, tmp_path, monkeypatch):
     assert code == 1 and err.startswith("gsanet: cannot write ")
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_zero_means_the_default_and_an_old_runtime_is_replaced(gsanet, monkeypatch):
     received = {}
 

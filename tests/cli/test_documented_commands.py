@@ -51,7 +51,6 @@ SMALLER = {
     "320,180@1.5": "0,0,96,64",
     "80,255@2": "0,0,96,64",
     'start=10, end="0:12.5"': 'start=0.1, end="0:00.9"',
-    "--object people": "--object people --refine lite",  # the presets of these tests lack the tracker
     "range(60)": "range(4)",
     "[0, 20, 40]": "[0, 1, 2]",
 }
@@ -199,14 +198,14 @@ def run_all(gsanet, lines):
 
 @pytest.mark.process
 @pytest.mark.parametrize("name", [name for name, lines in HELP.items() if lines])
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_examples_of_the_help_run(gsanet, files, name):
     run_all(gsanet, HELP[name])
 
 
 @pytest.mark.process
 @pytest.mark.parametrize("page", [page for page in PAGES if runnable(commands_of_page(page)) or blocks(page, "python")])
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_examples_of_the_manual_run(gsanet, files, page):
     run_all(gsanet, runnable(commands_of_page(page)))
     mask = np.zeros((64, 96), bool)

@@ -41,7 +41,7 @@ def test_output_is_a_folder_or_a_file(gsanet, tiny_weights, tmp_path, monkeypatc
 
 
 @pytest.mark.process
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_packaged_model_is_exported_and_segments(gsanet, short_clip, tmp_path):
     code, out, err = gsanet("export", "-o", tmp_path / "exported")
     assert code == 0, err
@@ -56,7 +56,7 @@ def test_packaged_model_is_exported_and_segments(gsanet, short_clip, tmp_path):
 
 
 @pytest.mark.process
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_two_files_of_the_first_release(gsanet, tmp_path):
     """They run as its documentation showed: all references in one call, then single frames."""
     code, out, err = gsanet("export", "lite", "--size", "64x96", "-o", tmp_path)

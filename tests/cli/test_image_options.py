@@ -13,7 +13,7 @@ from PIL import Image
 from gsanet.video.images.io import write_rgb
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_fps_and_levels(gsanet, tiny_frames, tiny_weights, tmp_path):
     folder = tmp_path / "thermal"
     folder.mkdir()
@@ -32,7 +32,7 @@ def test_fps_and_levels(gsanet, tiny_frames, tiny_weights, tmp_path):
         assert code == 1 and err.startswith("gsanet: ") and err.count("\n") == 1
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_only_the_mask_of_a_broken_image_is_missing(gsanet, tiny_frames, tiny_weights, tmp_path):
     """Only decoding finds the damage, because the header is intact."""
     folder = tmp_path / "frames"
@@ -50,7 +50,7 @@ def test_only_the_mask_of_a_broken_image_is_missing(gsanet, tiny_frames, tiny_we
     assert any("3.png" in line for line in summary["warnings"])
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_results_of_a_photograph_have_its_date(gsanet, tiny_frames, tiny_weights, tmp_path):
     exif, place = Image.Exif(), {1: "N", 2: (52.0, 31.0, 12.0)}
     exif.get_ifd(0x8769)[0x9003] = "2024:05:31 12:30:45"

@@ -120,7 +120,7 @@ def test_patterns_and_folders_are_inputs(gsanet, short_clip, tiny_frames, tmp_pa
         assert {file: file.read_bytes() for file in Path().rglob("*.*")} == before, arguments
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_results_with_an_input_inside_are_kept(gsanet, short_clip, tmp_path, monkeypatch):
     """Also if worker processes write them."""
     monkeypatch.chdir(tmp_path)
@@ -133,7 +133,7 @@ def test_results_with_an_input_inside_are_kept(gsanet, short_clip, tmp_path, mon
     assert sorted(Path("out").rglob("*")) == before
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_python_functions_keep_inputs(tiny_model, short_clip, tmp_path):
     segmenter = Segmenter(tiny_model)
     clip = Path(shutil.copy(short_clip, tmp_path / "clip.mp4"))
@@ -177,7 +177,7 @@ def test_datasets_are_kept(tiny_frames, tmp_path):
     assert {file: file.read_bytes() for file in tmp_path.rglob("*.png")} == before
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_score_keeps_the_ground_truth(gsanet, tiny_weights, tiny_frames, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     for folder in ("RGB", "masks"):

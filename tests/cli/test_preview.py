@@ -43,7 +43,7 @@ def test_no_preview_in_a_small_window(width, rows):
     assert half_blocks(result(), width, rows) is None
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_preview_is_shown_in_a_terminal_only(tiny_model, short_clip, tmp_path):
     segmenter = Segmenter(tiny_model, device="cpu", precision="float32")
     for terminal in (True, False):

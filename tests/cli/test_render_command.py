@@ -6,7 +6,7 @@ import pytest
 
 from gsanet import open_clip
 
-pytestmark = pytest.mark.one_network
+pytestmark = pytest.mark.fake_networks
 
 
 def test_results_are_written_again(gsanet, short_clip, tiny_weights, tmp_path):

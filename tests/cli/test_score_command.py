@@ -14,7 +14,7 @@ from gsanet.video.images.io import write_mask, write_rgb
 from gsanet.weights.checkpoint import save_model
 from tiny import TINY
 
-pytestmark = pytest.mark.one_network
+pytestmark = pytest.mark.fake_networks
 
 
 @pytest.fixture(scope="module")

@@ -27,7 +27,7 @@ def clips(tiny_frames, tmp_path):
 
 
 @pytest.mark.process
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_report_and_table_list_failed_clips(gsanet, clips, tmp_path):
     report = tmp_path / "reports" / "batch.json"
     code, out, err = gsanet("segment", clips / "*", "-o", tmp_path / "out", *SMALL, "--report", report)
@@ -48,7 +48,7 @@ def test_report_and_table_list_failed_clips(gsanet, clips, tmp_path):
 
 
 @pytest.mark.process
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_report_lists_missing_clips(gsanet, clips, tmp_path):
     report = tmp_path / "batch.json"
     sources = (clips / "a", clips / "gone.mp4")
@@ -60,7 +60,7 @@ def test_report_lists_missing_clips(gsanet, clips, tmp_path):
 
 
 @pytest.mark.process
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_shards_share_the_clips(gsanet, clips, tmp_path):
     segmented = []
     for i in (1, 2, 3, 4):

@@ -12,7 +12,7 @@ import pytest
 
 from gsanet.video.images.io import read_mask, write_rgb
 
-pytestmark = pytest.mark.one_network
+pytestmark = pytest.mark.fake_networks
 
 
 def file_names(folder):

@@ -10,7 +10,7 @@ import pytest
 from gsanet.video import VideoFile
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_one_clip_in_one_file(gsanet, tiny_clip, tiny_weights, tmp_path):
     file = tmp_path / "new" / "holiday.mp4"
     code, out, err = gsanet("segment", tiny_clip, "-o", file, "--model", tiny_weights, "--end", 0.5, "--no-clean")
@@ -20,7 +20,7 @@ def test_one_clip_in_one_file(gsanet, tiny_clip, tiny_weights, tmp_path):
     assert (code, err) == (1, f"gsanet: {file} exists already: --overwrite replaces existing files\n")
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_one_file_per_clip(gsanet, tiny_clip, tiny_weights, tmp_path):
     for name in ("beach.mp4", "Wald & Wiese.mp4"):
         (tmp_path / name).write_bytes(tiny_clip.read_bytes())
@@ -59,7 +59,7 @@ def test_formats_that_cannot_be_written(gsanet, tiny_clip, tmp_path, name):
     assert not any(tmp_path.iterdir())
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_edits_reach_files_and_folders(gsanet, short_clip, tiny_weights, tmp_path):
     options = ("--model", tiny_weights, "--end", 0.5, "--grow", 200, "--feather", 1.5, "--invert", "--crop")
     code, out, err = gsanet("segment", short_clip, "-o", tmp_path / "p{id}.mp4", "--save", "matte", *options)

@@ -9,7 +9,7 @@ from PIL import Image
 from gsanet.segment.options import warn_no_effect
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_results_of_two_matting_networks_are_not_mixed(gsanet, short_clip, tiny_weights, tmp_path):
     def segment(*options):
         return gsanet("segment", short_clip, "-o", tmp_path, "--model", tiny_weights, "--resume", *options)
@@ -28,7 +28,7 @@ def test_results_of_two_matting_networks_are_not_mixed(gsanet, short_clip, tiny_
     assert "matting lite there, none now" in segment("--save", "exr", "--matting", "none")[2]
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_render_and_correct_take_the_matting_network(gsanet, short_clip, tiny_weights, tmp_path):
     def cutout():
         return np.asarray(Image.open(folder / "cutout" / "00002.png"))
@@ -49,7 +49,7 @@ def test_render_and_correct_take_the_matting_network(gsanet, short_clip, tiny_we
     assert gsanet("correct", folder, "--frames", "1", "--matting", "none")[0] == 0
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_mask_start(gsanet, short_clip, tiny_frames, tiny_weights, tmp_path):
     Image.fromarray(np.uint8(255) * (tiny_frames[3].min(2) > 127)).save(tmp_path / "0003.png")
     for options, frame in (((), "3"), (("--mask-start", 1), "2")):
@@ -58,7 +58,7 @@ def test_mask_start(gsanet, short_clip, tiny_frames, tiny_weights, tmp_path):
         assert json.loads((tmp_path / frame / "short" / "summary.json").read_text())["given_masks"] == frame
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_each_option_without_effect_gives_one_warning(gsanet, short_clip, tiny_weights, tmp_path, caplog):
     warn_no_effect.cache_clear()
     options = ("--fovea", "off", "--piece", 5, "--background", "red", "--save", "masks", "--model", tiny_weights)

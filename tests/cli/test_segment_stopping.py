@@ -58,7 +58,7 @@ def test_ctrl_c_keeps_finished_clips_only(clips):
     assert sorted(path.name for path in out.iterdir()) == ["a"]
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_folder_in_use_is_refused_and_leftovers_are_removed(gsanet, clips, tiny_weights, monkeypatch):
     monkeypatch.chdir(clips)
     options = ("-o", "out", "--model", tiny_weights, "--save", "masks")

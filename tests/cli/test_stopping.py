@@ -19,7 +19,7 @@ def test_training_prints_whether_it_can_continue(gsanet, monkeypatch, tmp_path, 
 
 
 @pytest.mark.parametrize("function", ["segment.Segmenter.from_pretrained", "results.clip_folder.segment_clip"])
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_demo_prints_that_nothing_is_kept(gsanet, monkeypatch, tmp_path, tiny_weights, function):
     monkeypatch.setattr(f"gsanet.{function}", interrupt)
     output = gsanet("demo", "-o", tmp_path, "--model", tiny_weights)

@@ -19,7 +19,7 @@ from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import read_mask, write_ids, write_mask
 from gsanet.weights.checkpoint import save_model
 
-pytestmark = pytest.mark.one_network
+pytestmark = pytest.mark.fake_networks
 
 
 @pytest.fixture(scope="module")
@@ -39,7 +39,7 @@ def test_benchmark_writes_masks_scores_and_speed(segmenter, gt, tmp_path):
     assert result.facts["frames_per_second"] > 0
     assert result.overall == evaluate(tmp_path / "out", gt).result.overall
     assert result.choices[-1].startswith(
-        "Mask options: flow dis-sharp, flow_size 448, online off, flip off, scales 1, "
+        "Mask options: flow dis-sharp, flow_size 448, online off, flip off, scales 0.857, "
     )
     # The files hold the masks that the segmenter returns for the same frames in memory.
     expected = segmenter.segment(np.stack([np.asarray(Image.open(p)) for p in sorted((gt / "goat" / "RGB").iterdir())]))

@@ -111,7 +111,7 @@ def test_lists_of_other_coco_tasks_are_skipped(tmp_path):
         np.testing.assert_array_equal(read_mask(tmp_path / f"out/export/export/GT/{name}.png"), expected)
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_masks_of_saved_coco_files_are_unchanged(tmp_path, tiny_model, tiny_frames):
     frames = tmp_path / "holiday"
     frames.mkdir()

@@ -19,7 +19,7 @@ STAGES = {
 }
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_bench_has_the_stages_of_all_releases(tiny_weights, tiny_clip, tmp_path, monkeypatch):
     run = dict.fromkeys(("import", "load", "first_frame", "frames_per_second", "peak_mb", "serial_share"), 1.0)
     monkeypatch.setattr(profile, "profile_process", lambda *_: run)

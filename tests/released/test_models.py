@@ -22,7 +22,7 @@ HERE = Path(__file__).parent
         "6fc2cfd/exported.onnx",
     ],
 )
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_exported_model_gives_the_masks_of_its_release(model):
     revision = HERE / model.split("/")[0]
     frames = moving_square(6, 64, 96)
@@ -35,7 +35,7 @@ def test_exported_model_gives_the_masks_of_its_release(model):
     assert (masks != expected).mean() < 0.01
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_exported_model_of_fixed_size_accepts_other_frame_sizes():
     frames = moving_square(5, 96, 72)
     masks = Segmenter.from_pretrained(HERE / "f62eafd" / "exported").segment(frames)

@@ -35,7 +35,7 @@ def test_results_of_both_releases_exist():
 
 
 @pytest.mark.parametrize("out", COMMANDS)
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_resume_keeps_all_finished_clips(release, out, monkeypatch, capsys):
     before = contents(Path(out))
     command = ["segment", *COMMANDS[out], "-o", out, "--save", "masks", "--model", "tiny.safetensors", "--resume"]
@@ -47,7 +47,7 @@ def test_resume_keeps_all_finished_clips(release, out, monkeypatch, capsys):
     assert contents(Path(out)) == before
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_resume_segments_missing_clips(release, monkeypatch, capsys):
     before = contents(Path("default/a"))
     command = ["segment", "a.mp4", "b.mp4", "-o", "default", "--save", "masks", "--model", "tiny.safetensors"]
@@ -65,7 +65,7 @@ def test_resume_segments_missing_clips(release, monkeypatch, capsys):
     [({"size": 64}, "size none there, 64 now"), ({"quality": "fast"}, "quality balanced there, fast now")],
     ids=["size", "quality"],
 )
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_resume_with_other_settings_is_an_error(release, options, message):
     segmenter = Segmenter.from_pretrained("tiny.safetensors", device="cpu", **options)
     jobs = plan_clips(find_clips(["a.mp4", "b.mp4"]).clips, Path("default"), "resume")

@@ -45,7 +45,7 @@ def test_windows_on_arm_emulates_x86_without_vnni(monkeypatch, tmp_path, python,
 
 @pytest.mark.process
 @pytest.mark.parametrize(("vnni", "precision"), [(True, "int8"), (False, "float32")])
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_int8_without_vnni_is_float32(monkeypatch, caplog, vnni, precision):
     monkeypatch.setattr("gsanet.runtime.load.has_int8_dot_product", lambda: vnni)
     assert Segmenter.from_pretrained(runtime="onnx", precision="int8").runtime.precision == precision

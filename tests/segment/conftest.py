@@ -8,7 +8,7 @@ import pytest
 import torch
 
 from gsanet.runtime.torch_runtime import TorchRuntime
-from gsanet.segment import Segmenter
+from gsanet.segment import Options, Segmenter
 from gsanet.video import VideoWriter
 
 
@@ -21,6 +21,12 @@ def tiny_runtime(tiny_model):
 @pytest.fixture
 def segmenter(tiny_runtime):
     return Segmenter(tiny_runtime, name="tiny")
+
+
+@pytest.fixture
+def gsanet_alone(tiny_runtime):
+    """A segmenter without the tracker, as in the paper."""
+    return Segmenter(tiny_runtime, Options(), name="tiny")
 
 
 @pytest.fixture(scope="session")

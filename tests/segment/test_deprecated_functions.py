@@ -9,7 +9,7 @@ from gsanet.weights.packaged import find_weights
 pytestmark = pytest.mark.filterwarnings("ignore::DeprecationWarning")
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_segment_clips_with_plans(short_clip, tiny_weights, tmp_path):
     from gsanet.errors import GsanetError
 
@@ -30,7 +30,7 @@ def test_segment_clips_with_plans(short_clip, tiny_weights, tmp_path):
 
 
 @pytest.mark.process
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_export_a_model_to_a_folder(tiny_frames, tmp_path):
     from gsanet.export import Facts, export_onnx
     from gsanet.model.checkpoint import load_model

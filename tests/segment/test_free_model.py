@@ -27,8 +27,6 @@ from tiny_transformers import save_detr, save_sam2
 sys.path.insert(0, str(Path(__file__).parents[1] / "serve"))
 from serve_client import post, start_server, wait_for_job
 
-pytestmark = pytest.mark.one_network
-
 SIDE = 128
 
 

@@ -1,4 +1,4 @@
-"""Masks of the shipped weights on the sample clip, compared with stored masks.
+"""Masks of the bundled GSA-Net on the sample clip, compared with stored masks.
 
 To store new masks, run ``GSANET_GOLDEN=write pytest tests/segment/test_golden.py`` and check them by eye.
 """
@@ -14,16 +14,12 @@ import pytest
 from gsanet import Options, Segmenter, open_clip, sample_clip
 from gsanet.video.images.io import read_mask, write_mask, write_rgb
 
-pytestmark = pytest.mark.one_network
-
 GOLDEN = Path(__file__).parent / "golden"
 FAILURES = Path(__file__).parents[1] / "failures"
 """Images of the differences: white is in both masks, red only in the stored one, green only in the new one."""
 
 FRAMES = range(0, 120, 10)
 MIN_IOU = 0.99
-MIN_INT8_IOU = 0.97
-"""With the tracker, whose products in 8 bits differ between processors."""
 
 
 def frames():
@@ -45,16 +41,7 @@ def test_masks_of_gsanet(runtime):
     compare_with_stored([GOLDEN / f"{number:05d}.png" for number in FRAMES], masks, images, runtime)
 
 
-@pytest.mark.process
-@pytest.mark.one_network(False)
-def test_consecutive_cutouts_of_the_default_preset():
-    results = [*Segmenter.from_pretrained(runtime="onnx").stream(open_clip(sample_clip(), start=2, end=2.35))]
-    files = [GOLDEN / f"balanced-{result.name}.png" for result in results]
-    masks = [result.cutout[..., 3] > 127 for result in results]
-    compare_with_stored(files, masks, [result.image for result in results], "onnx", MIN_INT8_IOU)
-
-
-def compare_with_stored(files, masks, images, runtime, minimum=MIN_IOU):
+def compare_with_stored(files, masks, images, runtime):
     if os.environ.get("GSANET_GOLDEN") == "write":
         GOLDEN.mkdir(exist_ok=True)
         for file, mask in zip(files, masks, strict=True):
@@ -64,8 +51,8 @@ def compare_with_stored(files, masks, images, runtime, minimum=MIN_IOU):
         golden = read_mask(file)
         union = (mask | golden).sum()
         iou = float((mask & golden).sum() / union) if union else 1.0
-        if iou < minimum:
+        if iou < MIN_IOU:
             failed[file.stem] = round(iou, 4)
             FAILURES.mkdir(exist_ok=True)
             write_rgb(FAILURES / f"{runtime}-{file.name}", difference(mask, golden, image))
-    assert not failed, f"IoU below {minimum}: {failed}; look in {FAILURES}"
+    assert not failed, f"IoU below {MIN_IOU}: {failed}; look in {FAILURES}"

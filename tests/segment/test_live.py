@@ -16,7 +16,7 @@ import gsanet
 from gsanet import GsanetError, Options, Segmenter
 from gsanet.segment.options import OptionChanges
 
-pytestmark = pytest.mark.one_network
+pytestmark = pytest.mark.fake_networks
 
 
 def test_live_results_equal_online_results(segmenter, tiny_frames, set_torch_threads):
@@ -88,7 +88,7 @@ def test_closed_stream_ends(segmenter, tiny_frames):
 
 
 def test_options_object_or_single_options(tiny_runtime):
-    assert Segmenter(tiny_runtime, Options(flow="none")).options == Segmenter(tiny_runtime, flow="none").options
+    assert Segmenter(tiny_runtime, flow="none").options == Segmenter(tiny_runtime).options.change({"flow": "none"})
     assert Segmenter(tiny_runtime, Options(flow="none"), flip=True).options == Options(flow="none", flip=True)
     with pytest.raises(GsanetError, match="options or a quality, not both"):
         Segmenter(tiny_runtime, Options(), quality="fast")

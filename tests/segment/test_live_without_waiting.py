@@ -112,7 +112,7 @@ def test_the_large_networks_rest_until_a_key_frame_is_due(monkeypatch):
     assert network.times == pytest.approx([index / FPS for index in (0, 1, 4, 8)])
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_results_have_their_own_frame_and_shot(tiny_runtime):
     images = [moving_square(index, seed=index // 2)[0] for index in range(4)]
     with Segmenter(tiny_runtime, refine=None).live(wait=False) as live:
@@ -121,7 +121,7 @@ def test_results_have_their_own_frame_and_shot(tiny_runtime):
     np.testing.assert_array_equal([result.image for result in results], images)
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_each_frame_has_its_own_flow(tiny_runtime):
     with Segmenter(tiny_runtime, refine=None).live(wait=False) as live:
         still, right, left = (live.step(moving_square(index)[0]).flow.astype(int) for index in (0, 3, 0))
@@ -143,7 +143,7 @@ def test_an_error_of_the_network_reaches_the_step():
     ("quality", "options", "has_thread"),
     [("fast", {}, True), ("fast", {"wait": True}, False), ("fast", {"slots": True}, False), ("plain", {}, False)],
 )
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_only_fast_does_not_wait_by_default(tiny_runtime, tiny_frames, quality, options, has_thread):
     def is_running():
         return any(thread.name.startswith("gsanet-live") for thread in threading.enumerate())

@@ -60,7 +60,7 @@ def test_image_and_flow_can_be_set(result):
     assert (result.image == 8).all() and (result.flow == 10).all()
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_result_is_copied_with_changes(tiny_runtime, tiny_frames):
     stream = Segmenter(tiny_runtime).stream(tiny_frames[:2])
     result = next(stream)
@@ -101,7 +101,7 @@ def test_class_can_be_inspected():
     assert stand_in.plot() is stand_in.image
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_result_as_a_dictionary(tiny_runtime, tiny_frames):
     stream = Segmenter(tiny_runtime).stream(tiny_frames[:2], object="all")
     result = next(stream)

@@ -23,11 +23,11 @@ from gsanet.video.readers.memory import ArrayClip
 from gsanet.video.resize import resize
 from tiny import TINY
 
-pytestmark = pytest.mark.one_network
+pytestmark = pytest.mark.fake_networks
 
 
-def test_one_result_per_frame(segmenter, short_clip):
-    results = list(segmenter.stream(short_clip))
+def test_one_result_per_frame(gsanet_alone, short_clip):
+    results = list(gsanet_alone.stream(short_clip))
     assert [result.index for result in results] == list(range(4))
     assert [round(result.time * 12) for result in results] == list(range(4))
     for result in results:
@@ -66,12 +66,12 @@ def test_iterator_is_segmented_online(segmenter, tiny_frames):
     np.testing.assert_array_equal(live, segmenter.segment(tiny_frames[:6], online=True))
 
 
-def test_online_masks_depend_on_the_past_only(segmenter, tiny_frames):
+def test_online_masks_depend_on_the_past_only(gsanet_alone, tiny_frames):
     tiny_frames = tiny_frames[:8]
-    masks = segmenter.segment(tiny_frames, online=True)
+    masks = gsanet_alone.segment(tiny_frames, online=True)
     for count in (1, 5):
-        np.testing.assert_array_equal(masks[:count], segmenter.segment(tiny_frames[:count], online=True))
-    assert (segmenter.segment(tiny_frames)[:5] != segmenter.segment(tiny_frames[:5])).any()
+        np.testing.assert_array_equal(masks[:count], gsanet_alone.segment(tiny_frames[:count], online=True))
+    assert (gsanet_alone.segment(tiny_frames)[:5] != gsanet_alone.segment(tiny_frames[:5])).any()
 
 
 @pytest.mark.parametrize("online", [False, True])
@@ -96,14 +96,14 @@ def test_still_clip_has_one_mask(segmenter, tiny_frames):
         np.testing.assert_array_equal(result.mask, results[0].mask)
 
 
-def test_option_flip_makes_results_symmetric(segmenter, tiny_frames):
+def test_option_flip_makes_results_symmetric(gsanet_alone, tiny_frames):
     """With flip, a mirrored clip has mirrored probabilities."""
 
     def difference(flip):
         # Options that need DIS flow are off, because DIS is not symmetric.
         pairs = (
-            segmenter.stream(tiny_frames[:3], flip=flip, flow="none", smooth=False, clean=False),
-            segmenter.stream(tiny_frames[:3, :, ::-1], flip=flip, flow="none", smooth=False, clean=False),
+            gsanet_alone.stream(tiny_frames[:3], flip=flip, flow="none", smooth=False, clean=False),
+            gsanet_alone.stream(tiny_frames[:3, :, ::-1], flip=flip, flow="none", smooth=False, clean=False),
         )
         return max(
             float(np.abs(first.probability - second.probability[:, ::-1]).max())
@@ -113,21 +113,23 @@ def test_option_flip_makes_results_symmetric(segmenter, tiny_frames):
     assert difference(flip=True) < 1e-4 < difference(flip=False)
 
 
-def test_single_image_has_one_view(segmenter, tiny_frames):
+def test_single_image_has_one_view(gsanet_alone, tiny_frames):
     """An image has no motion, so another flow method or direction would repeat the same view."""
     options = Options(flow="dis+dis-fast", flow_directions="both")
-    views = [len(open_pipeline(segmenter.runtime, ArrayClip(tiny_frames[:count]), options).views) for count in (1, 2)]
+    views = [
+        len(open_pipeline(gsanet_alone.runtime, ArrayClip(tiny_frames[:count]), options).views) for count in (1, 2)
+    ]
     assert views == [1, 3]
     (first,), (second,) = (
-        segmenter.stream(tiny_frames[:1]),
-        Segmenter(segmenter.runtime, options).stream(tiny_frames[:1]),
+        gsanet_alone.stream(tiny_frames[:1]),
+        Segmenter(gsanet_alone.runtime, options).stream(tiny_frames[:1]),
     )
     np.testing.assert_array_equal(first.probability, second.probability)
 
 
-def test_views_are_averaged(segmenter, tiny_frames):
+def test_views_are_averaged(gsanet_alone, tiny_frames):
     def probability(**options):
-        results = segmenter.stream(tiny_frames[:3], keyframes=False, smooth=False, clean=False, **options)
+        results = gsanet_alone.stream(tiny_frames[:3], keyframes=False, smooth=False, clean=False, **options)
         return np.stack([result.low_res_probability for result in results])
 
     averaged = probability(scales=(1.0, 1.5))
@@ -207,7 +209,7 @@ def test_quality_plain_gives_the_output_of_the_network(tiny_model, tiny_frames, 
     assert measured_quality(variant("lite")) == "balanced"
 
 
-@pytest.mark.one_network(False)
+@pytest.mark.fake_networks(False)
 def test_quality_presets_and_single_options(tiny_model, tiny_runtime):
     views = {q: Segmenter(tiny_runtime, quality=q).options.views(360, 640, VARIANTS["lite"]) for q in QUALITY}
     assert {q: len(v) for q, v in views.items()} == {"fast": 1, "balanced": 1, "best": 1, "plain": 1}

@@ -1,4 +1,4 @@
-"""A server in its own process, as `gsanet serve` starts it."""
+"""A server in its own process, as `gsanet serve` starts it. It has the fake tracker."""
 
 import shutil
 from fractions import Fraction
@@ -87,7 +87,7 @@ def rabbit(tmp_path_factory):
     return write_rabbit(tmp_path_factory.mktemp("page") / "rabbit.mp4", 1.72)
 
 
-@pytest.fixture(scope="package")
+@pytest.fixture(scope="module")
 def rabbit_job(address, rabbit):
     """ID of its finished job, for all tests that only correct it. Corrections are jobs of their own."""
     with httpx.Client(base_url=address, timeout=60) as client:

@@ -9,6 +9,13 @@ from PIL import Image
 
 DONE = "document.querySelector('#editor').dataset.state === 'done' && !document.querySelector('#canvas').hidden"
 
+BLUE = [0, 0, 255]
+
+RABBIT, HEAD, STONE, GRASS = (0.36, 0.5), (0.36, 0.3), (0.14, 0.7), (0.6, 0.9)
+"""Places in the sample and in the clip of the rabbit."""
+
+ANSWERED = "!document.querySelector('#clicks .asked') && !document.querySelector('#apply').disabled"
+
 
 def wait_until(page, condition, seconds=200):
     """Wait for a condition in JavaScript. Playwright's own function needs `eval`, which the page forbids."""
@@ -95,3 +102,26 @@ def at(page, x, y):
     """Click the canvas at a place, from 0 to 1 in both directions."""
     box = page.locator("#canvas").bounding_box()
     page.mouse.click(box["x"] + x * box["width"], box["y"] + y * box["height"])
+
+
+def point(page, *places):
+    for place in places:
+        at(page, *place)
+        wait_until(page, ANSWERED)
+
+
+def run(page, button):
+    """Click a button that opens another job, and wait for its result."""
+    before = page.evaluate("location.hash")
+    page.click(button)
+    wait_until(page, f"location.hash !== '{before}' && {DONE}")
+
+
+def cut_out(page):
+    """Whether the rabbit and the stone are in the cut-out. It must be the same in all three frames."""
+    found = set()
+    for index in (2, 0, 1):
+        show(page, index)
+        found.add(tuple(color != BLUE for color in colors(page, RABBIT, STONE)))
+    (both,) = found
+    return both

@@ -1,60 +1,35 @@
-"""Corrections by clicks on the page, with the real network."""
+"""Corrections by clicks on the page."""
 
 import socket
 
 import httpx
 import pytest
-from page_helpers import DONE, at, colors, drop, open_job, open_sample, seek, show, wait_for_colors, wait_until
+from page_helpers import (
+    ANSWERED,
+    BLUE,
+    DONE,
+    GRASS,
+    HEAD,
+    RABBIT,
+    STONE,
+    at,
+    colors,
+    cut_out,
+    drop,
+    open_job,
+    open_sample,
+    point,
+    run,
+    seek,
+    show,
+    wait_for_colors,
+    wait_until,
+)
 from serve_client import start_server
 
 from waiting import wait_until as wait_for
 
 pytestmark = pytest.mark.process
-
-BLUE = [0, 0, 255]
-
-RABBIT, HEAD, STONE, GRASS = (0.36, 0.5), (0.36, 0.3), (0.14, 0.7), (0.6, 0.9)
-"""Places in the sample and in the clip of the rabbit."""
-
-ANSWERED = "!document.querySelector('#clicks .asked') && !document.querySelector('#apply').disabled"
-
-
-def point(page, *places):
-    for place in places:
-        at(page, *place)
-        wait_until(page, ANSWERED)
-
-
-def run(page, button):
-    """Click a button that opens another job, and wait for its result."""
-    before = page.evaluate("location.hash")
-    page.click(button)
-    wait_until(page, f"location.hash !== '{before}' && {DONE}")
-
-
-def cut_out(page):
-    """Whether the rabbit and the stone are in the cut-out. It must be the same in all three frames."""
-    found = set()
-    for index in (2, 0, 1):
-        show(page, index)
-        found.add(tuple(color != BLUE for color in colors(page, RABBIT, STONE)))
-    (both,) = found
-    return both
-
-
-def thing_at(page, place):
-    """Selector of the small image whose thing covers a place. The mouse stays on it."""
-    covers = """([x, y]) => {
-        const canvas = document.querySelector('#pointed');
-        return canvas.getContext('2d').getImageData(x * canvas.width, y * canvas.height, 1, 1).data[3] > 0;
-    }"""
-    things = "#things [aria-pressed=false]"
-    page.wait_for_selector(things)
-    for number in range(page.locator(things).count()):
-        page.hover(selector := f"{things} >> nth={number}")
-        if page.evaluate(covers, place):
-            return selector
-    raise AssertionError(f"no thing at {place}")
 
 
 def test_clicks_change_one_frame_until_they_are_applied(page):
@@ -143,29 +118,6 @@ def test_another_object_stays_in_a_better_run_and_in_the_history(page, rabbit_jo
     run(page, "#redo")
     run(page, "#redo")
     assert cut_out(page) == (False, True) and page.is_disabled("#redo")
-
-
-def test_a_tap_adds_a_thing_to_the_whole_clip(page, rabbit_job):
-    open_job(page, rabbit_job)
-    show(page, 1)
-    page.click("#replace")
-    point(page, STONE)
-    run(page, "#apply")
-    assert cut_out(page) == (False, True)
-    thing = thing_at(page, RABBIT)
-    assert page.is_visible("#pointed")
-    run(page, thing)
-    assert cut_out(page) == (True, True) and page.locator("#objects [aria-pressed=true]").count() == 2
-    run(page, "#undo")
-    assert cut_out(page) == (False, True)
-    run(page, "#redo")
-    assert cut_out(page) == (True, True)
-
-    run(page, "#undo")
-    page.wait_for_selector(thing)
-    with page.expect_request("**/corrections") as request:
-        at(page, *RABBIT)  # the same in the image
-    assert '"hint"' in request.value.post_data and '"whole":true' in request.value.post_data
 
 
 def test_clicks_in_several_frames_hold_backwards(page, rabbit_job):

@@ -31,7 +31,7 @@ def test_chunks_of_large_frames_are_smaller():
     assert {np.shape(chunk) for chunk in sample_chunks(open_clip(large))} == {(20, 4, 2048, 3)}
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_frames_without_an_object_have_no_ground_truth(tiny_model, tiny_frames, tmp_path):
     results = list(Segmenter(tiny_model, quality="plain", flow="none").stream(tiny_frames))
     results[3].probability = np.zeros((64, 96), np.float32)

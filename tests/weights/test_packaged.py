@@ -10,7 +10,7 @@ from gsanet import Segmenter, open_clip, sample_clip
 from gsanet.utils.errors import GsanetError
 from gsanet.weights import packaged
 
-pytestmark = pytest.mark.one_network
+pytestmark = pytest.mark.fake_networks
 
 
 def test_weights_from_a_file(tiny_weights, tiny_model, tiny_frames):

@@ -153,7 +153,7 @@ def test_unknown_protocol_is_an_error():
 
 
 @pytest.mark.process
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_uploaded_results_equal_local_ones_and_are_kept(remote_store, tmp_path, batch):
     clip = make_clip(tmp_path / "clips" / "a", 5)
     batch = replace(batch, out=remote_store.out, save=("masks", "overlay"))

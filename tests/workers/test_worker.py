@@ -48,7 +48,7 @@ def load_model_once(monkeypatch):
         (GsanetError("a.mp4 cannot be read as a video"), False),
     ],
 )
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_temporary_errors_are_retried(batch, tmp_path, monkeypatch, error, retryable):
     clip = make_clip(tmp_path / "clips" / "a", 2)
     errors, segment_clip = [error], workers.segment_clip
@@ -64,7 +64,7 @@ def test_temporary_errors_are_retried(batch, tmp_path, monkeypatch, error, retry
     assert outcome.error is None if retryable else outcome.error == str(error)
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_finished_clip_is_kept_if_its_result_was_lost(any_batch, tmp_path, monkeypatch):
     (job,) = plan_batch([parse_clip(make_clip(tmp_path / "clips" / "a", 2))], any_batch, TimeRange())
     worker = workers.ClipWorker(any_batch)

@@ -103,7 +103,7 @@ def test_graph_without_weights_is_refused(tiny_graph, tmp_path):
 
 
 @pytest.mark.parametrize("options", [{"flip": True}, {"online": True}])
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_masks_equal_those_of_torch(exported, tiny_model, tiny_frames, options):
     tiny_frames = tiny_frames[:6]
     options = {"quality": "fast", **options}
@@ -115,7 +115,7 @@ def test_masks_equal_those_of_torch(exported, tiny_model, tiny_frames, options):
     assert min_iou(torch_masks, masks) >= 0.995
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_slot_maps_equal_those_of_torch(exported, tiny_model, tiny_frames):
     segmenters = [Segmenter(tiny_model, precision="float32"), Segmenter(OnnxSession.open(exported))]
     first, second = (list(segmenter.stream(tiny_frames[:2], slots=True)) for segmenter in segmenters)
@@ -124,7 +124,7 @@ def test_slot_maps_equal_those_of_torch(exported, tiny_model, tiny_frames):
         np.testing.assert_allclose(values, first[1].slots[name], atol=TOLERANCE, err_msg=name)
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_traced_graph_is_cached(tiny_weights, tiny_graph, tiny_frames, tmp_path, monkeypatch, caplog):
     monkeypatch.setenv("GSANET_CACHE", str(tmp_path))
     traced = []

@@ -23,7 +23,7 @@ from gsanet.utils.errors import GsanetError
 from gsanet.weights.packaged import find_weights
 from tiny import TINY
 
-pytestmark = pytest.mark.one_network
+pytestmark = pytest.mark.fake_networks
 
 onnx = pytest.importorskip("onnx", reason="the extra onnx is not installed")
 pytest.importorskip("onnxruntime", reason="the extra onnx is not installed")

@@ -63,7 +63,7 @@ def test_hole_with_a_speck_in_it_is_filled():
     assert clean(mask).all()
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_option_clean(tiny_runtime, tiny_frames):
     segmenter = Segmenter(tiny_runtime)
     cleaned, plain = segmenter.segment(tiny_frames), segmenter.segment(tiny_frames, clean=False)

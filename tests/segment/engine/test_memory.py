@@ -13,12 +13,11 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from gsanet import Options
 from gsanet.runtime.interface import Prediction
 from gsanet.segment import Segmenter
 from gsanet.video import Clip, Frame
 from tiny import TINY
-
-pytestmark = pytest.mark.one_network
 
 
 class Counting(Clip):
@@ -68,7 +67,7 @@ class EmptyRuntime:
 
 @pytest.mark.parametrize("batch", [1, 4])
 def test_number_of_frames_in_memory(batch):
-    segmenter = Segmenter(EmptyRuntime(), flow="none", batch=batch)
+    segmenter = Segmenter(EmptyRuntime(), Options(), flow="none", batch=batch)
     clip = Counting(200)
     assert sum(1 for _ in segmenter.stream(clip)) == 200
     gc.collect()
@@ -79,7 +78,6 @@ def test_number_of_frames_in_memory(batch):
 
 
 @pytest.mark.process
-@pytest.mark.one_network(False)
 def test_a_quiet_clip_holds_one_interval_with_the_default_preset():
     class Quiet(Counting):
         def frames_at(self, indices):

@@ -8,12 +8,13 @@ import numpy as np
 import pytest
 import torch
 
+from gsanet import Options
 from gsanet.segment import Segmenter
 from gsanet.segment.segmenter import _close_streams
 from gsanet.utils.errors import GsanetError
 from gsanet.video import ArrayClip
 
-pytestmark = pytest.mark.one_network
+pytestmark = pytest.mark.fake_networks
 
 
 @pytest.mark.parametrize(
@@ -26,7 +27,7 @@ pytestmark = pytest.mark.one_network
 )
 def test_masks_do_not_change_with_the_batch(tiny_model, tiny_frames, precision, options, set_torch_threads):
     set_torch_threads(4)  # possibly more than the machine has
-    segmenter = Segmenter(tiny_model, device="cpu", precision=precision, **options)
+    segmenter = Segmenter(tiny_model, Options(), device="cpu", precision=precision, **options)
     first, *others = (
         np.stack([result.probability for result in segmenter.stream(tiny_frames[:7], batch=batch)]) for batch in (1, 3)
     )

@@ -221,9 +221,8 @@ def test_links_lead_to_the_previous_frame(options):
         assert np.median(item.link.forward_flow[before][:, 0]) == pytest.approx(STEP, abs=0.3)
 
 
-@pytest.mark.one_network
 def test_option_smooth(tiny_runtime, tiny_clip):
-    segmenter = Segmenter(tiny_runtime)
+    segmenter = Segmenter(tiny_runtime, Options())
     smooth, plain = (list(segmenter.stream(tiny_clip, smooth=s)) for s in (True, False))
     assert [r.index for r in smooth] == [r.index for r in plain] == list(range(12))
     flicker = [np.abs(np.diff([r.probability for r in rs], axis=0)).mean() for rs in (smooth, plain)]

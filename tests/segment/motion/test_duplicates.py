@@ -11,7 +11,7 @@ from gsanet.segment.motion.neighbors import MAX_DUPLICATES, is_same_image, with_
 from gsanet.video.readers.memory import ArrayClip
 from tiny import moving_square
 
-pytestmark = pytest.mark.one_network
+pytestmark = pytest.mark.fake_networks
 
 
 def add_codec_noise(frames):
@@ -21,10 +21,10 @@ def add_codec_noise(frames):
 
 
 @pytest.mark.parametrize(("times", "options"), [(2, {}), (3, {"flow_directions": "both"}), (2, {"smooth": False})])
-def test_duplicate_frames_change_no_mask(segmenter, tiny_frames, times, options):
+def test_duplicate_frames_change_no_mask(gsanet_alone, tiny_frames, times, options):
     tiny_frames, options = tiny_frames[:6], {"keyframe_overlap": 1, **options}  # key frames depend on the index
-    expected = list(segmenter.stream(tiny_frames, **options))
-    repeated = list(segmenter.stream(tiny_frames.repeat(times, axis=0), **options))
+    expected = list(gsanet_alone.stream(tiny_frames, **options))
+    repeated = list(gsanet_alone.stream(tiny_frames.repeat(times, axis=0), **options))
     assert [result.index for result in repeated] == list(range(len(tiny_frames) * times))
     assert [result.name for result in repeated] == [f"{index:05d}" for index in range(len(tiny_frames) * times)]
     for result in repeated:

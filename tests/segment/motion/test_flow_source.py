@@ -211,7 +211,7 @@ def test_flow_weights_for_a_method_without_weights():
         Options(flow="none", flow_weights="raft.pth")
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_invalid_flow_is_an_error_before_the_model_is_opened(tmp_path):
     with pytest.raises(GsanetError, match="unknown flow 'farneback': choose dis"):
         Segmenter.from_pretrained("no such model", flow="farneback")

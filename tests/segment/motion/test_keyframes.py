@@ -17,7 +17,7 @@ from gsanet.segment.engine.loop import follow
 from gsanet.segment.motion.keyframes import split_at_keyframes
 from gsanet.segment.motion.planning import plan_frames
 
-pytestmark = pytest.mark.one_network
+pytestmark = pytest.mark.fake_networks
 
 INTERVAL = 4
 
@@ -87,7 +87,7 @@ def test_no_propagation_across_a_cut():
 
 @pytest.fixture
 def red_segmenter(tiny_runtime):
-    segmenter = Segmenter(tiny_runtime, size=256)
+    segmenter = Segmenter(tiny_runtime, Options(), size=256)
     network = Bright(segmenter.runtime)
     segmenter.runtime = network
     yield segmenter, network
@@ -153,8 +153,8 @@ def test_keyframes_are_compared_at_the_chosen_threshold(red_segmenter):
 def test_error_of_the_network_ends_the_stream(red_segmenter, changes, first_failure, set_torch_threads):
     earlier = set(threading.enumerate())
     set_torch_threads(4)
-    segmenter, network = red_segmenter
-    assert segmenter.runtime.workers > 1
+    gsanet_alone, network = red_segmenter
+    assert gsanet_alone.runtime.workers > 1
     passes = itertools.count(1)
 
     class Failing(Bright):
@@ -163,11 +163,11 @@ def test_error_of_the_network_ends_the_stream(red_segmenter, changes, first_fail
                 raise MemoryError("no room")
             return super().__call__(pictures, references, slots)
 
-    segmenter.runtime = Failing(network)
+    gsanet_alone.runtime = Failing(network)
     with pytest.raises(MemoryError, match="no room"):
-        segmenter.segment(red_square(17, 1), **changes)
-    segmenter.runtime = network
-    stream = segmenter.stream(red_square(17, 1), **changes)
+        gsanet_alone.segment(red_square(17, 1), **changes)
+    gsanet_alone.runtime = network
+    stream = gsanet_alone.stream(red_square(17, 1), **changes)
     next(stream)
     stream.close()
     assert not [thread for thread in set(threading.enumerate()) - earlier if thread.name.startswith("gsanet")]
@@ -184,9 +184,9 @@ def test_slots_and_batches_change_no_mask(red_segmenter):
 
 
 def test_gsanet_alone_skips_no_frames_online(red_segmenter):
-    segmenter, network = red_segmenter
-    assert not segmenter.options.change({"online": True}).sparse
-    segmenter.segment(red_square(9, 1), online=True)
+    gsanet_alone, network = red_segmenter
+    assert not gsanet_alone.options.change({"online": True}).sparse
+    gsanet_alone.segment(red_square(9, 1), online=True)
     assert len(network.sizes) >= 9
 
 

@@ -10,6 +10,7 @@ import numpy as np
 import pytest
 from test_memory import Counting, EmptyRuntime
 
+from gsanet import Options
 from gsanet.segment import Segmenter
 from gsanet.segment.motion.frames import FrameInfo
 from gsanet.segment.motion.large_frames import reread_images
@@ -19,7 +20,7 @@ from gsanet.video import ArrayClip
 from gsanet.video.open_clip import open_clip
 from gsanet.video.queues import BUDGET, Queue, queue_depth
 
-pytestmark = pytest.mark.one_network
+pytestmark = pytest.mark.fake_networks
 
 
 @pytest.fixture
@@ -54,7 +55,7 @@ def test_large_images_are_not_kept(large, images, max_alive):
     clip = Counting(60, 80, 128)
     # Frames of at most the flow size are not resized, so flow would keep the frames themselves.
     # So would the search for a backdrop, which reduces only frames above 1920 pixels.
-    segmenter = Segmenter(EmptyRuntime(), flow="none", fovea="off", size=64, flow_size=64, backdrop="none")
+    segmenter = Segmenter(EmptyRuntime(), Options(), flow="none", fovea="off", size=64, flow_size=64, backdrop="none")
     count = 0
     for result in segmenter.stream(clip, images=images):
         count += 1
@@ -69,7 +70,7 @@ def test_large_images_are_not_kept(large, images, max_alive):
 def test_results_without_images(tiny_runtime, tiny_frames):
     tiny_frames = tiny_frames[:4]
     with_images, without = (
-        list(Segmenter(tiny_runtime).stream(tiny_frames, images=images)) for images in (True, False)
+        list(Segmenter(tiny_runtime, Options()).stream(tiny_frames, images=images)) for images in (True, False)
     )
     np.testing.assert_array_equal([item.mask for item in without], [item.mask for item in with_images])
     with pytest.raises(GsanetError, match="images=True"):
@@ -101,7 +102,7 @@ def test_closed_stream_closes_the_second_reader(tiny_runtime, tiny_clip, large):
                 open_readers.pop()
 
     clip.__class__ = CountingReaders
-    results = Segmenter(tiny_runtime).stream(clip)
+    results = Segmenter(tiny_runtime, Options()).stream(clip)
     next(results)
     assert len(open_readers) == 2
     results.close()

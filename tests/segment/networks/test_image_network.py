@@ -37,7 +37,7 @@ def brightness(tmp_path_factory):
     return file
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_option_refine(brightness, tiny_model, tiny_frames, tmp_path):
     results = list(Segmenter(tiny_model, refine=brightness).stream(tiny_frames[:2], images=False))
     assert len(results) == 2 and results[0].mask.shape == (64, 96)
@@ -45,7 +45,7 @@ def test_option_refine(brightness, tiny_model, tiny_frames, tmp_path):
         Segmenter(tiny_model, refine=tmp_path / "missing.onnx")
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_in_videos_its_mask_is_an_input_of_the_tracker(brightness, tiny_runtime):
     segmenter = Segmenter(tiny_runtime, refine_size=112)
     segmenter.runtime = Bright(segmenter.runtime)
@@ -54,7 +54,7 @@ def test_in_videos_its_mask_is_an_input_of_the_tracker(brightness, tiny_runtime)
     assert alone.any() and (alone != with_file).any()
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_single_images_get_the_mask_of_the_network(brightness, tiny_model, tiny_frames):
     """There is no motion that could tell which object is right."""
     result = next(Segmenter(tiny_model, refine=brightness, clean=False).stream(tiny_frames[:1]))

@@ -64,9 +64,9 @@ def counted(tiny_model, monkeypatch):
     return calls
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_references_are_encoded_once_per_video(tiny_model, tiny_frames, counted):
-    segmenter = Segmenter(tiny_model, precision="float32", keyframes=False)
+    segmenter = Segmenter(tiny_model, Options(), precision="float32", keyframes=False)
     counted.clear()  # from the run that fuses the layers
     segmenter.segment(tiny_frames)
     assert counted == [1, 1, 1], "a CPU encodes them one at a time"
@@ -123,7 +123,7 @@ def test_reference_has_the_same_inputs_as_its_frame(tiny_runtime, tiny_frames):
             np.testing.assert_array_equal(first.flow, second.flow)
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_single_image_is_its_own_reference(tiny_runtime, tiny_frames):
     network = tiny_runtime
     inputs = [NetworkInput(frame, 255 - frame) for frame in tiny_frames[:2]]
@@ -131,7 +131,7 @@ def test_single_image_is_its_own_reference(tiny_runtime, tiny_frames):
         np.testing.assert_array_equal(
             prediction.probability, network([network_input], network.encode_references([network_input]))[0].probability
         )
-    single = Segmenter(tiny_runtime)
+    single = Segmenter(tiny_runtime, Options())
     (offline,) = single.stream(tiny_frames[:1])
     (online,) = single.stream(tiny_frames[:1], online=True)
     np.testing.assert_allclose(offline.probability, online.probability, atol=1e-6)  # threads change the rounding

@@ -75,7 +75,7 @@ def test_a_click_removes_a_part_of_a_mask(network, tiny_frames):
     assert corrected.any() and not corrected[30, 80]
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_clips_are_segmented_and_corrected(network, folder, tiny_runtime, short_clip, tmp_path, monkeypatch):
     segmenter = Segmenter(tiny_runtime, refine=str(folder), refine_size=SIDE)
     out = segment_to_folder(short_clip, tmp_path, segmenter=segmenter, save=["masks"])
@@ -105,7 +105,7 @@ def test_missing_packages_and_models(monkeypatch, folder, tmp_path):
         refinement.load_refinement_network("sam2")
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_size_of_presets_is_that_of_the_packaged_network():
     assert preset("best", {"refine": "sam2"}).refine_size is None
     assert preset("best", {"refine": "facebook/sam2.1-hiera-large", "refine_size": 512}).refine_size == 512

@@ -15,7 +15,7 @@ from gsanet.results.clip_file import is_output_file
 from gsanet.results.file_writer import choose_content
 from gsanet.video.writers.video_writer import VideoWriter
 
-pytestmark = pytest.mark.one_network
+pytestmark = pytest.mark.fake_networks
 
 
 @pytest.mark.parametrize(

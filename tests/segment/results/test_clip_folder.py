@@ -22,13 +22,12 @@ from gsanet.segment import (
     segment_to_folder,
     skip_finished,
 )
-from gsanet.segment.options import QUALITY
 from gsanet.utils.errors import GsanetError
 from gsanet.video import VideoFile
 from gsanet.video.images.io import read_mask, write_rgb
 from gsanet.video.trim import TimeRange
 
-pytestmark = pytest.mark.one_network
+pytestmark = pytest.mark.fake_networks
 
 EVERYTHING = KINDS
 
@@ -46,9 +45,7 @@ def file_names(folder):
 def all_outputs(tiny_runtime, short_clip, tmp_path_factory):
     """A folder with every output of the short clip. Do not change it; it is shared."""
     out = tmp_path_factory.mktemp("all")
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setitem(QUALITY, "balanced", {})  # as in the tests, which begin after this fixture
-        save_all(Segmenter(tiny_runtime, name="tiny"), [short_clip], out, save=EVERYTHING)
+    save_all(Segmenter(tiny_runtime, name="tiny"), [short_clip], out, save=EVERYTHING)
     return out
 
 

@@ -19,7 +19,7 @@ from gsanet.video.images.io import write_rgb
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.inputs.fingerprint import same_source, source_fingerprint
 
-pytestmark = pytest.mark.one_network
+pytestmark = pytest.mark.fake_networks
 
 
 @pytest.fixture

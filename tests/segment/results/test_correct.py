@@ -24,7 +24,7 @@ from gsanet.video.images.io import read_mask, write_ids, write_mask, write_rgb
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.inputs.fingerprint import source_fingerprint
 
-pytestmark = pytest.mark.one_network
+pytestmark = pytest.mark.fake_networks
 
 WRONG = np.zeros(SIZE, np.float32)
 WRONG[70:90, 100:150] = 1

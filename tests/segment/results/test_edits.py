@@ -15,7 +15,7 @@ from gsanet.results.edits import Edits, edit_matte, steady_box, with_alpha
 from gsanet.results.file_names import FileName
 from gsanet.video.color.layer import Layer
 
-pytestmark = [pytest.mark.one_network, pytest.mark.usefixtures("known_masks")]
+pytestmark = [pytest.mark.fake_networks, pytest.mark.usefixtures("known_masks")]
 
 RADIUS = np.hypot(*np.mgrid[-80:81, -80:81])
 DISK = np.where(RADIUS <= 40, 65535, 0).astype(np.uint16)

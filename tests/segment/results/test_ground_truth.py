@@ -15,7 +15,7 @@ from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import read_rgb, write_mask
 from gsanet.video.inputs.clip_spec import parse_clip
 
-pytestmark = pytest.mark.one_network
+pytestmark = pytest.mark.fake_networks
 
 
 def mask(column):

@@ -15,7 +15,7 @@ from gsanet.segment import Segmenter
 from gsanet.utils.errors import GsanetError
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_each_stage_is_timed(tiny_runtime, tiny_clip, monkeypatch):
     monkeypatch.setattr(profile.time, "process_time", itertools.count().__next__)
     stages = profile_stages(Segmenter(tiny_runtime, quality="plain"), tiny_clip, save=("masks", "overlay"), frames=5)
@@ -32,7 +32,7 @@ def test_each_stage_is_timed(tiny_runtime, tiny_clip, monkeypatch):
     ]
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_stages_add_up_to_the_time_of_the_run(tiny_runtime, tiny_clip, monkeypatch):
     ticks = itertools.count()
     monkeypatch.setattr(profile.time, "process_time", ticks.__next__)
@@ -42,7 +42,7 @@ def test_stages_add_up_to_the_time_of_the_run(tiny_runtime, tiny_clip, monkeypat
     )
 
 
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_command_prints_measured_stages_and_writes_json(tiny_weights, short_clip, tmp_path, monkeypatch):
     measured = {"import": 0.5, "load": 1.0, "first_frame": 1.5, "frames": 4, "frames_per_second": 9.0, "peak_mb": 200}
     measured["serial_share"] = 0.2
@@ -55,7 +55,9 @@ def test_command_prints_measured_stages_and_writes_json(tiny_weights, short_clip
     assert "cannot divide 20% of the CPU time, so up to 5 cores help" in result.stdout
     written = json.loads(file.read_text())
     assert written["runs"] == [measured]
-    assert written["machine"]["first network"].startswith("cpu, ") and written["machine"]["second network"] == "none"
+    assert written["machine"]["first network"].startswith("cpu, ") and written["machine"]["second network"].startswith(
+        "cpu"
+    )
 
 
 @pytest.mark.process

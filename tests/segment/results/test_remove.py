@@ -11,7 +11,7 @@ from PIL import Image
 import gsanet
 from gsanet import GsanetError
 
-pytestmark = pytest.mark.one_network
+pytestmark = pytest.mark.fake_networks
 
 
 def test_result_has_the_type_of_the_source(segmenter, tiny_frames, tmp_path):

@@ -9,7 +9,7 @@ from video_pixels import rgba
 
 from gsanet import GsanetError, Segmenter, open_clip, render, segment_to_folder
 
-pytestmark = [pytest.mark.one_network, pytest.mark.usefixtures("known_masks")]
+pytestmark = [pytest.mark.fake_networks, pytest.mark.usefixtures("known_masks")]
 
 
 @pytest.fixture

@@ -75,7 +75,7 @@ def test_failed_image_does_not_stop_the_others():
 
 
 @pytest.mark.parametrize("workers", [1, 2])
-@pytest.mark.one_network
+@pytest.mark.fake_networks
 def test_parallel_images_have_the_masks_of_single_ones(tiny_runtime, tiny_frames, tmp_path, workers):
     segmenter = Segmenter(tiny_runtime)
     files = []

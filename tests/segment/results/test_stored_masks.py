@@ -12,7 +12,7 @@ from gsanet import GsanetError, Segmenter, segment_to_folder
 from gsanet.results.stored_masks import agree_with_mask
 from gsanet.video.images.io import write_ids, write_mask
 
-pytestmark = pytest.mark.one_network
+pytestmark = pytest.mark.fake_networks
 
 
 def add(segmenter, clip, out, save):

@@ -13,7 +13,7 @@ from gsanet.results import correct
 from gsanet.results.folders import lock_folders
 from gsanet.segment.matting import network
 
-pytestmark = [pytest.mark.one_network, pytest.mark.usefixtures("known_masks")]
+pytestmark = [pytest.mark.fake_networks, pytest.mark.usefixtures("known_masks")]
 
 SAVED = ["masks", "ids", "cutout"]
 

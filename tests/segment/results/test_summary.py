@@ -14,7 +14,7 @@ from gsanet.segment import FrameResult, segment_to_folder
 from gsanet.segment.result import TrackedObject
 from gsanet.video.images.io import PALETTE, write_ids
 
-pytestmark = pytest.mark.one_network
+pytestmark = pytest.mark.fake_networks
 
 
 def summarize(shots, seen=None):
