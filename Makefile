@@ -4,6 +4,7 @@
 #   make test-all   the same with the slow tests and the lowest allowed versions: run it before a release
 #   make fast       the quick tests: files, images, videos, datasets, scores and the engine
 #   make quality    score the masks of all clips with labels, and compare them with the stored run
+#   make results    print the tables of docs/results.md; make performance prints those of docs/performance.md
 #   make installer  build the installer for Windows into dist; make test-windows tests it under Wine
 #   make docs       build the site with the manual and the Python API into build/site
 
@@ -16,10 +17,10 @@ READY  := $(VENV)/.ready
 PIP    := $(BIN)/python -m pip install --quiet --prefer-binary --disable-pip-version-check \
           $$($(BIN)/python -c 'import sys; print("-c constraints.txt" * (sys.version_info >= (3, 11) and sys.platform == "linux"))')
 
-.PHONY: help demo quality test test-all test-windows installer lowest wheels docs chromium fast lint format graph clean
+.PHONY: help demo quality results performance test test-all test-windows installer lowest wheels docs chromium fast lint format graph clean
 
 help:
-	@sed -n '2,9s/^#   //p' Makefile
+	@sed -n '2,10s/^#   //p' Makefile
 
 # Where python3-venv is missing, as on Debian, half of .venv is made; with its python gone the next call makes it whole.
 .DELETE_ON_ERROR:
@@ -93,6 +94,16 @@ fast: $(READY)
 # TRIAL="--sets subjects" passes options to the script.
 quality: $(LIGHT)
 	$(BIN)/python benchmarks/quality.py $(TRIAL)
+
+results: $(LIGHT)
+	for quality in balanced best plain; do \
+	    $(BIN)/gsanet score lite --data $(or $(DATA),DATA)/DAVIS_test --protocol davis16 --quality $$quality || exit; \
+	done
+	$(BIN)/python benchmarks/quality.py
+
+performance: $(READY)
+	OMP_NUM_THREADS=1 $(BIN)/python benchmarks/speed.py $(or $(CLIP),src/gsanet/assets/bunny.mp4) --phone
+	$(BIN)/python benchmarks/live.py --stream
 
 format: $(READY)
 	$(BIN)/ruff format .

@@ -11,7 +11,7 @@ to another recipe, sequence by sequence.
 
 `lite-stage1.safetensors` has the weights of a short stage 1 of the light model (1,000 steps on DUTS, 43 minutes on two
 cores). It has seen no video, so a comparison can start without running stage 1 first. It is not meant for segmentation.
-`lite-fold1.safetensors` is the model of the second of two folds (docs/results.md). License of both: CC BY-NC 4.0.
+`lite-fold1.safetensors` is the model of the second of two folds (benchmarks/README.md). License of both: CC BY-NC 4.0.
 
 Finished folds in the output folder are kept, and interrupted runs continue. Several processes with different --only can
 share the work. Use a new output folder for a changed recipe.

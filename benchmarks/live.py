@@ -20,12 +20,12 @@ from gsanet import Segmenter, open_clip, sample_clip
 from gsanet.evaluation import region_similarity
 from gsanet.serve.live import cut_out_live
 from gsanet.serve.live_stream import LiveImage, serve_frames
-from gsanet.utils.latest import Latest
+from gsanet.utils.latest import LatestValue
 
 
 def measure_stream(source: str, seconds: float = 15) -> None:
     """Prints the frame rate and the delay of the stream."""
-    clip, frames, delays = open_clip(source), Latest[LiveImage](), []
+    clip, frames, delays = open_clip(source), LatestValue[LiveImage](), []
 
     def send(frame: LiveImage) -> None:
         if frames.closed:

@@ -1,5 +1,7 @@
 """A fake tracker in the place of the bundled one. As a script, this is the command line with it."""
 
+import sys
+
 import cv2
 import numpy as np
 
@@ -7,8 +9,12 @@ from gsanet.cli.main import main
 from gsanet.segment.networks import load
 from gsanet.segment.networks.crops import crop_input_size
 from gsanet.segment.networks.tracker import INPUT_SIDE, EncodedCrop, Tracker
+from gsanet.utils.startup import stop_signal
 from gsanet.video.resize import resize
 from gsanet.weights.packaged import REFINER
+
+WITH_FAKE_NETWORKS = [sys.executable, __file__]
+"""Takes the place of ``python -m gsanet``."""
 
 CLICK_RADIUS = 0.06
 """Relative to the width of the frame."""
@@ -52,4 +58,6 @@ def use_fake_networks(on):
 if __name__ in ("__main__", "__mp_main__"):  # worker processes import the script by the second name
     use_fake_networks(True)
 if __name__ == "__main__":
+    sys.argv[0] = "gsanet"  # only this program handles signals
+    stop_signal.install()
     main()

@@ -151,3 +151,9 @@ def test_commands_of_pip_have_no_single_quotes_and_name_a_checkout(wrong):
     files = [root / "README.md", *(file for folder in folders for file in folder.rglob("*"))]
     texts = (file for file in files if file.suffix in (".py", ".md", ".ipynb"))
     assert not [file.name for file in texts if re.search(wrong, file.read_text())]
+
+
+@pytest.mark.parametrize("page", [page for page in PAGES if page.name != "CONTRIBUTING.md"], ids=name_of)
+def test_pages_use_the_standard_terms(page):
+    prose = re.sub(r"`[^`]*`", "", LINK.sub("", without_code(page.read_text())))
+    assert not re.findall(r"(?i)\b(?:things?|room|revisions?|(?:first|second) network)\b", prose)

@@ -5,12 +5,12 @@ from __future__ import annotations
 import os
 import signal
 import subprocess
-import sys
 import time
 
 import av
 import pytest
 
+from fake_networks import WITH_FAKE_NETWORKS
 from gsanet.video.images.io import write_rgb
 
 pytestmark = pytest.mark.process
@@ -18,7 +18,7 @@ pytestmark = pytest.mark.process
 
 def start(folder, *args, **options):
     # ONNX Runtime, because importing PyTorch takes longer than the rest of the run.
-    command = [sys.executable, "-m", "gsanet", "segment", *args, "-o", "out", "--runtime", "onnx", "--size", "96"]
+    command = [*WITH_FAKE_NETWORKS, "segment", *args, "-o", "out", "--runtime", "onnx", "--size", "96"]
     return subprocess.Popen(
         command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
         # Background jobs of a shell ignore SIGINT, and their child processes inherit this.

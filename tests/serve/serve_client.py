@@ -5,7 +5,8 @@ import os
 import subprocess
 import sys
 import time
-from pathlib import Path
+
+from fake_networks import WITH_FAKE_NETWORKS
 
 SMALL = {"size": 64, "flow": "none", "save": ["overlay", "masks"]}
 """Options of a quick job."""
@@ -15,8 +16,8 @@ LIMITS = {"max_size": 3, "max_seconds": 20, "max_pixels": 1, "queue": 4}
 
 def start_server(*options, temp, port=0, fake_networks=True):
     """Start `gsanet serve` with *temp* for its files. Returns the process and its URL."""
-    program = [Path(__file__).parents[1] / "fake_networks.py"] if fake_networks else ["-m", "gsanet"]
-    command = [sys.executable, *program, "serve", "--port", str(port), *options]
+    program = WITH_FAKE_NETWORKS if fake_networks else [sys.executable, "-m", "gsanet"]
+    command = [*program, "serve", "--port", str(port), *options]
     process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env={**os.environ, "TMPDIR": str(temp)})
     for line in process.stdout:
         if line.startswith("http"):

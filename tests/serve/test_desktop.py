@@ -3,7 +3,6 @@
 import os
 import socket
 import subprocess
-import sys
 from contextlib import ExitStack, closing
 from unittest.mock import Mock
 
@@ -12,6 +11,7 @@ import pytest
 from desktop_helpers import download_and_quit, open_result
 from page_helpers import wait_until
 
+from fake_networks import WITH_FAKE_NETWORKS
 from gsanet.serve.desktop_routes import IDLE_SECONDS, Desktop
 from gsanet.serve.job import ServedJob
 from gsanet.serve.job_queue import JobQueue
@@ -22,7 +22,7 @@ from gsanet.serve.limits import Limits
 def start(tmp_path):
     def start(*arguments):
         environment = os.environ | {"GSANET_DATA": str(tmp_path / "data"), "BROWSER": "true"}
-        command = [sys.executable, "-m", "gsanet", "app", *arguments]
+        command = [*WITH_FAKE_NETWORKS, "app", *arguments]
         process = stack.enter_context(subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, text=True))
         stack.callback(process.kill)
         return process, process.stdout.readline().strip()

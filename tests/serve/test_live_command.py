@@ -15,7 +15,7 @@ from typer.testing import CliRunner
 from gsanet import GsanetError
 from gsanet.cli.app import app
 from gsanet.serve.live_stream import LiveImage, serve_frames
-from gsanet.utils.latest import Latest
+from gsanet.utils.latest import LatestValue
 
 pytestmark = pytest.mark.process
 
@@ -26,7 +26,7 @@ def read_stream(address):
 
 
 def test_a_slow_reader_gets_the_newest_value():
-    reader = iter(latest := Latest())
+    reader = iter(latest := LatestValue())
     latest.put(1)
     assert next(reader) == 1
     for value in (2, 3, 4):
@@ -36,7 +36,7 @@ def test_a_slow_reader_gets_the_newest_value():
 
 
 def test_programs_get_exact_alpha_and_web_pages_get_nothing():
-    image, frames = np.random.default_rng(0).integers(0, 256, (35, 51, 4), np.uint8), Latest()
+    image, frames = np.random.default_rng(0).integers(0, 256, (35, 51, 4), np.uint8), LatestValue()
     with serve_frames(frames, Fraction(30), 0) as address:
         frames.put(LiveImage(image, 5.0))
         frames.close()

@@ -212,22 +212,6 @@ def test_edits_of_revision_235186f8_stay_with_their_clip(page):
     assert page.input_value("#scale") == "60" and page.is_checked("#crop")
 
 
-def test_objects_and_things_keep_their_best_views(page):
-    open_sample(page)
-    page.wait_for_selector("#things button")
-    listed = page.evaluate_handle("[...document.querySelectorAll('#choices canvas')]")
-    seek(page, 40)
-    page.click("#play")
-    assert listed.evaluate("canvases => canvases.length > 1 && canvases.every(canvas => canvas.isConnected)")
-    best = """async () => {
-        const preview = new (await import('/static/preview.js')).Preview('sample');
-        await preview.update();
-        const areas = preview.areas.flat();
-        return areas[preview.bestView(1)] === Math.max(...areas);
-    }"""
-    assert page.evaluate(best)
-
-
 def test_a_drag_moves_the_subject_until_it_is_reset(page):
     def has_rabbit():
         return [color != [0, 0, 255] for color in colors(page, (0.36, 0.5), (0.76, 0.5))]

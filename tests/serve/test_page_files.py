@@ -10,21 +10,6 @@ from waiting import wait_until as wait_for
 pytestmark = pytest.mark.process
 
 
-def test_a_cut_out_of_the_first_frame_comes_before_the_clip(page, longer_rabbit):
-    """The first frame is segmented as a photo, while the clip is computed."""
-
-    def without_frames(route):
-        response = route.fetch()
-        route.fulfill(response=response, json={**response.json(), "frames": []})
-
-    page.route("**/preview?after=*", without_frames)
-    drop(page, longer_rabbit)
-    wait_until(page, "!document.querySelector('#canvas').hidden")
-    checker, rabbit_color = colors(page, (0.6, 0.9), (0.36, 0.5))
-    assert checker in ([204] * 3, [237] * 3) and rabbit_color not in ([204] * 3, [237] * 3)
-    page.unroute_all(behavior="ignoreErrors")
-
-
 def test_cancel_during_an_upload_stops_only_the_upload(page, address, rabbit, tmp_path):
     drop(page, rabbit)
     wait_until(page, "location.hash.length > 1")

@@ -40,13 +40,13 @@ def live(
     from gsanet.segment import Segmenter
     from gsanet.serve.live import cut_out_live, open_virtual_camera
     from gsanet.serve.live_stream import LiveImage, serve_frames
-    from gsanet.utils.latest import Latest
+    from gsanet.utils.latest import LatestValue
     from gsanet.video.open_clip import open_clip
 
     text = Edits(blur=blur).background_or_blur(background) or (BLUR if virtual_camera else TRANSPARENT)
     if virtual_camera and text == TRANSPARENT:
         raise GsanetError("a virtual camera has no transparency: choose another --background")
-    clip, frames = open_clip(source), Latest[LiveImage]()
+    clip, frames = open_clip(source), LatestValue[LiveImage]()
     behind = open_background(text, clip.pixel_aspect, blur)
     with (
         handle_stop("stopped"),

@@ -36,7 +36,7 @@ class ImageEncoder(nn.Module):
 
 
 class MaskDecoder(nn.Module):
-    """The :data:`REFINER_INPUTS`, the task and the head's map -> mask (1,H,W), scores (1,2)."""
+    """The :data:`REFINER_INPUTS`, the task and the detector's map -> mask (1,H,W), scores (1,2)."""
 
     def __init__(self, model: MaskRefiner) -> None:
         super().__init__()

@@ -18,7 +18,7 @@ from pathlib import Path
 import numpy as np
 
 from gsanet.runtime.load import graph_device, load_runtime
-from gsanet.runtime.onnx.graph import Call, Graph, Inputs, observe_calls
+from gsanet.runtime.onnx.graph import Graph, GraphRun, Inputs, observe_calls
 from gsanet.runtime.onnx.providers import find_gpu
 from gsanet.runtime.onnx.verdicts import GRAPHS, Verdict, read_verdicts, verdicts_file, write_verdicts
 from gsanet.segment.engine.open_pipeline import open_pipeline
@@ -102,9 +102,9 @@ def check_gpu(gpu: str, child: Callable[..., None] = judge_graphs, time_limit: f
         write_verdicts(gpu, verdicts)
 
 
-def sample_calls() -> dict[str, list[Call]]:
+def sample_calls() -> dict[str, list[GraphRun]]:
     """The first and the last call of each graph, in a cut-out of the sample clip on the CPU. Their sizes differ."""
-    calls: dict[str, list[Call]] = defaultdict(list)
+    calls: dict[str, list[GraphRun]] = defaultdict(list)
     runtime = load_runtime("lite", "onnx", "cpu")
     wide = np.stack([frame.image for frame in open_clip(sample_clip(), start=1.6, end=1.7)])
     margin = (wide.shape[2] - wide.shape[1]) // 2

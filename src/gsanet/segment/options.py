@@ -379,7 +379,7 @@ QUALITY: dict[Quality, OptionChanges] = {
     "best": {**_SUBJECTS, "keyframe_overlap": 0.87, "refine_size": 476},
     "plain": {"fovea": "off", "keyframes": False, "smooth": False, "clean": False, "backdrop": NO_BACKDROP},
 }
-"""Options of each preset. docs/results.md has the accuracy of the first three.
+"""Options of each preset.
 
 From ``fast`` to ``best``, the tracker and the propagation network see more pixels, and the tracker corrects
 more frames. Other sizes of GSA-Net's input, mirrored frames and flow in both directions gain nothing.

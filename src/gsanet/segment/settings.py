@@ -12,6 +12,8 @@ class EngineSettings:
     """Time for which a frame with a new thing waits, so that later frames help to choose its subjects."""
     samples: tuple[float, ...] = (2, 4, 8, 16, 32)
     """Times after it at which single frames are sampled, if the choice is in doubt."""
+    nearly_sure: float = 4.0
+    """Later frames vote on a thing whose mean logit is less than this below 0."""
     still: float = 0.7
     """Minimum share of a found piece that other frames show unchanged, for a part of the background."""
     quiet: float = 0.8

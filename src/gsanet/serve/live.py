@@ -13,7 +13,7 @@ from gsanet.results.renderer import Renderer
 from gsanet.segment import FrameResult, Segmenter
 from gsanet.serve.live_stream import LiveImage
 from gsanet.utils.errors import GsanetError, error_reason
-from gsanet.utils.latest import Latest
+from gsanet.utils.latest import LatestValue
 from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip
 
@@ -26,7 +26,7 @@ def cut_out_live(
     """Calls *send* with the cut-outs of a camera until it ends. A file plays at its own speed, again and again."""
     renderer = Renderer(clip, background=background)
 
-    def segment(frames: Latest[LiveImage]) -> Iterator[FrameResult]:
+    def segment(frames: LatestValue[LiveImage]) -> Iterator[FrameResult]:
         with segmenter.live(fps=clip.fps, wait=False) as live:
             for frame in frames:
                 yield live.step(frame.image, frame.time - start)
@@ -50,9 +50,9 @@ def _play(clip: Clip) -> Iterator[LiveImage]:
 
 
 @contextmanager
-def _in_thread(values: Iterator[T]) -> Iterator[Latest[T]]:
+def _in_thread(values: Iterator[T]) -> Iterator[LatestValue[T]]:
     """Reads the *values* in another thread during the block. Its error is raised at the end."""
-    latest = Latest[T]()
+    latest = LatestValue[T]()
 
     def read() -> None:
         with closing(latest):

@@ -15,7 +15,7 @@ import cv2
 
 from gsanet.serve.security import is_loopback
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.latest import Latest
+from gsanet.utils.latest import LatestValue
 from gsanet.utils.types import ImageArray
 
 _TIME_BASE = Fraction(1, 1000)
@@ -35,7 +35,7 @@ class LiveImage(NamedTuple):
 class _Server(ThreadingTCPServer):
     daemon_threads = True
     allow_reuse_address = sys.platform != "win32"  # there, it would share the port with a running server
-    frames: Latest[LiveImage]
+    frames: LatestValue[LiveImage]
     fps: Fraction
 
 
@@ -72,7 +72,7 @@ class _Chunks(list[bytes]):
     write = list.append
 
 
-def _mux(frames: Latest[LiveImage], fps: Fraction) -> Iterator[bytes]:
+def _mux(frames: LatestValue[LiveImage], fps: Fraction) -> Iterator[bytes]:
     """The bytes of each frame. Those of the first one begin with the header."""
     chunks, start, last = _Chunks(), None, -1
     with av.open(chunks, "w", format="nut", options={"flush_packets": "1", "write_index": "0"}) as container:
@@ -91,7 +91,7 @@ def _mux(frames: Latest[LiveImage], fps: Fraction) -> Iterator[bytes]:
 
 
 @contextmanager
-def serve_frames(frames: Latest[LiveImage], fps: Fraction, port: int) -> Iterator[str]:
+def serve_frames(frames: LatestValue[LiveImage], fps: Fraction, port: int) -> Iterator[str]:
     """Serves the *frames* during the block, and yields their address.
 
     Raises:

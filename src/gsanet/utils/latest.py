@@ -7,7 +7,7 @@ from typing import Generic, TypeVar
 T = TypeVar("T")
 
 
-class Latest(Generic[T]):
+class LatestValue(Generic[T]):
     """Holds the newest value. Any number of threads may iterate over it, and a slow one skips values."""
 
     def __init__(self) -> None:

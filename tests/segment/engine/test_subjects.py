@@ -85,6 +85,13 @@ def test_a_subject_is_in_the_mask_before_it_moves(lookahead, cuts, is_in):
     assert choose([[MAN._replace(prominence=0)]] * 4, found, lookahead, cuts=cuts, samples=False)[0].any() == is_in
 
 
+@pytest.mark.parametrize(("samples", "acts", "is_in"), [(True, True, True), (True, False, False), (False, True, False)])
+def test_somebody_who_acts_later_in_the_shot_is_a_subject_from_its_start(samples, acts, is_in):
+    things = [[MAN, WOMAN._replace(prominence=2)]] * 30
+    found = [MAN.probability + WOMAN.probability * (acts and t > 9) for t in range(30)]
+    assert shows(choose(things, found, samples=samples)[0], WOMAN.probability) == is_in
+
+
 @pytest.mark.parametrize(("frames", "joins"), [(2, False), (8, False), (16, True)])
 def test_a_passer_by_stays_out_although_gsanet_finds_her(frames, joins):
     things = [*[[MAN]] * 6, *[[MAN, WOMAN]] * frames, *[[MAN]] * 12]

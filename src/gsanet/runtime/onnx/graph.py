@@ -29,7 +29,7 @@ _KEEP_FEATURES = ("cuda", "webgpu")
 """Devices whose outputs can stay in their memory."""
 
 
-class Call(NamedTuple):
+class GraphRun(NamedTuple):
     """One run of a graph."""
 
     graph: Graph
@@ -37,11 +37,11 @@ class Call(NamedTuple):
     seconds: float
 
 
-_observers: list[Callable[[Call], None]] = []
+_observers: list[Callable[[GraphRun], None]] = []
 
 
 @contextmanager
-def observe_calls(observer: Callable[[Call], None]) -> Iterator[None]:
+def observe_calls(observer: Callable[[GraphRun], None]) -> Iterator[None]:
     """Calls the *observer* after each run of a graph in the block, in any thread."""
     _observers.append(observer)
     try:
@@ -134,7 +134,7 @@ class Graph:
         with parallel():
             yield
         for observer in _observers:
-            observer(Call(self, inputs, time.perf_counter() - started))
+            observer(GraphRun(self, inputs, time.perf_counter() - started))
 
     @contextmanager
     def _handle_errors(self, device: str) -> Iterator[None]:

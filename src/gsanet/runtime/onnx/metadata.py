@@ -36,7 +36,7 @@ REFINER_INPUTS = ("rgb", "mask", "clicks", "features", "memory", "memory_masks")
 and ``memory_masks`` (1,M,4) the object's share of each quarter of these patches."""
 
 EVIDENCE_INPUT = "evidence"
-"""Further input of the file for subjects of 235186f8, (1,5,H,W): the soft mask, the head's map, three maps of 0."""
+"""Further input of the file for subjects of 235186f8, (1,5,H,W): the soft mask, the detector's map, three maps of 0."""
 
 REFINER_KEY = "gsanet_refiner"
 """Name of the entry in the metadata of this network that holds its configuration, in JSON."""
@@ -51,7 +51,7 @@ def part_file(refiner: Path, part: Literal["encoder", "clicks", "subjects", "thi
 
 
 def subject_weights_file(refiner: Path) -> Path:
-    """JSON file beside the head of *refiner*, with the weights that choose among its things. It need not exist."""
+    """JSON file beside the detector of *refiner*, with the weights that choose among its things. It need not exist."""
     return part_file(refiner, "things").with_suffix(".json")
 
 

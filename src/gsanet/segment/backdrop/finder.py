@@ -48,7 +48,7 @@ _SMALLEST = 8
 _NAMED_COLOR = 100
 """Largest difference of a backdrop from the color that the user names."""
 
-_MUCH = 0.4
+_MIN_SURROUND = 0.4
 """Lowest share of the ring around a subject that shows its backdrop."""
 
 _EXACT = 1
@@ -125,7 +125,7 @@ class BackdropFinder:
         self, thumbnail: "_View", open_view: Callable[[], "_View"], alpha: ImageArray | None
     ) -> KeyedFrame | None:
         """The first frame that shows anything decides whether a shot is drawn. A clip may fade in."""
-        if alpha is not None and _share(thumbnail.crop(alpha) < 128, thumbnail.ring) > _MUCH:
+        if alpha is not None and _share(thumbnail.crop(alpha) < 128, thumbnail.ring) > _MIN_SURROUND:
             view = open_view()
             backdrop = Backdrop(_WHITE, np.full_like(view.image, 255), is_drawn=True, alpha=view.crop(alpha))
         elif (surface := self._drawn_surface(thumbnail)) is None:
@@ -157,12 +157,12 @@ class BackdropFinder:
         surface = fit_surface(image, visible, color) if stripes is None else stripes
         distance = difference(image, surface)
         if self._is_drawn or is_forced:  # things may cover much of it
-            is_plain = max(_share(distance <= TOLERANCE, own) for own in (border, view.ring)) > _MUCH
+            is_plain = max(_share(distance <= TOLERANCE, own) for own in (border, view.ring)) > _MIN_SURROUND
         else:
             is_flat = stripes is not None or np.ptp(surface, axis=(0, 1)).max() <= TOLERANCE // 2
             rounding = is_flat and is_key_color(color)  # one step of chroma is two steps of RGB
             is_plain = _share(distance <= _EXACT + rounding, border) > (0.7 if is_flat else 0.95)
-            is_plain &= _share(distance <= TOLERANCE, view.ring) > _MUCH
+            is_plain &= _share(distance <= TOLERANCE, view.ring) > _MIN_SURROUND
             is_plain &= is_flat or screen_color(image, view.mask, view.ring) is None
         return Backdrop(color, surface, is_drawn=True, is_key=_is_key_for(view, color)) if is_plain else None
 
@@ -189,7 +189,7 @@ class BackdropFinder:
             if is_key_color(self._color) and (is_due or self._screen is None):
                 self._screen, self._judged_light = _named_screen(view, self._color), light
         elif is_due and view.mask.any():
-            still_shows = self._screen and _share(_is_like(view.image, self._screen), view.ring) > _MUCH
+            still_shows = self._screen and _share(_is_like(view.image, self._screen), view.ring) > _MIN_SURROUND
             self._screen = screen_color(view.image, view.mask, view.ring) or (self._screen if still_shows else None)
             self._judged_light = light
 

@@ -74,7 +74,7 @@ def associate(expected: Masks, subjects: Sequence[DetectedSubject], foreground: 
     in_things = np.any([np.zeros_like(foreground), *masks], axis=0)
     seeds: dict[ClipObject, Mask] = {}
     for number, item in enumerate(followed):
-        # The head may see two people as one thing. Any other object inside a thing is a part of it.
+        # The detector may see two people as one thing. Any other object inside a thing is a part of it.
         is_part = item.role is not Role.LIVING and share_in(expected[item], in_things) > THRESHOLD
         is_found = share_in(expected[item], foreground) >= SETTINGS.same_object
         if number in matches.values() or (is_found and not is_part):

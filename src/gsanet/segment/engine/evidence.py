@@ -57,14 +57,20 @@ class Evidence:
             self._appearances[number] = Appearance.of(self.image, mask, self._network)
         return self._appearances[number]
 
-    def shows(self, other: "Evidence", number: int) -> bool:
-        """Whether a detection of this frame resembles detection *number* of an *other* frame more than its rivals."""
+    def votes_for(self, other: "Evidence", number: int, minimum: float) -> list[float]:
+        """Votes of the things that resemble thing *number* of an *other* frame most, with this *minimum* similarity."""
+        return [vote for own, vote in enumerate(self.votes) if self._resembles(own, other, number, minimum)]
 
-        def most_similar(own: int) -> int:
-            appearance = self._appearance(own)
-            return max(range(len(other.things)), key=lambda rival: appearance.similarity(other._appearance(rival)))
+    def may_vote_for(self, other: "Evidence", number: int, minimum: float) -> bool:
+        """Whether any of :meth:`votes_for` is positive. This needs fewer appearances."""
+        return any(self._resembles(own, other, number, minimum) for own, vote in enumerate(self.votes) if vote > 0)
 
-        return any(most_similar(own) == number for own in range(len(self.things)))
+    def _resembles(self, own: int, other: "Evidence", number: int, minimum: float) -> bool:
+        def similarity(to: int) -> float:
+            return self._appearance(own).similarity(other._appearance(to))
+
+        best = similarity(number)
+        return best >= minimum and all(similarity(rival) <= best for rival in range(len(other.things)))
 
     def overlap(self, other: FrameState) -> float:
         """The share of this frame that the optical flow finds in an *other* one."""

@@ -1,8 +1,8 @@
 """Decides which whole things of a shot are in the masks (docs/engine.md).
 
 GSA-Net finds what moves or stands out, often only a head or a lid. The detector sees whole things. Each of
-them is linked from key frame to key frame, and gets one decision from all frames that show it. Samples from the
-rest of the shot reveal passers-by and background.
+them is linked from key frame to key frame, and gets one decision from all frames that show it. If its first second
+leaves a doubt, samples from the rest of the shot vote, too.
 """
 
 from collections import deque
@@ -49,18 +49,15 @@ class Votes:
     apart: int = 0
     """Key frames in which it consists of separate pieces."""
     is_reviewed: bool = False
+    later: float = 0
+    """Sum of the votes in samples."""
     passes_until: float = -np.inf
     """Time at which it has left, if it is a passer-by."""
 
     @property
     def score(self) -> float:
         """Positive for a subject."""
-        return self.total / self.count
-
-    @property
-    def needs_review(self) -> bool:
-        """Whether it is chosen, but may be a passer-by."""
-        return self.is_newcomer and self.score > 0 and not self.is_reviewed
+        return self.total / self.count + self.later
 
     @property
     def stays_apart(self) -> bool:
@@ -134,7 +131,7 @@ class _Shot:
         ]
         has_owner = False
         for thing, votes in things:
-            if self._kind is None and thing.is_living and votes.needs_review:
+            if self._kind is None and thing.is_living and not votes.is_reviewed:
                 self._review(votes)
             if evidence.time < votes.passes_until:
                 found = found * (thing.probability < CERTAIN)
@@ -171,14 +168,22 @@ class _Shot:
         return evidence.background([*self._clearest, *samples])
 
     def _review(self, votes: Votes) -> None:
-        """Checks in a later frame whether a chosen newcomer only passes by."""
-        (now, visible), votes.is_reviewed = self._recent[-1], True
-        if votes not in visible:
-            votes.passes_until = now.time
-            return
-        for later in self._sample_shot(SETTINGS.samples[:1]):
-            if later.strength and not later.shows(now, visible.index(votes)):
-                votes.passes_until = later.time
+        """Lets later frames vote: a newcomer may only pass by, and somebody who rests may act later."""
+        now, visible = self._recent[-1]
+        if votes.is_newcomer and votes.score > 0:
+            votes.is_reviewed = True
+            if votes not in visible:
+                votes.passes_until = now.time
+                return
+            for later in self._sample_shot(SETTINGS.samples[:1]):
+                if later.strength and not later.votes_for(now, visible.index(votes), 0):
+                    votes.passes_until = later.time
+        elif -SETTINGS.nearly_sure < votes.score <= 0 and votes in visible:
+            number = visible.index(votes)
+            if now.things[number].score >= SETTINGS.reliable:
+                votes.is_reviewed, samples, thing = True, self._later(), (now, number, SETTINGS.same_appearance)
+                if any(later.may_vote_for(*thing) for later in samples):
+                    votes.later = max(0, sum(vote for later in samples for vote in later.votes_for(*thing)))
 
     def _neighbor(self, evidence: Evidence) -> Evidence | None:
         """The newest key frame beside this one."""

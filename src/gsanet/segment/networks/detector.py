@@ -72,7 +72,7 @@ def detect(graph: Graph, features: Features) -> list[Detection]:
 def suppress_overlaps(
     masks: Maps, kinds: NDArray[np.float32], scores: NDArray[np.float32], prominence: NDArray[np.float32]
 ) -> list[Detection]:
-    """The best of the n proposals of the head: *masks* (n,h,w), logits of *kinds* (n,3), and two values (n,).
+    """The best of the n proposals of the detector: *masks* (n,h,w), logits of *kinds* (n,3), and two values (n,).
 
     The map of a thing is the mean of the proposals that show it (mask voting).
     """

@@ -69,7 +69,7 @@ class EncodedCrop(NamedTuple):
     features: Any
     """(h/14,w/14,2C), perhaps on a GPU. Those of SAM 2 are in a session of ``transformers``."""
     detected: ProbMap | None = None
-    """If the object is a subject with its belongings: the head's map of it in the full frame. It may be empty."""
+    """If the object is a subject with its belongings: the detector's map of it in the full frame. It may be empty."""
 
     @property
     def patch_features(self) -> Features:
