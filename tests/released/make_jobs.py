@@ -15,7 +15,7 @@ from typing import Any
 import httpx
 from make_cutouts import write_rabbit
 
-sys.path.insert(0, str(Path(__file__).parents[1] / "serve"))
+sys.path.extend(str(Path(__file__).parents[1] / folder) for folder in ("", "serve"))
 from serve_client import post, start_server, wait_for_job
 
 STONE = (133, 43)
@@ -45,7 +45,7 @@ def main(folder: Path, temp: Path) -> None:
     write_rabbit(clip := temp / "rabbit.mp4")
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = free.getsockname()[1]
-    server, url = start_server("--no-page", temp=temp, port=port)
+    server, url = start_server("--no-page", temp=temp, port=port, fake_networks=False)
     try:
         with httpx.Client(base_url=url, timeout=300) as client:
             files = post(client, clip, {"quality": "fast", "save": ["masks", "alpha"]}).json()["id"]

@@ -70,8 +70,8 @@ def test_the_memory_has_the_nearest_key_frames_of_the_shot_and_each_is_encoded_o
     assert network.encoded == len(network.memories)
 
 
-def test_each_id_has_its_own_memory():
-    first, *_ = run(clip(17), {0: {1: HALF, 2: SCRAP}} | {index: {1: WHOLE, 2: SCRAP} for index in (8, 16)})
+def test_a_restored_part_gets_the_nearest_id_and_one_that_changes_its_owner_stays():
+    first, *_ = run(clip(17), {0: {1: HALF, 2: SCRAP}} | {index: {1: WHOLE + SCRAP} for index in (8, 16)})
     np.testing.assert_allclose([first[1], first[2]], [WHOLE, SCRAP], atol=1e-3)
 
 
@@ -89,6 +89,12 @@ def test_the_window_is_bounded(interval):
     read = []
     frames = (read.append(frame) or frame for frame in clip(129, interval=interval))
     assert max(len(read) - done for done, _ in enumerate(run(frames))) == 33
+
+
+def test_large_frames_have_a_shorter_window_after_the_first_one(monkeypatch):
+    monkeypatch.setattr("gsanet.segment.engine.second_pass._LARGE_FRAME", 0)
+    [*run(clip(81), network=(network := Majority()))]
+    assert max(network.memories[0]) == 32 and max(network.memories[40]) == 48
 
 
 def test_the_frames_before_an_error_get_their_maps():

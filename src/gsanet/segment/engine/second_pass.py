@@ -4,6 +4,7 @@ The first pass knows only the past, and nothing at the start of a shot. The seco
 other key frames do not share.
 """
 
+import math
 from collections import deque
 from collections.abc import Iterable, Iterator
 from functools import partial
@@ -11,18 +12,27 @@ from typing import Any, TypeAlias
 
 import numpy as np
 
+from gsanet.segment.engine.cleaning import join_objects
 from gsanet.segment.engine.follower import Follower, Hint, ObjectFollower
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, ObjectMemory, Role
+from gsanet.segment.label_images import label_pixels
 from gsanet.segment.motion.frames import FlowLink, FrameState, ObjectMaps
 from gsanet.segment.motion.keyframes import continue_flow
 from gsanet.segment.networks.crops import on_grid
-from gsanet.segment.networks.tracker import MARGIN, FrameFeatures, ScoredMap, Tracker, box_around
+from gsanet.segment.networks.tracker import MARGIN, FrameFeatures, Tracker, box_around
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.threads import DeferredErrors
 from gsanet.utils.timing import timed
+from gsanet.utils.types import ProbMap
 
 _WINDOW = 32
 """Frames that may wait with their images. As many wait between two key frames of a quiet scene."""
+
+_LARGE_WINDOW, _LARGE_FRAME = 16, 1280 * 720
+"""The same for frames with more pixels, to save memory. At the start of a shot, the frames wait anyway."""
+
+_ALL = 0
+"""In the place of an ID: all objects together."""
 
 _Remembered: TypeAlias = dict[int, dict[int, Any]]
 """Results of :meth:`Tracker.remember`, by the index of a key frame and by ID."""
@@ -31,7 +41,8 @@ _Remembered: TypeAlias = dict[int, dict[int, Any]]
 class SecondPass(ObjectFollower):
     """Revises the maps of a *first* follower. The frames must come from :meth:`read_ahead`.
 
-    Each ID is one object. So all subjects take one call of the decoder if the results have no IDs.
+    All subjects of a key frame are one object, and each pixel keeps the nearest ID. With a memory for each ID, a
+    belonging that changes its owner would be lost.
     """
 
     def __init__(self, first: Follower, network: Tracker) -> None:
@@ -57,7 +68,7 @@ class SecondPass(ObjectFollower):
                 frame.to_keyframe, links = frame.to_keyframe or continue_flow(None, links), []
                 frame.maps = self._first.step(frame) if frame.link else self._first.start_shot(frame)
                 remembered[frame.info.index] = self._remember(frame)
-            if len(waiting) > _WINDOW:
+            while waiting and len(waiting) > _window(waiting[0]):
                 yield from self._release_interval(waiting, remembered)
         while waiting:
             yield from self._release_interval(waiting, remembered)
@@ -72,7 +83,10 @@ class SecondPass(ObjectFollower):
         box = on_grid(box_around(maps.values(), (), features.size, MARGIN))
         crop = features.crop(box, self.input_side, np.stack([*maps.values()]))
         features.keep_only(crop)
-        return {id: self._network.remember(crop, crop.take(own)) for id, own in maps.items()}
+        together = self._network.remember(crop, crop.take(join_objects([*maps.values()])))
+        if len(maps) == 1:
+            return dict.fromkeys([_ALL, *maps], together)
+        return {_ALL: together} | {id: self._network.remember(crop, crop.take(own)) for id, own in maps.items()}
 
     def _release_interval(self, waiting: deque[FrameState], remembered: _Remembered) -> Iterator[FrameState]:
         """Takes the *waiting* frames up to the first key frame. Forgets the key frames that no later one needs."""
@@ -94,15 +108,27 @@ class SecondPass(ObjectFollower):
         self._objects, maps = self._objects_at.pop(frame.info.index), _visible(frame.maps)
         if not maps and frame.next_keyframe:  # the first pass may have missed the objects, so the memory searches them
             return self.segment_between(frame, {id: 0 * own for id, own in frame.next_keyframe.maps.items()})
-        hints = {item: Hint.near(item, maps[item.id]) for item in self._objects if item.id in maps}
-        if not any(item.memory.read(frame.info.index) for item in hints):
+        item = next((item for item in self._objects if item.id == _ALL), None)
+        if not (maps and item and item.memory.read(frame.info.index)):
             return frame.maps
-        known, predict = [*maps.values()], partial(self._predict, frame, hints=hints)
-        crop, objects = segmented = self._segment_around(frame, known, predict, np.stack(known), is_wide=False)
-        for item, found in objects.items():
-            if not found.iou:  # it differs from its memory, but the first pass has seen it
-                objects[item] = ScoredMap.of(crop.take(maps[item.id]))
-        return self._by_id(self._finish(frame, segmented))
+        known = [*maps.values()]
+        predict = partial(self._predict, frame, hints={item: Hint.near(item, join_objects(known))})
+        segmented = self._segment_around(frame, known, predict, np.stack(known), is_wide=False)
+        if not segmented.objects[item].iou:  # it differs from its memory, but the first pass has seen it
+            return frame.maps
+        return _divide(self._finish(frame, segmented)[item], maps)
+
+
+def _divide(probability: ProbMap, maps: ObjectMaps) -> ObjectMaps:
+    """Gives each pixel of a map (h,w) to the nearest object in the *maps*."""
+    if len(maps) == 1:
+        return dict.fromkeys(maps, probability)
+    ids = label_pixels(probability > 0, maps)
+    return {id: probability * (ids == id) for id in maps}
+
+
+def _window(oldest: FrameState) -> int:
+    return _LARGE_WINDOW if oldest.link and math.prod(oldest.info.size) > _LARGE_FRAME else _WINDOW
 
 
 def _visible(maps: ObjectMaps) -> ObjectMaps:
