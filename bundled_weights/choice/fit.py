@@ -14,7 +14,7 @@ from gsanet import Segmenter
 from gsanet.segment.engine.evidence import Evidence
 from gsanet.utils.types import Maps
 
-FALSE_COST = 2.0
+FALSE_COST = 2.5
 """Of a wrong subject, relative to a missed one. The engine can still find that one in later frames."""
 
 PENALTY = 0.3

@@ -16,7 +16,7 @@ class Network(DinoTracker):
     predict = Tracker.predict
 
     def __init__(self):
-        super().__init__(SimpleNamespace(get_providers=lambda: ["cpu"]), None)
+        super().__init__(None, SimpleNamespace(device="cpu"))
 
     def features(self, rgb, merged):
         return np.ones((rgb.shape[0] // 14, rgb.shape[1] // 14, 2), np.float32)

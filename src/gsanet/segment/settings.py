@@ -28,6 +28,8 @@ class EngineSettings:
     """Such frames in a row. Colors do not show the motion of a dark object before a dark wall."""
     max_doubt: float = 0.32
     """Expected error of the propagation network at which all of a mask is uncertain, relative to its area."""
+    similar_area: float = 0.25
+    """Minimum area of a further subject, relative to the largest one. Somebody twice as far away has it."""
     same_object: float = 0.3
     """Minimum intersection over union of two masks of the same object."""
 
@@ -74,8 +76,6 @@ class EngineSettings:
     # Subjects of the model "free"
     other_weight: float = 0.1
     """Weight of a thing's pixels, relative to those of a person or an animal."""
-    similar_area: float = 0.25
-    """Minimum weighted area of a subject, relative to the largest one. Somebody twice as far away has it."""
     min_detection: float = 0.1
     """Of the best detection in an image without a sure one. Things of unknown classes have low scores."""
 

@@ -35,13 +35,13 @@ def test_masks_do_not_change_with_the_batch(tiny_model, tiny_frames, precision, 
         np.testing.assert_array_equal(first, second)
 
 
-def test_parallel_frames_use_one_thread_each(segmenter, tiny_frames, set_torch_threads):
+def test_parallel_frames_use_one_thread_each(gsanet_alone, tiny_frames, set_torch_threads):
     set_torch_threads(4)
     seen = []
-    hook = segmenter.runtime.model.register_forward_hook(
+    hook = gsanet_alone.runtime.model.register_forward_hook(
         lambda *_: seen.append((threading.current_thread().name, torch.get_num_threads()))
     )
-    segmenter.segment(tiny_frames, keyframe_overlap=1)
+    gsanet_alone.segment(tiny_frames, keyframe_overlap=1)
     hook.remove()
     assert len(seen) == len(tiny_frames)
     assert {(name.rpartition("_")[0], threads) for name, threads in seen} == {("gsanet-worker", 1)}

@@ -57,7 +57,6 @@ def subject_features(
         "predicted_iou": [thing.score for thing in things],
         "living": is_living,
         "living_iou": is_living * [thing.score for thing in things],
-        "living_size": is_living * np.sqrt(areas / found.size),
         "off_center": (maps * np.hypot(rows, columns)).sum((1, 2)) / areas,
         "touches_found": (others * (_shares_in(masks, [dilated(mask, 1) for mask in masks]) > 0)).max(1),
         "in_hull_of_found": (others * _shares_in(masks, [*map(convex_hull, masks)])).max(1),

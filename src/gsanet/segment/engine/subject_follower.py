@@ -150,7 +150,7 @@ class SubjectFollower(ObjectFollower):
 def _subject_hint(frame: FrameState, item: ClipObject, region: Mask) -> Hint:
     """What was found and chosen in the *region* (h,w) of a subject.
 
-    A thing does not get the detector's map, which would leave out a hand or a person that the head has missed.
+    A thing does not get the detector's map, which would leave out a hand or a person that it has missed.
     The interior of that map is set to 1. The decoder opens real gaps, but would keep a false one at a print.
     """
     found, detected = frame.get_saliency() * region, None
