@@ -60,7 +60,7 @@ class Hint(NamedTuple):
     """The pixels (h,w) that the object may have. None: all."""
 
     @classmethod
-    def near(cls, item: ClipObject, expected: ProbMap) -> "Hint":
+    def from_map(cls, item: ClipObject, expected: ProbMap) -> "Hint":
         """For an object whose *expected* map (h,w) is nearly right."""
         return cls(less_certain(expected), np.zeros_like(expected) if item.is_subject else None)
 
@@ -100,7 +100,7 @@ class ObjectFollower(Follower):
         hints = {}
         for item in self._objects:
             if (probability := expected.get(self._result_id(item))) is not None:
-                hints[item] = Hint.near(item, probability)
+                hints[item] = Hint.from_map(item, probability)
         if not hints:
             frame.predicted_iou = 1.0  # the shot has no object yet
             return expected

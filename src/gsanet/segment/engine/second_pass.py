@@ -31,7 +31,7 @@ _WINDOW = 32
 _LARGE_WINDOW, _LARGE_FRAME = 16, 1280 * 720
 """The same for frames with more pixels, to save memory. At the start of a shot, the frames wait anyway."""
 
-_ALL = 0
+_UNION_ID = 0
 """In the place of an ID: all objects together."""
 
 _Remembered: TypeAlias = dict[int, dict[int, Any]]
@@ -68,7 +68,7 @@ class SecondPass(ObjectFollower):
                 frame.to_keyframe, links = frame.to_keyframe or continue_flow(None, links), []
                 frame.maps = self._first.step(frame) if frame.link else self._first.start_shot(frame)
                 remembered[frame.info.index] = self._remember(frame)
-            while waiting and len(waiting) > _window(waiting[0]):
+            while waiting and len(waiting) > _window_length(waiting[0]):
                 yield from self._release_interval(waiting, remembered)
         while waiting:
             yield from self._release_interval(waiting, remembered)
@@ -85,8 +85,8 @@ class SecondPass(ObjectFollower):
         features.keep_only(crop)
         together = self._network.remember(crop, crop.take(join_objects([*maps.values()])))
         if len(maps) == 1:
-            return dict.fromkeys([_ALL, *maps], together)
-        return {_ALL: together} | {id: self._network.remember(crop, crop.take(own)) for id, own in maps.items()}
+            return dict.fromkeys([_UNION_ID, *maps], together)
+        return {_UNION_ID: together} | {id: self._network.remember(crop, crop.take(own)) for id, own in maps.items()}
 
     def _release_interval(self, waiting: deque[FrameState], remembered: _Remembered) -> Iterator[FrameState]:
         """Takes the *waiting* frames up to the first key frame. Forgets the key frames that no later one needs."""
@@ -108,18 +108,18 @@ class SecondPass(ObjectFollower):
         self._objects, maps = self._objects_at.pop(frame.info.index), _visible(frame.maps)
         if not maps and frame.next_keyframe:  # the first pass may have missed the objects, so the memory searches them
             return self.segment_between(frame, {id: 0 * own for id, own in frame.next_keyframe.maps.items()})
-        item = next((item for item in self._objects if item.id == _ALL), None)
+        item = next((item for item in self._objects if item.id == _UNION_ID), None)
         if not (maps and item and item.memory.read(frame.info.index)):
             return frame.maps
         known = [*maps.values()]
-        predict = partial(self._predict, frame, hints={item: Hint.near(item, join_objects(known))})
+        predict = partial(self._predict, frame, hints={item: Hint.from_map(item, join_objects(known))})
         segmented = self._segment_around(frame, known, predict, np.stack(known), is_wide=False)
         if not segmented.objects[item].iou:  # it differs from its memory, but the first pass has seen it
             return frame.maps
-        return _divide(self._finish(frame, segmented)[item], maps)
+        return _split_by_id(self._finish(frame, segmented)[item], maps)
 
 
-def _divide(probability: ProbMap, maps: ObjectMaps) -> ObjectMaps:
+def _split_by_id(probability: ProbMap, maps: ObjectMaps) -> ObjectMaps:
     """Gives each pixel of a map (h,w) to the nearest object in the *maps*."""
     if len(maps) == 1:
         return dict.fromkeys(maps, probability)
@@ -127,7 +127,7 @@ def _divide(probability: ProbMap, maps: ObjectMaps) -> ObjectMaps:
     return {id: probability * (ids == id) for id in maps}
 
 
-def _window(oldest: FrameState) -> int:
+def _window_length(oldest: FrameState) -> int:
     return _LARGE_WINDOW if oldest.link and math.prod(oldest.info.size) > _LARGE_FRAME else _WINDOW
 
 
