@@ -96,9 +96,7 @@ quality: $(LIGHT)
 	$(BIN)/python benchmarks/quality.py $(TRIAL)
 
 results: $(LIGHT)
-	for quality in balanced plain; do \
-	    $(BIN)/gsanet score lite --data $(or $(DATA),DATA)/DAVIS_test --protocol davis16 --quality $$quality || exit; \
-	done
+	$(BIN)/python benchmarks/davis.py $(or $(DATA),DATA)/DAVIS_test
 	$(BIN)/python benchmarks/quality.py
 
 performance: $(READY)

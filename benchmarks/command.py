@@ -1,4 +1,4 @@
-"""Runs the ``gsanet`` command line for benchmark scripts that train models."""
+"""Runs the ``gsanet`` command line for benchmark scripts."""
 
 from __future__ import annotations
 

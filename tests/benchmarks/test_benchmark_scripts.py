@@ -232,6 +232,19 @@ def test_folds(tmp_path):
     assert any("too few" in line for line in lines), lines
 
 
+@pytest.mark.usefixtures("_no_new_process")
+def test_davis(tmp_path):
+    """The label is a corner of a still image. Only the row with the first mask can know that."""
+    image, corner = np.random.default_rng(0).integers(0, 256, (64, 96, 3), np.uint8), np.zeros((64, 96), bool)
+    corner[:30, :30] = True
+    for folder, write, content in (("RGB", write_rgb, image), ("GT", write_mask, corner)):
+        (tmp_path / "still" / folder).mkdir(parents=True)
+        for index in range(3):
+            write(tmp_path / "still" / folder / f"{index:05d}.png", content)
+    automatic, prompted = table(run("davis.py", tmp_path, "--rows", "balanced", "mask"))
+    assert float(automatic[2]) < 50 and float(prompted[2]) > 90
+
+
 def test_stage_1_weights_fit_the_recipe():
     """A renamed setting or tensor of the model would make the committed file useless."""
     file = SCRIPTS / "lite-stage1.safetensors"

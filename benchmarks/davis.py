@@ -1,0 +1,56 @@
+"""Scores the bundled weights on DAVIS-2016 val with the commands of users. `make results` calls this.
+
+    python benchmarks/davis.py DATA/DAVIS_test [--rows best mask]
+
+The row `mask` follows the true mask of the first frame. The others are presets, and get no prompt.
+"""
+
+from __future__ import annotations
+
+import argparse
+import tempfile
+from pathlib import Path
+
+from command import run_gsanet
+
+from gsanet.data.layout import sequences
+from gsanet.evaluation import evaluate
+
+ROWS = {
+    "balanced": "`balanced`, the default",
+    "best": "`best`",
+    "mask": "`balanced` with the true first mask",
+    "plain": "`plain`: GSA-Net alone, as in papers",
+}
+METRICS = ("J&F", "J", "F")
+
+
+def write_masks(row: str, data: Path, out: Path) -> None:
+    """Segments each sequence of *data* into a folder of *out*."""
+    if row != "mask":
+        run_gsanet("score", "lite", "--data", data, "--quality", row, "-o", out)
+        return
+    for sequence in sequences(data, need_gt=True):
+        first = sequence.frames[0]
+        run_gsanet("segment", first.rgb.parent, "--mask", first.gt, "--save", "masks", "-o", out)
+        (out / first.rgb.parent.name).rename(out / sequence.name)
+
+
+def main() -> None:
+    """Prints the table of docs/results.md."""
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("data", type=Path, help="a folder that `gsanet prepare davis16` wrote")
+    parser.add_argument("--rows", nargs="+", choices=ROWS, default=list(ROWS))
+    arguments = parser.parse_args()
+    if not arguments.data.is_dir():
+        parser.error(f"there is no folder {arguments.data}: `gsanet prepare davis16` writes it")
+    print(f"| `--quality` | {' | '.join(METRICS)} |\n|---|---|---|---|", flush=True)
+    for row in arguments.rows:
+        with tempfile.TemporaryDirectory() as out:
+            write_masks(row, arguments.data, Path(out))
+            scores = evaluate(out, arguments.data, protocol_name="davis16").result.overall
+        print(f"| {ROWS[row]} |", *(f"{100 * scores[metric]:.1f} |" for metric in METRICS), flush=True)
+
+
+if __name__ == "__main__":
+    main()
