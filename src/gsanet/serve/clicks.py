@@ -24,7 +24,7 @@ from gsanet.serve.things import list_things, segment_things, thing_at
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import distance_to, large_components, overlapping_components, wide_parts
 from gsanet.utils.types import ImageArray
-from gsanet.video.clip import Frame
+from gsanet.video.clip import Clip, Frame
 from gsanet.video.images.io import Mask
 from gsanet.video.open_clip import open_clip
 from gsanet.weights.packaged import FREE
@@ -76,8 +76,12 @@ def answer_clicks(pipe: Connection, device: str, free_weights: bool = False) -> 
     """Main function of the process for clicks."""
 
     @lru_cache(1)
+    def open_upload(file: Path, file_id: tuple[int, ...]) -> Clip:
+        return open_clip(file)  # reads all packets for its index
+
+    @lru_cache(1)
     def open_frame(source: _UploadFrame) -> tuple[Frame, FrameFeatures]:
-        (frame,) = open_clip(source.clip, start=source.time).frames_at([0])
+        (frame,) = open_clip(open_upload(source.clip, source.file_id), start=source.time).frames_at([0])
         return frame, features_for_clicks(network, frame.image)
 
     @lru_cache(_SEARCHED_FRAMES)
