@@ -40,6 +40,8 @@ GSANET = [sys.executable, "-m", "gsanet"]
 PHONE_JOBS = {
     "upright, .webm": ({}, ["out.webm"]),
     "rotated, .webm": ({"rotated": True}, ["out.webm"]),
+    "upright, .webm --quality fast": ({}, ["out.webm", "--quality", "fast"]),
+    "upright, .webm --quality best": ({}, ["out.webm", "--quality", "best"]),
     "upright, .webm --feather 2": ({}, ["out.webm", "--feather", 2]),
     "upright, .mov": ({}, ["out.mov"]),
     "rotated, HLG, .mov": ({"rotated": True, "hdr": True}, ["out.mov"]),
@@ -117,9 +119,8 @@ def print_rows(job: str, frames: int, runs: dict[str, list[Cost]]) -> None:
     first = next(iter(costs.values()))
     for name, (seconds, cpu_seconds, gigabytes) in costs.items():
         ratios = f"{first.seconds / seconds:.2f} | {first.cpu_seconds / cpu_seconds:.2f}"
-        print(
-            f"| {job} | {name} | {seconds:.1f} | {cpu_seconds / frames:.3f} | {gigabytes:.2f} | {ratios} |", flush=True
-        )
+        times = f"{seconds:.1f} | {cpu_seconds:.1f} | {cpu_seconds / frames:.3f}"
+        print(f"| {job} | {name} | {times} | {gigabytes:.2f} | {ratios} |", flush=True)
 
 
 def measure_download(clip: Path, source: Path) -> Cost:
@@ -189,7 +190,8 @@ def main() -> None:
     parser.add_argument("--repeat", type=int, default=1)
     parser.add_argument("--phone", action="store_true")
     arguments = parser.parse_args()
-    print("| job | program | seconds | CPU seconds per frame | GB | times as fast | by CPU time |\n" + "|---" * 7 + "|")
+    print("| job | program | seconds | CPU seconds | per frame | GB | times as fast | by CPU time |")
+    print("|---" * 8 + "|")
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         sources = {arguments.revision: export_revision(arguments.revision, folder)} if arguments.revision else {}
