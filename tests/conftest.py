@@ -1,5 +1,6 @@
 """Shared fixtures: one tiny model and one tiny clip."""
 
+import gc
 import os
 import pickle
 from copy import deepcopy
@@ -10,7 +11,8 @@ from unittest.mock import patch
 
 import numpy as np
 import pytest
-import torch
+import torch.fx.config
+import typer
 
 from fake_networks import use_fake_networks
 from gsanet.cli.commands import register
@@ -23,6 +25,17 @@ from gsanet.weights.checkpoint import save_model
 from tiny import TINY, moving_square
 
 register()  # also for a test that runs alone
+torch.fx.config.do_not_emit_stack_traces = True  # an export would record pytest's deep stack for each node
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection():
+    """The imports leave millions of objects. The garbage collector would search them again and again."""
+    gc.set_threshold(50_000)
+    try:
+        return (yield)
+    finally:
+        gc.freeze()
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -58,6 +71,13 @@ def _open_each_gsanet_once():
         return (on_cpu if is_shared else new_session)(source, name, threads, device)
 
     with patch.object(graph, "new_session", shared_session):
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _build_commands_once():
+    """Typer builds all commands at each call. A real call registers only its own command."""
+    with patch.object(typer.main, "get_command", cache(typer.main.get_command)):
         yield
 
 

@@ -1,29 +1,85 @@
-"""A fake tracker in the place of the bundled one. As a script, this is the command line with it."""
+"""Fake networks in the place of the bundled ones. As a script, this is the command line with them."""
 
+import multiprocessing
 import sys
+from functools import cache
+from pathlib import Path
+from tempfile import gettempdir
+from types import SimpleNamespace
 
 import cv2
 import numpy as np
 
 from gsanet.cli.main import main
+from gsanet.runtime.interface import Prediction, Runtime
+from gsanet.runtime.load import load_runtime
+from gsanet.segment import result, segmenter
+from gsanet.segment.matting.network import CELL, INPUTS, PACKAGED, open_matting
 from gsanet.segment.networks import load
 from gsanet.segment.networks.crops import crop_input_size
+from gsanet.segment.networks.load import load_propagation_network, load_tracker
 from gsanet.segment.networks.tracker import INPUT_SIDE, EncodedCrop, Tracker
+from gsanet.utils import worker_process
 from gsanet.utils.startup import stop_signal
 from gsanet.video.resize import resize
-from gsanet.weights.packaged import REFINER
+from gsanet.weights.file_hash import hash_weights
+from gsanet.weights.header import read_config
+from gsanet.weights.packaged import REFINER, find_weights
+from waiting import wait_until
 
 WITH_FAKE_NETWORKS = [sys.executable, __file__]
 """Takes the place of ``python -m gsanet``."""
 
+SLOT_MAPS = [f"{kind}_{stream}" for stream in ("rgb", "flow") for kind in ("coarse_fg", "fine_fg", "fine_not_bg")]
+
+PAUSE = "pause-fake-tracker"
+"""The tracker waits while the temporary folder of its process has this file. A job then cannot end too early."""
+
 CLICK_RADIUS = 0.06
 """Relative to the width of the frame."""
+
+
+class FakeGSANet(Runtime):
+    """Finds a region near the center that is brighter or darker than most: the moving square, or the rabbit."""
+
+    name, device, precision = "onnx", "cpu", "float32"
+    batch = workers = 1
+
+    def __init__(self):
+        with find_weights("lite") as file:
+            self.config, self.weights = read_config(file), hash_weights(file)
+
+    def encode_references(self, inputs):
+        return list(inputs)
+
+    def __call__(self, inputs, references, slots=False):
+        maps = [_central_region(image.rgb) for image in inputs]
+        return [Prediction(own, dict.fromkeys(SLOT_MAPS if slots else (), own[::16, ::16])) for own in maps]
+
+
+def _central_region(rgb):
+    white = cv2.blur(rgb.min(2), (9, 9))
+    _, labels = cv2.connectedComponents((np.abs(white - np.median(white)) > 50).view(np.uint8))
+    centrality = np.outer(*map(np.hanning, labels.shape))
+    chosen = 1 + np.bincount(labels.ravel(), centrality.ravel(), minlength=2)[1:].argmax()
+    return (labels == chosen).astype(np.float32)
+
+
+class FakeMatting:
+    """Returns the probability as alpha."""
+
+    inputs = INPUTS
+
+    def run(self, names, inputs):
+        height, width = inputs["probability"].shape[2:]
+        return inputs["probability"].copy(), np.zeros((1, height // CELL, width // CELL, 3), np.float32)
 
 
 class FakeTracker(Tracker):
     """Returns its soft mask, and detects nothing. A click adds or removes a disk."""
 
     def encode(self, image, box, side=INPUT_SIDE, expected=None):
+        wait_until(lambda: not Path(gettempdir(), PAUSE).exists())
         size = image.shape[:2]
         rgb = resize(image[box.pixels(size)], crop_input_size(box, size, 112, 28))
         return EncodedCrop(box, size, rgb, np.ones((4, 4, 2), np.float32))
@@ -39,25 +95,45 @@ class FakeTracker(Tracker):
         return np.full(frame.size, 0.5, np.float32)
 
 
-_REAL = load.load_tracker, load.load_propagation_network
+_fake_gsanet = cache(FakeGSANet)
+
+
+def _load_runtime(model="lite", runtime="auto", device="auto", precision="auto"):
+    is_default = model == "lite" and runtime == device == precision == "auto"
+    return _fake_gsanet() if is_default else load_runtime(model, runtime, device, precision)
 
 
 def _load_tracker(refine=None, *arguments):
-    return FakeTracker() if refine in (None, REFINER) else _REAL[0](refine, *arguments)
+    return FakeTracker() if refine in (None, REFINER) else load_tracker(refine, *arguments)
 
 
 def _load_propagation(tracker, *arguments):
-    return None if isinstance(tracker, FakeTracker) else _REAL[1](tracker, *arguments)
+    return None if isinstance(tracker, FakeTracker) else load_propagation_network(tracker, *arguments)
+
+
+def _open_matting(name, device):
+    return FakeMatting() if name == PACKAGED else open_matting(name, device)
 
 
 def use_fake_networks(on):
-    """Gives each ``Networks`` the fake tracker and no propagation network, unless it names another tracker."""
-    load.load_tracker, load.load_propagation_network = (_load_tracker, _load_propagation) if on else _REAL
+    """Replaces each network that the options leave at its default. Flow takes the place of the propagation network."""
+    segmenter.load_runtime = _load_runtime if on else load_runtime
+    load.load_tracker = _load_tracker if on else load_tracker
+    load.load_propagation_network = _load_propagation if on else load_propagation_network
+    result.open_matting = _open_matting if on else open_matting
+
+
+def _fork_workers():
+    """A server starts four processes, and another one after each cancelled job. These share their imports."""
+    context = multiprocessing.get_context("forkserver")
+    context.set_forkserver_preload(["gsanet.serve.job_queue"])
+    worker_process.multiprocessing = SimpleNamespace(get_context=lambda method: context)
 
 
 if __name__ in ("__main__", "__mp_main__"):  # worker processes import the script by the second name
     use_fake_networks(True)
 if __name__ == "__main__":
+    _fork_workers()
     sys.argv[0] = "gsanet"  # only this program handles signals
     stop_signal.install()
     main()

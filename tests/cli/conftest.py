@@ -42,25 +42,21 @@ def opened():
     return {}
 
 
-@pytest.fixture(scope="module", autouse=True)
-def _open_each_model_once(opened):
-    """Weights with the same content share one runtime. Opening a model takes longer than segmenting a short clip.
-
-    The scope is a module, because tests of other folders run later in this process.
-    """
+@pytest.fixture(autouse=True)
+def _open_each_model_once(opened, monkeypatch):
+    """Weights with the same content share one runtime. Opening a model takes longer than segmenting a short clip."""
     load = segmenter.load_runtime
 
     def load_once(model="lite", *options):
         file = Path(model)
-        if model != "lite" and not file.is_file():
+        if not file.is_file():
             return load(model, *options)
-        key = (model if model == "lite" else hashlib.sha256(file.read_bytes()).digest(), *options)
+        key = (hashlib.sha256(file.read_bytes()).digest(), *options)
         if key not in opened:
             opened[key] = load(model, *options)
         return opened[key]
 
-    with patch.object(segmenter, "load_runtime", load_once):
-        yield
+    monkeypatch.setattr(segmenter, "load_runtime", load_once)
 
 
 @pytest.fixture(scope="session")

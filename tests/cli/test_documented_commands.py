@@ -40,7 +40,7 @@ NOT_RUN = {
     r"adapt|mine.safetensors": "trains for minutes; tests/training/test_adapt.py",
     r"--model free": "needs downloaded networks; tests/segment/test_free_model.py",
     r"--refine": "needs a downloaded network; tests/segment/networks/test_image_network.py",
-    r"--mask |--exclude |correct ": "tests/segment/test_guidance.py and test_correct.py",
+    r"--mask |--exclude |correct ": "tests/segment/prompts and tests/segment/results",
     r"average lite": "tests/cli/test_average_command.py",
     r"info ": "tests/cli/test_import_command.py",
     r"serve |app |live ": "runs until it is stopped; tests/serve",

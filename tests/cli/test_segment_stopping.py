@@ -17,8 +17,7 @@ pytestmark = pytest.mark.process
 
 
 def start(folder, *args, **options):
-    # ONNX Runtime, because importing PyTorch takes longer than the rest of the run.
-    command = [*WITH_FAKE_NETWORKS, "segment", *args, "-o", "out", "--runtime", "onnx", "--size", "96"]
+    command = [*WITH_FAKE_NETWORKS, "segment", *args, "-o", "out", "--size", "96"]
     return subprocess.Popen(
         command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
         # Background jobs of a shell ignore SIGINT, and their child processes inherit this.

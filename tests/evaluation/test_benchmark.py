@@ -82,6 +82,11 @@ def test_flow_is_that_of_the_training(tiny_model, gt, tmp_path, caplog, trained,
     segmenter = open_segmenter(str(tmp_path / "model.safetensors"), gt, quality="plain", runtime="torch")
     assert segmenter.options.flow == (str(gt) if used == "FLOW" else used)
     assert ("--method raft-large" in caplog.text) == (used not in ("FLOW", "dis", "dis-fine") and "dis" not in trained)
+
+
+def test_a_chosen_flow_replaces_that_of_the_training(tiny_model, gt, tmp_path):
+    save_model(tiny_model, tmp_path / "model.safetensors", info={"flow": ["dis"]})
+    fill_flow(gt)
     chosen = open_segmenter(str(tmp_path / "model.safetensors"), gt, runtime="torch", flow="dis-fast")
     assert chosen.options.flow == "dis-fast"
 

@@ -70,8 +70,7 @@ def test_each_switch_changes_slots_and_masks(change):
         if "_slots" in name or "stage3" in name:
             nn.init.normal_(parameter, std=0.5)
     changed = GSANet(variant("lite", **TINY, **change)).eval()
-    shared = {k: v for k, v in baseline.state_dict().items() if k in changed.state_dict()}
-    changed.load_state_dict(shared, strict=False)
+    changed.load_state_dict(baseline.state_dict(), strict=False)
     rgb, flow = frames(1, 64, 96, seed=1), frames(1, 64, 96, seed=2)
     with torch.inference_mode():
         before = baseline(rgb, flow, references(baseline, 1, 2))

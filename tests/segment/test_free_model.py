@@ -130,7 +130,7 @@ def test_the_server_needs_no_file_of_the_package(short_clip, tmp_path):
     def form(**options):
         return {"options": (None, json.dumps(options))}
 
-    process, url = start_server("--model", "free", temp=tmp_path)
+    process, url = start_server("--model", "free", temp=tmp_path, fake_networks=False)
     try:
         with httpx.Client(base_url=url, timeout=120) as client:
             finished(post(client, short_clip, {"refine_size": SIDE, "save": ["matte"]}))

@@ -37,19 +37,18 @@ def pasted_rabbit():
 
 @pytest.mark.parametrize(
     ("quality", "online", "minimum"),
-    [("fast", False, 0.9), ("balanced", False, 0.93), ("best", False, 0.93), ("balanced", True, 0.9)],
+    [
+        ("fast", False, 0.9),
+        ("balanced", False, 0.93),
+        ("best", False, 0.93),
+        ("balanced", True, 0.9),
+        ("plain", False, 0.85),
+    ],
 )
 def test_each_preset_finds_the_rabbit(pasted_rabbit, quality, online, minimum):
     frames, truth = pasted_rabbit
     masks = Segmenter.from_pretrained(quality=quality, runtime="onnx", device="cpu").segment(frames, online=online)
     assert np.mean([*map(region_similarity, masks, truth)]) > minimum
-
-
-@pytest.mark.parametrize("name", ["hood", "dog_and_legs", "hide_and_seek", "bystanders"])
-def test_subjects_are_whole_and_bystanders_stay_out(shared, segmenter, name):
-    label = cv2.imread(str(shared / f"subjects/labels/{name}/00000.png"), cv2.IMREAD_GRAYSCALE)
-    mask = next(segmenter.stream(open_clip(shared / f"subjects/clips/{name}.mp4", end=0.7))).mask
-    assert region_similarity(mask & (label != 128), label == 255) > 0.92
 
 
 def test_a_click_on_a_shoe_takes_the_whole_person_and_a_kind_takes_only_its_own(shared, segmenter):

@@ -1,4 +1,4 @@
-"""A server in its own process, as `gsanet serve` starts it. It has the fake tracker."""
+"""A server in its own process, as `gsanet serve` starts it. It has fake networks."""
 
 import shutil
 from fractions import Fraction
@@ -25,7 +25,7 @@ def address(tmp_path_factory):
 
 @pytest.fixture
 def client(address):
-    with httpx.Client(base_url=address, timeout=60) as client:
+    with httpx.Client(base_url=address, timeout=60, verify=False) as client:  # plain HTTP needs no certificates
         yield client
 
 

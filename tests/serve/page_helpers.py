@@ -11,7 +11,7 @@ DONE = "document.querySelector('#editor').dataset.state === 'done' && !document.
 
 BLUE = [0, 0, 255]
 
-RABBIT, HEAD, STONE, GRASS = (0.36, 0.5), (0.36, 0.3), (0.14, 0.7), (0.6, 0.9)
+RABBIT, HEAD, STONE, GRASS = (0.36, 0.5), (0.36, 0.22), (0.14, 0.7), (0.6, 0.9)
 """Places in the sample and in the clip of the rabbit."""
 
 ANSWERED = "!document.querySelector('#clicks .asked') && !document.querySelector('#apply').disabled"

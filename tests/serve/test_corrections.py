@@ -34,6 +34,8 @@ from gsanet.video.clip import Frame
 sys.path.insert(0, str(Path(__file__).parents[1] / "segment"))
 import follow_network
 
+pytestmark = pytest.mark.fake_networks
+
 
 class ClickNetwork(follow_network.Network):
     """Adds or removes a square around each click. A single pixel would fade away in other frames."""

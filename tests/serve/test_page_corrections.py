@@ -27,6 +27,7 @@ from page_helpers import (
 )
 from serve_client import start_server
 
+from fake_networks import PAUSE
 from waiting import wait_until as wait_for
 
 pytestmark = pytest.mark.process
@@ -164,11 +165,13 @@ def test_a_killed_server_keeps_its_results_and_starts_its_jobs_again(browser, ra
         show(page, 1)
         page.click("#replace")
         point(page, STONE)
-        with page.expect_response("**/corrections"):  # its process has yet to start
+        (tmp_path / PAUSE).touch()
+        with page.expect_response("**/corrections"):
             page.click("#apply")
         wait_until(page, "!document.querySelector('#progress').hidden")
         server.kill()
         server.wait()
+        (tmp_path / PAUSE).unlink()
         page.locator(".notice", has_text="The server does not answer").wait_for()
         server, _ = start_server(temp=tmp_path, port=port)
         assert cut_out(page) == (False, True)

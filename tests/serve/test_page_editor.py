@@ -25,19 +25,20 @@ import gsanet
 pytestmark = pytest.mark.process
 
 
-@pytest.mark.parametrize(("width", "height"), [(1366, 650), (1280, 720), (1440, 780), (390, 844)])
-def test_image_and_download_are_always_in_view(page, width, height):
-    page.set_viewport_size({"width": width, "height": height})
+def test_image_and_download_are_always_in_view(page):
     open_sample(page)
-    page.locator("#maps").scroll_into_view_if_needed()
-    page.mouse.wheel(0, 5000)
-    for selector in ("#canvas", "#download"):
-        box = page.locator(selector).bounding_box()
-        assert box["x"] >= 0 and box["y"] >= 0, selector
-        assert box["x"] + box["width"] <= width and box["y"] + box["height"] <= height, selector
-    before = page.locator("#save").bounding_box()
-    page.click("#correct")
-    assert page.locator("#save").bounding_box() == before, "nothing moves under the pointer"
+    for width, height in ((1366, 650), (1280, 720), (1440, 780), (390, 844)):
+        page.set_viewport_size({"width": width, "height": height})
+        page.locator("#maps").scroll_into_view_if_needed()
+        page.mouse.wheel(0, 5000)
+        for selector in ("#canvas", "#download"):
+            box = page.locator(selector).bounding_box()
+            assert box["x"] >= 0 and box["y"] >= 0, (selector, width)
+            assert box["x"] + box["width"] <= width and box["y"] + box["height"] <= height, (selector, width)
+        before = page.locator("#save").bounding_box()
+        page.click("#correct")
+        assert page.locator("#save").bounding_box() == before, f"nothing moves under the pointer at {width}"
+        page.click("#discard")
 
 
 @pytest.mark.parametrize(("shape", "aspect", "background"), [("9:16", 9 / 16, "blur"), ("1:1", 1, "sunset")])

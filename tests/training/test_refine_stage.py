@@ -8,6 +8,8 @@ import pytest
 import torch
 from safetensors import safe_open
 from safetensors.torch import save_file
+from timm.models import register_model
+from timm.models.vision_transformer import vit_small_patch14_dinov2
 
 from gsanet import Segmenter
 from gsanet.compat.training_refiner import RefineStage, train_refiner
@@ -29,9 +31,18 @@ from worlds import load_recipe
 CHANGES = ("refine.batch=2", "refine.sizes=[[84, 112]]", "refine.warmup=2", "refine.validate_every=100", "log_every=1")
 
 
-def recipe_for(world, *changes):
-    recipe = load_recipe(world, *CHANGES, *changes)
-    return replace(recipe, model=load_config("lite-refiner").model)
+@register_model
+def vit_test_patch14_dinov2(pretrained=False, **options):
+    """DINOv2 with the fewest blocks that a tracker needs."""
+    return vit_small_patch14_dinov2(pretrained, depth=4, embed_dim=48, **options)
+
+
+FULL_SIZE = load_config("lite-refiner").model
+SMALL = replace(FULL_SIZE, backbone="vit_test_patch14_dinov2")
+
+
+def recipe_for(world, *changes, model=SMALL):
+    return replace(load_recipe(world, *CHANGES, *changes), model=model)
 
 
 @pytest.fixture(scope="module")
@@ -76,7 +87,7 @@ def test_a_step_without_earlier_frames_uses_all_weights(world, pretrained, tmp_p
 
 
 def test_training_starts_from_the_packaged_network(world, pretrained, tmp_path):
-    recipe = recipe_for(world, "refine.steps=2", "refine.lr=1e-6", "refine.lr_end=0")
+    recipe = recipe_for(world, "refine.steps=2", "refine.lr=1e-6", "refine.lr_end=0", model=FULL_SIZE)
     continued = train_refiner(recipe, tmp_path / "run", image_model=pretrained, pretrained=Path("lite"), quiet=True)
     inputs = 2 * torch.rand(1, 4, 84, 84) - 1
     with torch.inference_mode():
@@ -88,17 +99,17 @@ def test_a_run_from_the_packaged_network_of_an_earlier_release_continues(world, 
     """That network had other weights, six heads, and no scores."""
     options = {"image_model": pretrained, "pretrained": Path("lite"), "quiet": True}
     with monkeypatch.context() as patch:
-        earlier = MaskRefiner(load_config("lite-refiner").model)
+        earlier = MaskRefiner(FULL_SIZE)
         patch.setattr("gsanet.compat.training_refiner.load_refiner", lambda _: earlier)
         patch.setattr("gsanet.compat.training_refiner.read_refiner", lambda _: (earlier.config, {}))
-        train_refiner(recipe_for(world, "refine.steps=1"), tmp_path / "run", **options)
+        train_refiner(recipe_for(world, "refine.steps=1", model=FULL_SIZE), tmp_path / "run", **options)
     with pytest.raises(GsanetError, match="differs in: pretrained"):
-        train_refiner(recipe_for(world, "refine.steps=2"), tmp_path / "run", **options)
+        train_refiner(recipe_for(world, "refine.steps=2", model=FULL_SIZE), tmp_path / "run", **options)
     saved = torch.load(tmp_path / "run/last.pt", weights_only=True)
     for part in ("model", "average"):
         saved[part] = {name: tensor for name, tensor in saved[part].items() if not name.startswith("scores.")}
     torch.save(saved, tmp_path / "run/last.pt")
-    continued = train_refiner(recipe_for(world, "refine.steps=2"), tmp_path / "run", **options)
+    continued = train_refiner(recipe_for(world, "refine.steps=2", model=FULL_SIZE), tmp_path / "run", **options)
     assert load_any(continued).config.heads == 6
     assert torch.load(tmp_path / "run/last.pt", weights_only=True)["state"]["step"] == 2
 
@@ -131,7 +142,7 @@ def test_other_commands_refuse_a_refiner(refiner):
 
 def test_networks_without_the_added_layers_load(tmp_path):
     """Revision ed6623d wrote such files."""
-    model = MaskRefiner(load_config("lite-refiner").model).eval()
+    model = MaskRefiner(SMALL).eval()
     save_model(model, tmp_path / "new.safetensors")
     with safe_open(tmp_path / "new.safetensors", framework="pt") as file:
         tensors = {name: file.get_tensor(name) for name in file.keys() if not name.startswith(ADDED)}  # noqa: SIM118

@@ -31,6 +31,7 @@ def write(file, frames):
 
 
 @pytest.mark.parametrize("suffix", [".png", ".gif", ".webp", ".webm", ".mov"])
+@pytest.mark.fake_networks
 def test_cutouts_are_never_more_opaque_than_the_source(suffix, segmenter, tmp_path):
     file = tmp_path / f"logo{suffix}"
     write(file, [LOGO, np.roll(LOGO, 4, axis=1)])

@@ -14,7 +14,7 @@ from PIL import Image
 
 from gsanet import GsanetError, open_clip, segment_to_file, segment_to_folder
 
-pytestmark = pytest.mark.process
+pytestmark = pytest.mark.fake_networks
 
 FRAMES = 3
 PROMPTS = {

@@ -69,7 +69,7 @@ def test_all_outputs(segmenter, short_clip, all_outputs):
     videos = ["overlay.mp4", "alpha.webm", "prores.mov", "composite.mp4", "panel_video.mp4"]
     assert file_names(folder) == sorted([*expected, *videos, "rle.jsonl", "coco.json", "cvat.json", "summary.json"])
 
-    results = list(segmenter.stream(short_clip))
+    results = list(segmenter.stream(short_clip, object="all"))  # as the output "ids" does
     for result in results:
         mask = cv2.imread(str(folder / "masks" / f"{result.name}.png"), cv2.IMREAD_UNCHANGED)
         assert mask.dtype == np.uint8 and mask.shape == (64, 96)

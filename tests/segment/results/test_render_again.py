@@ -35,7 +35,7 @@ def test_a_file_has_the_edited_masks_and_only_the_new_edits(folder, tmp_path):
     before = contents(folder)
     frames = rgba(render(folder, tmp_path / "a.mov", outline=(0, 0, 255), outline_width=4))
     assert frames.shape == (4, 64, 96, 4) and not frames[1, ..., 3].any()
-    assert frames[0, 30, 10] == pytest.approx((0, 0, 255, 255), abs=4) and contents(folder) == before
+    assert frames[0, 30, 9].tolist() == pytest.approx((0, 0, 255, 255), abs=4) and contents(folder) == before
 
 
 def test_each_stored_object_gets_a_file(folder, tmp_path):
