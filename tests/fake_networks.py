@@ -58,8 +58,8 @@ class FakeGSANet(Runtime):
 
 
 def _central_region(rgb):
-    white = cv2.blur(rgb.min(2), (9, 9))
-    _, labels = cv2.connectedComponents((np.abs(white - np.median(white)) > 50).view(np.uint8))
+    whiteness = cv2.blur(rgb.min(2), (9, 9))
+    _, labels = cv2.connectedComponents((np.abs(whiteness - np.median(whiteness)) > 50).view(np.uint8))
     centrality = np.outer(*map(np.hanning, labels.shape))
     chosen = 1 + np.bincount(labels.ravel(), centrality.ravel(), minlength=2)[1:].argmax()
     return (labels == chosen).astype(np.float32)

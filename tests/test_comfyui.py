@@ -112,6 +112,7 @@ def test_cancel_stops_the_node(run, host, images):
 
 @pytest.mark.process
 @pytest.mark.parametrize("step", [1, 2], ids=["same size", "half size"])
+@pytest.mark.fake_networks(False)
 def test_follows_the_object_of_a_mask(run, images, step):
     drawn = torch.zeros(1, 64, 96)
     drawn[0, 20:44, 10:34] = 1

@@ -1,18 +1,22 @@
 """The packaged networks on clips with known masks."""
 
+from fractions import Fraction
 from pathlib import Path
 
 import cv2
 import numpy as np
 import pytest
+from typer.testing import CliRunner
 
 import gsanet
 from gsanet import Segmenter, open_clip
+from gsanet.cli.app import app
 from gsanet.evaluation import region_similarity
 from gsanet.segment.networks.load import load_tracker
 from gsanet.segment.networks.tracker import Click, FrameFeatures
 from gsanet.segment.options import preset
 from gsanet.segment.prompts.clicks import apply_clicks
+from gsanet.video import VideoWriter
 
 pytestmark = pytest.mark.process
 
@@ -49,6 +53,18 @@ def test_each_preset_finds_the_rabbit(pasted_rabbit, quality, online, minimum):
     frames, truth = pasted_rabbit
     masks = Segmenter.from_pretrained(quality=quality, runtime="onnx", device="cpu").segment(frames, online=online)
     assert np.mean([*map(region_similarity, masks, truth)]) > minimum
+
+
+def test_the_command_and_remove_cut_out_the_rabbit(pasted_rabbit, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    frames, truth = (own[:3] for own in pasted_rabbit)
+    with VideoWriter(Path("holiday.mp4"), Fraction(25)) as writer:
+        for frame in frames:
+            writer.write(frame)
+    assert CliRunner().invoke(app, ["segment", "holiday.mp4", "-o", "holiday.webm"]).exit_code == 0
+    for file in ("holiday.webm", gsanet.remove("holiday.mp4")):
+        for frame, mask in zip(open_clip(file), truth, strict=True):
+            assert region_similarity(frame.alpha > 127, mask) > 0.9
 
 
 def test_a_click_on_a_shoe_takes_the_whole_person_and_a_kind_takes_only_its_own(shared, segmenter):

@@ -29,7 +29,7 @@ def test_a_shown_object_needs_the_tracker():
     assert Networks(Options(masks={0: np.ones((9, 9), bool)})).tracker_device == "cpu"
 
 
-@pytest.mark.fake_networks
+@pytest.mark.process
 def test_on_a_gpu_both_networks_run_at_the_same_time(tiny_runtime, tiny_frames, monkeypatch):
     expected = Segmenter(tiny_runtime).segment(tiny_frames)
     threads = {}

@@ -154,7 +154,6 @@ def test_matte_is_the_alpha_of_the_cutout():
 
 
 @pytest.mark.process
-@pytest.mark.fake_networks
 def test_cutout_of_a_real_clip_is_transparent_away_from_the_object():
     clip = Path(os.environ.get("GSANET_SHARED", Path(__file__).parents[4] / "shared"))
     clip = clip / "cases" / "16_cutout" / "base.mp4"
@@ -212,7 +211,6 @@ def test_cutouts_without_the_network(monkeypatch):
     assert not result.cutout[distance_to(result.mask) > 10, 3].any()
 
 
-@pytest.mark.fake_networks
 def test_each_segmenter_has_its_own_network(tiny_weights, tiny_frames, monkeypatch):
     def mattes(**options):
         segmenter = Segmenter.from_pretrained(tiny_weights, backdrop="none", **options)
@@ -240,7 +238,6 @@ def test_a_file_replaces_the_network(tmp_path, monkeypatch):
             result_of(image, probability).matte  # noqa: B018
 
 
-@pytest.mark.fake_networks
 def test_alpha_of_a_frame_does_not_depend_on_what_was_read_before(tiny_runtime, tiny_frames):
     results, others = ([*Segmenter(tiny_runtime).stream(tiny_frames[:5])] for _ in range(2))
     mattes = [result.matte for result in results]
