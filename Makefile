@@ -97,7 +97,7 @@ quality: $(LIGHT)
 
 results: $(LIGHT)
 	$(BIN)/python benchmarks/davis.py $(or $(DATA),DATA)/DAVIS_test
-	$(BIN)/python benchmarks/quality.py
+	$(BIN)/python benchmarks/quality.py $(TRIAL)
 
 performance: $(READY)
 	OMP_NUM_THREADS=1 $(BIN)/python benchmarks/speed.py $(or $(CLIP),src/gsanet/assets/bunny.mp4) --phone

@@ -15,9 +15,9 @@ from gsanet.utils.errors import GsanetError
 Meanings = dict[str, str]
 
 QUALITIES: Meanings = {
-    "fast": "like balanced with smaller images: twice as fast",
+    "fast": "like balanced with smaller images: faster",
     "balanced": "two networks run on every eighth frame; on fewer in quiet scenes, on more in fast ones",
-    "best": "more of these frames, at a higher resolution: takes three times as long",
+    "best": "more of these frames, at a higher resolution: slower",
     "plain": "one forward pass per frame at the model's size, and nothing else: to compare models as papers do",
 }
 PRECISIONS: Meanings = {

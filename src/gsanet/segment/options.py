@@ -133,7 +133,7 @@ class Options:
     fovea: Literal["off", "instead", "beside"] = "instead"
     """Has no effect: the tracker sees small objects at a higher resolution."""
     keyframes: bool = True
-    """Run the large networks on key frames only, and a small one on the others: up to three times as fast.
+    """Run the large networks on key frames only, and a small one on the others: much faster.
 
     With ``online``, this needs the tracker (:mod:`gsanet.segment.engine.loop`)."""
     keyframe_interval: Annotated[int, Field(ge=2, le=32)] = 4
