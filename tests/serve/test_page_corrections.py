@@ -61,12 +61,14 @@ def test_clicks_change_one_frame_until_they_are_applied(page):
     wait_for_colors(page, result, RABBIT, STONE, GRASS)
 
 
-def test_cancel_during_a_correction_returns_to_the_clicks(page, address):
-    def never_done(route):  # otherwise, the correction may end before the click on Cancel
-        response = route.fetch()
-        jobs = [job if job["id"] == "sample" else {**job, "state": "running"} for job in response.json()]
-        route.fulfill(response=response, json=jobs)
+def never_done(route):
+    """Otherwise, a correction may end before the click on Cancel."""
+    response = route.fetch()
+    jobs = [job if job["id"] == "sample" else {**job, "state": "running"} for job in response.json()]
+    route.fulfill(response=response, json=jobs)
 
+
+def test_cancel_during_a_correction_returns_to_the_clicks(page, address):
     open_sample(page)
     page.click("#correct")
     at(page, *STONE)
@@ -202,6 +204,7 @@ def test_a_removed_object_stays_out_of_the_next_run(page, button):
     assert not page.is_visible("#separate")
     page.locator("#objects button").nth(1).click()
     page.unroute_all(behavior="ignoreErrors")
+    page.route("**/v1/jobs?id=*", never_done)
     with page.expect_request("**/corrections") as request:
         page.locator(button).dispatch_event("click")  # the sample has the best quality, which hides one of them
     options = request.value.post_data
@@ -209,6 +212,7 @@ def test_a_removed_object_stays_out_of_the_next_run(page, button):
     wait_until(page, "location.hash !== '#sample'")
     page.click("#cancel")
     wait_until(page, f"location.hash === '#sample' && {DONE}")
+    page.unroute_all(behavior="ignoreErrors")
 
 
 def test_back_to_the_result_while_a_correction_is_sent(page, address):
