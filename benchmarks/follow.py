@@ -18,11 +18,10 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet import Options, open_clip
+from gsanet import open_clip
 from gsanet.data.layout import sequences
 from gsanet.evaluation import boundary_accuracy, region_similarity
 from gsanet.runtime.load import load_runtime, resolve_device
-from gsanet.segment.engine.open_pipeline import open_pipeline
 from gsanet.segment.networks.dino_tracker import DinoTracker
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.tracker import Click, FrameFeatures
@@ -47,20 +46,14 @@ def main() -> None:
     parser.add_argument("--refine-size", type=int, help="side of the input of SAM 2")
     parser.add_argument("--frames", type=int, help="number of frames of each sequence; default: all")
     arguments = parser.parse_args()
-    networks = Networks(Options(refine=arguments.refine, refine_size=arguments.refine_size), resolve_device())
     runtime = None if arguments.model is None else load_runtime(arguments.model, "auto", "cpu", "auto")
-    options = preset(arguments.quality, {"refine": arguments.refine})
+    given = {name: value for name in ("refine", "refine_size") if (value := getattr(arguments, name))}
+    networks = Networks(preset(arguments.quality, given), resolve_device(), runtime)
 
     def follow(clip: NDArray[np.uint8], first: Mask, clicks: dict[int, list[Click]] | None = None) -> list[Mask]:
-        opened = open_clip(clip)
-        pipeline = None if runtime is None else open_pipeline(runtime, opened, options)
-        given = {0: first.astype(np.uint16)}
-        link, changed = None, options
-        if pipeline is not None:
-            link, changed = pipeline.find, options.change({"refine_size": pipeline.tracker_side})
-        return [
-            result.mask for result in follow_objects(opened, given, networks, changed, clicks=clicks or {}, link=link)
-        ]
+        masks, stored = {0: first.astype(np.uint16)}, None if runtime else lambda _: None
+        results = follow_objects(open_clip(clip), masks, networks, clicks=clicks or {}, stored=stored)
+        return [result.mask for result in results]
 
     names = arguments.sequences.split(",")
     found = {video.name: video.frames for video in sequences(arguments.data, need_gt=True, check_sizes=False)}

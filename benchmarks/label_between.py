@@ -25,7 +25,7 @@ SAM_SIDE = 768
 def main() -> None:
     """Writes a label and an overlay for each clip that lacks them."""
     argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter).parse_args()
-    networks = Networks(Options(refine="sam2", refine_size=SAM_SIDE), resolve_device())
+    networks = Networks(Options(refine="sam2", refine_size=SAM_SIDE, keyframes=False), resolve_device())
     for folder in sorted((SHARED / "subjects/labels").iterdir()):
         if (BETWEEN / folder.name / "overlay.jpg").is_file():
             continue
@@ -35,7 +35,7 @@ def main() -> None:
         images = [next(clip.frames_at([own])).image for own in (start, index)]
         label = resize_mask(cv2.imread(str(file), cv2.IMREAD_GRAYSCALE), (clip.height, clip.width))
         # The subject and what does not count are two objects, whose IDs are their values.
-        *_, result = follow_objects(open_clip(images), {0: label}, networks, Options(keyframes=False))
+        *_, result = follow_objects(open_clip(images), {0: label}, networks, stored=lambda _: None)
         (BETWEEN / folder.name).mkdir(parents=True, exist_ok=True)
         cv2.imwrite(str(BETWEEN / folder.name / f"{index:05d}.png"), result.ids.astype(np.uint8))
         result.probability = result.probability * (result.ids != IGNORED)

@@ -96,7 +96,7 @@ def detect_with_gsanet(film: Path) -> list[int]:
     cuts = []
     for frame in with_neighbors(iter(open_clip(film)), lookahead=True, size=448):
         if linker(frame) is None and frame.info.index:
-            if frame.info.index in linker.after_flash:
+            if linker.shot < len(cuts):
                 cuts.pop()  # it was the start of a flash, not of a shot
             else:
                 cuts.append(frame.info.index)

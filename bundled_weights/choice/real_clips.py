@@ -104,5 +104,5 @@ def box_of(detection: Detection) -> Box:
 def key_frames(segmenter: Segmenter, images: list[ImageArray]) -> list[FrameState]:
     """The key frames among the *images*, with the saliency and the flow that the engine gives them."""
     clip = open_clip(images)
-    pipeline = open_pipeline(segmenter.runtime, clip, segmenter.options, threads=False)
+    pipeline = open_pipeline(segmenter.networks, clip, threads=False)
     return [frame for frame in pipeline.find(clip) if frame.is_keyframe]

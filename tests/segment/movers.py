@@ -65,7 +65,7 @@ def with_ids(frames, label_maps):
         previous = limit_size(frames[t - 1], 448) if t else None
         link = linker(FrameNeighbors(FrameInfo(t, t / FPS, "", SIZE), small, previous, None))
         if link is None:
-            shot += -1 if t in linker.after_flash else 1
+            shot = linker.shot
         result = FrameResult(t, t / FPS, f"{t:05d}", frame, (labels > 0).astype(np.float32), frame, {}, SIZE, shot=shot)
         results.append(result.copy_with(ids=labels.astype(np.uint16), objects=list_objects(labels)))
     return results

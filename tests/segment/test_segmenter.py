@@ -15,6 +15,7 @@ from gsanet.runtime.torch_runtime import TorchRuntime, choose_device
 from gsanet.segment import Options, Segmenter
 from gsanet.segment.engine.open_pipeline import open_pipeline
 from gsanet.segment.networks.dino_tracker import DinoTracker
+from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.tracker import Tracker
 from gsanet.segment.options import QUALITY, measured_quality
 from gsanet.utils.errors import GsanetError
@@ -117,7 +118,8 @@ def test_single_image_has_one_view(gsanet_alone, tiny_frames):
     """An image has no motion, so another flow method or direction would repeat the same view."""
     options = Options(flow="dis+dis-fast", flow_directions="both")
     views = [
-        len(open_pipeline(gsanet_alone.runtime, ArrayClip(tiny_frames[:count]), options).views) for count in (1, 2)
+        len(open_pipeline(Networks.of(gsanet_alone.runtime, options), ArrayClip(tiny_frames[:count])).views)
+        for count in (1, 2)
     ]
     assert views == [1, 3]
     (first,), (second,) = (

@@ -139,3 +139,9 @@ def _expected(defaults: Mapping[str, Any], options: Mapping[str, Any]) -> dict[s
     if options.get("online") or not parse_methods(options.get("flow", defaults.get("flow", "none"))):
         expected["flow_directions"] = "forward"
     return expected
+
+
+def may_lack_shots(summary: Mapping[str, Any]) -> bool:
+    """Whether the clip may have cuts that its summary omits. Up to 0.4, a run with prompts listed only one shot."""
+    has_prompts = not {"masks", "exclude", "hint"}.isdisjoint(summary.get("options") or ())
+    return "shots" not in summary or (has_prompts and release_of(summary).startswith(("0.1.", "0.2.", "0.3.", "0.4.")))

@@ -4,7 +4,6 @@ import logging
 import os
 from collections.abc import Callable, Mapping, Sequence, Set
 from itertools import pairwise, starmap
-from math import inf
 from pathlib import Path
 from typing import Any
 
@@ -20,8 +19,8 @@ from gsanet.results.summary import hash_mask
 from gsanet.results.two_passes import Results
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.options import Options
-from gsanet.segment.prompts.follow import Masks, with_removed
 from gsanet.segment.prompts.mask_frames import frame_index
+from gsanet.segment.prompts.user_prompts import Masks, with_removed
 from gsanet.utils.config import parse_config
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip
@@ -31,7 +30,17 @@ from gsanet.weights.packaged import REFINER, find_sam2
 
 log = logging.getLogger("gsanet")
 
-_FOLLOWING = ("threshold", "clean", "keyframes", "keyframe_interval", "keyframe_overlap", "flow_size", "refine_size")
+_FOLLOWING = (
+    "threshold",
+    "clean",
+    "keyframes",
+    "keyframe_interval",
+    "keyframe_overlap",
+    "flow_size",
+    "refine_size",
+    "size",
+    "scales",
+)
 """Options of the first run that hold for a correction, too."""
 
 
@@ -147,7 +156,7 @@ def _follow_shots(stored: StoredResults, edited: Set[int], corrected: Set[int]) 
     clip, corrector = stored.clip, Corrector(stored.clip, _networks(stored), stored)
     fields = stored.cutout_fields | ({} if (stored.folder / "ids").is_dir() else {"ids": None, "objects": ()})
     for number, shot in enumerate(starmap(range, pairwise([0, *stored.cuts, clip.length or 0]))):
-        masks = {} if edited.isdisjoint(shot) else _given_masks(stored, number, shot, edited, corrected)
+        masks = {} if edited.isdisjoint(shot) else _given_masks(stored, shot, edited, corrected)
         if any(mask.any() for mask in masks.values()):
             results = corrector.follow(shot, masks)
         else:
@@ -170,10 +179,10 @@ def _networks(stored: StoredResults) -> Networks:
     return Networks(Options(**following, refine=refine, matting=stored.matting), stored.device)
 
 
-def _given_masks(stored: StoredResults, number: int, shot: range, edited: Set[int], corrected: Set[int]) -> Masks:
-    """Object IDs of the *corrected* frames in the *shot* with this *number*, with what the user has just removed."""
-    starts = [0.0, *(own["start"] for own in stored.summary.get("shots", ())[1:]), inf]
-    main_id = np.uint16(_main_object(stored.summary, *starts[number : number + 2]))
+def _given_masks(stored: StoredResults, shot: range, edited: Set[int], corrected: Set[int]) -> Masks:
+    """Object IDs of the *corrected* frames in a *shot*, with what the user has just removed."""
+    times = [round(frame.time, 3) for frame in stored.clip.frames_at([shot[0], shot[-1]])]
+    main_id = np.uint16(_main_object(stored.summary, times[0], times[-1]))
     given = stored.read(stored.clip.frames_at(corrected & {*shot}))
     masks = {item.index: main_id * item.mask if item.ids is None else item.ids for item in given}
     unchanged = sorted((stored.mask_files.keys() & shot) - corrected)
@@ -186,6 +195,6 @@ def _given_masks(stored: StoredResults, number: int, shot: range, edited: Set[in
 def _main_object(summary: Mapping[str, Any], start: float, end: float) -> int:
     """ID of the largest chosen object between two times; a new ID if there is none."""
     objects = summary.get("ids", ())
-    inside = [item for item in objects if item["picked"] and start <= item["last_time"] and item["first_time"] < end]
+    inside = [item for item in objects if item["picked"] and start <= item["last_time"] and item["first_time"] <= end]
     largest = max(inside, key=lambda item: item["area"] * item["frames"], default=None)
     return int(largest["id"] if largest else 1 + max((item["id"] for item in objects), default=0))

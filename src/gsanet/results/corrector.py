@@ -1,12 +1,14 @@
 """Follows corrected masks through stored results: for ``gsanet correct`` and for the clicks of the page."""
 
+from contextlib import closing
 from dataclasses import dataclass
-from functools import partial
 from typing import Protocol
 
 from gsanet.results.two_passes import Results
 from gsanet.segment.networks.load import Networks
-from gsanet.segment.prompts.follow import Masks, follow_objects, link_frames
+from gsanet.segment.options import Options
+from gsanet.segment.prompts.follow import follow_objects
+from gsanet.segment.prompts.user_prompts import Masks
 from gsanet.utils.types import ProbMap
 from gsanet.video.clip import Clip
 from gsanet.video.frame_range import FrameRange
@@ -30,17 +32,16 @@ class Corrector:
     def follow(self, indices: range, masks: Masks) -> Results:
         """New results of the frames with these *indices*, in their order, which may be backwards.
 
+        Their shots count from 0 in this order.
+
         Args:
             masks: of some of these frames, by their index in the clip. They hold exactly.
         """
-        options = self.networks.options
-        link = partial(
-            link_frames,
-            options=options,
-            known=lambda info: self.store.probability(indices[abs(info.index)]),  # negative before the first mask
-            offset=indices.start * indices.step,
-        )
-        given = {indices.index(index): mask for index, mask in masks.items()}
-        for result in follow_objects(FrameRange(self.clip, indices), given, self.networks, options, link=link):
-            result.index = indices[result.index]
-            yield result
+        # Only GSA-Net needs another flow than the default one.
+        networks = self.networks.with_options(online=False, flow=Options().flow, flow_weights=None)
+        part, given = FrameRange(self.clip, indices), {indices.index(index): mask for index, mask in masks.items()}
+        results = follow_objects(part, given, networks, stored=lambda index: self.store.probability(indices[index]))
+        with closing(results):
+            for result in results:
+                result.index = indices[result.index]
+                yield result

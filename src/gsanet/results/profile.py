@@ -6,7 +6,7 @@ import tempfile
 import time
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from contextlib import closing, suppress
+from contextlib import closing, nullcontext, suppress
 from multiprocessing.connection import Connection
 from pathlib import Path
 from statistics import median
@@ -80,12 +80,13 @@ def profile_stages(
     whole = open_clip(source)
     clip = _TimedClip(whole, TimeRange(end=frames / float(whole.fps)))
     clock = time.process_time if segmenter.runtime.device == "cpu" else time.perf_counter
-    with measure_stages(clock) as seconds, segmenter.runtime.timed(timed), tempfile.TemporaryDirectory() as folder:
-        pipeline = open_pipeline(segmenter.runtime, clip, segmenter.options, threads=False)
+    timed_parts = gsanet.timed(timed) if (gsanet := segmenter.networks.gsanet) else nullcontext()
+    with measure_stages(clock) as seconds, timed_parts, tempfile.TemporaryDirectory() as folder:
+        pipeline = open_pipeline(segmenter.networks, clip, threads=False)
         with timed("write"), ClipWriter(Path(folder), clip, save) as writer, timed("other"):
             for result in run_pipeline(pipeline):
                 with timed("write"):
-                    writer.add(result.copy_with(**pipeline.networks.matting_fields))
+                    writer.add(result)
     seconds["network"] += sum(seconds[part] for part in PARTS)
     return {stage: 1000 * seconds[stage] / (result.index + 1) for stage in STAGES}
 
@@ -95,10 +96,10 @@ def profile_networks(segmenter: Segmenter, source: str | Path, frames: int = 12)
     seconds: dict[Graph, list[float]] = defaultdict(list)
     whole = open_clip(source)
     clip = TrimmedClip(whole, TimeRange(end=frames / float(whole.fps)))
-    pipeline = open_pipeline(segmenter.runtime, clip, segmenter.options, threads=False)
+    pipeline = open_pipeline(segmenter.networks, clip, threads=False)
     with observe_calls(lambda call: seconds[call.graph].append(call.seconds)):
         for result in pipeline.run():
-            result.copy_with(**pipeline.networks.matting_fields).estimate_alpha()
+            result.estimate_alpha()
     return {
         graph.name: {"device": graph.device, "ms": 1000 * median(own), "reason": auto_device(graph.name)[1]}
         for graph, own in seconds.items()

@@ -12,6 +12,7 @@ from typing import Any
 
 import numpy as np
 
+from gsanet.compat.segment_summaries import may_lack_shots
 from gsanet.results.background import DEFAULT_BACKGROUND, background_hash, check_background
 from gsanet.results.edits import Edits
 from gsanet.results.folders import atomic_folder, copy_tree
@@ -24,7 +25,8 @@ from gsanet.results.write_loop import write_results
 from gsanet.results.writer import CUTOUTS, ClipWriter
 from gsanet.runtime.load import resolve_device
 from gsanet.segment.matting.network import NONE, PACKAGED, VARIABLE
-from gsanet.segment.options import NO_BACKDROP
+from gsanet.segment.motion.flow_source import find_shots
+from gsanet.segment.options import NO_BACKDROP, Options
 from gsanet.segment.result import FrameResult
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.input_files import protect_inputs
@@ -146,6 +148,8 @@ class StoredResults:
     @cached_property
     def cuts(self) -> list[int]:
         """Index of the first frame of each shot after the first one."""
+        if may_lack_shots(self.summary):
+            return [shot.start for shot in find_shots(self.clip, Options().flow_size) if shot.start]
         indices = (self.clip.index_of(shot["first_frame"]) for shot in self.summary.get("shots", ())[1:])
         return [index for index in indices if index]
 

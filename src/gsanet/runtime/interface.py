@@ -2,12 +2,13 @@
 
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import AbstractContextManager, nullcontext
+from dataclasses import dataclass
 from typing import Literal, NamedTuple, Protocol, TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.model.config import GSANetConfig
+from gsanet.model.config import VARIANTS, GSANetConfig
 
 RuntimeName = Literal["auto", "torch", "onnx"]
 Precision = Literal["auto", "float32", "bfloat16", "int8"]
@@ -35,6 +36,20 @@ class Prediction(NamedTuple):
     """(h,w)"""
     slots: dict[str, NDArray[np.float32]]
     """Slot maps by name (:meth:`gsanet.model.GSANetOutput.slot_maps`), each (h/16,w/16). Empty unless requested."""
+
+
+@dataclass(frozen=True)
+class ModelInfo:
+    """Metadata of a model without a GSA-Net, for summaries. The fields are those of :class:`Runtime`."""
+
+    name: RuntimeName
+    device: str
+    weights: str
+    precision: str = "float32"
+    config: GSANetConfig = VARIANTS["lite"]
+    """Only sets the size of flow images."""
+    batch: int = 1
+    workers: int = 1
 
 
 class Runtime(Protocol):

@@ -25,8 +25,7 @@ from typing import TYPE_CHECKING, get_args
 
 from gsanet.compat.runtime_fixed_size import FixedSizeNetwork, has_fixed_size
 from gsanet.runtime.allocator import give_back_freed_memory, share_freed_memory
-from gsanet.runtime.free import FreeRuntime
-from gsanet.runtime.interface import Runtime, RuntimeName
+from gsanet.runtime.interface import ModelInfo, Runtime, RuntimeName
 from gsanet.runtime.onnx.metadata import packaged_graph
 from gsanet.runtime.onnx.providers import ONLY_ONNX, find_gpu, has_provider, import_onnxruntime, session_providers
 from gsanet.runtime.onnx.session import OnnxSession
@@ -106,12 +105,12 @@ def load_runtime(
     runtime: RuntimeName = "auto",
     device: str = "auto",
     precision: str = "auto",
-) -> Runtime:
+) -> Runtime | ModelInfo:
     """Loads trained weights into a runtime.
 
     Args:
         name_or_path: name of packaged weights (``lite``), a file, a repository on the hub (``owner/name``), or an
-            exported ``.onnx`` file or its folder. Also ``free``, the model for commercial use.
+            exported ``.onnx`` file or its folder. Also ``free``, the model for commercial use, which has no GSA-Net.
         runtime: ``torch``, ``onnx`` or ``auto``. ``auto`` is PyTorch with ``gsanet[torch]`` and a GPU. It is
             also PyTorch if ONNX Runtime does not support the device, the precision or the structure of the model.
             Otherwise it is ONNX Runtime, which starts in a tenth of the time and is about as fast on a CPU
@@ -147,14 +146,14 @@ def load_runtime(
     return loaded
 
 
-def _open_free(runtime: RuntimeName, device: str, precision: str) -> Runtime:
+def _open_free(runtime: RuntimeName, device: str, precision: str) -> ModelInfo:
     if runtime == "onnx" or precision not in ("auto", "float32"):
         raise GsanetError(f"the model {FREE} runs in PyTorch and in float32: leave out runtime and precision")
     if not (has_torch() and _find_module("transformers")):
         raise GsanetError(f"the model {FREE} needs more packages: {install_hint('sam2')}")
     from gsanet.utils.device import choose_device
 
-    return FreeRuntime(str(choose_device(device)))
+    return ModelInfo("torch", str(choose_device(device)), FREE)
 
 
 def _require_onnx_can(device: str, precision: str) -> None:

@@ -1,30 +1,13 @@
-"""The model ``free`` in a Segmenter: its options, and its time on a CPU."""
+"""Warns of the time that the model ``free`` takes on a CPU."""
 
 import logging
 import math
 
-from gsanet.runtime.free import FreeRuntime
-from gsanet.runtime.interface import Runtime
 from gsanet.segment.networks.load import load_free_network
 from gsanet.segment.options import Options
-from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip
-from gsanet.weights.packaged import FREE
 
 log = logging.getLogger("gsanet")
-
-
-def options_for(runtime: Runtime, options: Options) -> Options:
-    """The *options* with the tracker that the model of *runtime* needs.
-
-    Raises:
-        GsanetError: they mix the model ``free`` with other weights.
-    """
-    if isinstance(runtime, FreeRuntime):
-        return options.with_free_weights()
-    if options.free_weights:
-        raise GsanetError(f"refine {FREE} is a part of the model {FREE}: choose this model, and leave out refine")
-    return options
 
 
 def warn_of_duration(clip: Clip, options: Options, device: str) -> None:

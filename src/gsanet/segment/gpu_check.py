@@ -111,8 +111,8 @@ def sample_calls() -> dict[str, list[GraphRun]]:
     with observe_calls(lambda call: calls[call.graph.name].append(call)):
         for frames, side in ((wide, None), (wide[:, :, margin:-margin], 336)):
             options = preset(None, {"refine_size": side, "matting": PACKAGED})
-            for result in open_pipeline(runtime, open_clip(frames), options, threads=False).run():
-                result.copy_with(matting=PACKAGED).estimate_alpha()
+            for result in open_pipeline(Networks.of(runtime, options), open_clip(frames), threads=False).run():
+                result.estimate_alpha()
     return {name: [own[0], own[-1]] for name, own in calls.items()}
 
 

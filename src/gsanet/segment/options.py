@@ -207,7 +207,7 @@ class Options:
             parse_points(self.exclude)
         if self.has_prompts and self.object not in (None, ALL):
             raise GsanetError(f"masks and exclude show the object: leave out object {self.object}")
-        if self.choice and self.choice.kind is not None and self.refine is None:
+        if self.kind is not None and self.refine is None:
             raise GsanetError(f"object {self.object} needs the tracker: add refine {REFINER}")
         if self.refine is not None and find_sam2(self.refine) is None:
             find_refiner(self.refine)
@@ -339,6 +339,11 @@ class Options:
     def choice(self) -> ObjectChoice | None:
         """Choice of the objects to keep; None without tracking."""
         return parse_object_choice(self.object, self.hint)
+
+    @property
+    def kind(self) -> int | None:
+        """The kind of which all objects are chosen, such as people; None if the subjects are."""
+        return self.choice.kind if self.choice else None
 
 
 class OptionChanges(TypedDict, total=False):

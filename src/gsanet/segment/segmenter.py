@@ -8,17 +8,16 @@ from collections.abc import Generator, Mapping
 from contextlib import suppress
 from copy import copy
 from fractions import Fraction
-from functools import partial
 from typing import TYPE_CHECKING, Any, Literal
 from weakref import WeakSet
 
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.runtime.interface import Precision, Runtime, RuntimeName
+from gsanet.runtime.interface import ModelInfo, Precision, Runtime, RuntimeName
 from gsanet.runtime.load import load_runtime, make_runtime, renamed_runtime
 from gsanet.segment.engine.open_pipeline import open_pipeline
-from gsanet.segment.free_model import options_for, warn_of_duration
+from gsanet.segment.free_model import warn_of_duration
 from gsanet.segment.gpu_check import start_check, uses_verdicts
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.options import OptionChanges, Options, Quality, preset
@@ -72,7 +71,7 @@ class Segmenter:
 
     def __init__(
         self,
-        model: GSANet | Runtime,
+        model: GSANet | Runtime | ModelInfo,
         options: Options | None = None,
         *,
         quality: Quality | None = None,
@@ -85,7 +84,8 @@ class Segmenter:
         **changes: Unpack[OptionChanges],
     ) -> None:
         options = _resolve_options(options, quality, changes)
-        self.runtime = make_runtime(model, device, precision, renamed_runtime(runtime, backend))
+        runtime = renamed_runtime(runtime, backend)
+        self.runtime = model if isinstance(model, ModelInfo) else make_runtime(model, device, precision, runtime)
         self.options = options
         self.name = name or self.runtime.config.backbone
         self.batch = _check_batch(self.runtime.batch if batch is None else batch)
@@ -98,7 +98,7 @@ class Segmenter:
 
     @options.setter
     def options(self, options: Options) -> None:
-        self._options = options_for(self.runtime, options)
+        self._options = Networks.of(self.runtime, options).options
 
     @property
     def networks(self) -> Networks:
@@ -177,17 +177,16 @@ class Segmenter:
         self._require_own_process()
         batch_size = self.batch if batch is None else _check_batch(batch)
         clip = open_clip(to_frames(source))
-        options = self.with_options(**changes).options
+        networks = self.with_options(**changes).networks
+        options = networks.options
         options.warn_without_effect()
         warn_of_duration(clip, options, self.runtime.device)
-
-        pipeline_for = partial(open_pipeline, self.runtime, batch=batch_size, slots=slots, images=images)
-
+        arguments: dict[str, Any] = {"batch": batch_size, "slots": slots, "images": images}
         if options.has_prompts or options.hint:
-            results = follow_prompts(clip, options, pipeline_for)
+            results = follow_prompts(networks, clip, **arguments)
         else:
-            results = run_pipeline(pipeline_for(clip, options))
-        results = _with_matting(results, Networks.of(self.runtime, options))
+            results = run_pipeline(open_pipeline(networks, clip, **arguments))
+        results = _then_check_gpu(results, networks)
         _open_streams.add(results)
         return results
 
@@ -227,7 +226,7 @@ class Segmenter:
             GsanetError: an option is invalid, or *fps* is not above 0.
         """
         self._require_own_process()
-        options = options_for(self.runtime, self.options.change({**changes, "online": True}))
+        options = Networks.of(self.runtime, self.options.change({**changes, "online": True})).options
         if options.has_prompts:
             raise GsanetError("a live session takes no masks or excluded points: pass the frames to Segmenter.stream")
         options.warn_without_effect()
@@ -252,10 +251,10 @@ class LiveSegmenter:
     """
 
     def __init__(
-        self, runtime: Runtime, options: Options, fps: Fraction, slots: bool, wait: bool | None = True
+        self, runtime: Runtime | ModelInfo, options: Options, fps: Fraction, slots: bool, wait: bool | None = True
     ) -> None:
-        self._options = options
-        self._runtime, self._slots, self._fps, self._wait = runtime, slots, fps, wait
+        self._networks = Networks.of(runtime, options)
+        self._slots, self._fps, self._wait = slots, fps, wait
         self._clip: QueueClip | None = None
         self._results: Generator[FrameResult, None, None] | None = None
         self._closed = False
@@ -275,10 +274,8 @@ class LiveSegmenter:
         if self._clip is None or self._results is None:
             height, width = to_rgb_array(image, 0).shape[:2]
             self._clip = QueueClip(height, width, self._fps)
-            pipeline = open_pipeline(
-                self._runtime, self._clip, self._options, slots=self._slots, threads=False, wait=self._wait
-            )
-            self._results = _with_matting(run_pipeline(pipeline), pipeline.networks)
+            pipeline = open_pipeline(self._networks, self._clip, slots=self._slots, threads=False, wait=self._wait)
+            self._results = _then_check_gpu(run_pipeline(pipeline), pipeline.networks)
         self._clip.push(image, time)
         result = next(self._results, None)
         if result is None:
@@ -298,16 +295,13 @@ class LiveSegmenter:
         self.close()
 
 
-def _with_matting(
+def _then_check_gpu(
     results: Generator[FrameResult, None, None], networks: Networks
 ) -> Generator[FrameResult, None, None]:
-    """The *results*, whose cut-outs then get the matting network. After them, an unchecked GPU is checked."""
+    """Yields the *results*. After them, an unchecked GPU is checked."""
     try:
-        for result in results:
-            vars(result).update(networks.matting_fields)
-            yield result
+        yield from results
     finally:
-        results.close()
         if uses_verdicts(networks):
             start_check()
 

@@ -62,12 +62,16 @@ class ClickedChanges:
             for part in large_components(parts, SETTINGS.changed_part):
                 self._changes.append(_Change(adds, 0, int(part.sum()), part))
 
-    def regions(self, old: Ids, new: Ids) -> tuple[Mask, Mask]:
-        """Where the next frame may gain pixels, and where it may lose some. Both (h,w) include the soft border."""
+    def regions(self, old: Ids, new: Ids, *, in_other_shot: bool = False) -> tuple[Mask, Mask]:
+        """Where the next frame may gain pixels, and where it may lose some. Both (h,w) include the soft border.
+
+        Only whole objects change *in_other_shot*. The place of a part means nothing there.
+        """
         gained, lost = np.zeros(old.shape, bool), np.isin(old, self._removed) & (new == 0)
         for change in self._changes:
-            region = gained if change.adds else lost
-            region |= change.find(old, new)
+            if change.id or not in_other_shot:
+                region = gained if change.adds else lost
+                region |= change.find(old, new)
         reach = max(2, 2 * SETTINGS.rim * old.shape[1])
         return distance_to(gained) <= reach, distance_to(lost) <= reach
 

@@ -10,10 +10,14 @@ import cv2
 import numpy as np
 
 from gsanet.results.corrector import Corrector
+from gsanet.results.two_passes import Results
 from gsanet.segment import FrameResult, Segmenter
 from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.label_images import Ids, nearest_label, visible_ids
-from gsanet.segment.prompts.follow import OTHER, with_removed
+from gsanet.segment.object_choice import ALL
+from gsanet.segment.prompts.follow import follow_objects
+from gsanet.segment.prompts.guidance import shots_with
+from gsanet.segment.prompts.user_prompts import OTHER, with_removed
 from gsanet.segment.result import result_from_masks
 from gsanet.serve.changes import ClickedChanges
 from gsanet.serve.clicks import corrected_ids, features_for_clicks
@@ -37,6 +41,7 @@ class JobCorrections:
 
     Attributes:
         parts: the new entries of :attr:`ServedJob.parts`.
+        has_left_shots: whether the drafts lack shots that no correction reaches. Their source was unfinished.
     """
 
     def __init__(self, segmenter: Segmenter, clip: Clip, job: ServedJob, drafts: Drafts) -> None:
@@ -44,11 +49,12 @@ class JobCorrections:
         self._corrector = Corrector(clip, segmenter.networks, drafts)
         self._size, self._length = (clip.height, clip.width), clip.length or 0
         self.parts: dict[int, int] = {}
+        self.has_left_shots = False
         indices, *stored = np.load(EARLIER_MASKS).values() if job.applied else [[]]
         self._masks: dict[int, Ids] = dict(zip(map(int, indices), stored, strict=True))
 
-    def run(self, progress: Callable[[int, int | None], None]) -> dict[int, Ids]:
-        """Returns the object IDs (H,W) of each corrected frame, by its index. They are also stored for the next job.
+    def run(self, progress: Callable[[int, int | None], None]) -> None:
+        """Applies the corrections. The object IDs (H,W) of each corrected frame are stored for the next job.
 
         Raises:
             GsanetError: no object is left.
@@ -70,7 +76,14 @@ class JobCorrections:
                 raise GsanetError("the correction leaves no object: undo it, and also click what should stay")
             self._masks[remaining] = self._stored_ids(remaining)  # a later run needs an object to follow
         np.savez_compressed(MASKS, list(self._masks), *self._masks.values())
-        return self._masks
+
+    def segment_again(self) -> Results:
+        """New results of the whole clip. Shots without a correction get their subjects, unless objects were chosen."""
+        options, networks = self._job.request.options, self._corrector.networks.with_options(object=ALL)
+        chooses = any(step.replace or step.objects is not None for _, step in self._job.corrections)
+        is_chosen = chooses or options.hint or options.object not in (None, ALL)
+        parts = None if is_chosen else shots_with(self._masks, self._clip, options)
+        return follow_objects(self._clip, self._masks, networks, parts=parts)
 
     def _apply(self, index: int, step: Correction, before: Ids, after: Ids) -> Generator[int, None, None]:
         """Applies one correction, to the nearest frames first. Yields the number of finished frames."""
@@ -102,6 +115,9 @@ class JobCorrections:
         may_stop = changes and not changes.has_whole_objects and step.objects is None
         for result in self._corrector.follow(indices, masks):
             stored, is_clicked = self._drafts.mask(result.index), result.index == clicked
+            if changes and result.shot and not stored:
+                self.has_left_shots = True
+                return
             new = _merged(result, stored, changes, step, is_clicked) if changes and stored else result
             if new is not None and (not is_clicked or indices.step > 0):
                 self._drafts.put(result.index, new, is_partial=new is not result)
@@ -132,7 +148,9 @@ def _merged(
     assert followed.ids is not None
     new_ids = _reduced(followed.ids)
     old, nearest = decode_mask(stored)
-    gained, lost = changes.regions(_only_kept(nearest.clip(1) * object_mask(old), step), new_ids)
+    gained, lost = changes.regions(
+        _only_kept(nearest.clip(1) * object_mask(old), step), new_ids, in_other_shot=followed.shot > 0
+    )
     new = resize(followed.low_res_probability, new_ids.shape[:2])
     kept = old if step.objects is None else old * np.isin(nearest, step.objects)
     probability = np.where((gained & (new > kept)) | (lost & (new < kept)), new, kept)

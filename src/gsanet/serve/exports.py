@@ -24,7 +24,7 @@ from gsanet.results.panel import colormap
 from gsanet.results.renderer import Renderer
 from gsanet.results.two_passes import MAX_OBJECTS, Progress
 from gsanet.results.writer import ClipWriter
-from gsanet.runtime.interface import Runtime
+from gsanet.runtime.interface import ModelInfo, Runtime
 from gsanet.runtime.load import resolve_device
 from gsanet.segment import FrameResult, Segmenter
 from gsanet.segment.result import result_from_masks
@@ -197,7 +197,7 @@ def _results(
         on_frame(done)
 
 
-def _write_maps(job: ServedJob, network: Runtime, folder: Path) -> None:
+def _write_maps(job: ServedJob, network: Runtime | ModelInfo, folder: Path) -> None:
     """Optical flow and slot maps of the first frame of the job, as JPEG images."""
     start = job.views[0].time
     clip = open_clip(job.clip, start=start, end=start + 0.5)

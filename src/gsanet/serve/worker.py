@@ -16,7 +16,7 @@ from gsanet.results.annotations import CocoWriter, CvatWriter
 from gsanet.results.clip_folder import segment_to_folder
 from gsanet.results.clip_warnings import warn_of_unsure_times, with_warnings
 from gsanet.results.summary import UnsureTimes
-from gsanet.results.two_passes import Progress
+from gsanet.results.two_passes import Progress, Results
 from gsanet.segment import Segmenter
 from gsanet.serve.corrections import JobCorrections
 from gsanet.serve.drafts import Drafts
@@ -141,16 +141,23 @@ def _corrected_frames(
     drafts = Drafts(job, lambda index, view: pipe.send(("draft", index, view)))
     segmenter = segmenter.with_options(object=None, hint=None, exclude=None)
     corrections = JobCorrections(segmenter, clip, job, drafts)
-    masks = corrections.run(progress)
+    corrections.run(progress)
     pipe.send(("parts", corrections.parts))
-    if job.runs_again or not job.drafts:
-        return _segmented_frames(pipe, segmenter.with_options(masks=masks), clip, progress)
+    if job.runs_again or not job.drafts or corrections.has_left_shots:
+        return _written_frames(with_warnings(corrections.segment_again(), clip), clip, progress)
     progress(len(drafts.views), clip.length)
     unsure = UnsureTimes()
     for time in sorted(view.time for view in drafts.views.values() if view.is_unsure):
         unsure.add_time(time)
     warn_of_unsure_times(clip, unsure)
     return drafts.write_preview()
+
+
+def _written_frames(results: Results, clip: Clip, progress: Progress) -> Iterator[PreviewFrame]:
+    with Path(PREVIEW).open("wb") as file, closing(results):
+        for result in results:
+            yield write_frame(file, result, clip.length)
+            progress(result.index + 1, clip.length)
 
 
 def _segmented_frames(pipe: Connection, segmenter: Segmenter, clip: Clip, progress: Progress) -> Iterator[PreviewFrame]:

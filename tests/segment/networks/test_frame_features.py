@@ -10,9 +10,6 @@ from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.load import load_tracker
 from gsanet.segment.networks.tracker import FrameFeatures
-from gsanet.segment.options import Options
-from gsanet.segment.prompts.follow import link_frames
-from gsanet.video import ArrayClip
 
 BOX = CropBox(0.2, 0.8, 0.2, 0.8)
 
@@ -41,8 +38,3 @@ def test_features_stay_with_a_frame_and_its_copies_until_it_is_finished(tiny_fra
     assert FrameFeatures.of(replace(frame), network) is features
     frame.finish(np.zeros((1, 1), np.float32))
     assert frame.features is None
-
-
-def test_a_part_of_a_clip_has_the_key_frames_of_the_whole(tiny_frames):
-    frames = link_frames(ArrayClip(tiny_frames[3:]), Options(keyframe_interval=4), offset=3)
-    assert [3 + frame.info.index for frame in frames if frame.is_keyframe] == [3, 4, 8]

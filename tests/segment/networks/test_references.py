@@ -11,6 +11,7 @@ from gsanet.runtime.interface import NetworkInput
 from gsanet.segment import Options, Segmenter
 from gsanet.segment.engine.open_pipeline import open_pipeline
 from gsanet.segment.motion.frames import FrameInfo, FrameState
+from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.references import OnlineReferenceBank, reference_indices
 from gsanet.video import ArrayClip
 
@@ -90,7 +91,8 @@ def test_references_are_read_in_one_pass_unless_a_tracker_follows(tiny_runtime, 
 
     frames = np.concatenate([tiny_frames, tiny_frames[::-1]])
     clip = CountingClip(frames)
-    assert len(next(open_pipeline(tiny_runtime, clip, Options(refine=refine)).find(clip)).references) == passes
+    pipeline = open_pipeline(Networks.of(tiny_runtime, Options(refine=refine)), clip)
+    assert len(next(pipeline.find(clip)).references) == passes
     assert clip.fetched == passes
 
 

@@ -1,8 +1,6 @@
 """Following objects from given frames. The network is a fake one that returns the expected mask."""
 
-from functools import partial
 from pathlib import Path
-from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -10,21 +8,21 @@ from follow_network import SIZE, ClickNetwork, Network, moving_square, overlap, 
 
 import gsanet
 from gsanet import Options, open_clip
-from gsanet.segment.networks.load import load_propagation_network, load_tracker
+from gsanet.segment.networks.load import Networks, load_tracker
 from gsanet.segment.networks.tracker import Click, FrameFeatures
 from gsanet.segment.prompts import follow
-from gsanet.segment.prompts.follow import OTHER, with_removed
 from gsanet.segment.prompts.other_objects import find_distractors, with_earlier_objects
+from gsanet.segment.prompts.user_prompts import OTHER, with_removed
 from gsanet.utils.errors import GsanetError
 
 ASSETS = Path(gsanet.__file__).parent / "assets"
-OPTIONS = Options(keyframe_interval=2, keyframe_overlap=0)
-link_frames = partial(follow.link_frames, options=OPTIONS)
+OPTIONS = Options(keyframe_interval=2, keyframe_overlap=0, refine_size=364)
 
 
-def follow_objects(clip, masks, network, clean=False, **arguments):
-    networks = SimpleNamespace(tracker=network, propagation=load_propagation_network(network))
-    return follow.follow_objects(clip, masks, networks, OPTIONS.change({"clean": clean}), **arguments)
+def follow_objects(clip, masks, network, clean=False, stored=lambda index: None, **arguments):
+    networks = Networks(OPTIONS.change({"clean": clean}))
+    vars(networks)["tracker"] = network
+    return follow.follow_objects(clip, masks, networks, stored=stored, **arguments)
 
 
 @pytest.fixture(scope="module")
@@ -111,13 +109,12 @@ def test_a_frame_outside_the_clip_is_named(frames):
 
 
 def test_earlier_masks_do_not_bring_back_an_erased_part(frames):
-    def known(info):
-        mask = square_at(info.index).astype(np.float32)
+    def known(index):
+        mask = square_at(index).astype(np.float32)
         mask[62:80, 60:70] = 1  # it touches the square
         return mask
 
-    link = partial(link_frames, known=known)
-    results = follow_objects(open_clip(frames), {0: square_at(0).astype(np.uint16)}, Network(), link=link)
+    results = follow_objects(open_clip(frames), {0: square_at(0).astype(np.uint16)}, Network(), stored=known)
     for result in results:
         assert overlap(result.mask, square_at(result.index)) > 0.87 and result.mask[62:80, 60:70].mean() < 0.3
 
@@ -188,8 +185,9 @@ def test_an_object_that_leaves_does_not_jump_to_another_one_that_was_found(frame
 
     second = np.zeros(SIZE, np.float32)
     second[30:62, 120:150] = 1
-    link = partial(link_frames, known=lambda info: second * is_found)
-    *_, last = follow_objects(open_clip(frames), {0: np.uint16(square_at(0))}, Confusing(), link=link)
+    *_, last = follow_objects(
+        open_clip(frames), {0: np.uint16(square_at(0))}, Confusing(), stored=lambda _: second * is_found
+    )
     assert last.mask.any() != is_found
 
 
@@ -201,12 +199,12 @@ def test_what_a_rough_mask_lacks_is_no_distractor(frames):
 
 
 def test_earlier_masks_do_not_erase_an_added_part(frames):
-    def known(info):
-        return np.float32(square_at(info.index))
+    def known(index):
+        return np.float32(square_at(index))
 
     given = np.uint16(square_at(0))
     given[70:86, 120:136] = 1
-    results = follow_objects(open_clip(frames), {0: given}, Network(), link=partial(link_frames, known=known))
+    results = follow_objects(open_clip(frames), {0: given}, Network(), stored=known)
     assert all(result.mask[78, 128] for result in results)
 
 

@@ -1,7 +1,6 @@
 """Objects that masks, hints and excluded points show. The network is a fake one."""
 
-from functools import partial
-from typing import NamedTuple
+from unittest.mock import patch
 
 import numpy as np
 import pytest
@@ -12,11 +11,10 @@ from gsanet import open_clip
 from gsanet.segment import Options
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.tracker import INPUT_SIDE
-from gsanet.segment.prompts import follow, guidance
+from gsanet.segment.prompts import guidance
 from gsanet.segment.result import FrameResult
 from gsanet.segment.selection.chosen_objects import NothingAtHintError
 from gsanet.utils.errors import GsanetError
-from gsanet.video.clip import Clip
 from gsanet.video.images.io import write_ids, write_mask
 
 NO_IDS = np.zeros(SIZE, np.uint16)
@@ -33,9 +31,6 @@ class ClickNetwork(Network):
             square[max(0, y) : y + 32, max(0, x) : x + 32] = 1
             found = found | (crop.take(square) > 0.5) if click.on_object else found & ~(crop.take(square) > 0.5)
         return found.astype(np.float32)
-
-
-link_frames = partial(follow.link_frames, options=Options(keyframe_interval=2))
 
 
 @pytest.fixture(scope="module")
@@ -67,21 +62,15 @@ def find_too_much(clip):
         yield FrameResult(frame.index, frame.time, frame.name, frame.image, probability, None, {}, ids=ids)
 
 
-class FakePipeline(NamedTuple):
-    """Knows nothing about the objects."""
-
-    clip: Clip
-    options: Options
-    tracker_side: int = INPUT_SIDE
-    find = staticmethod(link_frames)
-
-    @property
-    def networks(self):
-        return Networks(self.options)
+def results_of(frames, found=lambda frame: np.zeros(SIZE, np.float32), **options):
+    """The function *found* takes the place of GSA-Net."""
+    networks = Networks(Options(keyframe_interval=2, refine_size=INPUT_SIDE, **options))
+    with patch.object(Networks, "find_prominent", staticmethod(found)):
+        return [*guidance.follow_prompts(networks, open_clip(frames))]
 
 
 def masks_of(frames, **options):
-    return [result.mask for result in guidance.follow_prompts(open_clip(frames), Options(**options), FakePipeline)]
+    return [result.mask for result in results_of(frames, **options)]
 
 
 def as_rgba(mask):
@@ -120,8 +109,7 @@ def test_palette_images_show_several_objects(frames, tmp_path):
     with Image.open(tmp_path / "00000.png") as image:
         image.convert("RGB").save(tmp_path / "0.png")  # as image editors do
     for name in ("00000.png", "0.png"):
-        clip = open_clip(frames)
-        results = list(guidance.follow_prompts(clip, Options(masks=(tmp_path / name,)), FakePipeline))
+        results = results_of(frames, masks=(tmp_path / name,))
         assert (results[0].ids == ids).all()
         assert [item.id for item in results[5].objects] == [2, 3]
 
@@ -209,14 +197,9 @@ def test_an_excluded_object_does_not_return_where_it_touches_the_other_one(frame
         def segment(self, crop, mask, clicks=(), memory=()):
             return super().segment(crop, mask + np.float32(0.1), clicks)
 
-    class Finding(FakePipeline):
-        @staticmethod
-        def find(frames):
-            return link_frames(frames, known=lambda info: both(abs(info.index)).astype(np.float32))
-
     monkeypatch.setattr("gsanet.segment.networks.load.load_tracker", lambda *arguments: Greedy())
     monkeypatch.setattr(guidance, "run_pipeline", lambda pipeline: find_both(pipeline.clip))
-    for result in guidance.follow_prompts(open_clip(frames), Options(exclude=f"96,46@{4 / 24}"), Finding):
+    for result in results_of(frames, lambda frame: np.float32(both(int(frame.info.name))), exclude=f"96,46@{4 / 24}"):
         assert overlap(result.mask, square_at(result.index)) > 0.7
         assert [item.id for item in result.objects] == [1]
 

@@ -11,10 +11,11 @@ from gsanet.evaluation import region_similarity
 from gsanet.segment.engine.every_frame import Interpolator
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.loop import follow
+from gsanet.segment.motion.flow_source import ZeroFlow, compute_flow
 from gsanet.segment.motion.keyframes import continue_flow
+from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.motion.planning import plan_frames
 from gsanet.segment.networks.load import load_propagation_network, load_tracker
-from gsanet.segment.prompts.follow import link_frames
 from gsanet.weights.packaged import find_refiner
 
 pytestmark = pytest.mark.process
@@ -54,6 +55,10 @@ class Oracle(Follower):
 
     def segment_between(self, frame, expected):
         return self.step(frame)
+
+
+def link_frames(clip, options):
+    return compute_flow(clip, (), ZeroFlow(options.flow_size), FlowLinker(lookahead=False), image_side=None, lazy=True)
 
 
 def bundled():

@@ -344,7 +344,7 @@ def test_the_options_and_the_network_of_the_first_run_hold(results, monkeypatch)
     monkeypatch.setattr("gsanet.segment.networks.load.load_tracker", lambda name, *_: names.add(name) or Network())
     follow = corrector.follow_objects
     monkeypatch.setattr(
-        corrector, "follow_objects", lambda *args, **more: used.append(args[3]) or follow(*args, **more)
+        corrector, "follow_objects", lambda *args, **more: used.append(args[2].options) or follow(*args, **more)
     )
     paint(results, 4)
     correct_results(results)

@@ -8,7 +8,7 @@ from functools import cached_property
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.frame_by_frame import FrameByFrame
 from gsanet.segment.engine.loop import follow
-from gsanet.segment.engine.pipeline import Pipeline
+from gsanet.segment.engine.pipeline import Followed, Pipeline
 from gsanet.segment.engine.smoothing import LOOKAHEAD, smooth_over_time
 from gsanet.segment.engine.subject_follower import SubjectFollower
 from gsanet.segment.engine.subjects import choose_subjects
@@ -21,6 +21,7 @@ from gsanet.segment.networks.references import (
     build_reference_bank,
 )
 from gsanet.segment.result import FrameResult
+from gsanet.segment.settings import SETTINGS
 from gsanet.video.resize import limited_size, resize
 
 
@@ -32,22 +33,30 @@ class PaperPipeline(Pipeline):
         smooths = options.smooth and not options.refine
         linker = FlowLinker(lookahead=smooths and not options.online)
         frames: Iterator[FrameState]
-        with closing(self._segment(linker)) as frames:
+        with closing(self._segment(self.clip, linker)) as frames:
             if smooths:
                 size = limited_size((self.clip.height, self.clip.width), self.flow_source.size)
                 frames = smooth_over_time(frames, size, 0 if options.online else LOOKAHEAD)
-            yield from self._results(self._with_objects(frames) if options.choice else frames, linker)
+            yield from self._results(self._with_objects(frames) if options.choice else frames)
 
     def _follower(self) -> Follower:
-        return FrameByFrame(self._predictor.find, self.networks.image_refiner)
+        return FrameByFrame(self._saliency.find, self.networks.image_refiner)
 
-    def _prepare(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
-        return iter(frames) if self.options.refine else assign_references(frames, self._references)
+    def _find(self, frames: Iterable[FrameState]) -> Generator[FrameState, None, None]:
+        if not self.options.refine:
+            frames = assign_references(frames, self._references)
+        return self._saliency.predict_frames(frames)
+
+    def _follow(self, frames: Iterable[FrameState]) -> Followed:
+        with closing(self._find(frames)) as found:
+            yield from follow(found, self._follower(), self.options, None)
 
     @cached_property
     def _references(self) -> ReferenceBank:
         """Frames of the clip that show GSA-Net what else is in it."""
-        count, encode = self._runtime.config.references, self._runtime.encode_references
+        runtime = self.networks.gsanet
+        assert runtime is not None
+        count, encode = runtime.config.references, runtime.encode_references
         return build_reference_bank(self.clip, self.views, self.flow_source, count, encode, self.options.online)
 
     def _with_objects(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
@@ -56,6 +65,6 @@ class PaperPipeline(Pipeline):
         frames = (replace(frame, saliency=resize(frame.get_probability(), size)) for frame in frames)
         frames = plan_frames(frames, self.options.keyframe_interval)
         follower = SubjectFollower(tracker, self.tracker_side, with_ids=True, objects=self._objects)
-        chosen = choose_subjects(frames, tracker, self._lookahead)
+        chosen = choose_subjects(frames, tracker, 0 if self.options.online else SETTINGS.lookahead)
         for frame, maps in follow(chosen, follower, self.options, self.networks.propagation):
             yield replace(frame, maps=maps, predicted_iou=None)

@@ -1,19 +1,22 @@
 """Follows the objects that a user has shown."""
 
-from collections.abc import Sequence
-from typing import NamedTuple
+from collections.abc import Container, Sequence
+from dataclasses import replace
+from typing import NamedTuple, Protocol
 
 import numpy as np
 
 from gsanet.data.prompts import less_certain
-from gsanet.segment.engine.follower import CropPrediction, Hint, Hints, ObjectFollower
+from gsanet.segment.engine.follower import CropPrediction, Hint, Hints, ObjectFollower, Predictions
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, Role
 from gsanet.segment.motion.frames import FrameState, ObjectMaps
-from gsanet.segment.networks.tracker import FULL_FRAME, INPUT_SIDE, MARGIN, Tracker, box_around
+from gsanet.segment.networks.recognition import Appearance
+from gsanet.segment.networks.tracker import FULL_FRAME, INPUT_SIDE, MARGIN, EncodedCrop, Tracker, box_around
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import iou_at_least, object_mask, overlapping_components, wide_parts
 from gsanet.utils.timing import timed
 from gsanet.utils.types import ImageArray, Maps, ProbMap
+from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize
 
 
@@ -25,6 +28,40 @@ class KnownFrame(NamedTuple):
     """(K,H,W), 0 and 1"""
     distractors: ProbMap | None = None
     """Other things in the frame, such as a second person, (H,W)."""
+
+
+class _View(NamedTuple):
+    """A frame with the mask of one object."""
+
+    image: ImageArray
+    mask: Mask
+
+
+class Prompts(Protocol):
+    """The masks and clicks of a user, as the pipeline reads them. Frames are named by their index."""
+
+    @property
+    def frames(self) -> Container[int]:
+        """The frames with a prompt."""
+
+    @property
+    def ids(self) -> Sequence[int]:
+        """Of the objects in all masks."""
+
+    def section(self, index: int) -> tuple[bool, int]:
+        """Whether a frame gets the user's objects instead of the subjects, and a number that each prompt raises."""
+
+    def has_clicks(self, index: int) -> bool:
+        """Whether the prompt of a frame corrects the followed objects. Otherwise, it replaces them."""
+
+    def is_followed(self, index: int) -> bool:
+        """Whether the next frame needs the tracker. One with a mask does not."""
+
+    def apply(self, frame: FrameState, followed: ObjectMaps) -> ObjectMaps:
+        """The exact maps (H,W) of the next *frame* with a prompt. Clicks correct its *followed* maps."""
+
+    def memory(self, frame: FrameState) -> list[KnownFrame]:
+        """The frames that show the objects after :meth:`apply`. The first one is that *frame*."""
 
 
 class PromptFollower(ObjectFollower):
@@ -52,6 +89,13 @@ class PromptFollower(ObjectFollower):
             if distractors is not None:
                 self._remember_given(image, [*maps, distractors])
         self._has_started = False
+        self._views = {
+            item: [_View(own.image, object_mask(own.maps[number])) for own in given if own.maps[number].any()]
+            for number, item in enumerate(self._given)
+        }
+        self._last_views: dict[ClipObject, _View] = {}
+        self._missing: dict[ClipObject, list[Appearance]] = {}
+        """The objects that this shot has not shown yet, with their appearances in other shots."""
 
     def _remember_given(self, image: ImageArray, maps: Sequence[ProbMap]) -> None:
         crop = self._network.encode(image, box_around(maps, (), (image.shape[0], image.shape[1]), MARGIN))
@@ -65,7 +109,18 @@ class PromptFollower(ObjectFollower):
         for item in self._objects:
             item.memory.clear()
             item.probability = np.zeros_like(item.probability)
+        for item in self._views.keys() - self._missing.keys():
+            views = filter(None, [*self._views[item], self._last_views.get(item)])
+            self._missing[item] = [Appearance.of(*view, self._network) for view in views]
         return self.step(frame)
+
+    def step_from(self, frame: FrameState, before: ObjectMaps) -> ObjectMaps:
+        """Like :meth:`step`, for any frame whose previous frame has the maps *before*."""
+        if frame.link is None:
+            return self.start_shot(frame)
+        for item in self._given:
+            item.probability = resize(before[item.id], item.probability.shape[:2])
+        return self.step(replace(frame, to_keyframe=frame.link.backward))
 
     @timed("refine")
     def step(self, frame: FrameState) -> ObjectMaps:
@@ -75,7 +130,22 @@ class PromptFollower(ObjectFollower):
             for item, probability in last.items():
                 others = np.any([object_mask(own) for other, own in last.items() if other is not item], axis=0)
                 hints[item] = Hint(_expect(probability, resize(frame.saliency, probability.shape[:2]) * ~others))
-        return self._by_id(self._finish_keyframe(frame, self._segment_or_search(frame, hints)))
+        maps = self._finish_keyframe(frame, self._segment_or_search(frame, hints))
+        for item in self._given:
+            if (mask := object_mask(maps[item])).any():
+                self._last_views[item] = _View(frame.image, mask)
+                self._missing.pop(item, None)
+        return self._by_id(maps)
+
+    def _predict(self, frame: FrameState, crop: EncodedCrop, hints: Hints) -> Predictions:
+        """After a cut, the memory also matches a stranger of the same kind. So the appearance must match, too."""
+        objects = super()._predict(frame, crop, hints)
+        for item in objects.keys() & self._missing.keys():
+            if (mask := object_mask(crop.paste(objects[item].probability, crop.frame_size))).any():
+                view = Appearance.of(frame.image, mask, self._network)
+                if all(view.similarity(known) < SETTINGS.same_appearance for known in self._missing[item]):
+                    objects[item] = objects[item].hidden()._replace(visibility=0)
+        return objects
 
     def _segment_or_search(self, frame: FrameState, hints: Hints) -> CropPrediction:
         """Segments a crop. If an object is unsure, the crop may have missed it, so the full frame is tried, too."""

@@ -287,14 +287,6 @@ def _is_found(thing: DetectedSubject, found: ProbMap) -> bool:
     return share_in(object_mask(thing.probability), object_mask(found)) > THRESHOLD
 
 
-def with_mask_of(frame: FrameState, find: Callable[[FrameState], ProbMap]) -> FrameState:
-    """Averages what GSA-Net has found in a key frame with the map of another one that needs no motion."""
-    if frame.is_keyframe and frame.saliency is not None:
-        other = find(frame)
-        frame.saliency = np.mean([resize(frame.saliency, (other.shape[0], other.shape[1])), other], axis=0)
-    return frame
-
-
 def _has_waited(waiting: Sequence[tuple[FrameState, _KeyFrame | None]], lookahead: float) -> bool:
     """Whether the frames after the oldest *waiting* one say enough about it."""
     (oldest, key), (newest, _) = waiting[0], waiting[-1]

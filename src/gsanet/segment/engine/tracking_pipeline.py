@@ -1,35 +1,44 @@
-"""The pipeline of the default presets: the detector and GSA-Net choose the subjects, and the tracker follows them."""
+"""The pipeline in which the tracker follows objects: those that a user shows, or else the subjects of each shot."""
 
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import suppress
+from contextlib import closing, suppress
+from dataclasses import replace
+from itertools import chain, groupby
 from typing import Any
 
 from gsanet.segment.engine.follower import Follower
-from gsanet.segment.engine.pipeline import Pipeline
+from gsanet.segment.engine.loop import follow
+from gsanet.segment.engine.objects import ObjectManager
+from gsanet.segment.engine.pipeline import Followed, Pipeline
+from gsanet.segment.engine.prompt_follower import PromptFollower, Prompts
 from gsanet.segment.engine.second_pass import SecondPass
 from gsanet.segment.engine.subject_follower import SubjectFollower
-from gsanet.segment.engine.subjects import choose_subjects, with_mask_of
+from gsanet.segment.engine.subjects import choose_subjects
 from gsanet.segment.motion.frames import FrameInfo, FrameState, ObjectMaps
 from gsanet.segment.motion.large_frames import NETWORK_SIDE
-from gsanet.segment.networks.image_network import ImageNetwork
+from gsanet.segment.motion.planning import skip_quiet_keyframes
 from gsanet.segment.networks.load import Networks
-from gsanet.segment.networks.prominence import with_prominent_subjects
 from gsanet.segment.networks.references import sample_frames
-from gsanet.segment.networks.saliency import ProminencePredictor
-from gsanet.segment.networks.tracker import FrameFeatures
+from gsanet.segment.networks.saliency import with_mask_of
 from gsanet.segment.propagation.network import PropagationNetwork
+from gsanet.segment.settings import SETTINGS
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.threads import prefetch
 from gsanet.video.clip import Clip
+from gsanet.video.queues import queue_depth
 
 
 class TrackingPipeline(Pipeline):
-    """Arguments as for :class:`Pipeline`."""
+    """Follows the objects of the *prompts* where these hold. Other arguments as for :class:`Pipeline`."""
 
-    def __init__(self, networks: Networks, clip: Clip, **arguments: Any) -> None:
+    def __init__(self, networks: Networks, clip: Clip, prompts: Prompts | None = None, **arguments: Any) -> None:
+        self._prompts, self._given_frames = prompts, prompts.frames if prompts else ()
         super().__init__(networks, clip, **arguments)
+        self._objects = ObjectManager(prompts.ids if prompts else ())
         self._tracker = networks.tracker
-        if self.options.free_weights:
-            self._predictor = ProminencePredictor(**vars(self._predictor), tracker=self._tracker)
+        self._prompt_follower: PromptFollower | None = None
+        self._last_maps: ObjectMaps = {}
+        """Of the user's objects in the last frame. A click in the next frame corrects them."""
 
     @property
     def _propagation(self) -> PropagationNetwork | None:
@@ -39,25 +48,62 @@ class TrackingPipeline(Pipeline):
         with_ids = self.options.choice is not None
         return SubjectFollower(self._tracker, self.tracker_side, with_ids=with_ids, objects=self._objects)
 
-    def _follow(self, frames: Iterable[FrameState], follower: Follower) -> Iterator[tuple[FrameState, ObjectMaps]]:
-        if self.options.online or self.clip.length == 1:
-            return super()._follow(frames, follower)
-        second = SecondPass(follower, self._tracker)
-        return super()._follow(second.read_ahead(frames), second)
+    def _follow(self, frames: Iterable[FrameState]) -> Followed:
+        if (prompts := self._prompts) is None:
+            yield from self._follow_subjects(frames)
+            return
+        for (is_covered, _), group in groupby(frames, lambda frame: prompts.section(frame.info.index)):
+            first, rest = next(group), group  # noqa: B031 - the rest follows the first frame
+            if not is_covered:
+                yield from self._follow_subjects(chain([replace(first, link=None)], rest))
+                continue
+            for frame, maps in self._follow_prompt(first, rest, prompts):
+                frame.from_user, self._last_maps = True, maps
+                yield frame, maps
+
+    def _follow_subjects(self, frames: Iterable[FrameState]) -> Followed:
+        options, follower = self.options, self._follower()
+        if options.sparse and not options.online:
+            change = SETTINGS.quiet * (1 - options.keyframe_overlap)
+            frames = skip_quiet_keyframes(frames, self._saliency.find, change, SETTINGS.longest_skip * self._interval)
+        found = self._saliency.predict_frames(frames)
+        if self._threads and not self.clip.live:
+            found = prefetch(found, queue_depth("found", self.clip))
+        with closing(found):
+            chosen = self._choose(found)
+            if not options.online and self.clip.length != 1:
+                follower = SecondPass(follower, self._tracker)
+                chosen = follower.read_ahead(chosen)
+            yield from follow(chosen, follower, options, self._propagation)
+
+    def _follow_prompt(self, first: FrameState, rest: Iterable[FrameState], prompts: Prompts) -> Followed:
+        """Applies the prompt of the *first* frame, and follows its objects. Without a prompt, there are none yet."""
+        index, maps = first.info.index, {}
+        if index in prompts.frames:
+            if self._prompt_follower and prompts.has_clicks(index):
+                maps = self._prompt_follower.step_from(first, self._last_maps)
+            maps = prompts.apply(first, maps)
+            first = replace(first, link=None, is_keyframe=True, is_given=True, predicted_iou=1.0)
+        if not (maps and prompts.is_followed(index)):
+            finished = (replace(frame, is_keyframe=False) for frame in chain([first], rest))
+            yield from ((frame, maps) for frame in self._saliency.predict_frames(finished))  # for the slot maps
+            return
+        first.saliency = self._saliency.find(first)
+        self._prompt_follower = PromptFollower([*maps], self._tracker, prompts.memory(first), self.tracker_side)
+        with closing(self._saliency.predict_frames(chain([first], rest))) as found:
+            yield from follow(found, self._prompt_follower, self.options, self._propagation)
+
+    def _find_subjects(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
+        return self._choose(self._saliency.predict_frames(frames))
 
     def _choose(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
-        tracker, refiner = self._tracker, self.networks.image_refiner
-        kind = self.options.choice.kind if self.options.choice else None
-        if isinstance(refiner, ImageNetwork):
-            return (with_mask_of(frame, lambda own: refiner(own.image)) for frame in frames)
-        if self.options.free_weights and kind is None:
-            return with_prominent_subjects(frames, tracker)
-        if self.clip.length == 1 and kind is None:
-            frames = (
-                with_mask_of(frame, lambda own: tracker.find_prominent(FrameFeatures.of(own, tracker)))
-                for frame in frames
-            )
-        return choose_subjects(frames, tracker, self._lookahead, kind, self._sample)
+        """Adds the subjects to the saliency of the key frames."""
+        if choice := self.networks.choice:
+            return choice(frames)
+        if self.clip.length == 1 and self.options.kind is None:
+            frames = (with_mask_of(frame, self.networks.find_prominent) for frame in frames)
+        lookahead = 0 if self.options.online else SETTINGS.lookahead
+        return choose_subjects(frames, self._tracker, lookahead, self.options.kind, self._sample)
 
     def _sample(self, after: FrameInfo, times: Sequence[float]) -> Iterator[FrameState]:
         """The frames at these *times* in seconds *after* one, with what GSA-Net finds. Online, none."""
@@ -67,5 +113,5 @@ class TrackingPipeline(Pipeline):
         frames = sample_frames(self.clip, later, self.views, self.flow_source, image_side=NETWORK_SIDE, brighten=True)
         with suppress(GsanetError):  # the pipeline reports a damaged frame when it gets there
             for frame in frames:
-                frame.saliency = self._predictor.find(frame)
+                frame.saliency = self._saliency.find(frame)
                 yield frame

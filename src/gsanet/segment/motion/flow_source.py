@@ -1,7 +1,9 @@
 """Optical flow for each frame: computed, read from a folder, or zero."""
 
-from collections.abc import Container, Generator, Iterable, Mapping, Sequence
+from collections import deque
+from collections.abc import Container, Generator, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from itertools import pairwise, starmap
 from pathlib import Path
 from typing import Protocol
 
@@ -18,7 +20,7 @@ from gsanet.flow.round_view import fill_outside_view
 from gsanet.flow.sequence import pair_with_neighbor
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.motion.inputs import FrameInputs
-from gsanet.segment.motion.links import FlowLinker
+from gsanet.segment.motion.links import FLASH, FlowLinker
 from gsanet.segment.motion.neighbors import FrameNeighbors, brighten_neighbors, with_neighbors
 from gsanet.segment.options import FlowKey, InputView, Options
 from gsanet.utils.errors import GsanetError
@@ -168,6 +170,7 @@ def compute_flow(
     image_side: int | None = 0,
     brighten: bool = False,
     lazy: bool = False,
+    distinct: Container[int] = (),
 ) -> Generator[FrameState, None, None]:
     """First stage of the pipeline: each frame with its resized images, its flow and its link to the frame before.
 
@@ -177,9 +180,10 @@ def compute_flow(
         image_side: as for :meth:`FrameInfo.of`.
         brighten: whether to brighten dark frames.
         lazy: compute the flow of the *views* only when it is used, and coarser flow for the links.
+        distinct: as for :func:`with_neighbors`.
     """
     sizes = [view.size for view in views]
-    for frame in with_neighbors(frames, source.lookahead, source.size, sizes, image_side):
+    for frame in with_neighbors(frames, source.lookahead, source.size, sizes, image_side, distinct):
         if only is not None and not any(info.index in only for info in (frame.info, *frame.duplicates)):
             continue
         with timed("flow"):
@@ -192,7 +196,22 @@ def compute_flow(
                 flows = {key: source(frame, key) for key in dict.fromkeys(view.flow_key for view in views)}
                 link = None if linker is None else linker(frame, *available_flow(frame, flows, source))
         inputs = FrameInputs(frame.images, flows, source.in_pixels)
-        yield FrameState(frame.info, inputs, link, frame.duplicates)
+        yield FrameState(frame.info, inputs, link, frame.duplicates, linker.shot if linker else 0)
+
+
+def find_shots(clip: Clip, flow_size: int) -> Iterator[range]:
+    """Yields the frame indices of each shot. It runs no network. *flow_size* is the option of this name."""
+    starts, end = deque([0]), 0
+    shot = 0
+    for frame in compute_flow(clip, (), ZeroFlow(flow_size), FlowLinker(lookahead=False), brighten=True, lazy=True):
+        if frame.shot > shot:
+            starts.append(frame.info.index)
+        elif frame.shot < shot:  # the last cut was a flash
+            starts.pop()
+        shot, end = frame.shot, frame.info.index + 1
+        if len(starts) > 1 and end - starts[1] > FLASH:
+            yield range(starts.popleft(), starts[0])
+    yield from starmap(range, pairwise([*starts, end]))
 
 
 def _coarse_flow(frame: FrameNeighbors) -> Flow | None:

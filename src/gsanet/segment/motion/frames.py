@@ -92,6 +92,12 @@ class FrameState:
     """None for the first frame of a shot."""
     duplicates: tuple[FrameInfo, ...] = ()
     """Following frames with the same image. They get the same result."""
+    shot: int = 0
+    """Number of its shot. After a flash, that of the shot before it continues."""
+    from_user: bool = False
+    """Its objects are those of a user's prompts, and not the subjects."""
+    is_given: bool = False
+    """It has a prompt, so its maps hold exactly."""
     is_keyframe: bool = True
     """The large networks run on this frame."""
     to_keyframe: AccumulatedFlow | None = None

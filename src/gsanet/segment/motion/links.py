@@ -33,8 +33,8 @@ class FlowLinker:
         self._next_flow: Flow | None = None
         self._before_cut: ImageArray | None = None
         self._frames_since_cut = 0
-        self.after_flash: set[int] = set()
-        """Indices of the first frames after a flash. They have no link, but belong to the shot before the flash."""
+        self.shot = 0
+        """Number of the shot of the last frame. A frame after a flash has no link, but belongs to the shot before."""
 
     def __call__(
         self, frame: FrameNeighbors, forward: Flow | None = None, backward: Flow | None = None
@@ -61,7 +61,7 @@ class FlowLinker:
             backward_flow = self._dis(current, previous) if forward_flow is None else invert_flow(forward_flow)
         backward_confidence = photometric_similarity(current, previous, backward_flow)
         if backward_confidence.mean() < CUT:
-            self._find_flash(frame, current, previous)
+            self._count_shot(frame, current, previous)
             return None
         if not self._lookahead:
             return FlowLink(backward_flow, backward_confidence)
@@ -70,13 +70,13 @@ class FlowLinker:
         forward_confidence = photometric_similarity(previous, current, forward_flow)
         return FlowLink(backward_flow, backward_confidence, forward_flow, forward_confidence)
 
-    def _find_flash(self, frame: FrameNeighbors, current: ImageArray, previous: ImageArray) -> None:
-        """At a cut: checks whether the image from before the last cut has returned."""
+    def _count_shot(self, frame: FrameNeighbors, current: ImageArray, previous: ImageArray) -> None:
+        """At a cut: starts a new shot, unless the image from before the last cut has returned."""
         # Of a small frame `previous` is the frame itself, which must not stay in memory: copy.
         earlier, self._before_cut = self._before_cut, previous.copy()
         if earlier is not None and self._frames_since_cut <= FLASH:
             flow = self._dis(current, earlier)
             if photometric_similarity(current, earlier, flow).mean() >= CUT:
-                self.after_flash.add(frame.info.index)
                 self._before_cut = None
+        self.shot += -1 if self._before_cut is None else 1
         self._frames_since_cut = 0

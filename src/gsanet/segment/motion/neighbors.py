@@ -1,6 +1,6 @@
 """Pairs each frame with its neighbors, merges duplicate frames, and brightens dark ones."""
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Container, Iterable, Iterator, Mapping
 from types import MappingProxyType
 from typing import NamedTuple
 
@@ -44,6 +44,7 @@ def with_neighbors(
     size: int,
     sizes: Iterable[tuple[int, int]] = (),
     image_side: int | None = None,
+    distinct: Container[int] = (),
 ) -> Iterator[FrameNeighbors]:
     """Pairs each frame with its neighbors. With *lookahead* it yields one frame late.
 
@@ -58,6 +59,7 @@ def with_neighbors(
         size: long side of the images for the flow, at most.
         sizes: of :attr:`FrameNeighbors.images`.
         image_side: as for :meth:`FrameInfo.of`.
+        distinct: indices of frames that need their own result. They are never duplicates.
     """
     pending: FrameNeighbors | None = None
     duplicates = 0
@@ -71,7 +73,7 @@ def with_neighbors(
             follows = frame.index == pending.info.index + len(pending.duplicates) + 1
             # Without lookahead, a duplicate of the first frame has no flow that it could take over.
             mergeable = follows and duplicates < MAX_DUPLICATES and (lookahead or pending.previous is not None)
-            is_duplicate = mergeable and is_same_image(small, pending.current)
+            is_duplicate = mergeable and frame.index not in distinct and is_same_image(small, pending.current)
             duplicates = duplicates + 1 if is_duplicate else 0
             if is_duplicate and lookahead:
                 info = FrameInfo.of(frame, image_side)

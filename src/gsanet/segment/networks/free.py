@@ -39,8 +39,6 @@ class FreeNetwork(Sam2Follower):
         GsanetError: a model cannot be downloaded.
     """
 
-    free_weights = True
-
     def __init__(self, detector: str, sam: str, device: str, side: int | None) -> None:
         super().__init__(sam, device, _CPU_SIDE if side is None and device == "cpu" else side)
         self._detector = Detector(detector, device)

@@ -1,15 +1,17 @@
 """Owns the networks of a run, and their device."""
 
 import logging
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from functools import cache, cached_property, lru_cache
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gsanet.compat.segment_refiner import CorrectionNetwork
+from gsanet.model.config import VARIANTS, GSANetConfig
 from gsanet.model.refiner_task import TASK_INPUT
 from gsanet.runtime.allocator import give_back_freed_memory
-from gsanet.runtime.interface import Runtime
+from gsanet.runtime.interface import ModelInfo, Runtime
 from gsanet.runtime.load import graph_device, has_torch
 from gsanet.runtime.onnx.graph import Graph
 from gsanet.runtime.onnx.int8_encoder import multiply_in_int8
@@ -17,14 +19,18 @@ from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS, part_fi
 from gsanet.runtime.onnx.verdicts import GRAPH_FILES
 from gsanet.runtime.onnx.weights import find_encoder
 from gsanet.segment.matting.network import PACKAGED, matting_name
+from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.networks.dino_tracker import DinoTracker, QuantizedDinoTracker
 from gsanet.segment.networks.image_network import ImageNetwork
-from gsanet.segment.networks.tracker import Tracker
+from gsanet.segment.networks.prominence import with_prominent_subjects
+from gsanet.segment.networks.saliency import with_mask_of
+from gsanet.segment.networks.tracker import FrameFeatures, Tracker
 from gsanet.segment.options import Options
 from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.extras import install_hint
 from gsanet.utils.processes import thread_count
+from gsanet.utils.types import ProbMap
 from gsanet.weights.packaged import (
     DETR_REPOSITORY,
     FREE,
@@ -44,23 +50,70 @@ ImageRefiner = ImageNetwork | CorrectionNetwork
 """Corrects the map of one image, and cannot follow objects."""
 
 
+class _Parts(NamedTuple):
+    """The parts of a model, beside its GSA-Net and the tracker that its options name."""
+
+    choice: Callable[[Iterable[FrameState], Tracker], Iterator[FrameState]] | None
+    """Chooses the subjects of each key frame by itself. None: the key frames of a shot vote."""
+    has_propagation: bool
+
+
+_BUNDLED_PARTS = _Parts(choice=None, has_propagation=True)
+_FREE_PARTS = _Parts(choice=with_prominent_subjects, has_propagation=False)
+
+
 @dataclass(frozen=True)
 class Networks:
-    """The networks that some *options* name. They serve clips, prompts, corrections, live sessions and the server.
+    """The parts of a model: saliency, choice of subjects, tracker, propagation and matting.
 
-    Each one is opened at its first use, and once per process. Reading one may raise a GsanetError.
+    They serve clips, prompts, corrections, live sessions and the server. Each one is opened at its first use, and once
+    per process. Reading one may raise a GsanetError.
     """
 
     options: Options
     device: str = "cpu"
     """From :func:`gsanet.runtime.load.resolve_device`."""
     gsanet: Runtime | None = None
-    """Says what moves or stands out. Corrections of stored masks need none."""
+    """Says what moves or stands out. Without it, :meth:`find_prominent` does, or stored masks."""
 
     @classmethod
-    def of(cls, gsanet: Runtime, options: Options) -> "Networks":
-        """The networks on the device that was chosen for *gsanet*."""
-        return cls(options, getattr(gsanet, "chosen_device", gsanet.device), gsanet)
+    def of(cls, model: Runtime | ModelInfo, options: Options) -> "Networks":
+        """The networks of a *model*, on its device. Their options name the tracker that it needs.
+
+        Raises:
+            GsanetError: the *options* mix the model ``free`` with other weights.
+        """
+        if isinstance(model, ModelInfo):
+            return cls(options.with_free_weights(), model.device)
+        if options.free_weights:
+            raise GsanetError(f"refine {FREE} is a part of the model {FREE}: choose this model, and leave out refine")
+        return cls(options, getattr(model, "chosen_device", model.device), model)
+
+    def with_options(self, **changes: Any) -> "Networks":
+        """The same model with other options."""
+        return Networks(self.options.change(changes), self.device, self.gsanet)
+
+    @property
+    def _parts(self) -> _Parts:
+        return _FREE_PARTS if self.options.free_weights else _BUNDLED_PARTS
+
+    @property
+    def config(self) -> GSANetConfig:
+        """Sets the default input sizes of all networks."""
+        return self.gsanet.config if self.gsanet else VARIANTS["lite"]
+
+    def find_prominent(self, frame: FrameState) -> ProbMap:
+        """Map (h,w) of what stands out in a *frame*, without GSA-Net and without motion."""
+        return self.tracker.find_prominent(FrameFeatures.of(frame, self.tracker))
+
+    @property
+    def choice(self) -> Callable[[Iterable[FrameState]], Iterator[FrameState]] | None:
+        """Adds the subjects to key frames. None if they are chosen by votes (:mod:`gsanet.segment.engine.subjects`)."""
+        if isinstance(refiner := self.image_refiner, ImageNetwork):
+            return lambda frames: (with_mask_of(frame, lambda own: refiner(own.image)) for frame in frames)
+        if (choose := self._parts.choice) is None or self.options.kind is not None:
+            return None
+        return lambda frames: choose(frames, self.tracker)
 
     @cached_property
     def tracker(self) -> Tracker:
@@ -78,6 +131,8 @@ class Networks:
     @cached_property
     def propagation(self) -> PropagationNetwork | None:
         """Segments every frame. Without it, maps are warped along the flow."""
+        if not self._parts.has_propagation:
+            return None
         return load_propagation_network(self.tracker, self.options.matting, self.device)
 
     @property
@@ -117,7 +172,7 @@ def load_tracker(refine: str | None = None, device: str = "cpu", side: int | Non
 
 
 def load_propagation_network(
-    tracker: Tracker | None, matting: str | None = None, device: str = "cpu"
+    tracker: Tracker, matting: str | None = None, device: str = "cpu"
 ) -> PropagationNetwork | None:
     """The network that segments the frames between the key frames of a *tracker*: its own or the packaged one.
 
@@ -126,8 +181,6 @@ def load_propagation_network(
     Args:
         matting: the option of this name.
     """
-    if tracker is None or tracker.free_weights:
-        return None
     if isinstance(tracker, DinoTracker) and tracker.file is not None:
         if (own := part_file(tracker.file, "propagation")).is_file():
             return _open_propagation(own, graph_device(device))

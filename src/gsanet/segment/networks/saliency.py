@@ -1,4 +1,4 @@
-"""Runs GSA-Net on the frames of a clip."""
+"""Says what moves or stands out in the frames of a clip: GSA-Net, or what a model has in its place."""
 
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import closing
@@ -8,13 +8,10 @@ from typing import TypeVar
 
 import numpy as np
 
-from gsanet.runtime.free import NO_GSANET
 from gsanet.runtime.interface import Prediction, Runtime
 from gsanet.segment.motion.frames import FrameState, References
 from gsanet.segment.motion.inputs import FrameInputs
-from gsanet.segment.networks.tracker import FrameFeatures, Tracker
 from gsanet.segment.options import InputView
-from gsanet.utils.errors import GsanetError
 from gsanet.utils.threads import DeferredErrors, parallel_map
 from gsanet.utils.timing import timed
 from gsanet.utils.types import ProbMap
@@ -102,23 +99,26 @@ class SaliencyPredictor:
         return maps[0]
 
 
-@dataclass(frozen=True, kw_only=True)
-class ProminencePredictor(SaliencyPredictor):
-    """For the model ``free``, which has no GSA-Net. Its tracker says what stands out, so frames need their images."""
+@dataclass(frozen=True)
+class SaliencyFunction:
+    """Takes the place of a :class:`SaliencyPredictor` in a run without GSA-Net."""
 
-    tracker: Tracker
+    find: Callable[[FrameState], ProbMap]
 
-    def _predict_batch(self, batch: list[FrameState]) -> list[FrameState]:
-        if self.slots:
-            raise GsanetError(NO_GSANET)
-        for frame in batch:
-            frame.saliency = self.find(frame) if frame.is_keyframe else frame.saliency
-        return batch
+    def predict_frames(self, frames: Iterable[FrameState]) -> Generator[FrameState, None, None]:
+        """Sets the saliency of the key frames."""
+        for frame in frames:
+            if frame.is_keyframe and frame.saliency is None:
+                frame.saliency = self.find(frame)
+            yield frame
 
-    def find(self, frame: FrameState) -> ProbMap:
-        if frame.saliency is not None:
-            return frame.saliency
-        return self.tracker.find_prominent(FrameFeatures.of(frame, self.tracker))
+
+def with_mask_of(frame: FrameState, find: Callable[[FrameState], ProbMap]) -> FrameState:
+    """Averages what GSA-Net has found in a key frame with the map of another network that needs no motion."""
+    if frame.is_keyframe and frame.saliency is not None:
+        other = find(frame)
+        frame.saliency = np.mean([resize(frame.saliency, (other.shape[0], other.shape[1])), other], axis=0)
+    return frame
 
 
 @timed("resize")

@@ -136,8 +136,6 @@ class ScoredMap(NamedTuple):
 class Tracker(Protocol):
     """Segments the object that a soft mask, clicks or earlier frames show. It decides nothing."""
 
-    free_weights: bool = False
-    """Whether it is for commercial use. Its runs then open no packaged weights."""
     subject_weights: Mapping[str, float] = SUBJECT_WEIGHTS
     """Of the logistic regression that chooses subjects among its things. Each head scores them in its own way."""
 

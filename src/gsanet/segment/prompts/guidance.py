@@ -1,25 +1,30 @@
 """Follows the object that the options ``masks``, ``hint`` and ``exclude`` show."""
 
-from collections.abc import Callable, Generator, Sequence
+from collections.abc import Collection, Generator, Sequence
 from contextlib import closing
-from itertools import starmap
-from typing import TypeAlias
+from itertools import islice, starmap
+from typing import Any, TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet.segment.engine.open_pipeline import open_pipeline
 from gsanet.segment.engine.pipeline import Pipeline
+from gsanet.segment.motion.flow_source import find_shots
+from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.tracker import Click, FrameFeatures
 from gsanet.segment.object_choice import ALL, PointOrBox, parse_points
 from gsanet.segment.options import Options
 from gsanet.segment.prompts.clicks import apply_clicks
-from gsanet.segment.prompts.follow import Masks, follow_live, follow_objects, object_ids, with_removed
+from gsanet.segment.prompts.follow import follow_objects
 from gsanet.segment.prompts.mask_sources import frame_index, read_masks
 from gsanet.segment.prompts.other_objects import with_earlier_objects
+from gsanet.segment.prompts.user_prompts import Masks, object_ids, with_removed
 from gsanet.segment.result import FrameResult
 from gsanet.segment.selection.chosen_objects import NothingAtHintError, objects_at, select_objects
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip
+from gsanet.video.inputs.image_sequence import shorten_list
 from gsanet.video.trim import TimeRange, TrimmedClip
 
 Results: TypeAlias = Generator[FrameResult, None, None]
@@ -38,20 +43,21 @@ def run_pipeline(pipeline: Pipeline) -> Results:
             yield from select_objects(results, options.choice, pipeline.clip, online=options.online)
 
 
-def follow_prompts(clip: Clip, options: Options, open_pipeline: Callable[[Clip, Options], Pipeline]) -> Results:
+def follow_prompts(networks: Networks, clip: Clip, **arguments: Any) -> Results:
     """Results of *clip* with the object that the user shows.
 
     With hints only, the pipeline finds the objects, and the hints choose among them. An object at a hint that it does
-    not find is followed.
+    not find is followed. Excluded points alone change only their own shots.
 
     Args:
-        open_pipeline: opens the pipeline that finds objects, and helps to follow them.
+        arguments: of :class:`Pipeline`.
 
     Raises:
         GsanetError: a mask or a point is invalid. This call raises it, not the first frame.
     """
+    options = networks.options
     if not options.has_prompts:
-        return _follow_missed(clip, options, open_pipeline)
+        return _follow_missed(networks, clip, **arguments)
     masks, points = read_masks(clip, options.masks), _points_by_frame(clip, options)
     if both := masks.keys() & points.keys():
         raise GsanetError(f"frame {min(both)} has a mask, which holds exactly: give the hints for it another time")
@@ -59,14 +65,14 @@ def follow_prompts(clip: Clip, options: Options, open_pipeline: Callable[[Clip, 
         raise GsanetError("--hint works only with masks of one object: show new objects by a mask, too")
     if clip.live and not masks and not options.hint:
         raise GsanetError(f"{clip.name} can be read only once: show the object by a mask or a hint, too")
-    return _follow(clip, options, open_pipeline, masks, points)
+    return _follow(networks, clip, masks, points, **arguments)
 
 
-def _follow_missed(clip: Clip, options: Options, open_pipeline: Callable[[Clip, Options], Pipeline]) -> Results:
+def _follow_missed(networks: Networks, clip: Clip, **arguments: Any) -> Results:
     """Chooses among the objects that the pipeline finds. If it misses the one at a hint, that one is followed."""
-    count = 0
+    options, count = networks.options, 0
     try:
-        with closing(run_pipeline(open_pipeline(clip, options))) as results:
+        with closing(run_pipeline(open_pipeline(networks, clip, **arguments))) as results:
             for result in results:
                 yield result
                 count += 1
@@ -74,45 +80,70 @@ def _follow_missed(clip: Clip, options: Options, open_pipeline: Callable[[Clip, 
     except NothingAtHintError:
         clip.add_warning(f"no object found at the hint {options.hint}, so what is there is followed")
         points = _points_by_frame(clip, options)
-    yield from _follow(clip, options, open_pipeline, {}, points, start=count)
+    with closing(_follow(networks, clip, {}, points, **arguments)) as results:
+        yield from islice(results, count, None)
 
 
-def _follow(
-    clip: Clip,
-    options: Options,
-    open_pipeline: Callable[[Clip, Options], Pipeline],
-    masks: Masks,
-    points: Points,
-    start: int = 0,
-) -> Results:
-    without_points = options.change({"hint": None, "exclude": None, "masks": (), "object": ALL})
-    pipeline = open_pipeline(clip, without_points)
-    networks = pipeline.networks
-    if not masks and not clip.live:
-        with_hint = [index for index, shown in points.items() if any(on_object for _, on_object in shown)]
-        first = min(with_hint or points)
-        (frame,) = clip.frames_at([first])
-        rest = TrimmedClip(clip, TimeRange(frame.time)) if first else clip
-        with closing(run_pipeline(open_pipeline(rest, without_points))) as results:
-            found = next(results)
-        mask = _segment_points(FrameFeatures(networks.tracker, frame.image), points.pop(first), found)
-        if not mask.any():
-            raise GsanetError(
-                f"{clip.path or clip.name}: no object found at {frame.time:.2f} s: name another time, as in "
-                "320,180@1.5, or show the object by a mask"
-            )
-        masks = {first: with_removed(mask.astype(np.uint16), found.mask)}
-    clicks = {index: [*starmap(_to_click, shown)] for index, shown in points.items()}
-    if clip.live:
-        results = follow_live(clip, masks, networks, clicks, options)
-    else:
-        options = options.change({"refine_size": pipeline.tracker_side})
+def _follow(networks: Networks, clip: Clip, masks: Masks, points: Points, **arguments: Any) -> Results:
+    options, parts = networks.options, None
+    networks = networks.with_options(hint=None, exclude=None, masks=())
+    if masks and not clip.live:
         masks = with_earlier_objects(clip, masks, networks.tracker)
-        results = follow_objects(clip, masks, networks, options, clicks=clicks, start=start, link=pipeline.find)
+    elif not clip.live:
+        if options.hint:
+            starts = [min(index for index, shown in points.items() if any(on_object for _, on_object in shown))]
+        else:
+            parts = shots_with(points, clip, options)
+            starts = [min(index for index in points if index in shot) for shot in parts]
+        masks = {index: _mask_at_points(networks, clip, index, points.pop(index)) for index in starts}
+    clicks = {index: [*starmap(_to_click, shown)] for index, shown in points.items()}
+    yield from _warn_of_empty_shots(
+        follow_objects(clip, masks, networks, clicks=clicks, parts=parts, **arguments), clip
+    )
+
+
+def shots_with(indices: Collection[int], clip: Clip, options: Options) -> list[range]:
+    """The frame indices of each shot that has one of the *indices*."""
+    shots = []
+    for shot in find_shots(clip, options.flow_size):
+        if any(index in shot for index in indices):
+            shots.append(shot)
+        if shot.stop > max(indices):
+            break
+    return shots
+
+
+def _mask_at_points(
+    networks: Networks, clip: Clip, index: int, points: Sequence[tuple[PointOrBox, bool]]
+) -> NDArray[np.uint16]:
+    """The mask (H,W) that the pipeline finds in a frame, after the *points* there."""
+    (frame,) = clip.frames_at([index])
+    rest = TrimmedClip(clip, TimeRange(frame.time)) if index else clip
+    with closing(run_pipeline(open_pipeline(networks.with_options(object=ALL), rest))) as results:
+        found = next(results)
+    mask = _segment_points(FrameFeatures(networks.tracker, frame.image), points, found)
+    if not mask.any():
+        raise GsanetError(
+            f"{clip.path or clip.name}: no object found at {frame.time:.2f} s: name another time, as in "
+            "320,180@1.5, or show the object by a mask"
+        )
+    return with_removed(mask.astype(np.uint16), found.mask)
+
+
+def _warn_of_empty_shots(results: Results, clip: Clip) -> Results:
+    """Yields the *results*. Then the *clip* has a warning about the shots in which the user's object is not found."""
+    starts: dict[int, float | None] = {}  # by shot; None if it needs no warning
     with closing(results):
         for result in results:
-            result.backdrop_choice = options.backdrop
+            starts.pop(result.shot + 1, None)  # that was a flash
+            is_empty = result.from_user and not result.objects
+            starts[result.shot] = starts.get(result.shot, result.time) if is_empty else None
             yield result
+    if times := [f"{time:.2f}" for time in starts.values() if time is not None]:
+        clip.add_warning(
+            f"the object is not found in the shots from {shorten_list(times, 5)} s, so their masks are empty: add a "
+            f"mask or a hint for each, as in --hint 320,180@{times[0]}"
+        )
 
 
 def _points_by_frame(clip: Clip, options: Options) -> Points:

@@ -1,0 +1,79 @@
+"""The last stage of every pipeline: it cleans and keys the maps, and turns them into results."""
+
+from collections.abc import Callable, Iterable, Iterator
+
+from gsanet.segment.backdrop.finder import BackdropFinder, KeyedFrame
+from gsanet.segment.engine.cleaning import join_objects, remove_specks
+from gsanet.segment.engine.objects import ObjectManager
+from gsanet.segment.engine.separate_things import SeparateThings
+from gsanet.segment.label_images import Ids, label_pixels
+from gsanet.segment.motion.frames import FrameInfo, FrameState
+from gsanet.segment.networks.load import Networks
+from gsanet.segment.options import NO_BACKDROP, Options
+from gsanet.segment.result import FrameResult, list_objects, no_image
+from gsanet.utils.masks import object_mask
+from gsanet.utils.types import ProbMap
+from gsanet.video.color.yuv import Pixels
+
+
+def frame_results(
+    frames: Iterable[FrameState],
+    networks: Networks,
+    objects: ObjectManager,
+    image_of: Callable[[FrameInfo], Pixels | None],
+    *,
+    with_ids: bool,
+    is_photo: bool,
+) -> Iterator[FrameResult]:
+    """One result for each of the finished *frames*, and for each of their duplicates.
+
+    Args:
+        objects: gives IDs to the objects that only a backdrop shows.
+    """
+    options, separate = networks.options, SeparateThings(objects)
+    finder = BackdropFinder(options.backdrop, options.threshold, is_photo=is_photo, adds_things=options.kind is None)
+    for frame in frames:
+        if frame.link is None:
+            finder.start_shot()
+            separate.start_shot()
+        assert frame.render_flow is not None
+        keyed = KeyedFrame(_cleaned(frame, options))
+        if frame.info.image is not None and not frame.from_user:
+            keyed = finder.key(frame.info.image, keyed.probability, frame.info.alpha)
+        maps = frame.maps
+        if options.choice and keyed.backdrop:
+            maps = separate.add_to(maps, object_mask(keyed.probability))
+        ids: Ids | None = None
+        for info in (frame.info, *frame.duplicates):
+            image = image_of(info)
+            result = FrameResult(
+                info.index,
+                info.time,
+                info.name,
+                no_image if image is None else image,
+                keyed.probability,
+                frame.render_flow,
+                frame.slots,
+                size=info.size,
+                shot=frame.shot,
+                threshold=options.threshold,
+                predicted_iou=keyed.corrected_iou(frame.predicted_iou),
+                backdrop=keyed.backdrop,
+                backdrop_choice=options.backdrop if frame.from_user else NO_BACKDROP,
+                source_alpha=info.alpha,
+                from_user=frame.from_user,
+                **networks.matting_fields,
+            )
+            if with_ids:
+                ids = label_pixels(result.mask, maps) if ids is None else ids
+                result.ids, result.objects = ids.copy(), list_objects(ids)
+            yield result
+
+
+def _cleaned(frame: FrameState, options: Options) -> ProbMap:
+    """The map (h,w) of all objects, without specks and small holes."""
+    if frame.is_given or not options.clean:
+        return frame.get_probability()
+    if frame.from_user and frame.maps:  # a small object of the user is no speck beside a large one
+        return join_objects([remove_specks(own, options.threshold) for own in frame.maps.values()])
+    return remove_specks(frame.get_probability(), options.threshold)

@@ -1,0 +1,128 @@
+"""One clip with two cuts takes every way into the engine. The first and the last shot show the same object."""
+
+import json
+from fractions import Fraction
+
+import cv2
+import numpy as np
+import pytest
+from test_corrections import correct, queue  # noqa: F401 - fixtures
+from typer.testing import CliRunner
+
+from fake_networks import FakeTracker
+from gsanet import Segmenter
+from gsanet.cli.app import app
+from gsanet.serve.job import ServedJob
+from gsanet.serve.previews import PREVIEW, decode_ids, read_mask, write_frame
+from gsanet.serve.probe import MediaInfo
+from gsanet.video import VideoWriter
+
+pytestmark = pytest.mark.fake_networks
+
+SIZE, SHOT = (96, 160), 6
+CENTER, CORNER = (80, 48), (66, 32)
+"""Pixels of the object in all frames."""
+
+SUBJECTS, FIRST_OBJECT = [True] * 3, [True, False, True]
+"""The shots with an object."""
+
+
+class Credulous(FakeTracker):
+    """Takes any bright object for a lost one, as the real tracker takes a stranger of the same kind."""
+
+    def segment(self, crop, mask, clicks=(), memory=()):
+        if memory and mask.max() <= 0.5:
+            return (crop.rgb.min(2) > 140).astype(np.float32)
+        return super().segment(crop, mask, clicks)
+
+
+def square(index):
+    mask = np.zeros(SIZE, bool)
+    mask[26:70, 56 + index % SHOT : 100 + index % SHOT] = True
+    return mask
+
+
+@pytest.fixture
+def clip(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("fake_networks.FakeTracker", Credulous)
+    noise = cv2.resize(np.random.default_rng(0).integers(0, 50, (12, 20, 3), np.uint8), SIZE[::-1])
+    walls, colors = [(190, 0, 0), (0, 190, 0), (0, 0, 190)], [(240, 240, 190), (190, 190, 240), (240, 240, 190)]
+    with VideoWriter(tmp_path / "clip.mp4", Fraction(12), crf=0) as writer:
+        for index in range(3 * SHOT):
+            wall, color = np.uint8(walls[index // SHOT]), np.uint8(colors[index // SHOT])
+            writer.write(np.where(square(index)[..., None], color, wall + noise))
+    cv2.imwrite("object.png", 255 * np.uint8(square(2)))
+    return tmp_path / "clip.mp4"
+
+
+def run(line):
+    result = CliRunner().invoke(app, line.split(), catch_exceptions=False)
+    assert result.exit_code == 0, result.output
+    return np.stack([cv2.imread(f"out/clip/masks/{index:05d}.png", 0) > 0 for index in range(3 * SHOT)])
+
+
+def by_shot(masks, pixel):
+    """Whether each shot has this pixel. All its frames must agree."""
+    shots = masks[:, pixel[1], pixel[0]].reshape(3, SHOT)
+    assert (shots == shots[:, :1]).all(), shots
+    return shots[:, 0].tolist()
+
+
+def assert_that_a_correction_changes_only_its_shot(before):
+    painted = before[14].copy()
+    painted[70:90, 70:90] = True
+    cv2.imwrite("out/clip/masks/00014.png", 255 * np.uint8(painted))
+    after = run("correct out/clip")
+    np.testing.assert_array_equal(after[: 2 * SHOT], before[: 2 * SHOT])
+    assert (after[14] == painted).all() and by_shot(after, (80, 80)) == [False, False, True]
+
+
+@pytest.mark.parametrize(
+    ("options", "centers", "corners"),
+    [
+        ("", SUBJECTS, SUBJECTS),
+        ("--online", SUBJECTS, SUBJECTS),
+        ("--hint 80,48", FIRST_OBJECT, FIRST_OBJECT),
+        ("--mask object.png@0.167", FIRST_OBJECT, FIRST_OBJECT),
+        ("--mask object.png@1.167", FIRST_OBJECT, FIRST_OBJECT),
+        ("--mask object.png@0.167 --online", FIRST_OBJECT, FIRST_OBJECT),
+        ("--exclude 64,32", SUBJECTS, [False, True, True]),
+        ("--exclude 66,32@0.75", SUBJECTS, [True, False, True]),
+        ("--exclude 66,32@0.25 --exclude 66,32@0.75", SUBJECTS, [False, False, True]),
+    ],
+)
+def test_each_command_knows_the_shots(clip, options, centers, corners):
+    masks = run(f"segment clip.mp4 -o out --save masks --backdrop none {options}")
+    summary = json.loads((clip.parent / "out/clip/summary.json").read_text())
+    assert [shot["first_frame"] for shot in summary["shots"]] == ["00000", "00006", "00012"]
+    assert (by_shot(masks, CENTER), by_shot(masks, CORNER)) == (centers, corners)
+    assert any("shots from 0.50 s" in line for line in summary["warnings"]) == (centers == FIRST_OBJECT)
+    assert_that_a_correction_changes_only_its_shot(masks)
+
+
+def test_results_that_an_earlier_release_stored_as_one_shot(clip):
+    masks = run("segment clip.mp4 -o out --save masks --backdrop none --exclude 64,32")
+    file = clip.parent / "out/clip/summary.json"
+    summary = json.loads(file.read_text())
+    one_shot = summary["shots"][-1] | {"first_frame": "00000", "start": 0}
+    file.write_text(json.dumps(summary | {"shots": [one_shot], "versions": {"gsanet": "0.4.0"}}))
+    assert_that_a_correction_changes_only_its_shot(masks)
+    assert json.loads(file.read_text())["shots"] == summary["shots"]
+
+
+@pytest.mark.parametrize(("finished", "options"), [(18, {}), (18, {"quality": "best"}), (5, {})])
+def test_a_click_on_the_page_changes_only_its_shot(clip, queue, correct, finished, options):  # noqa: F811
+    media = MediaInfo(".mp4", *SIZE[::-1], 1.5)
+    source = ServedJob("a", queue.root / "a", name="a.mp4", media=media, watch=True, total=3 * SHOT)
+    source.folder.mkdir()
+    results = Segmenter.from_pretrained(object="all").stream(clip.rename(source.folder / "clip.mp4"))
+    with (source.folder / PREVIEW).open("wb") as file:
+        source.views = [write_frame(file, result, source.total) for result in results][:finished]
+    source.state = "done" if finished == source.total else "running"
+    queue.submit(source)
+    job = correct(source, time=0.25, exclude=[CORNER], **options)
+    masks = np.stack([decode_ids(read_mask(job.folder, view), SIZE) > 0 for view in job.views])
+    assert [view.shot for view in job.views] == [index // SHOT for index in range(3 * SHOT)]
+    assert by_shot(masks, CENTER) == SUBJECTS
+    assert not masks[3][CORNER[::-1]] and masks[SHOT:, CORNER[1], CORNER[0]].all()
