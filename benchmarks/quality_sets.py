@@ -6,6 +6,7 @@ The sets are in `../shared`, or in the folder GSANET_SHARED:
 - between: the same for frames between the key frames of `subjects`, if label_between.py has labelled them.
 - held: J with the things that subjects hold and wear, in clips from COCO (belongings.py) and in those of `subjects`.
 - every_frame: clips with true alpha in all frames. The score is the share of the cut-outs without a visible fault.
+- talkers: the same for presenters before real rooms.
 - plain: the same for things on plain backdrops.
 - fur: photographs with true alpha, set in motion (fur.py). The score is 100 minus the error of their edges in percent.
 - cases: J in the labelled boxes of clips that once went wrong (cases.py).
@@ -311,6 +312,7 @@ SETS: dict[str, Callable[[], Clips]] = {
     "between": partial(labelled_clips, "subjects", BETWEEN),
     "held": held_clips,
     "every_frame": partial(alpha_clips, "every_frame"),
+    "talkers": partial(alpha_clips, "talkers"),
     "plain": partial(alpha_clips, "plain"),
     "fur": fur_clips,
     "cases": lambda: ((name, partial(score_case, case)) for name, case in CASES.items()),
