@@ -17,6 +17,7 @@ import gsanet
 from gsanet.results.clip_warnings import with_warnings
 from gsanet.runtime.load import has_torch
 from gsanet.runtime.onnx.providers import has_provider
+from gsanet.utils.extras import package_hint
 
 QUALITIES = ("fast", "balanced", "best")
 DEFAULT_FPS, DEFAULT_COLOR = 24.0, "#00b140"
@@ -34,7 +35,7 @@ def load_segmenter(quality: str, device: str) -> gsanet.Segmenter:
     if not device.startswith(("cuda", "mps")):
         device = "cpu"
     elif not has_torch() and not has_provider(device):
-        log.warning("gsanet runs on the CPU: for %s, run `pip install timm` with the Python of ComfyUI", device)
+        log.warning("gsanet runs on the CPU: for %s, %s", device, package_hint("timm"))
         device = "cpu"
     return gsanet.Segmenter.from_pretrained(quality=quality, device=device)
 

@@ -53,7 +53,8 @@ def missing_requirements() -> list[str]:
         if version is None and not (requirement.name in MODULES and util.find_spec(MODULES[requirement.name])):
             missing.append(needed)
         elif version is not None and not requirement.specifier.contains(version, prereleases=True):
-            print(f'gsanet: {requirement.name} {version} stays. If the node fails, run: pip install "{needed}"')
+            command = subprocess.list2cmdline(install_command())
+            print(f'gsanet: {requirement.name} {version} stays. If the node fails, run: {command} "{needed}"')
     return missing
 
 

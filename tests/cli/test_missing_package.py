@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from gsanet.cli.main import EXTRAS, missing_package
+from gsanet.utils.extras import install_hint
 
 if sys.version_info >= (3, 11):
     import tomllib
@@ -31,9 +32,9 @@ def raising(error):
     [
         (
             "lightning_fabric.utilities",
-            'gsanet runs needs lightning-fabric: run `pip install ".[train]"` in a checkout of gsanet\n',
+            f"gsanet runs needs lightning-fabric: {install_hint('train')}\n",
         ),
-        ("torch", 'gsanet runs needs torch: run `pip install ".[torch]"` in a checkout of gsanet\n'),
+        ("torch", f"gsanet runs needs torch: {install_hint('torch')}\n"),
     ],
 )
 def test_message_names_the_extra_to_install(gsanet, monkeypatch, module, message):
@@ -51,7 +52,7 @@ def test_refused_thread_gives_one_line(gsanet, monkeypatch):
 @pytest.mark.parametrize("command", ["train", "export"])
 def test_message_names_the_extra_of_the_command(command):
     message = missing_package(ModuleNotFoundError("gone", name="torch"), [command, "lite"])
-    assert message == f'gsanet {command} needs torch: run `pip install ".[{command}]"` in a checkout of gsanet'
+    assert message == f"gsanet {command} needs torch: {install_hint(command)}"
 
 
 @pytest.mark.process

@@ -14,6 +14,7 @@ from gsanet.runtime.load import resolve_device
 from gsanet.runtime.precision import choose_precision
 from gsanet.utils import device
 from gsanet.utils.device import choose_device
+from gsanet.utils.extras import install_hint
 
 
 @pytest.fixture
@@ -79,7 +80,7 @@ def test_pytorch_alone_runs_onnx_runtime_and_names_the_remedy(monkeypatch, caplo
     monkeypatch.setattr(load, "_torch_has_gpu", lambda: True)
     runtime = load.load_runtime()
     assert (runtime.name, runtime.device, resolve_device()) == ("onnx", "cpu", "cpu")
-    assert caplog.messages == ['running on the CPU: for the GPU, run `pip install ".[torch]"` in a checkout of gsanet']
+    assert caplog.messages == [f"running on the CPU: for the GPU, {install_hint('torch')}"]
     with pytest.raises(GsanetError, match=r"\.\[torch\]"):
         load.load_runtime(runtime="torch")
 

@@ -27,6 +27,7 @@ from gsanet.segment.options import AUTO
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.deprecation import renamed_arguments, renamed_attributes
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.extras import package_hint
 from gsanet.utils.files import atomic_write
 from gsanet.utils.lazy import Lazy
 from gsanet.utils.masks import THRESHOLD, object_mask
@@ -285,7 +286,7 @@ class FrameResult:
         try:
             supervision = import_module("supervision")
         except ImportError:
-            raise GsanetError("to_supervision() needs another package: pip install supervision") from None
+            raise GsanetError(f"to_supervision() needs another package: {package_hint('supervision')}") from None
         selected = self.selected_objects()
         if not selected:
             return supervision.Detections.empty()

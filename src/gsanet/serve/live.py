@@ -1,6 +1,5 @@
 """Cuts out a camera. Reading, segmenting and rendering each have a thread, and each takes the newest frame."""
 
-import sys
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -13,6 +12,7 @@ from gsanet.results.renderer import Renderer
 from gsanet.segment import FrameResult, Segmenter
 from gsanet.serve.live_stream import LiveImage
 from gsanet.utils.errors import GsanetError, error_reason
+from gsanet.utils.extras import package_hint
 from gsanet.utils.latest import LatestValue
 from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip
@@ -77,8 +77,7 @@ def open_virtual_camera(clip: Clip) -> Iterator[Callable[[ImageArray], object]]:
     try:
         camera = import_module("pyvirtualcam").Camera(clip.width, clip.height, float(clip.fps))
     except ImportError:
-        command = f'"{sys.executable}" -m pip install pyvirtualcam'
-        raise GsanetError(f"--virtual-camera needs another package: run `{command}`") from None
+        raise GsanetError(f"--virtual-camera needs another package: {package_hint('pyvirtualcam')}") from None
     except RuntimeError as error:
         driver = "it needs OBS on Windows and macOS, and v4l2loopback on Linux"
         raise GsanetError(f"cannot open a virtual camera ({error_reason(error)}): {driver}") from None

@@ -10,6 +10,7 @@ from typing import Literal, NamedTuple
 from gsanet.serve.answers import AnsweringProcess
 from gsanet.serve.limits import Limits, RequestError
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.extras import install_hint
 
 _PROBE_TIMEOUT = 20.0
 """Time limit for one file, in seconds."""
@@ -120,8 +121,11 @@ def _probe_image(file: Path, allow_mjpeg: bool) -> MediaInfo | None:
             height, width = orientation.size(image.height, image.width)
             count = getattr(image, "n_frames", 1) if format in ("GIF", "WEBP", "PNG", "AVIF") else 1
     except GsanetError as problem:
-        if "pip install" in str(problem):  # the package for this image format is missing
-            raise
+        if install_hint("heif") in str(problem):  # clients do not get this hint, because it has a path of the server
+            raise GsanetError(
+                "the upload is a HEIC photograph, and these need pillow-heif: save it as JPEG, or install gsanet "
+                "with the extra heif"
+            ) from None
         return None
     if format not in _IMAGE_SUFFIXES or (format == "JPEG" and allow_mjpeg and VideoFile(file).length > 1):
         return None

@@ -111,3 +111,12 @@ def test_onnx_runtime_writes_no_telemetry(tmp_path):
     folders = dict.fromkeys(("HOME", "TMPDIR", "XDG_CACHE_HOME"), str(tmp_path))
     subprocess.run([sys.executable, "-c", "import gsanet, onnxruntime"], env=environment | folders, check=True)
     assert not [file for file in tmp_path.rglob("*") if file.is_file()]
+
+
+def test_a_missing_dll_names_the_redistributable(tmp_path, monkeypatch):
+    message = "DLL load failed while importing onnxruntime_pybind11_state: Das angegebene Modul wurde nicht gefunden."
+    (tmp_path / "onnxruntime.py").write_text(f"raise ImportError({message!r})")
+    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.delitem(sys.modules, "onnxruntime")
+    with pytest.raises(GsanetError, match=r"Visual C\+\+ Redistributable from https"):
+        import_onnxruntime()

@@ -10,6 +10,7 @@ from typing import Any, TypeAlias
 from gsanet.runtime.onnx.gpu_rewrites import antialiased_nodes, rewrite_for_gpus
 from gsanet.runtime.onnx.protobuf import parse_model
 from gsanet.utils.errors import GsanetError, error_reason
+from gsanet.utils.extras import package_hint
 
 Provider: TypeAlias = "str | tuple[str, dict[str, Any]]"
 """Name of an execution provider, with its options if there are any."""
@@ -36,6 +37,9 @@ ONLY_ONNX = {
 }
 """Devices that PyTorch does not have -> installation that has them."""
 
+_REDISTRIBUTABLE = "Microsoft Visual C++ Redistributable from https://aka.ms/vs/17/release/vc_redist.x64.exe"
+"""It has ``MSVCP140.dll``, which neither Windows nor the wheel of ONNX Runtime contains."""
+
 
 def import_onnxruntime() -> Any:
     """Module ``onnxruntime``. Several packages install it: ``onnxruntime``, ``onnxruntime-gpu`` and others.
@@ -48,10 +52,10 @@ def import_onnxruntime() -> Any:
 
         onnxruntime.InferenceSession  # noqa: B018 - a damaged module lacks it
     except (ImportError, AttributeError) as error:
-        reason = error_reason(error)
-        raise GsanetError(
-            f"ONNX Runtime cannot be loaded ({reason}): run `pip install --force-reinstall onnxruntime`"
-        ) from None
+        reason, advice = error_reason(error), package_hint("--force-reinstall onnxruntime")
+        if "DLL load failed" in reason:  # only this part of the message is in English on every Windows
+            advice = f"install the latest {_REDISTRIBUTABLE}. If the error stays, {advice}"
+        raise GsanetError(f"ONNX Runtime cannot be loaded ({reason}): {advice}") from None
     return onnxruntime
 
 

@@ -14,6 +14,7 @@ from av.video.reformatter import VideoReformatter
 from av.video.stream import VideoStream
 
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.extras import package_hint
 from gsanet.utils.timing import parallel
 from gsanet.utils.types import ImageArray
 from gsanet.video.color.tags import default_matrix, rgb_to_yuv, tag_frame, tag_stream
@@ -174,7 +175,8 @@ class VideoWriter(FrameWriter):
         encoder = next((name for name in format.encoders if name in av.codecs_available), None)
         if encoder is None:
             names = " or ".join(format.encoders)
-            raise GsanetError(f"this build of PyAV has no encoder {names}; install PyAV from PyPI (pip install av)")
+            advice = package_hint("--force-reinstall av")
+            raise GsanetError(f"this build of PyAV has no encoder {names}; install PyAV from PyPI: {advice}")
         options = format.options_for(width * height)
         self._container = av.open(file, "w", format=format.container, container_options=dict(format.container_options))
         stream = self._container.add_stream(
