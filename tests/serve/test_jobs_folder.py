@@ -2,13 +2,15 @@
 
 import json
 import os
+import shutil
 import socket
 import time
+from pathlib import Path
 
 import pytest
 from serve_client import start_server
 
-from gsanet.serve.jobs_folder import jobs_folder, remove_expired_jobs
+from gsanet.serve.jobs_folder import job_folders, jobs_folder, make_job_folder, remove_expired_jobs, remove_job_folder
 from waiting import wait_until
 
 
@@ -19,7 +21,7 @@ def _temporary_folder(monkeypatch, tmp_path):
 
 def add_job(root, minutes_ago, finished=True):
     folder, then = root / f"{minutes_ago}-{finished}", time.time() - 60 * minutes_ago
-    folder.mkdir()
+    make_job_folder(folder)
     (folder / "job.json").write_text(json.dumps({"ended": then if finished else None}))
     os.utime(folder, (then, then))
     return folder
@@ -38,6 +40,27 @@ def test_jobs_of_an_earlier_release_stay_because_their_time_is_unknown(tmp_path)
     (root / "keep").unlink()
     remove_expired_jobs(tmp_path / "own")
     assert [job.exists() for job in jobs] == [True, True]
+
+
+def test_only_folders_of_a_server_are_jobs(tmp_path):
+    for stored in Path(__file__).parents[1].glob("released/*/jobs"):
+        shutil.copytree(stored, tmp_path, dirs_exist_ok=True)
+    make_job_folder(tmp_path / "upload")
+    jobs = {*filter(Path.is_dir, tmp_path.iterdir())}
+    for job in jobs:
+        shutil.copytree(job, f"{job} copy")
+    for name, text in enumerate(('{"id": "0", "folder": "0"}', "[]", "{", "null")):
+        (tmp_path / str(name)).mkdir()
+        (tmp_path / str(name) / "job.json").write_text(text)
+    assert len(jobs) > 1 and {*job_folders(tmp_path)} == jobs
+
+
+def test_a_partly_deleted_job_stays_marked(tmp_path, monkeypatch):
+    job = add_job(tmp_path, 0)
+    with monkeypatch.context() as patch:
+        patch.setattr(shutil, "rmtree", lambda folder, **_: [file.unlink() for file in folder.iterdir()])
+        remove_job_folder(job)
+    assert job_folders(tmp_path) == [job]
 
 
 @pytest.mark.process

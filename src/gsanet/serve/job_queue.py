@@ -9,13 +9,14 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import replace
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
 from gsanet.serve.clicks import ClickedMasks
 from gsanet.serve.exports import run_exports
 from gsanet.serve.job import JOB_JSON, RESULTS, STATE, Kind, ServedJob
-from gsanet.serve.jobs_folder import remove_expired_jobs
+from gsanet.serve.jobs_folder import job_folders, make_job_folder, remove_expired_jobs, remove_job_folder
 from gsanet.serve.limits import Limits, RequestError
 from gsanet.serve.openapi import JobStatus, Progress, ResultFile
 from gsanet.serve.probe import MediaProbe
@@ -38,7 +39,7 @@ class JobQueue:
     """Job queue of a server. All methods are thread-safe.
 
     Args:
-        root: private folder for the files of all jobs. The queue continues with the jobs in it, and deletes the rest.
+        root: folder for the files of all jobs. The queue continues with the jobs in it. Other files and folders stay.
         arguments: of :meth:`gsanet.Segmenter.from_pretrained`, for the workers.
         keeps_work: whether only downloads expire. All other jobs then stay until a client deletes them.
 
@@ -105,7 +106,7 @@ class JobQueue:
         job = ServedJob(job_id, self.root / job_id, kind)
         try:
             self._free_space()
-            job.folder.mkdir(mode=0o700)
+            make_job_folder(job.folder)
             yield job
         except OSError as error:
             raise RequestError(f"cannot store the upload: {error.strerror}", 413) from None
@@ -113,7 +114,7 @@ class JobQueue:
             with self._lock:
                 self._arriving[kind] -= 1
             if self.find(job.id) is None:
-                shutil.rmtree(job.folder, ignore_errors=True)
+                remove_job_folder(job.folder)
 
     def submit(self, job: ServedJob) -> None:
         """Add a job from :meth:`reserve`, whose files are complete, or a finished one that never expires."""
@@ -139,7 +140,8 @@ class JobQueue:
             speed, left, url = job.speed, job.seconds_left, f"/v1/jobs/{job.id}/results"
             speed, left = speed and round(speed, 2), left and round(left, 1)
             return JobStatus(
-                **{name: getattr(job, name) for name in ("id", "name", "state", "warnings", "notes", "error")},
+                **{name: getattr(job, name) for name in ("id", "name", "state", "notes", "error")},
+                warnings=[*job.warnings, *self._license_warnings(job)],
                 waiting_before=position,
                 starts_in=None if position is None else round(self._groups[job.kind].seconds_to_start(position)),
                 progress=Progress(frames=job.frames, total=job.total, frames_per_second=speed, seconds_left=left),
@@ -157,7 +159,7 @@ class JobQueue:
         with self._lock:
             self._groups[job.kind].cancel(job)
             self._jobs.pop(job.id, None)
-        shutil.rmtree(job.folder, ignore_errors=True)
+        remove_job_folder(job.folder)
 
     def counts(self) -> dict[str, int]:
         """Number of waiting, running and finished jobs."""
@@ -176,6 +178,13 @@ class JobQueue:
             group.close()
         self.probe.close()
         self.clicked_masks.close()
+
+    def _license_warnings(self, job: ServedJob) -> list[str]:
+        """An earlier server may have made the masks of a clip with other weights than the free ones of this server."""
+        first = self.find(job.origin) or job
+        if self.free_weights and not first.free_weights and first.ended is not None:
+            return [f"{job.name} was not cut out with the model {FREE}: for commercial use, upload it again"]
+        return []
 
     def _waiting(self, kind: Kind) -> list[ServedJob]:
         return [job for job in self._jobs.values() if job.kind == kind and job.state == "waiting"]
@@ -218,21 +227,21 @@ class JobQueue:
 
 
 def _stored_jobs(root: Path, keeps_unreadable: bool) -> Iterator[ServedJob]:
-    """Jobs of an earlier server, the oldest first. Folders without one, such as incomplete uploads, are deleted."""
-    for folder in sorted(filter(Path.is_dir, root.iterdir()), key=os.path.getmtime):
+    """Jobs of an earlier server, the oldest first. Its incomplete uploads are deleted."""
+    for folder in job_folders(root):
         try:
             job = JOB_JSON.validate_json((folder / STATE).read_bytes())
             if job.request:  # it raises an error for options that are no longer valid
                 yield replace(job, folder=folder)
         except (OSError, ValueError, GsanetError):
             if not (keeps_unreadable and (folder / STATE).exists()):  # a later version may have written it
-                shutil.rmtree(folder, ignore_errors=True)
+                remove_job_folder(folder)
 
 
-def folder_bytes(folder: Path) -> int:
-    """Size of all files in a folder. The jobs of a clip share hard links, which count once."""
+def folder_bytes(*folders: Path) -> int:
+    """Size of all files in some folders. The jobs of a clip share hard links, which count once."""
     sizes = {}
-    for parent, _, names in os.walk(folder):
+    for parent, _, names in chain.from_iterable(map(os.walk, folders)):
         for name in names:
             with suppress(OSError):  # another thread may delete it
                 status = Path(parent, name).stat()

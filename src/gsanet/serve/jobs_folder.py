@@ -1,4 +1,7 @@
-"""Folders with the jobs of servers: one for each user and port, in the temporary folder."""
+"""Folders with the jobs of servers: one for each user and port, in the temporary folder.
+
+Such a folder may hold other files, above all that of the app. Only :func:`job_folders` are ever read or deleted.
+"""
 
 import json
 import os
@@ -19,6 +22,9 @@ _PREFIX = "gsanet-jobs-"
 
 _LOCK, _KEEP = "lock", "keep"
 """Files in a folder: the lock of its server, and the minutes for which that server keeps jobs."""
+
+_MARKER = ".gsanet-job"
+"""File in the folder of a job. It holds the name of this folder, so a user's copy of the folder is no job."""
 
 _LOCK_SECONDS = 3.0
 """Time limit to get the lock. Another server holds it while it deletes expired jobs."""
@@ -47,6 +53,37 @@ def jobs_folder(port: int, keep: float) -> Iterator[Path]:
             ) from None
         write_text(root / _KEEP, str(keep))
         yield root
+
+
+def make_job_folder(folder: Path) -> None:
+    """Create the folder of a job. Raises an OSError if it exists."""
+    folder.mkdir(mode=0o700)
+    _mark(folder)
+
+
+def remove_job_folder(folder: Path) -> None:
+    """Delete the folder of a job. Windows keeps open files, so the rest stays marked for the next server."""
+    shutil.rmtree(folder, ignore_errors=True)
+    with suppress(OSError):
+        _mark(folder)
+
+
+def job_folders(root: Path) -> list[Path]:
+    """The folders in *root* that a server has created, the oldest first."""
+    return sorted(filter(_is_job_folder, root.iterdir()), key=os.path.getmtime)
+
+
+def _mark(folder: Path) -> None:
+    (folder / _MARKER).write_text(folder.name, "utf-8")
+
+
+def _is_job_folder(folder: Path) -> bool:
+    with suppress(OSError, ValueError):
+        return (folder / _MARKER).read_text("utf-8") == folder.name
+    with suppress(OSError, ValueError, TypeError, KeyError):  # releases up to ec5dfeec wrote no marker
+        job = json.loads((folder / STATE).read_bytes())
+        return job["id"] == folder.name and {"kind", "media", "views", "first_frames"} <= {*job}
+    return False
 
 
 def remove_expired_jobs(own: Path) -> None:
@@ -91,9 +128,9 @@ def _minutes_kept(root: Path) -> float:
 
 
 def _remove_jobs(root: Path, before: float) -> None:
-    for folder in filter(Path.is_dir, root.iterdir()):
+    for folder in job_folders(root):
         if _end_time(folder) < before:
-            shutil.rmtree(folder, ignore_errors=True)
+            remove_job_folder(folder)
 
 
 def _end_time(folder: Path) -> float:

@@ -10,8 +10,10 @@ from gsanet.segment import FrameResult
 from gsanet.segment.result import result_from_masks
 from gsanet.serve.job import ServedJob
 from gsanet.serve.job_queue import JobQueue
+from gsanet.serve.jobs_folder import make_job_folder
 from gsanet.serve.previews import PREVIEW, write_frame
 from gsanet.serve.probe import probe
+from gsanet.utils.files import unused_path
 from gsanet.video.open_clip import open_clip
 from gsanet.video.sample_clip import sample_clip
 
@@ -41,8 +43,9 @@ def add_sample(queue: JobQueue) -> None:
     """
     if queue.find(ID):
         return
-    job = ServedJob(ID, queue.root / ID, name="Big Buck Bunny.mp4", media=probe(sample_clip()), watch=True)
-    job.folder.mkdir(exist_ok=True)
+    folder = unused_path(queue.root / ID)
+    job = ServedJob(ID, folder, name="Big Buck Bunny.mp4", media=probe(sample_clip()), watch=True)
+    make_job_folder(folder)
     shutil.copyfile(sample_clip(), job.folder / job.clip)
     with (job.folder / PREVIEW).open("wb") as file:
         results = (result.copy_with(free_weights=queue.free_weights) for result in sample_results())

@@ -10,6 +10,7 @@ from contextlib import suppress
 from typing import Any
 
 from gsanet.serve.job import RESULTS, ServedJob
+from gsanet.serve.jobs_folder import remove_job_folder
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.worker_process import WorkerDiedError, WorkerProcess
 
@@ -105,7 +106,7 @@ class WorkerGroup:
             shutil.rmtree(job.folder / RESULTS, ignore_errors=True)
         if job.state == "cancelled":
             worker.close()  # a killed process may still count as alive for a moment
-            shutil.rmtree(job.folder, ignore_errors=True)  # the process may have written another file
+            remove_job_folder(job.folder)  # the process may have written another file
 
     def start(self, worker: WorkerProcess | None = None, *, may_download: bool = False) -> None:
         """Start a process, by default that of the next job, if it does not run. Wait until it is ready.

@@ -10,6 +10,7 @@ import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from itertools import chain, count
 from pathlib import Path
 from typing import IO, Any
 from unicodedata import normalize
@@ -243,6 +244,12 @@ def make_folder(folder: Path, advice: str = "") -> None:
     except OSError as error:
         reason = f"cannot make the folder {folder} ({error.strerror or error})"
         raise RetryableError(f"{reason}: {advice}" if advice else reason) from None
+
+
+def unused_path(path: Path) -> Path:
+    """*path* if nothing has this name. Otherwise the first free one of ``NAME-2.SUFFIX``, ``NAME-3.SUFFIX``, ..."""
+    numbered = (path.with_stem(f"{path.stem}-{number}") for number in count(2))
+    return next(free for free in chain([path], numbered) if not os.path.lexists(free))
 
 
 def try_lock(file: IO[Any] | int, *, inherited: bool = False) -> bool | None:
