@@ -12,9 +12,12 @@ from desktop_helpers import download_and_quit, open_result
 from page_helpers import wait_until
 
 from fake_networks import WITH_FAKE_NETWORKS
+from gsanet import GsanetError
+from gsanet.serve import desktop
 from gsanet.serve.desktop_routes import IDLE_SECONDS, Desktop
 from gsanet.serve.job import ServedJob
 from gsanet.serve.job_queue import JobQueue
+from gsanet.serve.jobs_folder import make_job_folder
 from gsanet.serve.limits import Limits
 
 
@@ -61,7 +64,7 @@ def test_the_app_ends_without_a_page_but_never_during_a_job():
 
 
 def test_a_full_disk_deletes_only_downloads(tmp_path):
-    (tmp_path / "later").mkdir()
+    make_job_folder(tmp_path / "later")
     (tmp_path / "later" / "job.json").write_text("of a later version")
     with closing(JobQueue(tmp_path, Limits(max_disk=1e-9), keeps_work=True)) as queue:
         for kind in ("segmentation", "export"):
@@ -69,3 +72,43 @@ def test_a_full_disk_deletes_only_downloads(tmp_path):
         with queue.reserve():
             assert [job.id for job in queue.jobs()] == ["segmentation"]
     assert (tmp_path / "later" / "job.json").exists()
+
+
+@pytest.mark.parametrize("is_earlier_release", [False, True])
+@pytest.mark.parametrize(
+    ("running", "arguments", "opens", "message"),
+    [
+        ("lite", {"name_or_path": "free"}, False, "--model lite: for free, choose Quit on http"),
+        ("free", {"name_or_path": "mine.onnx"}, False, "--model free: for mine.onnx"),
+        ("free", {"name_or_path": "lite"}, True, "--model free: for lite"),
+        ("lite", {"device": "cuda"}, True, "--device auto: for cuda"),
+        ("free", {"name_or_path": "free"}, True, ""),
+    ],
+)
+def test_a_second_start_reports_other_settings(
+    running, arguments, opens, message, is_earlier_release, tmp_path, monkeypatch, caplog
+):
+    def start_again(address):
+        monkeypatch.setattr(desktop, "try_lock", lambda _: False)  # a process gets its own lock twice
+        if opens:
+            desktop.run_app(None, arguments, shown.append)
+            assert shown == [address] and message in caplog.text and bool(message) == bool(caplog.text)
+        else:
+            with pytest.raises(GsanetError, match=message):
+                desktop.run_app(None, arguments, shown.append)
+            assert not shown
+
+    shown = []
+    monkeypatch.setenv("GSANET_DATA", str(tmp_path))
+    monkeypatch.setattr(desktop, "start_queue", Mock())
+    monkeypatch.setattr(Desktop, "wait", Mock())
+    if is_earlier_release:
+        monkeypatch.setattr(desktop, "Desktop", lambda queue, settings: Desktop(queue))
+    desktop.run_app(None, {"name_or_path": running}, start_again)
+
+
+def test_the_free_model_warns_of_clips_of_another_model(tmp_path):
+    with closing(JobQueue(tmp_path, arguments={"name_or_path": "free"})) as queue:
+        for id, origin, is_free in (("old", "", False), ("corrected", "old", True), ("new", "", True)):
+            queue.submit(ServedJob(id, tmp_path / id, origin=origin, free_weights=is_free, state="done", ended=1.0))
+        assert ["commercial use" in str(queue.status(job).warnings) for job in queue.jobs()] == [True, True, False]

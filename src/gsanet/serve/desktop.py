@@ -1,6 +1,7 @@
 """The server as a personal program: one process for each user, whose work stays in their data folder."""
 
 import json
+import logging
 import os
 import secrets
 import socket
@@ -24,6 +25,9 @@ from gsanet.serve.submissions import shown_name
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.files import try_lock, write_text
 from gsanet.utils.limits import MAX_IMAGE_PIXELS
+from gsanet.weights.packaged import FREE
+
+log = logging.getLogger("gsanet")
 
 HOST = "127.0.0.1"
 
@@ -33,6 +37,8 @@ _LIMITS = Limits(
     max_size=1e8, max_seconds=1e8, max_disk=1e8, max_pixels=_MEGAPIXELS, max_photo_pixels=_MEGAPIXELS, queue=10_000
 )
 """Beyond any disk. JSON has no infinity."""
+
+_DEFAULTS = {"model": "lite", "device": "auto"}
 
 _START_SECONDS = 120
 """Time for which a second start waits for the first one."""
@@ -52,7 +58,7 @@ def run_app(clip: Path | None, arguments: Mapping[str, Any], show: Callable[[str
         show: called with the address of the page.
 
     Raises:
-        GsanetError: the clip cannot be read, or the app cannot start.
+        GsanetError: the clip cannot be read, the app cannot start, or it runs with another model than the chosen one.
     """
     if clip is not None and not clip.is_file():
         raise GsanetError(f"no such file: {clip}")
@@ -64,7 +70,8 @@ def run_app(clip: Path | None, arguments: Mapping[str, Any], show: Callable[[str
 
     with (root / "lock").open("ab") as lock:
         while try_lock(lock) is False:  # the other process may be starting or ending
-            if _answers(port := _last_port(root)):
+            if status := _status(port := _last_port(root)):
+                _check_settings(_settings(arguments), status, address_of(HOST, port))
                 return show_page(port)
             if time.monotonic() > deadline:
                 raise GsanetError(f"another gsanet app uses {root}, and does not answer: end its process")
@@ -72,10 +79,33 @@ def run_app(clip: Path | None, arguments: Mapping[str, Any], show: Callable[[str
         return _serve(root, arguments, show_page)
 
 
+def _settings(arguments: Mapping[str, Any]) -> dict[str, str]:
+    """The options of a start. A file has its absolute path, because another start has another working directory."""
+    model = str(arguments.get("name_or_path", _DEFAULTS["model"]))
+    is_file = model not in (FREE, _DEFAULTS["model"]) and Path(model).exists()
+    device = str(arguments.get("device", _DEFAULTS["device"]))
+    return {"model": str(Path(model).resolve()) if is_file else model, "device": device}
+
+
+def _check_settings(wanted: Mapping[str, str], status: Mapping[str, Any], address: str) -> None:
+    """Reports the settings that the running app lacks. A chosen model is required, because it decides the license."""
+    # The app of release ec5dfeec reports only whether its model is free.
+    running = status.get("settings") or _DEFAULTS | ({"model": FREE} if status.get("free_weights") else {})
+    for name, value in wanted.items():
+        if running[name] != value:
+            message = (
+                f"the app is already running with --{name} {running[name]}: for {value}, choose Quit on {address} and "
+                "start it again"
+            )
+            if name == "model" and value != _DEFAULTS[name]:
+                raise GsanetError(message)
+            log.warning(message)
+
+
 def _serve(root: Path, arguments: Mapping[str, Any], show_page: Callable[[int], None]) -> None:
     with _listen(root) as server_socket, closing(JobQueue(root, _LIMITS, arguments, keeps_work=True)) as queue:
         start_queue(queue, page=True)
-        desktop = Desktop(queue)
+        desktop = Desktop(queue, _settings(arguments))
         server = http_server(application(queue, lambda: None, routes=desktop.routes()))
         with ThreadPoolExecutor(1) as pool:
             running = pool.submit(server.run, [server_socket])
@@ -88,9 +118,18 @@ def _serve(root: Path, arguments: Mapping[str, Any], show_page: Callable[[int], 
             running.result()
 
 
+def _port_file(root: Path) -> Path:
+    """The file with the port of the app. It has another name if a file or folder of the user is called ``port``."""
+    file = root / "port"
+    with suppress(OSError):
+        if not os.path.lexists(file) or (file.stat().st_size <= 5 and file.read_bytes().isdigit()):
+            return file
+    return root / ".gsanet-port"
+
+
 def _last_port(root: Path) -> int:
     with suppress(OSError, ValueError):
-        return int((root / "port").read_text("utf-8")) % 65536
+        return int(_port_file(root).read_text("utf-8")) % 65536
     return 0
 
 
@@ -100,15 +139,16 @@ def _listen(root: Path) -> socket.socket:
         server_socket = listen(HOST, _last_port(root))
     except GsanetError:
         server_socket = listen(HOST, 0)
-    write_text(root / "port", str(server_socket.getsockname()[1]))
+    write_text(_port_file(root), str(server_socket.getsockname()[1]))
     return server_socket
 
 
-def _answers(port: int) -> bool:
-    with suppress(OSError, HTTPException), closing(HTTPConnection(HOST, port, timeout=5)) as connection:
+def _status(port: int) -> dict[str, Any] | None:
+    with suppress(OSError, HTTPException, ValueError), closing(HTTPConnection(HOST, port, timeout=5)) as connection:
         connection.request("GET", "/v1/app")
-        return connection.getresponse().status == 200
-    return False
+        if (answer := connection.getresponse()).status == 200:
+            return dict(json.load(answer))
+    return None
 
 
 def _upload(port: int, clip: Path) -> str:

@@ -1,6 +1,7 @@
 """The routes that only the page of ``gsanet app`` has: all clips of the user, and Quit."""
 
 import threading
+from collections.abc import Mapping
 from typing import Any
 
 from fastapi import APIRouter
@@ -14,10 +15,10 @@ IDLE_SECONDS = 300
 
 
 class Desktop:
-    """State of the app beside its *queue*."""
+    """State of the app beside its *queue*. A second start compares its own *settings* with those of the app."""
 
-    def __init__(self, queue: JobQueue) -> None:
-        self._queue, self._idle_ticks = queue, 0
+    def __init__(self, queue: JobQueue, settings: Mapping[str, str] | None = None) -> None:
+        self._queue, self._settings, self._idle_ticks = queue, settings or {}, 0
         self._quit = threading.Event()
 
     def routes(self) -> APIRouter:
@@ -38,10 +39,11 @@ class Desktop:
                 clips.setdefault(key, {"key": key, "name": job.name, "jobs": []})["jobs"].append(job.id)
         return {
             "clips": [*clips.values()],
-            "bytes": folder_bytes(queue.root) - folder_bytes(queue.root / sample.ID),
+            "bytes": folder_bytes(*(job.folder for job in self._own_jobs())),
             "folder": str(queue.root),
             "busy": self._is_busy(),
             "free_weights": queue.free_weights,
+            "settings": self._settings,
         }
 
     def delete_clip(self, key: str) -> None:
