@@ -32,9 +32,10 @@ def remote_store(monkeypatch):
 
 
 def write_results(folder, *names):
+    saved = [Path(Path(name).parts[0]).stem for name in names]
     for name in (*names, "summary.json"):
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        (folder / name).write_text(json.dumps({"versions": {}, "of": name}))
+        (folder / name).write_text(json.dumps({"versions": {}, "of": name, "saved": saved}))
     return folder
 
 
@@ -64,18 +65,20 @@ def test_summary_is_written_last_and_removed_first(remote_store, tmp_path, monke
     remote_store.put(folder, "a")
     assert [name.rpartition("/")[2] for name in calls] == ["00000.png", "overlay.mp4", "summary.json", MARK]
     assert files(remote_store) == ["a/masks/00000.png", "a/overlay.mp4", "a/summary.json"]
-    assert remote_store.summaries(["a", "gone"]) == {"a": {"versions": {}, "of": "summary.json"}}
+    summary = {"versions": {}, "of": "summary.json", "saved": ["masks", "overlay"]}
+    assert remote_store.summaries(["a", "gone"]) == {"a": summary}
     calls.clear()
     remote_store.put(write_results(tmp_path / "b", "masks/00001.png"), "a")
     assert calls[0] == "-/bucket/masks/a/summary.json"
     assert files(remote_store) == ["a/masks/00001.png", "a/summary.json"], "the old files are removed"
 
 
-def test_other_files_stay(remote_store, tmp_path):
+@pytest.mark.parametrize("name", ["notes.txt", "alpha.webm", "masks/best.png", "cutout/00000.png"])
+def test_other_files_stay(remote_store, tmp_path, name):
     remote_store.put(write_results(tmp_path / "old", "masks/00000.png"), "a")
-    fsspec.filesystem("memory").pipe_file("/bucket/masks/a/notes.txt", b"mine")
+    fsspec.filesystem("memory").pipe_file(f"/bucket/masks/a/{name}", b"mine")
     remote_store.put(write_results(tmp_path / "new", "masks/00001.png"), "a")
-    assert files(remote_store) == ["a/masks/00001.png", "a/notes.txt", "a/summary.json"]
+    assert files(remote_store) == sorted(["a/masks/00001.png", f"a/{name}", "a/summary.json"])
 
 
 def test_interrupted_upload_is_repeated(remote_store, tmp_path, monkeypatch):
@@ -100,6 +103,15 @@ def test_interrupted_upload_is_repeated(remote_store, tmp_path, monkeypatch):
     monkeypatch.setattr(fs, "put_file", put)
     remote_store.put(folder, "a")
     assert files(remote_store) == ["a/masks/00000.png", "a/masks/00001.png", "a/summary.json"]
+
+
+def test_files_of_an_interrupted_upload_are_removed(remote_store, tmp_path, monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setattr(remote_store, "_delete", lambda path: None)  # the marker stays
+        remote_store.put(write_results(tmp_path / "old", "alpha.webm"), "a")
+    fsspec.filesystem("memory").mv("/bucket/masks/a/summary.json", "/bucket/masks/a/overlay.mp4")
+    remote_store.put(write_results(tmp_path / "new", "masks/00001.png"), "a")
+    assert files(remote_store) == ["a/masks/00001.png", "a/overlay.mp4", "a/summary.json"]
 
 
 def test_folders_not_made_by_gsanet_are_refused(remote_store, tmp_path):

@@ -10,6 +10,7 @@ from typing import Any
 
 from gsanet.results.annotations import RECORDS
 from gsanet.results.stored_masks import FROM_OBJECTS
+from gsanet.results.summary import name_pattern
 from gsanet.results.writer import IMAGES, VIDEOS, video_name
 from gsanet.video.images.io import SUFFIXES
 
@@ -27,7 +28,17 @@ def is_output(path: PurePath) -> bool:
 
 
 def is_output_of(path: PurePath, summary: Mapping[str, Any]) -> bool:
-    """Whether *path* is an output of the run with this *summary*."""
+    """Whether *path* is an output of the run with this *summary*, and so may be deleted. ``masks/best.png`` is not."""
+    if not may_be_output_of(path, summary):
+        return False
+    if path.parent.as_posix() in (".", "yolo"):  # files of the whole clip
+        return True
+    first_frames = [shot["first_frame"] for shot in summary.get("shots", ())[:1]] or ["0"]
+    return name_pattern(path.stem) in (summary.get("frame_patterns") or map(name_pattern, first_frames))
+
+
+def may_be_output_of(path: PurePath, summary: Mapping[str, Any]) -> bool:
+    """Whether the run with this *summary* writes *path* if its clip has a frame of this name."""
     kind, saved = PurePath(path.parts[0]).stem, {*summary.get("saved", ())}
     if saved & FROM_OBJECTS and "masks" in saved:
         saved.add("ids")

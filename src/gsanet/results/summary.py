@@ -1,11 +1,14 @@
 """Collects the areas, shots and objects of a clip, for ``summary.json``."""
 
+import re
 import zlib
+from pathlib import Path
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet.segment.matting.network import NONE, PACKAGED
 from gsanet.segment.result import FrameResult
 from gsanet.video.inputs.image_sequence import shorten_list
 
@@ -13,6 +16,16 @@ from gsanet.video.inputs.image_sequence import shorten_list
 def hash_mask(mask: NDArray[np.bool_]) -> str:
     """Hash of a mask (H,W). It shows later whether the mask was edited."""
     return f"{zlib.crc32(np.packbits(mask).tobytes()):08x}"
+
+
+def name_pattern(name: str) -> str:
+    """Name of a frame with 0 for each number. The frames of a clip usually have one pattern."""
+    return re.sub(r"\d+", "0", name)
+
+
+def matting_file(matting: str | None) -> dict[str, str]:
+    """The entry of a summary for the option *matting*, if it names a file."""
+    return {} if not matting or matting in (PACKAGED, NONE) else {"matting_file": str(Path(matting).absolute())}
 
 
 class UnsureTimes:
@@ -47,6 +60,8 @@ class ClipSummary:
         self._objects: dict[int, dict[str, Any]] = {}
         self._max_areas: dict[int, int] = {}
         self._has_ids = False
+        self._patterns: dict[str, None] = {}
+        self._matting: str | None = None
         self._hashes: list[str] = []
         self._unsure = UnsureTimes()
         self._ious: list[float] = []
@@ -60,6 +75,8 @@ class ClipSummary:
         self._unsure.add(result)
         self._ious += [] if result.predicted_iou is None else [result.predicted_iou]
         name, time = result.name, round(result.time, 3)
+        self._patterns[name_pattern(name)] = None
+        self._matting = result.matting
         if result.shot == len(self._shots):
             self._shots.append({"first_frame": name, "last_frame": name, "start": time, "end": time})
         del self._shots[result.shot + 1 :]  # after a flash, the shot before it continues
@@ -82,7 +99,8 @@ class ClipSummary:
         """Values for JSON: ``frames``, ``mean_mask_area``, ``shots``, ``mask_hashes`` and, with tracking, ``ids``.
 
         With the tracker, there are ``mean_predicted_iou`` and ``unsure``, too. A shot on a plain
-        backdrop has its color as ``backdrop``, and the clip has that of the first such shot.
+        backdrop has its color as ``backdrop``, and the clip has that of the first such shot. Frames with
+        irregular names add ``frame_patterns``, and a matting network of the user adds ``matting_file``.
 
         The area of an object is a fraction of the frame, averaged over the frames with the object. Its box is x, y,
         width and height where the object is largest.
@@ -102,5 +120,7 @@ class ClipSummary:
             **({"backdrop": backdrops[0]} if backdrops else {}),
             **({"ids": ids} if self._has_ids else {}),
             **(ious or {}),
+            **({"frame_patterns": [*self._patterns]} if len(self._patterns) > 1 else {}),
+            **matting_file(self._matting),
             "mask_hashes": " ".join(self._hashes),  # a list would have a line for each frame
         }

@@ -5,20 +5,21 @@ rename. There, a clip is complete once it has its ``summary.json``, which is wri
 identifies the incomplete output.
 """
 
+import json
 import time
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from pathlib import Path, PurePath
 from typing import Any, TypeVar
 
-from gsanet.results.output_paths import is_output
+from gsanet.results.output_paths import is_output_of
 from gsanet.results.summary_file import parse_summary
 from gsanet.utils.errors import GsanetError, RetryableError, error_reason
 from gsanet.utils.text_files import FileFormatError
 from gsanet.video.inputs.file_kinds import SUMMARY
 
 MARK = ".gsanet-upload"
-"""Marker file in a remote folder during an upload. It remains if the writer is killed."""
+"""Marker file during an upload. It lists the old and new outputs, and remains if the writer is killed."""
 
 _TRIES = 4
 PAUSE = 0.5
@@ -77,14 +78,24 @@ class RemoteStore:
         subfolders = {Path(), *(file.parent.relative_to(folder) for file in files)} if self._renames else ()
         for subfolder in sorted(subfolders):
             self._try(self._files.makedirs, f"{target}/{subfolder.as_posix()}".removesuffix("/."), exist_ok=True)
-        self._upload(self._files.pipe_file, f"{target}/{MARK}", b"gsanet\n")
-        existing = self._paths(self._files.find, target)
-        old_files = [path for path in existing if is_output(PurePath(path.removeprefix(f"{target}/")))]
-        for path in sorted(old_files, key=lambda path: not path.endswith(f"/{SUMMARY}")):
-            self._delete(path)
+        old, new = self._outputs(target), [file.relative_to(folder).as_posix() for file in files]
+        self._upload(self._files.pipe_file, f"{target}/{MARK}", json.dumps(sorted({*old, *new})).encode())
+        for path in sorted(old, key=lambda path: path != SUMMARY):
+            self._delete(f"{target}/{path}")
         for file in sorted(files, key=lambda file: file == folder / SUMMARY):
             self._upload(self._files.put_file, str(file), f"{target}/{file.relative_to(folder).as_posix()}")
         self._delete(f"{target}/{MARK}")
+
+    def _outputs(self, target: str) -> list[str]:
+        """Relative paths of the files in *target* that its summary or an interrupted upload accounts for."""
+        paths = [path.removeprefix(f"{target}/") for path in self._paths(self._files.find, target)]
+        if not paths:
+            return []
+        text, mark = self._try(self._read, [f"{target}/{SUMMARY}", f"{target}/{MARK}"])
+        summary, listed = _finished_summary(text) or {}, {SUMMARY}
+        with suppress(ValueError):  # markers of releases up to ec5dfeec have no list
+            listed.update(json.loads(mark))
+        return [path for path in paths if path in listed or (path and is_output_of(PurePath(path), summary))]
 
     def _upload(self, operation: Callable[..., object], *arguments: object) -> None:
         try:
