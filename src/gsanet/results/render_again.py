@@ -1,5 +1,6 @@
 """Writes finished results again from their masks, with other edits, backgrounds and formats."""
 
+import logging
 import os
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
@@ -12,17 +13,22 @@ from gsanet.results.file_names import ID
 from gsanet.results.file_writer import FileWriter
 from gsanet.results.folders import lock_folders
 from gsanet.results.stored_masks import find_masks, missing_sources
-from gsanet.results.stored_results import StoredResults
+from gsanet.results.stored_results import OF_OTHER_CLIP, StoredResults
 from gsanet.results.summary_file import read_summary, source_mismatch
 from gsanet.results.two_passes import Progress
 from gsanet.results.writer import CUTOUTS, parse_outputs
-from gsanet.segment.matting.network import PACKAGED
+from gsanet.segment.matting.network import NONE, PACKAGED, VARIABLE
 from gsanet.segment.object_choice import prompt_text
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.input_files import protect_inputs
 from gsanet.video.inputs.input_files import input_files
 
-_OF_CUTOUTS = ("background", "background_hash", "matting", "edits", "crop_box")
+log = logging.getLogger("gsanet")
+
+_MASKS = ("masks", "ids", "probability")
+"""Outputs from which all others are made."""
+
+_OF_CUTOUTS = ("background", "background_hash", "matting", "matting_file", "edits", "crop_box")
 """Keys of a summary that describe its cut-outs."""
 
 
@@ -49,7 +55,9 @@ def render(
         save: the contents of a file, or the outputs of a folder. A folder has those of the results if None.
         background: of a ``composite``. In a folder, that of the results if None.
         clip: where the clip is now; None if it has not moved.
-        matting, device: as for :class:`gsanet.Segmenter`.
+        matting: as for :class:`gsanet.Segmenter`; that of the results if None. If their file is missing or has
+            changed, no network is used, with a warning.
+        device: as for :class:`gsanet.Segmenter`.
         overwrite: whether to replace existing files. Other files in a folder always stay.
         progress: called with the number of finished frames and the number of all frames.
         on_file: called with the path of each finished file or folder.
@@ -69,7 +77,7 @@ def render(
         if writer.name.has_id and not (stored.folder / "ids").is_dir():
             raise GsanetError(f"{stored.folder} has no objects for {ID}: segment the clip with `--save masks,ids`")
         if writer.content in CUTOUTS:
-            stored.require_matting()
+            stored = _with_matting(stored)
         with protect_inputs(input_files([stored.source], text, *find_masks(stored.folder).values())):
             written = writer.write(lambda images: stored.read(stored.clip), progress)
     elif ID in str(out):
@@ -83,6 +91,15 @@ def render(
         for path in written:
             on_file(path)
     return written[0]
+
+
+def _with_matting(stored: StoredResults) -> StoredResults:
+    """Chooses the matting network. The packaged one never replaces a file of the user, because of its license."""
+    if not stored.lacks_matting:
+        return stored
+    problem = f"the matting network of {stored.folder} is not there or has changed"
+    log.warning("%s, so edges are made without a network: --matting says where it is now", problem)
+    return replace(stored, chosen_matting=NONE)
 
 
 def _write_folder(
@@ -99,33 +116,43 @@ def _write_folder(
     if not in_place and folder.exists() and not (overwrite and existing):
         advice = "--overwrite replaces its outputs" if existing else "choose another --out"
         raise GsanetError(f"{folder} exists already: {advice}")
+    is_other_clip = not in_place and bool(existing) and not _is_same_clip(stored, folder, existing)
+    if is_other_clip:  # its outputs stay like files of the user
+        existing = {OF_OTHER_CLIP: _MASKS}
     kinds = _choose_outputs(stored, existing, save, background, edits, in_place)
     if not overwrite and (replaced := sorted({*kinds} & {*existing.get("saved", ())})):
         raise GsanetError(f"{folder} has {', '.join(replaced)} already: --overwrite replaces them, or give an --out")
     if background is None and "composite" in kinds:
         background = stored.find_background()
+    if not CUTOUTS.isdisjoint(kinds):
+        stored = _with_matting(stored)
     target = stored if in_place else _other_folder(stored, folder, existing, kinds)
     with target.rewrite(stored.read(stored.clip), kinds, background, edits, progress, overwrite=overwrite):
         pass  # the summary keeps the values of the first run
+    if is_other_clip:
+        log.warning("%s held the results of another clip or time range: its files stay unless replaced", folder)
+
+
+def _is_same_clip(stored: StoredResults, folder: Path, existing: Mapping[str, Any]) -> bool:
+    is_same_part = existing.get("part") == stored.summary.get("part")
+    return is_same_part and not source_mismatch(stored.source, str(folder), existing)
 
 
 def _other_folder(
     stored: StoredResults, folder: Path, existing: Mapping[str, Any], kinds: Sequence[str]
 ) -> StoredResults:
-    """The *folder* that gets the outputs *kinds* of other results. It has the summary *existing*, or an empty one.
-
-    Raises:
-        GsanetError: the folder would mix the outputs of two clips.
-    """
-    is_same_part = existing.get("part") == stored.summary.get("part")
-    if existing and (not is_same_part or source_mismatch(stored.source, str(folder), existing)):
-        raise GsanetError(f"{folder} holds the results of another clip or time range: choose another --out")
-    of_masks = existing if find_masks(folder) and "masks" not in kinds else stored.summary
-    summary = {key: value for key, value in of_masks.items() if key not in _OF_CUTOUTS}
+    """The *folder* that gets the outputs *kinds* of other results. It has the summary *existing*, or an empty one."""
+    keeps_masks = find_masks(folder) and "masks" not in kinds and OF_OTHER_CLIP not in existing
+    of_masks = existing if keeps_masks else stored.summary
+    summary = {key: value for key, value in of_masks.items() if key not in (*_OF_CUTOUTS, OF_OTHER_CLIP)}
     summary |= {key: existing[key] for key in _OF_CUTOUTS if key in existing} | {"saved": existing.get("saved", [])}
+    if others := [kind for kind in existing.get(OF_OTHER_CLIP, ()) if kind not in kinds and (folder / kind).is_dir()]:
+        summary[OF_OTHER_CLIP] = others
     if not CUTOUTS.isdisjoint(kinds):
         summary["matting"] = stored.summary.get("matting", PACKAGED)
-    return replace(stored, folder=folder, summary=summary)
+    # A file may be near only the first folder. That of the variable stays out of summaries, which a server publishes.
+    matting = stored.chosen_matting if os.environ.get(VARIABLE) else stored.matting
+    return replace(stored, folder=folder, summary=summary, chosen_matting=matting)
 
 
 def _choose_outputs(
@@ -148,7 +175,7 @@ def _choose_outputs(
     if edits.given() != existing.get("edits", {}) and not CUTOUTS.isdisjoint(wanted):
         wanted |= CUTOUTS & {*existing.get("saved", ())}
     if in_place:
-        wanted -= {kind for kind in ("masks", "ids", "probability") if (stored.folder / kind).is_dir()}
+        wanted -= {kind for kind in _MASKS if (stored.folder / kind).is_dir()}
     if not wanted:
         raise GsanetError(f"{stored.folder} has no cut-out to write again: name one, as in --save alpha, or an --out")
     for output, reason in missing_sources(wanted, stored.folder, stored.summary).items():

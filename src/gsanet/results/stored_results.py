@@ -15,9 +15,9 @@ import numpy as np
 from gsanet.results.background import DEFAULT_BACKGROUND, background_hash, check_background
 from gsanet.results.edits import Edits
 from gsanet.results.folders import atomic_folder, copy_tree
-from gsanet.results.output_paths import is_output_of
+from gsanet.results.output_paths import is_output_of, may_be_output_of
 from gsanet.results.stored_masks import find_masks, read_results, read_stored_mask
-from gsanet.results.summary import hash_mask
+from gsanet.results.summary import hash_mask, matting_file
 from gsanet.results.summary_file import matting_hash, read_summary, source_mismatch, write_summary
 from gsanet.results.two_passes import Progress, Results, find_crop
 from gsanet.results.write_loop import write_results
@@ -34,11 +34,14 @@ from gsanet.utils.types import ProbMap
 from gsanet.video.clip import Clip, Frame
 from gsanet.video.inputs.clip_spec import ClipSpec, parse_clip
 from gsanet.video.inputs.file_kinds import SUMMARY, folders_in
-from gsanet.video.inputs.fingerprint import source_fingerprint
+from gsanet.video.inputs.fingerprint import hash_files, source_fingerprint
 from gsanet.video.inputs.input_files import input_files
 from gsanet.video.open_clip import open_clip
 from gsanet.video.trim import TimeRange
 from gsanet.weights.packaged import FREE
+
+OF_OTHER_CLIP = "of_other_clip"
+"""Key of a summary: the folders with masks of another clip, which ``render`` has left beside its outputs."""
 
 
 @dataclass(frozen=True)
@@ -81,6 +84,7 @@ class StoredResults:
         if summary is None or not find_masks(folder):
             raise GsanetError(f"{folder} has no masks of gsanet segment: save them with `--save masks`")
         check_schema(summary, str(folder / SUMMARY), _RequiredKeys)
+        _require_own_masks(folder, summary)
         source, time_range = _find_clip(summary, folder, moved_clip), TimeRange(**summary.get("part", {}))
         fps = Fraction(summary["fps"] * time_range.every).limit_denominator(1001)  # for images, which have none
         clip = open_clip(source, fps=fps, **time_range.to_dict())
@@ -100,13 +104,35 @@ class StoredResults:
 
     @property
     def matting(self) -> str | None:
-        """The option ``matting`` for new cut-outs. A stored ``none`` holds until the user chooses a network."""
-        stored = NONE if self.summary.get("matting") == NONE else None
-        return self.chosen_matting or os.environ.get(VARIABLE) or stored
+        """The option ``matting`` for new cut-outs. The stored one holds until the user chooses another."""
+        return self.chosen_matting or os.environ.get(VARIABLE) or self._stored_matting
+
+    @cached_property
+    def _stored_matting(self) -> str | None:
+        """``none``, or the file with the stored hash. Releases up to ec5dfeec stored no path, and files may move."""
+        stored = self.summary.get("matting", PACKAGED)
+        if stored in (PACKAGED, NONE):
+            return NONE if stored == NONE else None
+        files = [Path(self.summary.get("matting_file", ""))]
+        for folder in self._nearby_folders:
+            with suppress(OSError):
+                files += folder.glob("*.onnx")
+        # Path.is_file() raises an error in a folder of another user.
+        return next((str(file) for file in filter(os.path.isfile, files) if hash_files([file]) == stored), None)
+
+    @property
+    def _nearby_folders(self) -> list[Path]:
+        """The working directory, and all folders around the results and the clip."""
+        return [Path(), *self.folder.absolute().parents, *(self.source.path or self.folder).absolute().parents]
+
+    @property
+    def lacks_matting(self) -> bool:
+        """Whether the cut-outs were made with a matting network of the user that is missing or has changed."""
+        return self.matting is None and self.summary.get("matting", PACKAGED) != PACKAGED
 
     def require_matting(self) -> None:
         """Raises a GsanetError if the packaged matting network would silently replace a file of the user."""
-        if self.matting is None and self.summary.get("matting", PACKAGED) != PACKAGED:
+        if self.lacks_matting:
             raise GsanetError(f"the cut-outs of {self.folder} were made with another --matting: give it again")
 
     @property
@@ -122,6 +148,7 @@ class StoredResults:
 
     def read(self, frames: Iterable[Frame]) -> Results:
         """The stored results of some *frames* of the clip."""
+        _require_own_masks(self.folder, self.summary)
         hashes = dict(enumerate(self.summary.get("mask_hashes", "").split()))
         corrected_shots = {self._shot_at(self.clip.index_of(name) or 0) for name in self.summary.get("corrected", ())}
         for result in read_results(frames, self.folder, self.options.get("threshold", THRESHOLD)):
@@ -161,7 +188,7 @@ class StoredResults:
         text, stored_hash = str(self.summary.get("background", DEFAULT_BACKGROUND)), self.summary.get("background_hash")
         if not stored_hash:  # only files have a hash
             return text
-        for folder in (Path(), *self.folder.absolute().parents, *(self.source.path or self.folder).absolute().parents):
+        for folder in self._nearby_folders:
             if background_hash(str(folder / text))["background_hash"] == stored_hash:
                 return str(folder / text)
         raise GsanetError(
@@ -224,6 +251,7 @@ class StoredResults:
             self.require_matting()
             summary.pop("crop_box", None)
             summary["matting"] = matting_hash(self.matting, self.cutout_fields["free_weights"])
+            summary |= matting_file(self.chosen_matting)
             if edits.given() != summary.get("edits", {} if CUTOUTS & self.saved else None):
                 summary["edits"] = edits.given()
         return summary
@@ -231,12 +259,19 @@ class StoredResults:
     def _require_free_names(self, summary: Mapping[str, Any]) -> None:
         """Checks that no file of the user has the name of an output that only the new *summary* lists."""
         for file in self.folder.rglob("*"):
-            if _is_only_in(summary, self.summary, file.relative_to(self.folder)):
+            path = file.relative_to(self.folder)
+            if may_be_output_of(path, summary) and not may_be_output_of(path, self.summary):
                 raise GsanetError(f"{file} exists already: rename it, or replace it with `gsanet render --overwrite`")
 
 
 def _is_only_in(summary: Mapping[str, Any], other: Mapping[str, Any], path: Path) -> bool:
     return is_output_of(path, summary) and not is_output_of(path, other)
+
+
+def _require_own_masks(folder: Path, summary: Mapping[str, Any]) -> None:
+    for kind in summary.get(OF_OTHER_CLIP, ()):
+        if (folder / kind).is_dir():
+            raise GsanetError(f"{folder / kind} belongs to another clip than {summary['source']}: move it away")
 
 
 def find_results(folder: Path) -> Path:

@@ -2,6 +2,7 @@
 
 import json
 import shutil
+from contextlib import nullcontext
 
 import numpy as np
 import pytest
@@ -64,7 +65,6 @@ def shrink_mask(folder, clip):
     [
         (change_source, "has changed"),
         (damage_summary, r"summary\.json is not JSON .*line \d+"),
-        (name_own_matting, "matting"),
         (shrink_mask, "scale it to 96x64"),
     ],
 )
@@ -74,6 +74,11 @@ def test_a_guard_names_the_cause_and_changes_nothing(rewrite, folder, clip, dama
     with pytest.raises(GsanetError, match=message):
         rewrite()
     assert contents(folder.parent) == before
+
+
+@pytest.mark.parametrize("rewrite", ["resume", "correct"], indirect=True)
+def test_a_missing_matting_network_changes_nothing(rewrite, folder, clip):
+    test_a_guard_names_the_cause_and_changes_nothing(rewrite, folder, clip, name_own_matting, "matting")
 
 
 def test_a_linked_folder_stays_a_link_and_shares_its_lock(rewrite, folder, tmp_path):
@@ -127,3 +132,28 @@ def test_rendering_into_other_results_keeps_their_masks(folder, tmp_path):
     render(folder, other.parent, save="alpha", overwrite=True)
     assert np.all(Image.open(other / "masks" / "00001.png"))
     assert summary(other) == summary(folder) | {"saved": sorted([*SAVED, "alpha"])}
+
+
+@pytest.mark.parametrize("names", [("take_9", "take_10"), ("cat", "dog")])
+def test_overwrite_tells_frames_from_other_images(segmenter, tmp_path, names):
+    (tmp_path / "images").mkdir()
+    for name in names:
+        Image.new("RGB", (96, 64)).save(tmp_path / "images" / f"{name}.png")
+    folder = segment_to_folder(tmp_path / "images", tmp_path / "out", segmenter=segmenter, save="masks,frames,yolo")
+    mine = shutil.copy(folder / "masks" / f"{names[0]}.png", folder / "masks" / f"{names[0]} copy.png")
+    segment_to_folder(tmp_path / "images", folder.parent, segmenter=segmenter, save="coco", existing="overwrite")
+    assert contents(folder).keys() == {mine, folder / "coco.json", folder / "summary.json"}
+
+
+@pytest.mark.parametrize("save", ["alpha", "masks", "masks,ids"])
+def test_rendering_onto_another_clip_deletes_nothing(folder, segmenter, clip, tmp_path, caplog, save):
+    (tmp_path / "b").mkdir()
+    change_source(folder, other_clip := shutil.copy(clip, tmp_path / "b" / "clip.mp4"))
+    other = segment_to_folder(other_clip, tmp_path / "b", segmenter=segmenter, save=SAVED, grow=3)
+    kept = {file: data for file, data in contents(other).items() if file.parent.name not in ("clip", *save.split(","))}
+    for _ in range(2):
+        assert render(folder, other.parent, save=save, overwrite=True) == other
+    assert kept.items() < contents(other).items() and caplog.text.count("another clip") == 1
+    assert (summary(other)["source"], summary(other)["saved"]) == (str(clip), sorted(save.split(",")))
+    with nullcontext() if "ids" in save else pytest.raises(GsanetError, match="belongs to another clip"):
+        render(other, tmp_path / "again", save="coco")
