@@ -97,7 +97,7 @@ def open_cache(
                 progress(len(shapes), len(items))
     # Write the index last, so that its data file always exists.
     write_text(index, json.dumps({"data": data, "shapes": shapes, "offsets": offsets}))
-    for old in folder.glob("data.*.bin"):
+    for old in folder.glob(f"data.{'[0-9a-f]' * 16}.bin"):
         if old.name != data:
             old.unlink(missing_ok=True)
     return ArrayCache(folder)

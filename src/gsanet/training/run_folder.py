@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import make_folder, remove_leftovers, try_lock, write_text
+from gsanet.utils.files import make_folder, move, remove_leftovers, try_lock, unused_path, write_text
 from gsanet.utils.input_files import find_input
 from gsanet.utils.text_files import read_json
 
@@ -34,6 +34,11 @@ if TYPE_CHECKING:
 log = logging.getLogger("gsanet")
 
 _PACKAGES = ("gsanet", "torch", "torchvision", "timm", "lightning-fabric", "opencv-python-headless", "numpy")
+
+_FILES = (
+    "README.md", "run.json", "recipe.toml", "environment.json", "metrics.csv", "best.safetensors", "last.safetensors",
+)  # fmt: skip
+"""Files that a run replaces. Other programs use the same names."""
 
 
 class RunFolder:
@@ -72,6 +77,8 @@ class RunFolder:
         import tomli_w
 
         remove_leftovers(self.path)
+        if not self._has_run():
+            self._rename_other_files()
         self._run: dict[str, Any] = {
             "stage": stage.name,
             "steps": stage.config.steps,
@@ -89,6 +96,17 @@ class RunFolder:
             log.warning("%s; the new file does not contain the earlier sessions", error)
             sessions = []
         write_text(file, json.dumps([*sessions, _environment(fabric)], indent=1) + "\n")
+
+    def _has_run(self) -> bool:
+        with suppress(OSError, GsanetError):
+            return self.checkpoint.is_file() or bool(read_json(self.path / "run.json", RunInfo))
+        return False
+
+    def _rename_other_files(self) -> None:
+        for file in (self.path / name for name in _FILES):
+            if file.is_file() and not find_input(file):
+                move(file, new := unused_path(file))
+                log.warning("renamed %s to %s, because the run writes a file of this name", file, new.name)
 
     def report(self, state: TrainState) -> None:
         """Write the progress of the run to ``run.json``, for ``gsanet runs``, and to ``README.md``."""
