@@ -13,8 +13,10 @@ OutFile "..\dist\gsanet-${VERSION}-setup.exe"
 !define CLIP_KEY "Software\Classes\gsanet.clip"
 ; Only these folders are ever deleted, because the user may install into a folder with other files.
 !define APP "$INSTDIR\gsanet-python"
-!define NEW "${APP}.new"
-!define OLD "${APP}.old"
+!define NEW "$INSTDIR\.gsanet-setup-new"
+!define OLD "$INSTDIR\.gsanet-setup-old"
+; Every release has this file. A folder without it belongs to the user.
+!define MARKER "${APP}\user_path.py"
 !define ARGUMENTS "-I -X utf8 -m gsanet app"
 
 InstallDir "$LOCALAPPDATA\Programs\gsanet"
@@ -72,6 +74,11 @@ InstallDirRegKey HKCU "${UNINSTALL_KEY}" "InstallLocation"
 !macroend
 
 Section
+  RMDir "${APP}" ; only an empty one
+  ${If} ${FileExists} "${APP}"
+  ${AndIfNot} ${FileExists} "${MARKER}"
+    !insertmacro Fail "${APP} exists and is no installation of gsanet. Move it away, or choose another folder."
+  ${EndIf}
   !insertmacro RequireStopped
   RMDir /r "${NEW}"
   RMDir /r "${OLD}"
@@ -129,7 +136,9 @@ Section Uninstall
   DeleteRegKey HKCU "${CLIP_KEY}"
   DeleteRegKey HKCU "${UNINSTALL_KEY}"
   Delete "$SMPROGRAMS\gsanet.lnk"
-  RMDir /r "${APP}"
+  ${If} ${FileExists} "${MARKER}"
+    RMDir /r "${APP}"
+  ${EndIf}
   Delete "$INSTDIR\uninstall-gsanet.exe"
   RMDir "$INSTDIR"
 SectionEnd

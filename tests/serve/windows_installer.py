@@ -67,6 +67,15 @@ def test_a_damaged_wheel_leaves_nothing(downloads):
     shutil.copy(wheel, downloads)
 
 
+def test_folders_of_the_user_stay(downloads):
+    files = [FOLDER / f"gsanet-python{suffix}" / "notes.txt" for suffix in ("", ".old", ".new")]
+    for file in files:
+        file.parent.mkdir(parents=True)
+        file.touch()
+    assert install(downloads) and all(file.exists() for file in files)
+    shutil.rmtree(FOLDER)
+
+
 def test_it_adds_the_command_and_open_with(downloads):
     assert install(downloads) == 0
     assert __version__ in wine(PYTHON.with_name("bin") / "gsanet.exe", "--version").stdout
