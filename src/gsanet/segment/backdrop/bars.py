@@ -1,5 +1,7 @@
 """Finds the black bars at the sides of a frame."""
 
+from functools import reduce
+
 import numpy as np
 
 from gsanet.utils.types import ImageArray, Place, ProbMap
@@ -48,7 +50,7 @@ def _bar_width(lines: ImageArray, black: int) -> int:
     lines = lines[: len(lines) * 9 // 20, :: max(1, lines.shape[1] // 128)]
     if len(lines) < 3 or lines[0].max() > black + _RINGING:
         return 0
-    values = lines.max(2)
+    values = reduce(np.maximum, lines.transpose(2, 0, 1))  # faster than max() along the last axis
     is_black = (values.mean(1) <= black + _BLACK) & (values.max(1) <= black + _RINGING)
     width = int(is_black.argmin())
     return width if np.median(values[width : width + 2].max(0)) > black + _STEP else 0

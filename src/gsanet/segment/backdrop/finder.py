@@ -32,7 +32,7 @@ from gsanet.utils.colors import parse_color
 from gsanet.utils.masks import THRESHOLD, bounding_box, dilated, eroded, fill_holes, object_mask, overlapping_components
 from gsanet.utils.timing import timed
 from gsanet.utils.types import Color, ImageArray, Place, ProbMap
-from gsanet.video.color.yuv import Pixels, resized_rgb
+from gsanet.video.color.yuv import Pixels, mean_level, resized_rgb
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import Array, limited_size, resize
 
@@ -118,7 +118,7 @@ class BackdropFinder:
         view = cache(partial(_View, pixels, area, probability, self._threshold, self._side))
         if self._is_drawn is not False and (keyed := self._key_drawn(thumbnail, view, alpha)):
             return keyed
-        self._judge_screen(thumbnail)
+        self._judge_screen(thumbnail, mean_level(pixels))
         return None if self._screen is None else self._key_screen(view(), self._screen)
 
     def _key_drawn(
@@ -181,9 +181,9 @@ class BackdropFinder:
             return None
         return True
 
-    def _judge_screen(self, view: "_View") -> None:
-        """Looks for a screen when a subject appears, and again when the light changes."""
-        light, last = float(view.image.mean()), self._judged_light
+    def _judge_screen(self, view: "_View", light: float) -> None:
+        """Looks for a screen when a subject appears, and again when the *light* changes."""
+        last = self._judged_light
         is_due = last is None or abs(light - last) > _LIGHT_CHANGE * last
         if self._color is not None:
             if is_key_color(self._color) and (is_due or self._screen is None):
@@ -248,9 +248,19 @@ class _View:
     def __init__(self, pixels: Pixels, area: Place, probability: ProbMap, threshold: float, side: int) -> None:
         self._whole = limited_size(pixels.shape[:2], side)
         self._area = scaled_place(area, pixels.shape, self._whole)
-        self.image = np.ascontiguousarray(resized_rgb(pixels, self._whole)[self._area])
-        self.mask = np.ascontiguousarray(object_mask(resize(probability, self._whole), threshold)[self._area])
-        self.size = (self.image.shape[0], self.image.shape[1])
+        self._pixels, self._probability, self._threshold = pixels, probability, threshold
+        rows, columns = self._area
+        self.size = (rows.stop - rows.start, columns.stop - columns.start)
+
+    @cached_property
+    def image(self) -> ImageArray:
+        """RGB (h,w,3). Most frames of a shot without a backdrop never need it."""
+        return np.ascontiguousarray(resized_rgb(self._pixels, self._whole)[self._area])
+
+    @cached_property
+    def mask(self) -> Mask:
+        """Of the networks, (h,w)."""
+        return np.ascontiguousarray(object_mask(resize(self._probability, self._whole), self._threshold)[self._area])
 
     @cached_property
     def ring(self) -> Mask:

@@ -16,7 +16,7 @@ from av.video.reformatter import ColorRange
 from numpy.typing import NDArray
 
 from gsanet.utils.types import ImageArray, Place
-from gsanet.video.resize import resize
+from gsanet.video.resize import Array, resize
 
 _FORMATS = {8: ("yuv420p", "yuvj420p"), 10: ("yuv420p10le",)}
 
@@ -86,8 +86,7 @@ class YuvImage:
 
     def colors_to_yuv(self, rgb: NDArray[Any]) -> ImageArray:
         """Converts colors (h,w,3) from 0 to 255 to the color space of this image."""
-        inverse = np.linalg.inv(np.vstack([_matrix(self.color_space, self.full_range), (0, 0, 0, 1)]))
-        return cv2.convertScaleAbs(cv2.transform(rgb, inverse[:3]))
+        return cv2.convertScaleAbs(cv2.transform(rgb, _inverse_matrix(self.color_space, self.full_range)))
 
     def resized(self, size: tuple[int, int]) -> "YuvImage":
         """This image with *size* (h,w), rounded up to even sides."""
@@ -126,7 +125,7 @@ def with_planes(image: Pixels, planes: Iterable[ImageArray]) -> Pixels:
 def filled_like(image: Pixels, color: Sequence[int]) -> Pixels:
     """An image of the same kind and size with one RGB *color*."""
     if not isinstance(image, YuvImage):
-        return np.tile(np.full_like(image[:1], color), (len(image), 1, 1))  # faster than broadcasting three values
+        return np.full_like(image[:1], color).repeat(len(image), 0)  # faster than broadcasting three values
     values = image.colors_to_yuv(np.array([[color]], np.uint8))[0, 0]
     return with_planes(image, map(np.full_like, image.yuv, values))
 
@@ -138,7 +137,13 @@ def resized_rgb(image: Pixels, size: tuple[int, int]) -> ImageArray:
     return image.colors_to_rgb(cv2.merge([reduce_quickly(plane, size) for plane in image.yuv]))
 
 
-def reduce_quickly(image: ImageArray, size: tuple[int, int]) -> ImageArray:
+def mean_level(image: Pixels) -> float:
+    """Mean of R, G and B from 0 to 255, estimated from a grid of pixels."""
+    grid = cv2.merge([cv2.resize(plane, (64, 36), interpolation=cv2.INTER_NEAREST) for plane in planes_of(image)])
+    return float((image.colors_to_rgb(grid) if isinstance(image, YuvImage) else grid).mean())
+
+
+def reduce_quickly(image: Array, size: tuple[int, int]) -> Array:
     """Resizes to *size* (h,w). Bilinear interpolation is faster than area averaging, and as good down to half."""
     while len(image) > 2 * size[0] and image.shape[1] > 2 * size[1]:
         image = resize(image, (len(image) // 2, image.shape[1] // 2))
@@ -196,6 +201,11 @@ def _matrix(color_space: int, full_range: bool) -> NDArray[np.float64]:
     spans, black = ((255, 255, 255), 0) if full_range else ((219, 224, 224), 16)
     to_rgb = np.linalg.inv(to_yuv) * 255 / spans
     return np.column_stack([to_rgb, -to_rgb @ (black, 128, 128)])
+
+
+@cache
+def _inverse_matrix(color_space: int, full_range: bool) -> NDArray[np.floating]:
+    return np.linalg.inv(np.vstack([_matrix(color_space, full_range), (0, 0, 0, 1)]))[:3]
 
 
 def _doubled(chroma: ImageArray) -> ImageArray:
