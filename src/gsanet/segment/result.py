@@ -20,6 +20,7 @@ from gsanet.segment.label_images import Ids, nearest_label, visible_ids
 from gsanet.segment.matting import overlay
 from gsanet.segment.matting.alpha import AnyRegion, estimate_alpha, limit_alpha, matte
 from gsanet.segment.matting.colors import cut_out
+from gsanet.segment.matting.guided_filter import filter_alpha
 from gsanet.segment.matting.key import key_alpha
 from gsanet.segment.matting.network import matting_name, open_matting
 from gsanet.segment.matting.tiles import TileCache
@@ -211,11 +212,12 @@ class FrameResult:
             keyed, backdrop, _ = finder.key(image, probability, self.source_alpha)
             probability = probability if self.from_user else keyed
         region: AnyRegion | None
-        if backdrop is None:
-            network = open_matting(matting_name(self.matting, self.free_weights), self.device)
+        if backdrop is not None:
+            region = key_alpha(image, probability, self.threshold, backdrop, keeps_mask=self.from_user)
+        elif network := open_matting(matting_name(self.matting, self.free_weights), self.device):
             region = estimate_alpha(image, probability, self.threshold, network=network, tiles=tiles)
         else:
-            region = key_alpha(image, probability, self.threshold, backdrop, keeps_mask=self.from_user)
+            region = filter_alpha(image, probability, self.threshold)
         if region is not None and part is not None:
             own = part.pixels[region.place]
             region.alpha[: own.shape[0], : own.shape[1]] *= own

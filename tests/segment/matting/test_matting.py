@@ -19,6 +19,11 @@ HEIGHT, WIDTH = 240, 426
 BACKGROUNDS = {"white": (255, 255, 255), "black": (0, 0, 0), "green": (0, 255, 0)}
 
 
+@pytest.fixture(params=["lite", "none"])
+def each_matting(request, monkeypatch):
+    monkeypatch.setenv("GSANET_MATTING", request.param)
+
+
 def result_of(image, probability):
     return FrameResult(0, 0.0, "00000", image, probability.astype(np.float32), image, {})
 
@@ -57,6 +62,7 @@ def distance_to(mask):
 
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("soft", [1.5, 4.0, 7.0])
+@pytest.mark.usefixtures("each_matting")
 def test_composites_are_close_to_the_true_ones(seed, soft):
     image, foreground, alpha, probability = scene(seed, soft)
     result = result_of(image, probability)
@@ -76,6 +82,7 @@ def test_composites_are_close_to_the_true_ones(seed, soft):
         assert error(result_cutout) < 0.95 * error(hard)
 
 
+@pytest.mark.usefixtures("each_matting")
 def test_background_is_removed_from_the_colors_of_the_edge():
     image, foreground, alpha, _ = scene(0, 6.0)
     result_cutout = result_of(image, alpha).cutout
@@ -84,6 +91,7 @@ def test_background_is_removed_from_the_colors_of_the_edge():
     assert after < 0.4 * before
 
 
+@pytest.mark.usefixtures("each_matting")
 def test_cutout_is_transparent_away_from_the_object():
     image, _, _, probability = scene(1, 3.0)
     result = result_of(image, probability)
@@ -107,6 +115,7 @@ def test_soft_edge_gets_a_wide_band():
 
 
 @pytest.mark.parametrize("size", [(1, 1), (2, 90), (90, 2), (48, 64)])
+@pytest.mark.usefixtures("each_matting")
 def test_any_size_and_any_mask(size):
     image = np.full((*size, 3), 100, np.uint8)
     empty = result_of(image, np.zeros(size))
@@ -135,6 +144,7 @@ def test_hair_beside_the_mask_is_in_the_cutout():
 
 
 @pytest.mark.parametrize("seed", range(3))
+@pytest.mark.usefixtures("each_matting")
 def test_noise_in_the_dark_gives_no_spots_beside_the_object(seed):
     y, x = np.mgrid[:HEIGHT, :WIDTH]
     inside = 70 - np.hypot(y - HEIGHT / 2, x - WIDTH / 2)
@@ -146,6 +156,7 @@ def test_noise_in_the_dark_gives_no_spots_beside_the_object(seed):
     assert parts == 2  # background and object
 
 
+@pytest.mark.usefixtures("each_matting")
 def test_matte_is_the_alpha_of_the_cutout():
     image, _, _, probability = scene(2, 4.0)
     result = result_of(image, probability)
@@ -211,6 +222,25 @@ def test_cutouts_without_the_network(monkeypatch):
     assert not result.cutout[distance_to(result.mask) > 10, 3].any()
 
 
+@pytest.mark.parametrize("threshold", [0, 0.1, 0.5, 0.95])
+@pytest.mark.parametrize("map_width", [100, WIDTH, 1500])
+def test_the_guided_filter_takes_any_threshold_and_map_size(threshold, map_width):
+    ramp = np.tile(np.linspace(-1, 2, map_width).clip(0, 1), (map_width // 2, 1))
+    result = result_of(np.full((HEIGHT, WIDTH, 3), 100, np.uint8), ramp)
+    matte = result.copy_with(matting="none", backdrop_choice="none", threshold=threshold).matte / 65535
+    assert matte.mean() == pytest.approx((2 - threshold) / 3, abs=0.01)
+    assert not matte[:, : WIDTH // 3 - 8].any() and (matte[:, -WIDTH // 3 + 8 :] == 1).all()
+
+
+@pytest.mark.parametrize("side", [1, 3])
+def test_the_guided_filter_keeps_a_tiny_object(side):
+    image, mask = scene(0, 4.0)[0], np.zeros((HEIGHT, WIDTH), bool)
+    mask[120 : 120 + side, 200 : 200 + side] = True
+    cutout = result_of(image, mask).copy_with(matting="none").cutout
+    np.testing.assert_array_equal(cutout[..., 3], 255 * mask)
+    np.testing.assert_array_equal(cutout[mask, :3], image[mask])
+
+
 def test_each_segmenter_has_its_own_network(tiny_weights, tiny_frames, monkeypatch):
     def mattes(**options):
         segmenter = Segmenter.from_pretrained(tiny_weights, backdrop="none", **options)
@@ -246,6 +276,7 @@ def test_alpha_of_a_frame_does_not_depend_on_what_was_read_before(tiny_runtime, 
     np.testing.assert_array_equal(others[3].matte, mattes[3])
 
 
+@pytest.mark.usefixtures("each_matting")
 def test_a_large_frame_gets_a_sharp_edge():
     alpha = cv2.circle(np.zeros((1440, 2560), np.uint8), (1200, 700), 600, 255, -1, cv2.LINE_AA) / np.float32(255)
     image = (alpha[..., None] * (60, 40, 30) + (1 - alpha[..., None]) * (210, 215, 220)).astype(np.uint8)

@@ -7,6 +7,7 @@ import cv2
 import numpy as np
 import pytest
 
+from fake_networks import FakeMatting
 from gsanet import open_clip, sample_clip, segment_to_file
 from gsanet.results.background import open_background
 from gsanet.results.edits import Edits
@@ -109,13 +110,23 @@ def test_a_rotated_frame_has_upright_planes(clip, exif):
     np.testing.assert_array_equal(converter.to_pixels(frame)(), converter.to_displayed(frame))
 
 
+def test_the_guided_filter_gives_planes_the_cutout_of_rgb(clip, monkeypatch):
+    monkeypatch.setenv("GSANET_MATTING", "none")
+    planes, rgba = render(clip, "a.webm", "cutout", disc())
+    converted, _ = render(clip, "a.mov", "cutout", disc())
+    inside, soft = distance_to(planes.alpha < 255) > 20, (rgba[..., 3] > 50) & (rgba[..., 3] < 200)
+    for cutout in (np.dstack([planes(), planes.alpha]), converted):
+        np.testing.assert_array_equal(cutout[inside, :3], next(iter(clip)).image[inside])
+        assert cv2.absdiff(cutout, rgba)[soft].mean() < 6
+
+
 def test_a_close_up_in_a_small_video_is_not_enlarged():
     image, close_up = (
         np.zeros((480, 480, 3), np.uint8),
         cv2.circle(np.zeros((480, 480), np.float32), (240, 240), 220, 1, -1),
     )
     video, photo = (
-        estimate_alpha(image, close_up, 0.5, network=None, tiles=cache) for cache in (tiles.TileCache(), None)
+        estimate_alpha(image, close_up, 0.5, network=FakeMatting(), tiles=cache) for cache in (tiles.TileCache(), None)
     )
     assert len(video.small.pixels) == 480 and len(photo.small.pixels) == 960
 

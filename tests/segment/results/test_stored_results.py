@@ -11,7 +11,7 @@ from PIL import Image
 from gsanet import GsanetError, render, segment_to_folder
 from gsanet.results import correct
 from gsanet.results.folders import lock_folders
-from gsanet.segment.matting import network
+from gsanet.segment.matting import guided_filter
 
 pytestmark = [pytest.mark.fake_networks, pytest.mark.usefixtures("known_masks")]
 
@@ -101,8 +101,8 @@ def test_files_links_and_empty_folders_of_the_user_stay(rewrite, folder, tmp_pat
 
 
 def test_a_stored_matting_none_holds(rewrite, folder, monkeypatch):
-    filtered, guided_filter = [], network._guided_filter
-    monkeypatch.setattr(network, "_guided_filter", lambda *inputs: filtered.append(1) or guided_filter(*inputs))
+    filtered, fit = [], guided_filter._fit
+    monkeypatch.setattr(guided_filter, "_fit", lambda *inputs: filtered.append(1) or fit(*inputs))
     rewrite()
     assert filtered and summary(folder)["matting"] == "none"
 

@@ -32,6 +32,9 @@ _MOST_CELLS = 10000
 BAND = 0.02
 """Half the width of the band in which alpha is estimated, relative to the long side."""
 
+VISIBLE = 0.03
+"""Alpha above which a speck shows."""
+
 _MARGIN = 32
 """Pixels around the mask that show the background, in frames of :data:`LONG_SIDE`."""
 
@@ -74,7 +77,20 @@ class KeyedRegion(NamedTuple):
     """Of the object, (H,W,3)."""
 
 
-AnyRegion: TypeAlias = Region | KeyedRegion
+class FilteredRegion(NamedTuple):
+    """Part of a frame around an object, after :mod:`gsanet.segment.matting.guided_filter`."""
+
+    place: Place
+    alpha: ProbMap
+    """(H,W)"""
+    image: Pixels
+    cells: ImageArray
+    """The reduced image in its own color space, (h,w,3)."""
+    purity: ImageArray
+    """Share of each pixel's own color in the cut-out, from 0 to 255, (H,W). The rest is from pure neighbors."""
+
+
+AnyRegion: TypeAlias = Region | KeyedRegion | FilteredRegion
 
 
 def paste(values: NDArray[Any], frame: NDArray[Any], place: Place) -> None:
@@ -90,7 +106,7 @@ def limit_alpha(region: AnyRegion, image: Pixels, source_alpha: ImageArray | Non
     if source_alpha is None:
         return region
     alpha = np.minimum(region.alpha, as_rgb(padded_crop(source_alpha, region.place)) / np.float32(255))
-    if isinstance(region, KeyedRegion):
+    if not isinstance(region, Region):
         return region._replace(alpha=alpha)
     soft = np.flatnonzero((alpha > 0) & (alpha < 1))
     return region._replace(alpha=alpha, soft=soft, soft_colors=colors_at(region.image, soft).astype(np.float32))
@@ -105,7 +121,7 @@ def matte(image: Pixels, region: AnyRegion | None) -> NDArray[np.uint16]:
 
 
 def estimate_alpha(
-    image: Pixels, probability: ProbMap, threshold: float, *, network: Graph | None, tiles: TileCache | None = None
+    image: Pixels, probability: ProbMap, threshold: float, *, network: Graph, tiles: TileCache | None = None
 ) -> Region | None:
     """Alpha of the object in a frame (H,W,3), whose map (h,w) may have any size. None without an object.
 
@@ -130,7 +146,7 @@ def estimate_alpha(
     place, size = (rows, columns), (rows_in, columns_in)
     image = padded_crop(image, place)
     pixels = resized_rgb(image, size) if isinstance(image, YuvImage) else reduce_quickly(image, size)
-    probability = _resample(limit_size(probability, round(long_side / scale)), np.s_[0:height, 0:width], place, size)
+    probability = resample(limit_size(probability, round(long_side / scale)), np.s_[0:height, 0:width], place, size)
     if threshold != 0.5:  # the border is at 0.5 for every threshold
         probability = np.interp(probability, (0, threshold, 1), (0, 0.5, 1)).astype(np.float32)
     inside = resize(probability, (size[0] // CELL, size[1] // CELL)) > 0.5
@@ -159,7 +175,7 @@ def _tiles(start: float, end: float, side: int, scale: float) -> tuple[slice, in
     return slice(2 * round(first * tile / 2), 2 * round(last * tile / 2)), (last - first) * TILE
 
 
-def _resample(values: Array, source: Place, target: Place, size: tuple[int, ...]) -> Array:
+def resample(values: Array, source: Place, target: Place, size: tuple[int, ...]) -> Array:
     """Resamples *values* that cover the place *source* to those of the place *target*, with *size* (h,w)."""
     matrix = np.zeros((2, 3))
     for axis, (old, new) in enumerate(zip(source, target, strict=True)):
@@ -179,7 +195,7 @@ def _limit_to_band(alpha: ProbMap, inside: NDArray[np.bool_], reach: float) -> N
 
 def _remove_specks(alpha: ProbMap, mask: NDArray[np.bool_]) -> None:
     """Clears faint spots beside the object. They are noise of dark places, where small differences decide on alpha."""
-    visible = alpha > 0.03
+    visible = alpha > VISIBLE
     _, labels = cv2.connectedComponents(visible.view(np.uint8))
     soft = np.flatnonzero(visible & (alpha < 1))
     parts, pixels = labels.reshape(-1)[soft], alpha.reshape(-1)
@@ -194,7 +210,7 @@ def _enlarge(small: Estimate, slopes: ProbMap, image: Pixels) -> Region:
     colors = colors_at(image, soft).astype(np.float32)
     if len(soft) and image.shape[0] > len(small.pixels):
         slopes, coarse = sample([slopes, small.pixels], soft, alpha.shape)
-        alpha.put(soft, shift_alpha(alpha.take(soft), slopes, colors - coarse))
+        alpha.reshape(-1)[soft] = shift_alpha(alpha.take(soft), slopes, colors - coarse)  # faster than put()
     return Region(small, image, alpha, soft, colors)
 
 

@@ -1,21 +1,36 @@
 """Cut-outs: the colors of the object without those of the background.
 
 Pixels at the outline mix object and background. The color of the object is estimated there (Forte, "Approximate Fast
-Foreground Colour Estimation", ICIP 2021), so the cut-out fits any background.
+Foreground Colour Estimation", ICIP 2021), so the cut-out fits any background. After the guided filter, they only fade
+into the colors of opaque neighbors, which is faster.
 """
 
 import cv2
 import numpy as np
 
-from gsanet.segment.matting.alpha import AnyRegion, KeyedRegion, Region, paste, sample
+from gsanet.segment.matting.alpha import AnyRegion, FilteredRegion, KeyedRegion, Region, paste, sample
+from gsanet.segment.matting.guided_filter import box_mean
 from gsanet.segment.matting.network import CELL
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.color.layer import Layer
-from gsanet.video.color.yuv import Pixels, YuvImage, as_rgb, chroma_indices, chroma_place, filled_like, planes_of
+from gsanet.video.color.yuv import (
+    Pixels,
+    YuvImage,
+    as_rgb,
+    chroma_indices,
+    chroma_place,
+    filled_like,
+    padded_crop,
+    planes_of,
+    reduce_quickly,
+)
 from gsanet.video.resize import resize
 
 _WIDE, _NARROW = 12, 3
 """Radii of the two box filters that average the colors of object and background, in cells."""
+
+_NEIGHBORS = 3
+"""Side of the square that gives its colors to a pixel, in pairs of cells of the guided filter."""
 
 
 def cut_out(image: Pixels, region: AnyRegion | None) -> Layer:
@@ -24,7 +39,9 @@ def cut_out(image: Pixels, region: AnyRegion | None) -> Layer:
     if region is None:
         return layer
     opacity = cv2.convertScaleAbs(region.alpha, alpha=255)
-    if not isinstance(image, YuvImage):
+    if isinstance(region, FilteredRegion):
+        planes = _faded_colors(image, region)
+    elif not isinstance(image, YuvImage):
         planes = [region.colors if isinstance(region, KeyedRegion) else _rgb_colors(region, opacity)]
     elif isinstance(region, KeyedRegion):  # the tint of a backdrop reaches far into the object
         luma, *chroma = cv2.split(image.colors_to_yuv(region.colors))
@@ -35,6 +52,26 @@ def cut_out(image: Pixels, region: AnyRegion | None) -> Layer:
     for number, (values, plane) in enumerate(zip(planes, planes_of(layer.colors), strict=True)):
         paste(values, plane, chroma_place(region.place) if number else region.place)
     return layer
+
+
+def _faded_colors(image: Pixels, region: FilteredRegion) -> list[ImageArray]:
+    """Planes of the object, in the kind of an *image*."""
+    share, size = region.purity, (len(region.cells) // 2, region.cells.shape[1] // 2)
+    cells = resize(region.cells, size)
+    weight = np.square(np.square(reduce_quickly(share, size) / np.float32(255))) + np.float32(1e-6)
+    total = box_mean(weight, _NEIGHBORS)
+    fills = [cv2.convertScaleAbs(box_mean(own * weight, _NEIGHBORS) / total) for own in cv2.split(cells)]
+    if isinstance(image, YuvImage):
+        half = resize(share, (len(share) // 2, share.shape[1] // 2))
+        return [*map(_fade, planes_of(region.image), fills, (share, half, half))]
+    fill = region.image.colors_to_rgb(cv2.merge(fills)) if isinstance(region.image, YuvImage) else cv2.merge(fills)
+    return [_fade(as_rgb(padded_crop(image, region.place)), fill, cv2.merge([share] * 3))]
+
+
+def _fade(plane: ImageArray, fill: ImageArray, share: ImageArray) -> ImageArray:
+    """Mixes a *share* from 0 to 255 of a *plane* with a smaller *fill*."""
+    rest = cv2.multiply(resize(fill, plane.shape[:2]), ~share, scale=1 / 255)
+    return cv2.add(cv2.multiply(plane, share, scale=1 / 255), rest)
 
 
 def _rgb_colors(region: Region, opacity: ImageArray) -> ImageArray:
@@ -62,7 +99,7 @@ def _yuv_colors(region: Region, opacity: ImageArray) -> list[ImageArray]:
         for plane, indices, values in zip(
             planes, (region.soft, chroma, chroma), source.colors_to_yuv(soft[None])[0].T, strict=True
         ):
-            plane.put(indices, values)
+            plane.reshape(-1)[indices] = values
     return planes
 
 

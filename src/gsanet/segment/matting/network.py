@@ -9,7 +9,6 @@ import os
 from functools import cache
 from pathlib import Path
 
-import cv2
 import numpy as np
 
 from gsanet.runtime.load import graph_device
@@ -17,7 +16,6 @@ from gsanet.runtime.onnx.graph import Graph
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.processes import thread_count
 from gsanet.utils.types import ImageArray, ProbMap
-from gsanet.video.resize import resize
 from gsanet.weights.packaged import PACKAGED_MATTING
 
 CELL = 4
@@ -49,7 +47,7 @@ def matting_name(chosen: str | None = None, free_weights: bool = False) -> str:
     return name
 
 
-def estimate(image: ImageArray, probability: ProbMap, network: Graph | None) -> tuple[ProbMap, ProbMap]:
+def estimate(image: ImageArray, probability: ProbMap, network: Graph) -> tuple[ProbMap, ProbMap]:
     """Alpha (4h,4w) of an *image* (4h,4w,3), not clipped, and its slope in each color from 0 to 1, (h,w,3).
 
     Args:
@@ -57,10 +55,6 @@ def estimate(image: ImageArray, probability: ProbMap, network: Graph | None) -> 
         network: from :func:`open_matting`.
     """
     cells = (len(image) // CELL, image.shape[1] // CELL)
-    if network is None:
-        fit = _guided_filter(resize(image, cells), resize(probability, cells))
-        large = resize(fit, probability.shape)
-        return (large[..., :3] * image).sum(2) / 255 + large[..., 3], fit[..., :3]
     inputs = dict(zip(INPUTS, (image[None], probability[None, None]), strict=True))
     if len(network.inputs) > len(INPUTS):  # such a file can mix in the alpha of the last frame
         inputs["last"] = np.zeros_like(probability)[None, None]
@@ -73,15 +67,6 @@ def shift_alpha(alpha: ProbMap, slopes: ProbMap, change: ProbMap) -> ProbMap:
     """The *alpha* (n,) of pixels with these *slopes* (n,3), after a *change* (n,3) of their colors from 0 to 255."""
     limit = 4 * np.minimum(alpha, 1 - alpha)  # noise does not show in opaque and clear places
     return (alpha + (np.einsum("nc,nc->n", slopes, change) / 255).clip(-limit, limit)).clip(0, 1)
-
-
-def _guided_filter(cells: ImageArray, probability: ProbMap) -> ProbMap:
-    """Slopes and intercepts (h,w,4) without a network (He, Sun and Tang, "Guided Image Filtering", 2010)."""
-    colors = np.dstack((cells / np.float32(255), np.ones_like(probability)))
-    products = colors[..., None] * np.dstack((colors, probability > 0.5))[..., None, :]
-    means = cv2.blur(products.reshape(*probability.shape, -1), (5, 5)).reshape(products.shape)
-    fit = np.linalg.solve(means[..., :4] + np.diag(np.array([1e-3] * 3 + [0], np.float32)), means[..., 4:])[..., 0]
-    return np.asarray(cv2.blur(fit, (3, 3)) * 1.5 - np.array([0, 0, 0, 0.25], np.float32))  # contrast removes haze
 
 
 @cache

@@ -33,7 +33,7 @@ class TileCache:
         self._image: ImageArray
 
     def estimate(
-        self, place: Place, image: ImageArray, probability: ProbMap, network: Graph | None
+        self, place: Place, image: ImageArray, probability: ProbMap, network: Graph
     ) -> tuple[ProbMap, ProbMap]:
         """As :func:`gsanet.segment.matting.network.estimate`, for the next frame's *place*."""
         if place != self._place or image.shape != self._image.shape:
@@ -52,9 +52,7 @@ class TileCache:
         changed |= resize(cv2.absdiff(probability, self._probability), cells) > _MAP_CHANGE
         return changed.reshape(rows, MULTIPLE, columns, MULTIPLE).any((1, 3))
 
-    def _update(
-        self, changed: NDArray[np.bool_], image: ImageArray, probability: ProbMap, network: Graph | None
-    ) -> None:
+    def _update(self, changed: NDArray[np.bool_], image: ImageArray, probability: ProbMap, network: Graph) -> None:
         """Renews the whole box around the *changed* tiles. The network gets one more tile on each side."""
         box, around = bounding_box(changed), bounding_box(changed, margin=1)
         assert box and around
