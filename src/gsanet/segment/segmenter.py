@@ -24,6 +24,7 @@ from gsanet.segment.networks.load import Networks
 from gsanet.segment.options import OptionChanges, Options, Quality, preset
 from gsanet.segment.prompts.guidance import follow_prompts, run_pipeline
 from gsanet.segment.result import FrameResult
+from gsanet.segment.resume_point import ResumePoint
 from gsanet.utils.deprecation import renamed_attributes
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import DEFAULT_FPS, check_fps
@@ -154,6 +155,7 @@ class Segmenter:
         batch: int | None = None,
         slots: bool | Literal["keyframes"] = False,
         images: bool = True,
+        resume: ResumePoint | None = None,
         **changes: Unpack[OptionChanges],
     ) -> Generator[FrameResult, None, None]:
         """Segments a clip frame by frame. Memory does not grow with the length of the clip.
@@ -166,6 +168,7 @@ class Segmenter:
             slots: whether results have slot maps. With ``keyframes``, only key frames do, which costs no time.
             images: whether results have the images of the frames. Without them, less memory is needed. Images above
                 2560x1440 are decoded a second time.
+            resume: state of a stopped run. Results start after its last frame, numbered as in the whole clip.
             changes: fields of the options, which replace those of the segmenter.
 
         Returns:
@@ -187,6 +190,8 @@ class Segmenter:
             results = follow_prompts(clip, options, pipeline_for)
         else:
             results = run_pipeline(pipeline_for(clip, options))
+        if resume is not None:
+            results = (result for result in results if result.index > resume.last.index)
         results = _with_matting(results, Networks.of(self.runtime, options))
         _open_streams.add(results)
         return results
