@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import signal
 import subprocess
 import time
@@ -11,6 +12,7 @@ import av
 import pytest
 
 from fake_networks import WITH_FAKE_NETWORKS
+from gsanet import open_clip
 from gsanet.video.images.io import write_rgb
 
 pytestmark = pytest.mark.process
@@ -45,16 +47,34 @@ def clips(tiny_frames, tmp_path):
     return tmp_path
 
 
-def test_ctrl_c_keeps_finished_clips_only(clips):
+def test_ctrl_c_keeps_finished_clips_and_a_journal(clips):
     process, out = start(clips, "a", "b"), clips / "out"
     wait_for_file(out, ".b.part/masks/*3.png", process)
     process.send_signal(signal.SIGINT)
     stdout, stderr = process.communicate(timeout=60)
     assert process.returncode == 130, stderr
     assert "a: 1 frame in" in stdout
-    assert stderr.endswith("gsanet: stopped at b; with --resume the finished clips are kept\n")
+    assert stderr.endswith("gsanet: stopped at b; to continue, repeat the command with --resume\n")
     assert "Traceback" not in stderr
-    assert sorted(path.name for path in out.iterdir()) == ["a"]
+    assert sorted(path.name for path in out.iterdir()) == [".b.resume", "a"]
+
+
+@pytest.mark.fake_networks
+@pytest.mark.parametrize("stop", [signal.SIGTERM, signal.SIGKILL])
+def test_resume_continues_inside_the_clip(gsanet, clips, monkeypatch, stop):
+    monkeypatch.chdir(clips)
+    process, out = start(clips, "b", "--end", "4"), clips / "out"
+    wait_for_file(out, ".b.part/masks/3.png", process)
+    finished = {file.name: file.read_bytes() for file in out.glob(".b.part/masks/*.png")}
+    process.send_signal(stop)
+    process.communicate(timeout=60)
+    code, _, stderr = gsanet("segment", "b", "--end", "4", "-o", "out", "--size", "96", "--resume")
+    assert code == 0, stderr
+    (count,) = re.findall(r"continues a stopped run after (\d+) of 96", (out / "b" / "summary.json").read_text())
+    assert int(count) >= len(finished)
+    masks = {file.name: file.read_bytes() for file in out.glob("b/masks/*")}
+    assert finished.items() <= masks.items() and len(masks) == open_clip(out / "b" / "overlay.mp4").length == 96
+    assert [path.name for path in out.iterdir()] == ["b"]
 
 
 @pytest.mark.fake_networks
@@ -74,7 +94,7 @@ def test_folder_in_use_is_refused_and_leftovers_are_removed(gsanet, clips, tiny_
     assert (out / ".b.part").is_dir()
     code, _, stderr = gsanet("segment", "a", *options)
     assert code == 0, stderr
-    assert sorted(path.name for path in out.iterdir()) == ["a"]
+    assert sorted(path.name for path in out.iterdir()) == [".b.resume", "a"]
 
 
 def test_sigterm_keeps_the_finished_frames_of_a_pipe(tiny_frames, tmp_path):

@@ -135,7 +135,7 @@ class BatchRun:
             if pool is not None:
                 report.workers = pool.size
                 events = Scheduler(jobs, report.outcomes, pool, retries=self.retries).run()
-                with handle_stop(f"stopped; {FINISHED_ARE_KEPT}"), closing(events):
+                with handle_stop(f"stopped; {_how_to_continue(config)}"), closing(events):
                     BatchProgress(report).show(events)
             elif segmenter is not None:
                 _segment_here(segmenter, jobs, config, report.outcomes, preview)
@@ -148,6 +148,15 @@ class BatchRun:
                 report.write(self.report)
                 typer.echo(f"report    {self.report}", err=True)
         return report
+
+
+def _how_to_continue(config: BatchConfig) -> str:
+    from gsanet.results.writer import NOT_RESUMABLE
+
+    if is_url(config.out) or not NOT_RESUMABLE.isdisjoint(config.save):
+        return FINISHED_ARE_KEPT
+    instead = " instead of --overwrite" if config.existing == "overwrite" else ""
+    return f"to continue, repeat the command with --resume{instead}"
 
 
 def _segment_here(
@@ -188,7 +197,7 @@ def _segment_here(
                 typer.echo(result_line(outcome))
                 continue
             outcome.attempts = 1
-            with handle_stop(f"stopped at {job.source.display_name}; {FINISHED_ARE_KEPT}"):
+            with handle_stop(f"stopped at {job.source.display_name}; {_how_to_continue(config)}"):
                 summary = next(summaries)
             if isinstance(summary, GsanetError):
                 outcome.state, outcome.error = "failed", str(summary)

@@ -86,7 +86,7 @@ def segment(
             name of the clip, and person{id}.mov is one file for each object. Any other name is a folder of results,
             with a subfolder for each clip: FOLDER/holiday/. It may be a URL such as s3://BUCKET/FOLDER.
         save: What to write, separated by commas.
-        resume: Skip clips that are finished, and segment the others.
+        resume: Skip clips that are finished, and continue the others where they stopped.
         overwrite: Replace existing results.
         background: New background, in a folder for `--save composite`: a color (#00ff00; green is that of green
             screens, 0,177,64), an image, a video, blur, grayscale, or transparent.

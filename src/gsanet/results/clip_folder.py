@@ -1,10 +1,11 @@
 """Segments a clip into an output folder, which is written atomically."""
 
+import logging
 import os
 import platform
 import time
 from collections.abc import Callable, Generator, Iterable, Sequence
-from contextlib import nullcontext
+from contextlib import closing, nullcontext
 from dataclasses import replace
 from functools import partial
 from importlib import metadata
@@ -18,14 +19,14 @@ from typing_extensions import Unpack
 from gsanet.results.background import DEFAULT_BACKGROUND, check_background
 from gsanet.results.edits import Edits
 from gsanet.results.folders import atomic_folder, copy_tree, lock_folders
-from gsanet.results.jobs import ClipJob, Existing, plan_clips, result_settings, skip_finished
+from gsanet.results.jobs import ClipJob, Existing, open_journal, plan_clips, result_settings, skip_finished
 from gsanet.results.output_paths import is_output_of
 from gsanet.results.stored_results import StoredResults
 from gsanet.results.summary import ClipSummary
 from gsanet.results.summary_file import read_summary, write_summary
 from gsanet.results.two_passes import Progress, find_crop
 from gsanet.results.write_loop import write_results
-from gsanet.results.writer import DEFAULT, NEED_SLOTS, NO_IMAGE, ClipWriter, parse_outputs
+from gsanet.results.writer import DEFAULT, NEED_SLOTS, NO_IMAGE, NOT_RESUMABLE, ClipWriter, parse_outputs
 from gsanet.runtime.load import runtime_version
 from gsanet.segment.object_choice import ALL, prompt_text
 from gsanet.segment.options import OptionChanges
@@ -44,6 +45,8 @@ from gsanet.video.inputs.input_files import input_files
 from gsanet.video.open_clip import open_clip
 from gsanet.video.trim import TimeRange, parse_time
 
+log = logging.getLogger("gsanet")
+
 
 def segment_clip(
     segmenter: Segmenter,
@@ -56,11 +59,13 @@ def segment_clip(
     watch: Callable[[FrameResult], None] | None = None,
     already_locked: bool = False,
     keyframe_panels: bool = False,
+    journal_file: Path | None = None,
 ) -> dict[str, Any]:
     """Segments one clip into its folder and returns the summary.
 
     The files are written into a hidden folder beside it, which is renamed at the end. If the run fails or is stopped,
-    that folder is removed and existing results stay.
+    that folder is removed and existing results stay. The finished frames stay in a journal, from which a job that
+    :attr:`~gsanet.results.jobs.ClipJob.resumes` continues.
 
     Args:
         save: outputs (:data:`gsanet.results.writer.KINDS`).
@@ -68,8 +73,10 @@ def segment_clip(
         truth: a folder of ground truth, for panels (:func:`gsanet.results.ground_truth.open_ground_truth`).
         progress: called with the number of finished frames and the number of all frames, if it is known.
         watch: called with each saved result, in another thread. The results then have images and slot maps.
+            Those of a stopped run have no slot maps or flow images.
         already_locked: the caller has locked the folder (:func:`gsanet.results.folders.lock_folders`).
         keyframe_panels: whether only key frames get a ``panel``. GSA-Net then skips the other frames.
+        journal_file: path of the journal; beside the folder if None.
 
     Raises:
         GsanetError: the clip cannot be read, the results cannot be written, or another run is writing them.
@@ -94,9 +101,19 @@ def segment_clip(
         slots = watch is not None or not NEED_SLOTS.isdisjoint(save)
         images = watch is not None or not NO_IMAGE.issuperset(save)
         replaced = read_summary(job.folder) or {}
-        results = segmenter.stream(clip, slots="keyframes" if keyframe_panels else slots, images=images, **tracked)
-        with atomic_folder(job.folder) as folder, find_crop(results, clip, job.edits, progress) as cropped:
-            results, box, progress = cropped
+        arguments: dict[str, Any] = {"slots": "keyframes" if keyframe_panels else slots, "images": images, **tracked}
+        journal = open_journal(segmenter, job, save, journal_file)
+        if kinds := ",".join(sorted(NOT_RESUMABLE.intersection(save))):
+            if job.resumes and clip.length != 1:
+                log.info("%s: starts at frame 0, because --save %s cannot continue a clip", clip.name, kinds)
+            results = segmenter.stream(clip, **arguments)
+        else:
+            results = journal.stream(segmenter, clip, resumes=job.resumes, **arguments)
+        with (
+            atomic_folder(job.folder) as folder,
+            closing(results),
+            find_crop(results, clip, job.edits, progress) as (results, box, progress),
+        ):
             settings |= {"crop_box": list(box)} if box else {}
             with ClipWriter(
                 folder,
@@ -113,6 +130,7 @@ def segment_clip(
             copy_tree(job.folder, folder, ignore=partial(is_output_of, summary=replaced))
             summary = _summary(segmenter, clip, job, save, writer.summary, time.perf_counter() - started) | settings
             write_summary(folder, summary)
+        journal.remove()
     return summary
 
 
@@ -165,7 +183,7 @@ def segment_to_folder(
         background: of a ``composite`` (:func:`gsanet.results.background.open_background`). It adds this output.
         grow, feather, invert, crop, aspect, outline, outline_width, blur: see :class:`gsanet.results.edits.Edits`.
         existing: how to handle existing results: ``error``, ``overwrite``, or ``resume``, which keeps them if source
-            and settings are the same.
+            and settings are the same. It also continues a stopped run, except with *watch*, which needs slot maps.
         start, end: time range to segment, in seconds or as ``1:02.5``.
         every: segments only every N-th frame.
         progress: called with the number of finished frames and the number of all frames, if it is known.
@@ -197,6 +215,7 @@ def segment_to_folder(
     segmenter = (segmenter or Segmenter.from_pretrained()).with_options(**changes)
     (job,) = skip_finished(jobs, segmenter, kinds, background)
     if not job.finished:
+        job = replace(job, resumes=job.resumes and watch is None)
         segment_clip(segmenter, job, save=kinds, background=background, progress=progress, watch=watch)
     return job.folder
 

@@ -298,6 +298,11 @@ def hidden_sibling(folder: Path, ending: str) -> Path:
     return absolute.with_name(f".{shorten_name(absolute.name)}{ending}")
 
 
+def journal_path(folder: Path) -> Path:
+    """Path of the journal of an output *folder* (:mod:`gsanet.results.journal`). The lock of the folder covers it."""
+    return hidden_sibling(_link_target(folder), ".resume")
+
+
 def shorten_name(name: str) -> str:
     """Shortens a name that has too many bytes: its beginning, and a hash of the full name."""
     data = os.fsencode(name)

@@ -5,6 +5,7 @@ Only names and summaries are read, so invalid arguments are reported before a mo
 
 from __future__ import annotations
 
+import hashlib
 import json
 import logging
 import os
@@ -17,8 +18,10 @@ from typing import TYPE_CHECKING, Any, Literal, get_args
 from gsanet.compat.segment_summaries import release_of, settings_in_this_release
 from gsanet.results.background import DEFAULT_BACKGROUND, background_hash
 from gsanet.results.edits import NO_EDITS, Edits
-from gsanet.results.folders import unique_folder_names
+from gsanet.results.folders import journal_path, unique_folder_names
 from gsanet.results.ground_truth import PANELS, find_ground_truth
+from gsanet.results.journal import Journal
+from gsanet.results.output_paths import is_output
 from gsanet.results.stored_masks import missing_sources
 from gsanet.results.summary_file import matting_hash, read_summary, source_mismatch
 from gsanet.results.writer import CUTOUTS
@@ -31,7 +34,7 @@ from gsanet.utils.deprecation import renamed_attributes
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.input_files import check_not_input, protect_inputs
 from gsanet.video.inputs.clip_spec import ClipSpec, parse_clip
-from gsanet.video.inputs.fingerprint import hash_files
+from gsanet.video.inputs.fingerprint import hash_files, source_fingerprint
 from gsanet.video.inputs.image_sequence import shorten_list
 from gsanet.video.inputs.input_files import input_files
 from gsanet.video.trim import TimeRange
@@ -46,7 +49,8 @@ Existing = Literal["error", "resume", "overwrite"]
 """How to handle existing results.
 
 ``error`` is the default, because masks may have been corrected by hand, and skipping them silently could hide changed
-settings. ``resume`` keeps finished clips with the same source and the same settings. ``overwrite`` replaces all.
+settings. ``resume`` keeps finished clips with the same source and the same settings, and continues stopped ones.
+``overwrite`` replaces all.
 """
 
 
@@ -70,6 +74,13 @@ class ClipJob:
     """Outputs to add to existing results, made from their masks."""
     edits: Edits = NO_EDITS
     """Edits of the cut-outs."""
+    resumes: bool = False
+    """Whether a stopped run with the same source and settings continues."""
+
+    @property
+    def may_continue(self) -> bool:
+        """Whether it resumes and has a journal. :func:`skip_finished` compares their settings."""
+        return self.resumes and journal_path(self.folder).exists()
 
 
 def plan_clips(
@@ -98,7 +109,7 @@ def plan_clips(
     jobs = []
     with protect_inputs(input_files(clips)):
         for clip, name in zip(clips[share], names, strict=True):
-            job = ClipJob(clip, out / name, time_range=part or TimeRange())
+            job = ClipJob(clip, out / name, time_range=part or TimeRange(), resumes=existing == "resume")
             if job.folder.exists():
                 if existing != "resume":
                     check_not_input(job.folder)
@@ -117,6 +128,7 @@ def skip_finished(
     """Marks jobs as finished if their results exist.
 
     If all missing outputs can be made from the stored masks, the job gets :attr:`ClipJob.added_outputs`.
+    A stopped run that was overwriting results continues, unless they have changed since its start.
 
     Results of an earlier release are kept if the user gave the same options (:mod:`gsanet.compat.segment_summaries`).
     A job whose results have other settings gets an :attr:`ClipJob.error`. The other clips are not affected.
@@ -132,6 +144,9 @@ def skip_finished(
     checked_jobs = []
     folders_by_release: dict[str, list[Path]] = {}
     for job in jobs:
+        if job.may_continue and open_journal(segmenter, job, save).matches():
+            checked_jobs.append(replace(job, error=None, previous_summary=None))
+            continue
         if job.previous_summary is None:
             checked_jobs.append(job)
             continue
@@ -244,6 +259,27 @@ def mask_settings(segmenter: Segmenter, clip: ClipSpec) -> dict[str, Any]:
     if options.masks:
         settings["masks_hash"] = hash_masks(options.masks)
     return settings
+
+
+def open_journal(segmenter: Segmenter, job: ClipJob, save: Sequence[str] = (), path: Path | None = None) -> Journal:
+    """The journal of a job with the outputs *save*. By default, its *path* is beside the output folder."""
+    settings = _without_folders(mask_settings(segmenter, job.source))
+    del settings["given"]
+    settings["source"], settings["part"] = source_fingerprint(job.source).get("hash"), job.time_range.to_dict()
+    settings["has_ids"] = "ids" in save or segmenter.options.choice is not None
+    if job.folder.exists():  # the user has agreed to replace exactly these files by these outputs
+        settings["replaces"] = _outputs_hash(job.folder), sorted(save)
+    return Journal(path or journal_path(job.folder), settings)
+
+
+def _outputs_hash(folder: Path) -> str:
+    """Hash of the names, sizes and modification times of the outputs in a *folder*."""
+    digest = hashlib.sha256()
+    for file in sorted(folder.rglob("*")):
+        if is_output(name := file.relative_to(folder)):
+            status = file.lstat()
+            digest.update(os.fsencode(f"{name}:{status.st_size}:{status.st_mtime_ns}\0"))
+    return digest.hexdigest()
 
 
 def check_existing(job: ClipJob, folder: str, summary: Mapping[str, Any] | None, existing: Existing) -> ClipJob:

@@ -71,6 +71,9 @@ KINDS = (*VIDEOS, *IMAGES, *RECORDS)
 
 NEED_SLOTS = PANELS | {"slots"}
 
+NOT_RESUMABLE = NEED_SLOTS | {"flow"}
+"""Outputs that need more than a journal stores."""
+
 CUTOUTS = frozenset({"cutout", "matte", "exr", "alpha", "prores", "composite"})
 """Outputs that need matting."""
 

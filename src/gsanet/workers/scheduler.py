@@ -111,7 +111,7 @@ class Scheduler:
     ) -> None:
         self._jobs, self._outcomes, self._pool = jobs, outcomes, pool
         self._retries, self._pause = retries, pause
-        self._waiting = deque(number for number, job in enumerate(jobs) if not job.error)
+        self._waiting = deque(number for number, job in enumerate(jobs) if not job.error or job.may_continue)
         self._events: SimpleQueue[Event | Exception] = SimpleQueue()
         self._workers: dict[Worker, bool] = {}
         """Running workers, and whether each of them segments a clip."""
@@ -125,8 +125,9 @@ class Scheduler:
         Raises:
             GsanetError: no worker can start, or the model cannot be loaded.
         """
+        waiting = {*self._waiting}
         for number, job in enumerate(self._jobs):
-            if job.error:
+            if job.error and number not in waiting:
                 self._finish(number, ClipResult("failed", error=job.error))
         threads = [threading.Thread(target=self._run_workers, daemon=True) for _ in range(self._pool.size)]
         unfinished = len(self._jobs)

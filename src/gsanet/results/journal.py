@@ -1,0 +1,148 @@
+"""Journal of a run: an append-only file with its finished results, from which a stopped run continues.
+
+The next run yields these results again, and then those of the engine. So every writer gets the whole clip.
+The file has a signature, one line of JSON with the settings, and records (:mod:`gsanet.results.journal_records`).
+"""
+
+import json
+import logging
+import os
+from collections.abc import Iterator, Mapping
+from contextlib import ExitStack, closing, contextmanager, suppress
+from itertools import islice
+from pathlib import Path
+from typing import Any, BinaryIO
+
+from gsanet.results.journal_records import encode_record, read_records
+from gsanet.results.two_passes import Results
+from gsanet.segment.motion.large_frames import clip_changed_error
+from gsanet.segment.resume_point import ResumePoint
+from gsanet.segment.segmenter import Segmenter
+from gsanet.segment.settings import SETTINGS
+from gsanet.utils.errors import GsanetError, RetryableError
+from gsanet.utils.files import atomic_write
+from gsanet.utils.version import __version__
+from gsanet.video.clip import Clip
+
+log = logging.getLogger("gsanet")
+
+_SIGNATURE = b"gsanet journal\n"
+
+
+class Journal:
+    """The journal of one clip. The caller locks its folder, and calls :meth:`remove` when all outputs are complete.
+
+    Args:
+        settings: everything that affects the results, as JSON types. Only a run with the same ones continues.
+    """
+
+    def __init__(self, path: Path, settings: Mapping[str, Any]) -> None:
+        self._path = path
+        self._header = _SIGNATURE + json.dumps({**settings, "version": __version__}, sort_keys=True).encode() + b"\n"
+
+    def exists(self) -> bool:
+        """Whether the file is a journal. No other file is replaced or deleted."""
+        return self._starts_with(_SIGNATURE)
+
+    def matches(self) -> bool:
+        """Whether the file is a journal with these settings."""
+        return self._starts_with(self._header)
+
+    def remove(self) -> None:
+        """Deletes the journal, whatever its settings are."""
+        if self.exists():
+            with suppress(OSError):
+                self._path.unlink()
+
+    def stream(self, segmenter: Segmenter, clip: Clip, *, resumes: bool = True, **arguments: Any) -> Results:
+        """All results of a *clip*. Each new one is stored before it is yielded. Photos and live clips get no journal.
+
+        Args:
+            resumes: whether stored results are used. Otherwise, the first new result replaces them.
+            arguments: of :meth:`gsanet.Segmenter.stream`.
+
+        Raises:
+            GsanetError: the clip cannot be segmented.
+            OSError: the journal cannot be written.
+        """
+        if clip.live or clip.length == 1:
+            return segmenter.stream(clip, **arguments)
+        if os.path.lexists(self._path) and not self.exists():
+            clip.add_warning(f"{self._path} was not made by gsanet: move it away, so that a stopped run can continue")
+            return segmenter.stream(clip, **arguments)
+        point, end = self._resume_point(clip) if resumes and self.matches() else (None, 0)
+        if point is None:
+            if self.exists() and not (resumes and self.matches()):
+                reason = "had another source, version or settings" if resumes else "continues only with --resume"
+                log.info("%s: starts at frame 0, because the stopped run %s", clip.path or clip.name, reason)
+            return self._record(segmenter.stream(clip, **arguments), clip, end)
+        count = point.last.index + 1
+        clip.add_note(f"continues a stopped run after {count} of {clip.length} frames")
+        rest = self._record(segmenter.stream(clip, resume=point, **arguments), clip, end)
+        return self._replay(clip, count, segmenter.networks.matting_fields, rest)
+
+    def _starts_with(self, start: bytes) -> bool:
+        with suppress(OSError):
+            if self._path.is_file() and not self._path.is_symlink():
+                with self._path.open("rb") as file:
+                    return file.read(len(start)) == start
+        return False
+
+    def _resume_point(self, clip: Clip) -> tuple[ResumePoint | None, int]:
+        """The state after the last valid record, and the position of its end. The *clip* gets the stored warnings."""
+        largest: dict[int, tuple[int, int]] = {}  # ID -> area and start of the record; the latest object is last
+        record, highest_id = None, 0
+        with self._path.open("rb") as file:
+            for record in read_records(file, len(self._header)):
+                for warning in record.values["warnings"]:
+                    clip.add_warning(warning)
+                for item in record.objects:
+                    highest_id = max(highest_id, item.id)
+                    if item.picked:
+                        largest[item.id] = max(largest.pop(item.id, (0, 0)), (item.area, record.start))
+            if record is None:
+                return None, 0
+            starts = {id: start for id, (_, start) in [*largest.items()][-SETTINGS.recognized :]}
+            results = {start: next(read_records(file, start)).result() for start in {*starts.values()}}
+        if not (frames := [*clip.frames_at([record.values["index"]])]):
+            raise clip_changed_error(clip, record.values["index"])
+        views = {id: results[start] for id, start in starts.items()}
+        return ResumePoint(record.result(frames[0]), views, highest_id), record.end
+
+    def _replay(self, clip: Clip, count: int, fields: Mapping[str, Any], rest: Results) -> Results:
+        """Yields *count* stored results with these *fields*, and then the *rest*."""
+        done = 0
+        with self._path.open("rb") as file:
+            for frame, record in zip(islice(clip, count), read_records(file, len(self._header)), strict=False):
+                yield record.result(frame).copy_with(**fields)
+                done += 1
+        if done < count:
+            raise clip_changed_error(clip, done)
+        yield from rest
+
+    def _record(self, results: Results, clip: Clip, end: int) -> Results:
+        """Yields the *results*, and stores them from the position *end*. 0 starts a new file."""
+        file, stored_warnings = None, 0
+        try:
+            with closing(results), ExitStack() as stack:
+                for result in results:
+                    new = [line.removeprefix(f"{clip.path or clip.name}: ") for line in clip.warnings[stored_warnings:]]
+                    stored_warnings += len(new)
+                    file = file or stack.enter_context(self._append(end))
+                    file.write(encode_record(result, new))
+                    file.flush()  # a killed process flushes nothing
+                    yield result
+        except GsanetError as error:
+            if file and not end and not isinstance(error, RetryableError):  # the next run would fail, too
+                self.remove()
+            raise
+
+    @contextmanager
+    def _append(self, end: int) -> Iterator[BinaryIO]:
+        if end:
+            os.truncate(self._path, end)
+        else:
+            with atomic_write(self._path) as new:
+                new.write_bytes(self._header)
+        with self._path.open("ab") as file:
+            yield file

@@ -1,0 +1,209 @@
+"""A stopped run continues inside its clip."""
+
+import json
+import logging
+from dataclasses import fields
+from types import SimpleNamespace
+
+import cv2
+import numpy as np
+import pytest
+
+from gsanet import Segmenter, open_clip, segment_to_folder
+from gsanet.results import journal
+from gsanet.results.journal_records import encode_record, read_records
+from gsanet.segment.backdrop.screen import find_screen
+from gsanet.segment.backdrop.surface import Backdrop
+from gsanet.segment.result import FrameResult, TrackedObject, result_from_masks
+from gsanet.segment.resume_point import ResumePoint
+from gsanet.utils.errors import GsanetError
+from gsanet.video.clip import Frame
+
+pytestmark = pytest.mark.fake_networks
+
+
+@pytest.fixture
+def engine(known_masks, monkeypatch):
+    """Raises its ``error`` in the place of the frame ``stop``, and keeps its latest resume ``point``."""
+    known = Segmenter.stream
+    state = SimpleNamespace(stop=None, point=None, error=KeyboardInterrupt(), change=lambda result: result)
+
+    def stream(self, source, resume=None, **options):
+        state.point = resume
+        for result in known(self, source):
+            if result.index == state.stop:
+                raise state.error
+            if resume is None or result.index > resume.last.index:
+                if result.index == 0:
+                    source.add_warning("a problem in the first frame")
+                yield state.change(result.copy_with(shot=result.index // 2, flow=result.image))
+        if state.stop is not None:
+            raise state.error
+
+    monkeypatch.setattr(Segmenter, "stream", stream)
+    return state
+
+
+@pytest.fixture
+def out(tmp_path):
+    return tmp_path / "out"
+
+
+@pytest.fixture
+def run(engine, clip, segmenter, out):
+    def run(stop=None, **options):
+        engine.stop = stop
+        options = {"out": out, "save": "masks", "existing": "resume", "segmenter": segmenter, **options}
+        if stop is None:
+            return segment_to_folder(clip, **options)
+        with pytest.raises(type(engine.error)):
+            segment_to_folder(clip, **options)
+        return None
+
+    return run
+
+
+def contents(folder):
+    return {path.relative_to(folder).as_posix(): path.read_bytes() for path in folder.rglob("*") if path.is_file()}
+
+
+def names(folder):
+    return sorted(path.name for path in folder.iterdir())
+
+
+@pytest.mark.parametrize(
+    ("options", "stops"),
+    [
+        ({"save": "masks,ids,probability,matte,coco,yolo,cvat,frames"}, [1, 3]),
+        ({"save": "overlay"}, [2]),
+        ({"save": "rle"}, [4]),
+        ({"save": "cutout", "crop": True}, [2]),
+        ({"every": 2, "start": 0.05}, [1]),
+    ],
+)
+def test_outputs_are_those_of_an_unbroken_run(run, engine, out, tmp_path, options, stops):
+    expected = contents(run(out=tmp_path / "whole", **options))
+    for stop in stops:
+        run(stop, **options)
+        assert names(out) == [".clip.resume"]
+    actual = contents(run(**options))
+    assert engine.point.last.index == stops[-1] - 1 and names(out) == ["clip"]
+    summary, whole = (json.loads(files.pop("summary.json")) for files in (actual, expected))
+    assert actual == expected
+    assert {key for key in whole if whole[key] != summary[key]} <= {"seconds", "frames_per_second", "notes"}
+    assert summary["notes"] == [f"continues a stopped run after {stops[-1]} of {whole['frames']} frames"]
+
+
+def test_resume_point_has_the_largest_views_of_the_latest_objects(run, engine, clip, monkeypatch):
+    areas = [{1: 9, 2: 5, 7: 1}, {1: 4, 3: 8}, {1: 5, 3: 2, 4: 1}]
+    engine.change = lambda result: result.copy_with(
+        objects=tuple(TrackedObject(id, area, (0, 0, 1, 1), id < 4) for id, area in areas[result.index].items())
+    )
+    monkeypatch.setattr(journal, "SETTINGS", SimpleNamespace(recognized=2))
+    run(3)
+    run(3)
+    point = engine.point
+    assert {id: view.index for id, view in point.views.items()} == {1: 0, 3: 1} and point.views[1].ids.any()
+    assert (point.highest_id, point.last.index, point.last.shot) == (7, 2, 1)
+    assert np.array_equal(point.last.image, [*open_clip(clip)][2].image)
+
+
+@pytest.mark.parametrize(
+    "options", [{"threshold": 0.4}, {"every": 2}, {"save": "ids"}, {"save": "flow"}, {"existing": "overwrite"}, {}]
+)
+def test_other_options_or_a_changed_source_start_again(run, engine, clip, short_clip, out, caplog, options):
+    run(2)
+    if not options:
+        clip.write_bytes(short_clip.read_bytes())
+    with caplog.at_level(logging.INFO, "gsanet"):
+        run(**options)
+    assert engine.point is None and "starts at frame 0, because" in caplog.text and names(out) == ["clip"]
+
+
+def test_journal_outlasts_a_run_without_frames_and_serves_other_outputs(run, engine):
+    run(2)
+    run(0, threshold=0.4)
+    assert open_clip(run(save="alpha") / "alpha.webm").length == 4 and engine.point.last.index == 1
+
+
+@pytest.mark.parametrize(("cut", "tail", "last"), [(5, b"", 0), (5, b"wrong", 0), (0, bytes(99), 1), (0, b"x" * 99, 1)])
+def test_damaged_end_is_dropped(run, engine, out, cut, tail, last):
+    run(2)
+    file = out / ".clip.resume"
+    file.write_bytes(file.read_bytes()[: -cut or None] + tail)
+    run(3)
+    assert engine.point.last.index == last
+    assert len(names(run() / "masks")) == 4 and engine.point.last.index == 2
+
+
+def test_stopped_overwrite_keeps_the_old_results_and_continues(run, engine, out):
+    before = contents(run())
+    run(2, existing="overwrite", threshold=0.4)
+    assert contents(run()) == before
+    assert json.loads(contents(run(threshold=0.4))["summary.json"])["options"]["threshold"] == 0.4
+    assert engine.point.last.index == 1 and names(out) == ["clip"]
+
+
+def test_mask_that_is_edited_after_a_stopped_overwrite_stays(run):
+    folder = run()
+    run(2, existing="overwrite")
+    cv2.imwrite(str(folder / "masks" / "00001.png"), np.zeros((64, 96), np.uint8))
+    edited = contents(folder)
+    assert contents(run()) == edited
+
+
+def test_file_of_the_user_with_the_name_of_the_journal_stays(run, out):
+    out.mkdir()
+    (out / ".clip.resume").write_text("mine")
+    run(2)
+    assert b"was not made by gsanet" in contents(run())["summary.json"]
+    assert (out / ".clip.resume").read_text() == "mine"
+
+
+def test_clip_that_fails_leaves_no_journal(run, engine, out):
+    engine.error = GsanetError("there is no object 9")
+    run(2)
+    assert not out.exists()
+
+
+def stored(result, frame, folder):
+    with (folder / "record").open("w+b", buffering=0) as file:
+        file.write(encode_record(result))
+        return next(read_records(file, 0)).result(frame)
+
+
+@pytest.mark.parametrize("threshold", [0.1, 0.3, 0.5, 0.62, 0.9])
+@pytest.mark.parametrize("size", [(37, 53), (101, 151)])
+def test_record_keeps_the_mask_and_all_fields(tmp_path, threshold, size):
+    rng = np.random.default_rng(0)
+    frame = Frame(3, 0.1, "Möwe", rng.integers(0, 255, (101, 151, 3), np.uint8), np.ones((101, 151), np.uint8))
+    probability = cv2.resize(rng.random((9, 9), np.float32), size[::-1])
+    backdrop = Backdrop((1, 2, 3), frame.image[:9, :7], 11, True, True, frame.alpha, None, True)
+    result = result_from_masks(frame, probability, np.full(size, 300, np.uint16), threshold).copy_with(
+        shot=2, predicted_iou=np.float32(0.7), from_user=True, backdrop_choice="none", backdrop=backdrop
+    )
+    again = stored(result, frame, tmp_path)
+    assert np.abs(again.low_res_probability - probability).max() < 0.002
+    for name in {"mask", *(field.name for field in fields(FrameResult))} - {"probability", "flow", "backdrop"}:
+        np.testing.assert_equal(getattr(again, name), getattr(result, name), name)
+    np.testing.assert_equal(vars(again.backdrop), vars(backdrop))
+
+
+def test_filmed_screen_is_keyed_as_before(tmp_path):
+    image = np.random.default_rng(0).normal((30, 170, 60), 4, (64, 96, 3)).astype(np.uint8)
+    image[20:50, 30:60] = 200, 120, 90
+    frame, mask = Frame(0, 0, "0", image), image[..., 0] > 100
+    screen = find_screen(image, mask, (30, 170, 60))
+    result = result_from_masks(frame, mask.astype(np.float32)).copy_with(backdrop=screen)
+    again = stored(result, frame, tmp_path)
+    assert again.backdrop.name == "#1eaa3c" and np.array_equal(again.cutout, result.cutout)
+
+
+@pytest.mark.parametrize("last", [5, 11])
+def test_engine_continues_with_the_numbers_of_the_whole_clip(tiny_clip, last):
+    segmenter = Segmenter.from_pretrained()
+    whole = [*segmenter.stream(tiny_clip)]
+    rest = segmenter.stream(tiny_clip, resume=ResumePoint(whole[last], {}, 0))
+    for new, old in zip(rest, whole[last + 1 :], strict=True):
+        assert (new.index, new.time, new.name, new.shot) == (old.index, old.time, old.name, old.shot)
+        assert np.count_nonzero(new.mask & old.mask) > 0.8 * np.count_nonzero(new.mask | old.mask)
