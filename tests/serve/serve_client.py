@@ -5,8 +5,10 @@ import os
 import subprocess
 import sys
 import time
+from types import SimpleNamespace
 
-from fake_networks import WITH_FAKE_NETWORKS
+from fake_networks import WITH_FAKE_NETWORKS, use_fake_networks
+from gsanet.serve.worker import run_worker
 
 SMALL = {"size": 64, "flow": "none", "save": ["overlay", "masks"]}
 """Options of a quick job."""
@@ -23,6 +25,18 @@ def start_server(*options, temp, port=0, fake_networks=True):
         if line.startswith("http"):
             return process, line.strip()
     raise AssertionError("the server ended before it listened")
+
+
+def run_fake_worker(pipe, *arguments, hold_at=None):
+    """A worker process with fake networks. After *hold_at* frames, it waits until it is killed."""
+
+    def send(message):
+        pipe.send(message)
+        if message[:2] == ("frames", hold_at):
+            time.sleep(300)
+
+    use_fake_networks(True)
+    run_worker(SimpleNamespace(send=send, recv=pipe.recv), *arguments)
 
 
 def post(client, file, options=None, **files):

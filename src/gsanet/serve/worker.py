@@ -13,10 +13,14 @@ from pathlib import Path
 from typing import Any
 
 from gsanet.results.annotations import CocoWriter, CvatWriter
-from gsanet.results.clip_folder import segment_to_folder
+from gsanet.results.background import check_background
+from gsanet.results.clip_folder import segment_clip
 from gsanet.results.clip_warnings import warn_of_unsure_times, with_warnings
+from gsanet.results.jobs import ClipJob, open_journal
+from gsanet.results.journal import Journal
 from gsanet.results.summary import UnsureTimes
 from gsanet.results.two_passes import Progress
+from gsanet.results.writer import parse_outputs
 from gsanet.segment import Segmenter
 from gsanet.serve.corrections import JobCorrections
 from gsanet.serve.drafts import Drafts
@@ -24,11 +28,15 @@ from gsanet.serve.job import RESULTS, ServedJob
 from gsanet.serve.previews import PREVIEW, PreviewFrame, write_frame, write_sound
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip
+from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.inputs.file_kinds import SUMMARY
 from gsanet.video.open_clip import open_clip
 
 _NICENESS = 5
 """Niceness of worker processes. The server still responds while they use all CPU cores."""
+
+JOURNAL = "journal.bin"
+"""File with the finished frames of an unfinished job. It is outside the results, which a stopped server deletes."""
 
 Messages = tuple[list[str], list[str]]
 """Warnings and notes of a job."""
@@ -94,17 +102,21 @@ def _segment(pipe: Connection, segmenter: Segmenter, max_frames: int, job: Serve
     segmenter = Segmenter(segmenter.runtime, request.options, batch=segmenter.batch, name=segmenter.name)
     if job.watch:
         return _write_preview(pipe, segmenter, job, progress)
-    folder = segment_to_folder(
-        job.clip,
-        RESULTS,
-        segmenter=segmenter,
-        save=request.save,
-        background=job.background or request.background,
+    clip_job, background = _clip_job(job), job.background or request.background
+    segment_clip(
+        segmenter,
+        clip_job,
+        save=parse_outputs(request.save, background, request.edits),
+        background=check_background(background),
         progress=progress,
-        **request.edits.given(),
-        **request.span.to_dict(),
+        journal_file=Path(JOURNAL),
     )
-    return publish(job, folder)
+    return publish(job, clip_job.folder)
+
+
+def _clip_job(job: ServedJob) -> ClipJob:
+    source, request = parse_clip(job.clip), job.request
+    return ClipJob(source, Path(RESULTS, source.name), time_range=request.span, edits=request.edits, resumes=True)
 
 
 def publish(job: ServedJob, folder: Path) -> Messages:
@@ -123,15 +135,17 @@ def _write_preview(pipe: Connection, segmenter: Segmenter, job: ServedJob, progr
     clip, times = open_clip(job.clip, **job.request.span.to_dict()), []
     pipe.send(("clip", {"fps": float(clip.fps), "pixel_aspect": float(clip.pixel_aspect)}))
     progress(0, clip.length)
+    journal = open_journal(segmenter, _clip_job(job), path=Path(JOURNAL))
     if job.corrections:
         views = _corrected_frames(pipe, segmenter, clip, job, progress)
     else:
-        views = _segmented_frames(pipe, segmenter, clip, progress)
+        views = _segmented_frames(pipe, segmenter, clip, progress, journal)
     for view in views:
         pipe.send(("view", view))
         times.append(view.time)
     if len(times) > 1:
         pipe.send(("clip", {"sound": write_sound(job.clip, times[0], times[-1] + float(1 / clip.fps))}))
+    journal.remove()
     return clip.warnings, clip.notes
 
 
@@ -153,7 +167,9 @@ def _corrected_frames(
     return drafts.write_preview()
 
 
-def _segmented_frames(pipe: Connection, segmenter: Segmenter, clip: Clip, progress: Progress) -> Iterator[PreviewFrame]:
+def _segmented_frames(
+    pipe: Connection, segmenter: Segmenter, clip: Clip, progress: Progress, journal: Journal | None = None
+) -> Iterator[PreviewFrame]:
     with Path(PREVIEW).open("wb") as file:
         if not (segmenter.options.choice or segmenter.options.has_prompts):
             segmenter = segmenter.with_options(object="all")
@@ -161,7 +177,8 @@ def _segmented_frames(pipe: Connection, segmenter: Segmenter, clip: Clip, progre
                 for result in Segmenter(segmenter.runtime, quality="fast", object="all").stream(frame.image):
                     position = write_frame(file, result, clip.length)[1:4]
                     pipe.send(("clip", {"draft": (frame.time, *position, [item.id for item in result.objects])}))
-        with closing(with_warnings(segmenter.stream(clip), clip, segmenter)) as results:
+        stream = segmenter.stream(clip) if journal is None else journal.stream(segmenter, clip)
+        with closing(with_warnings(stream, clip, segmenter)) as results:
             for result in results:
                 yield write_frame(file, result, clip.length)
                 progress(result.index + 1, clip.length)
