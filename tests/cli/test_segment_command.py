@@ -174,6 +174,13 @@ def test_demo_prints_where_its_results_are(gsanet, short_clip, tiny_weights, tmp
     assert all(path.exists() for path in paths)
 
 
+def test_demo_keeps_the_results_of_another_clip(gsanet, short_clip, tiny_weights, tmp_path):
+    options = ("-o", tmp_path, "--model", tiny_weights)
+    assert gsanet("segment", shutil.copy(short_clip, tmp_path / "bunny.mp4"), *options)[0] == 0
+    code, _, err = gsanet("demo", *options)
+    assert code == 1 and "results of another clip" in err and not (tmp_path / "bunny" / "panel").exists()
+
+
 def test_other_files_are_skipped_and_missing_clips_reported(gsanet, short_clip, tiny_weights, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("day").mkdir()

@@ -267,12 +267,15 @@ def demo(
     """
     from gsanet.results.clip_folder import segment_clip
     from gsanet.results.jobs import plan_clips
+    from gsanet.results.summary_file import read_summary, source_mismatch
     from gsanet.segment.segmenter import Segmenter
     from gsanet.video.sample_clip import sample_clip
     from gsanet.workers.report import ClipReport
 
     (job,) = plan_clips([sample_clip()], out, "overwrite")
     folder = job.folder
+    if (old := read_summary(folder)) and "source_facts" in old and source_mismatch(job.source, str(folder), old):
+        raise GsanetError(f"{folder} holds the results of another clip, {old.get('source')}: choose another --out")
     with handle_stop("stopped; nothing was written"), frame_progress(folder.name) as progress:
         segmenter = Segmenter.from_pretrained(model, **arguments)
         save = ("masks", "overlay", "panel", "composite")

@@ -13,6 +13,8 @@ from pathlib import Path
 from typing import Any
 from uuid import uuid4
 
+from gsanet.results.hard_links import link_or_copy
+from gsanet.results.output_paths import is_output
 from gsanet.utils.errors import GsanetError, RetryableError
 from gsanet.utils.files import make_folder, move, open_error, try_lock
 from gsanet.utils.input_files import check_not_input
@@ -35,7 +37,8 @@ def lock_folders(folders: Iterable[Path]) -> Iterator[None]:
     Creates their parents, and removes the leftovers of killed runs.
 
     Raises:
-        GsanetError: another run is writing one of the folders, or a parent cannot be created.
+        GsanetError: another run is writing one of the folders, a parent cannot be created, or a folder of the user has
+            the name of a hidden one.
     """
     names: dict[Path, list[str]] = {}
     for folder in map(_link_target, folders):
@@ -61,8 +64,10 @@ def _lock_names(parent: Path, names: list[str]) -> Iterator[None]:
             try:
                 parent.mkdir(parents=True, exist_ok=True)
                 with _folder_mutex(parent):
-                    for other_file in sorted(parent.glob(_LOCK_FILE.format("*"))):
+                    for other_file in sorted(parent.glob(_LOCK_FILE.format("[0-9a-f]" * 12))):
                         _check_lock(other_file, parent, names)
+                    for name in names:
+                        _check_hidden_names(parent / name)
                     lock = stack.enter_context(lock_file.open("x", encoding="utf-8"))
                     try_lock(lock, inherited=True)
                     json.dump({"process": os.getpid(), "host": socket.gethostname(), "folders": names}, lock)
@@ -121,6 +126,10 @@ def replace_folder(part: Path, folder: Path) -> None:
         if folder.exists():
             move(folder, old)
         move(part, folder)
+        shutil.rmtree(old, ignore_errors=True)
+    except KeyboardInterrupt:
+        _remove_leftovers(folder)
+        raise
     except OSError as error:
         if folder.exists():
             new = folder.with_name(f"{folder.name}-{uuid4().hex[:6]}")
@@ -128,7 +137,7 @@ def replace_folder(part: Path, folder: Path) -> None:
             reason = error.strerror or error
             raise GsanetError(f"cannot replace {folder} ({reason}): the new results are in {new}") from None
         copy_tree(part, folder)
-    shutil.rmtree(old, ignore_errors=True)
+        shutil.rmtree(old, ignore_errors=True)
 
 
 def _holds_working_directory(folder: Path) -> bool:
@@ -147,7 +156,7 @@ def _replace_files(part: Path, folder: Path) -> None:
             target.mkdir(exist_ok=True)
             _replace_files(source, target)
         elif not (source.is_symlink() or (target.exists() and target.samefile(source))):
-            new = hidden_sibling(target, PART)
+            new = hidden_sibling(target, f".gsanet{PART}")
             new.unlink(missing_ok=True)
             link_or_copy(source, new)
             move(new, target)
@@ -189,16 +198,6 @@ def copy_tree(source: Path, target: Path, ignore: Callable[[Path], bool] = lambd
         copy(Path())
 
 
-def link_or_copy(source: str | Path, target: str | Path) -> None:
-    """Makes *target* a hard link of *source*, or else a copy. An existing file stays."""
-    try:
-        os.link(source, target)
-    except FileExistsError:
-        pass
-    except OSError:
-        shutil.copy2(source, target)
-
-
 def _check_lock(lock_file: Path, parent: Path, names: Sequence[str]) -> None:
     """Removes the leftovers of a killed run. Raises an error if a running one writes any of *names*."""
     try:
@@ -216,6 +215,23 @@ def _check_lock(lock_file: Path, parent: Path, names: Sequence[str]) -> None:
             f"another run (process {lock_info.get('process')} on {lock_info.get('host')}) is writing "
             f"{parent / conflicts[0]}: wait for it, or write to another folder"
         )
+
+
+def _check_hidden_names(folder: Path) -> None:
+    """Checks that the hidden names beside *folder* are free. A lock file then shows that such folders are its run's.
+
+    A second Ctrl-C can leave new outputs without a lock file. They have no summary yet.
+    """
+    for ending in (OLD, PART):
+        hidden = hidden_sibling(folder, ending)
+        if hidden.is_dir() and not (ending == PART and _has_only_unfinished_outputs(hidden)):
+            raise GsanetError(f"cannot write {folder}: the folder {hidden.name} beside it is in the way, so rename it")
+
+
+def _has_only_unfinished_outputs(folder: Path) -> bool:
+    files = (path.relative_to(folder) for path in folder.rglob("*") if not _is_real_folder(path))
+    are_outputs = all(file.name != SUMMARY and (is_output(file) or file.match(f".*{PART}")) for file in files)
+    return are_outputs and not folder.is_symlink()
 
 
 def _remove_leftovers(folder: Path) -> None:

@@ -18,7 +18,7 @@ from gsanet.segment.backdrop.surface import Backdrop
 from gsanet.segment.result import FrameResult, TrackedObject, no_image
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import object_mask
-from gsanet.utils.types import ImageArray, ProbMap
+from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Frame
 from gsanet.video.color.yuv import resized_rgb
 from gsanet.video.resize import resize

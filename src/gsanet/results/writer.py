@@ -14,9 +14,9 @@ from numpy.typing import NDArray
 from gsanet.results.annotations import RECORDS, yolo_name
 from gsanet.results.background import DEFAULT_BACKGROUND, TRANSPARENT, open_background
 from gsanet.results.edits import NO_EDITS, Edits
-from gsanet.results.folders import link_or_copy
 from gsanet.results.framing import Crop
 from gsanet.results.ground_truth import PANELS, open_ground_truth
+from gsanet.results.hard_links import link_or_copy
 from gsanet.results.panel import to_uint8_gray
 from gsanet.results.renderer import RenderedFrame, Renderer
 from gsanet.results.stored_masks import FROM_OBJECTS

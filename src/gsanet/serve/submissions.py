@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from gsanet.results.edits import Box, Edits
-from gsanet.results.folders import link_or_copy
+from gsanet.results.hard_links import link_or_copy
 from gsanet.serve.framing import crops_around, placed
 from gsanet.serve.job import AFTER, BEFORE, EARLIER_MASKS, EARLIER_PREVIEW, MASKS, RESULTS, STORED, ServedJob
 from gsanet.serve.job_queue import JobQueue

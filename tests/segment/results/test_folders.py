@@ -84,6 +84,29 @@ def test_next_run_removes_leftovers_of_a_killed_run(tmp_path):
     assert sorted(path.name for path in out.iterdir()) == [".somebody.part", "b"]
 
 
+@pytest.mark.parametrize("name", [".a.old/masks/00000.png", ".a.part/notes.txt", ".a.part/summary.json"])
+def test_hidden_files_of_the_user_stay(tmp_path, name):
+    paths = [tmp_path / name, tmp_path / ".gsanet-mine.run"]
+    for path in paths:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.touch()
+    with pytest.raises(GsanetError, match="is in the way"), lock_folders([tmp_path / "a"]):
+        pytest.fail("the run would delete the folder")
+    assert all(path.exists() for path in paths)
+
+
+def test_ctrl_c_between_two_renames_keeps_the_old_results(tmp_path, monkeypatch):
+    def move(source, target):
+        source.replace(target)
+        raise KeyboardInterrupt
+
+    (tmp_path / "a" / "old").mkdir(parents=True)
+    monkeypatch.setattr("gsanet.results.folders.move", move)
+    with pytest.raises(KeyboardInterrupt):
+        replace_folder(half_written(tmp_path / "a"), tmp_path / "a")
+    assert sorted(path.name for path in tmp_path.rglob("*")) == ["a", "old"]
+
+
 def test_empty_folder_of_a_failed_run_is_removed(tmp_path):
     with pytest.raises(ValueError), lock_folders([tmp_path / "new" / "a"]):
         assert (tmp_path / "new").is_dir()
