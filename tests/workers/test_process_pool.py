@@ -168,12 +168,27 @@ def test_workers_end_with_the_command(batch, tmp_path):
     driver.wait()
     assert workers
     wait_until(lambda: not any(alive(worker) for worker in workers))
-    outcomes = run_in_process(replace(batch, existing="resume"), clip, second)
+    outcomes = run_in_process(batch, clip, second)  # only a run from frame 0 gives the same bytes
     assert {outcome.state for outcome in outcomes} == {"done"}
     assert sorted(path.name for path in out.iterdir()) == ["long", "other"]
     for source in (clip, second):
         segment_to_folder(source, tmp_path / "one", segmenter=load_segmenter(), save=batch.save)
     assert read_files(out) == read_files(tmp_path / "one")
+
+
+@pytest.mark.fake_networks
+def test_worker_continues_a_stopped_overwrite_of_another_clip(batch, tmp_path):
+    def stop(done, total):
+        if done:
+            raise KeyboardInterrupt
+
+    run_in_process(batch, make_clip(tmp_path / "old" / "a", 2))
+    clip, options = make_clip(tmp_path / "new" / "a", 4), {"segmenter": load_segmenter(), "save": batch.save}
+    with pytest.raises(KeyboardInterrupt):
+        segment_to_folder(clip, batch.out, existing="overwrite", progress=stop, **options)
+    (outcome,) = run_in_process(replace(batch, existing="resume"), clip)
+    assert (outcome.state, outcome.frames) == ("done", 4)
+    assert "continues a stopped run" in Path(batch.out, "a", "summary.json").read_text()
 
 
 @pytest.mark.parametrize(

@@ -49,7 +49,7 @@ class Record(NamedTuple):
     def result(self, frame: Frame | None = None) -> FrameResult:
         """The result. Without its *frame*, it has no image and no backdrop."""
         values, arrays = self.values, _unpack(self.values["arrays"], self.data)
-        probability = arrays["levels"] / np.float32(255)
+        probability = arrays["levels"].astype(np.float32) / np.float32(255)
         probability.flat[arrays["steps"].cumsum()] = arrays["exact"]
         result = FrameResult(
             image=no_image, probability=probability, flow=_no_flow, slots={}, ids=arrays.get("ids"),
