@@ -86,7 +86,7 @@ def segment(
             name of the clip, and person{id}.mov is one file for each object. Any other name is a folder of results,
             with a subfolder for each clip: FOLDER/holiday/. It may be a URL such as s3://BUCKET/FOLDER.
         save: What to write, separated by commas.
-        resume: Skip clips that are finished, and segment the others.
+        resume: Skip clips that are finished, and continue the others where they stopped.
         overwrite: Replace existing results.
         background: New background, in a folder for `--save composite`: a color (#00ff00; green is that of green
             screens, 0,177,64), an image, a video, blur, grayscale, or transparent.
@@ -267,12 +267,15 @@ def demo(
     """
     from gsanet.results.clip_folder import segment_clip
     from gsanet.results.jobs import plan_clips
+    from gsanet.results.summary_file import read_summary, source_mismatch
     from gsanet.segment.segmenter import Segmenter
     from gsanet.video.sample_clip import sample_clip
     from gsanet.workers.report import ClipReport
 
     (job,) = plan_clips([sample_clip()], out, "overwrite")
     folder = job.folder
+    if (old := read_summary(folder)) and "source_facts" in old and source_mismatch(job.source, str(folder), old):
+        raise GsanetError(f"{folder} holds the results of another clip, {old.get('source')}: choose another --out")
     with handle_stop("stopped; nothing was written"), frame_progress(folder.name) as progress:
         segmenter = Segmenter.from_pretrained(model, **arguments)
         save = ("masks", "overlay", "panel", "composite")
