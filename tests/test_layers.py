@@ -25,14 +25,17 @@ SAME_LAYER = {("training", "evaluation")}
 
 INSIDE = {
     "segment.prompts": {
+        "segment.resume_point",
         *("segment.selection", "segment.engine", "segment.networks", "segment.motion"),
         *("segment.label_images", "segment.object_choice", "segment.options", "segment.result", "segment.settings"),
     },
     "segment.selection": {
+        "segment.resume_point",
         *("segment.engine", "segment.networks", "segment.motion"),
         *("segment.label_images", "segment.object_choice", "segment.options", "segment.result", "segment.settings"),
     },
     "segment.engine": {
+        "segment.resume_point",
         "segment.backdrop",
         "segment.propagation",
         "segment.networks",

@@ -175,6 +175,14 @@ def test_edges(tmp_path):
     assert flicker[1] == 0 < flicker[2]
 
 
+def test_long_clips(tiny_clip, tmp_path, monkeypatch):
+    (row,) = table(run("long_clips.py", tiny_clip, "--seconds", 0.25, "--qualities", "plain", "--out", tmp_path))
+    assert row[:2] == [tiny_clip.stem, "plain"] and float(row[3]) > 0
+    monkeypatch.syspath_prepend(SCRIPTS)
+    (cutout,) = tmp_path.iterdir()
+    assert runpy.run_path(str(SCRIPTS / "long_clips.py"))["compare_masks"](cutout, cutout).startswith("1.000 | 1.000")
+
+
 def test_speed(tiny_clip):
     row, codecs = table(run("speed.py", tiny_clip, "--heights", 96, "--formats", "webm", "--qualities", "plain"))
     assert codecs[1] == "codecs alone"

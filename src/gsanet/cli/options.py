@@ -171,7 +171,7 @@ _METAVARS = {
 }  # fmt: skip
 _NONE = {
     "flow_weights": "for RAFT: downloaded when needed", "mask_start": "0 for names of digits only",
-    "matting": "the variable GSANET_MATTING, else lite; none with --model free",
+    "matting": "the variable GSANET_MATTING, else lite; none with --quality fast or --model free",
     "object": "all objects, as one", "refine": "none",
     "refine_size": "as for GSA-Net", "size": "what the model was made for",
 }  # fmt: skip

@@ -155,6 +155,8 @@ def skip_finished(
         default_hashes = {key: settings.get(key) for key in ("weights", "flow_hash", "background_hash")}
         stored = {"part": TimeRange().to_dict(), **default_hashes, **job.previous_summary}
         stored.setdefault("matting", PACKAGED if CUTOUTS & {*stored.get("saved", ())} else settings.get("matting"))
+        if stored["matting"] == PACKAGED and segmenter.options.chosen_matting != segmenter.options.matting:
+            settings["matting"] = PACKAGED  # only the preset leaves the network out, so these cut-outs stay
         stored.setdefault("edits", {} if CUTOUTS & {*stored.get("saved", ())} else settings.get("edits"))
         missing = set(save) - set(stored.get("saved", ()))
         has_moved = stored["background_hash"] and stored["background_hash"] == settings.get("background_hash")
@@ -227,7 +229,7 @@ def result_settings(
     if "composite" in save:
         settings |= background_hash(background)
     if not CUTOUTS.isdisjoint(save):
-        settings["matting"] = matting_hash(segmenter.options.matting, segmenter.options.free_weights)
+        settings["matting"] = matting_hash(segmenter.options.chosen_matting, segmenter.options.free_weights)
         settings["edits"] = job.edits.given()
     if not PANELS.isdisjoint(save):
         files = [] if truth is None else [*find_ground_truth(Path(truth), job.source.name).values()]

@@ -17,11 +17,12 @@ from gsanet.results.stored_results import OF_OTHER_CLIP, StoredResults
 from gsanet.results.summary_file import read_summary, source_mismatch
 from gsanet.results.two_passes import Progress
 from gsanet.results.writer import CUTOUTS, parse_outputs
-from gsanet.segment.matting.network import NONE, PACKAGED, VARIABLE
+from gsanet.segment.matting.network import NONE, PACKAGED
 from gsanet.segment.object_choice import prompt_text
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.input_files import protect_inputs
 from gsanet.video.inputs.input_files import input_files
+from gsanet.weights.packaged import MATTING_VARIABLE
 
 log = logging.getLogger("gsanet")
 
@@ -151,7 +152,7 @@ def _other_folder(
     if not CUTOUTS.isdisjoint(kinds):
         summary["matting"] = stored.summary.get("matting", PACKAGED)
     # A file may be near only the first folder. That of the variable stays out of summaries, which a server publishes.
-    matting = stored.chosen_matting if os.environ.get(VARIABLE) else stored.matting
+    matting = stored.chosen_matting if os.environ.get(MATTING_VARIABLE) else stored.matting
     return replace(stored, folder=folder, summary=summary, chosen_matting=matting)
 
 

@@ -24,7 +24,7 @@ from gsanet.results.two_passes import Progress, Results, find_crop
 from gsanet.results.write_loop import write_results
 from gsanet.results.writer import CUTOUTS, ClipWriter
 from gsanet.runtime.load import resolve_device
-from gsanet.segment.matting.network import NONE, PACKAGED, VARIABLE
+from gsanet.segment.matting.network import NONE, PACKAGED
 from gsanet.segment.motion.flow_source import find_shots
 from gsanet.segment.options import NO_BACKDROP, Options
 from gsanet.segment.result import FrameResult
@@ -40,7 +40,7 @@ from gsanet.video.inputs.fingerprint import hash_files, source_fingerprint
 from gsanet.video.inputs.input_files import input_files
 from gsanet.video.open_clip import open_clip
 from gsanet.video.trim import TimeRange
-from gsanet.weights.packaged import FREE
+from gsanet.weights.packaged import FREE, MATTING_VARIABLE
 
 OF_OTHER_CLIP = "of_other_clip"
 """Key of a summary: the folders with masks of another clip, which ``render`` has left beside its outputs."""
@@ -107,7 +107,7 @@ class StoredResults:
     @property
     def matting(self) -> str | None:
         """The option ``matting`` for new cut-outs. The stored one holds until the user chooses another."""
-        return self.chosen_matting or os.environ.get(VARIABLE) or self._stored_matting
+        return self.chosen_matting or os.environ.get(MATTING_VARIABLE) or self._stored_matting
 
     @cached_property
     def _stored_matting(self) -> str | None:

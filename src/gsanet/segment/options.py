@@ -20,7 +20,7 @@ from gsanet.utils.config import config_dataclass
 from gsanet.utils.deprecation import renamed_attributes
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.limits import MAX_FLOW_SIDE, MAX_INPUT_SIDE, MAX_REFINE_SIDE, MAX_SCALE, THRESHOLD
-from gsanet.weights.packaged import FREE, REFINER, find_refiner, find_sam2
+from gsanet.weights.packaged import FREE, MATTING_VARIABLE, REFINER, find_refiner, find_sam2
 
 if TYPE_CHECKING:
     from gsanet.flow.sequence import Direction
@@ -139,7 +139,8 @@ class Options:
     keyframe_interval: Annotated[int, Field(ge=2, le=32)] = 4
     """Every N-th frame is a key frame: the networks run on it, unless the scene is quiet.
 
-    The frames between are finished after the next key frame."""
+    Up to three in a row are skipped. Without this option, distances count in seconds, and grow further
+    (:mod:`gsanet.segment.engine.scheduler`)."""
     keyframe_overlap: Annotated[float, Field(ge=0, le=1)] = 0.85
     """How certain a mask between key frames must be. Otherwise the tracker checks it. Less is faster.
 
@@ -193,7 +194,7 @@ class Options:
     matting: Annotated[str | None, BeforeValidator(_as_text)] = None
     """Network for the edges of cut-outs: lite (inside the package, non-commercial), none, or an ONNX file.
 
-    None: as for :func:`gsanet.segment.matting.network.matting_name`."""
+    None: ``none`` with ``fast``, and otherwise as for :func:`gsanet.segment.matting.network.matting_name`."""
 
     def __post_init__(self) -> None:
         if not isinstance(self.masks, Mapping) and self.masks:
@@ -326,6 +327,12 @@ class Options:
         return changed
 
     @property
+    def chosen_matting(self) -> str | None:
+        """The option ``matting``. With the preset ``fast``, it is ``none`` unless the user chooses a network."""
+        is_left_out = self._given[0] == "fast" and not os.environ.get(MATTING_VARIABLE)
+        return self.matting or ("none" if is_left_out else None)
+
+    @property
     def has_prompts(self) -> bool:
         """Whether the user has shown the object in some frames, so that it is followed from there."""
         return bool(len(self.masks) or self.exclude)
@@ -386,8 +393,9 @@ QUALITY: dict[Quality, OptionChanges] = {
 }
 """Options of each preset.
 
-From ``fast`` to ``best``, the tracker and the propagation network see more pixels, and the tracker corrects
-more frames. Other sizes of GSA-Net's input, mirrored frames and flow in both directions gain nothing.
+From ``fast`` to ``best``, the tracker and the propagation network see more pixels, and there are more key frames.
+``fast`` has no matting network.
+Other sizes of GSA-Net's input, mirrored frames and flow in both directions gain nothing.
 
 ``plain``: the protocol of the paper, with one forward pass per frame at the model's size and no post-processing."""
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import atexit
 import os
 from collections.abc import Generator, Mapping
-from contextlib import suppress
+from contextlib import closing, suppress
 from copy import copy
 from fractions import Fraction
 from typing import TYPE_CHECKING, Any, Literal
@@ -24,6 +24,7 @@ from gsanet.segment.options import OptionChanges, Options, Quality, preset
 from gsanet.segment.prompts.guidance import follow_prompts, run_pipeline
 from gsanet.segment.result import FrameResult
 from gsanet.segment.resume_point import ResumePoint
+from gsanet.segment.selection.chosen_objects import is_decided
 from gsanet.utils.deprecation import renamed_attributes
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import DEFAULT_FPS, check_fps
@@ -185,12 +186,14 @@ class Segmenter:
         options.warn_without_effect()
         warn_of_duration(clip, options, self.runtime.device)
         arguments: dict[str, Any] = {"batch": batch_size, "slots": slots, "images": images}
+        if resume is not None and _can_continue(options, resume):
+            arguments["resume"] = resume
         if options.has_prompts or options.hint:
             results = follow_prompts(networks, clip, **arguments)
         else:
             results = run_pipeline(open_pipeline(networks, clip, **arguments))
         if resume is not None:
-            results = (result for result in results if result.index > resume.last.index)
+            results = _after(resume.last.index, results)
         results = _then_check_gpu(results, networks)
         _open_streams.add(results)
         return results
@@ -298,6 +301,18 @@ class LiveSegmenter:
 
     def __exit__(self, *error: object) -> None:
         self.close()
+
+
+def _can_continue(options: Options, resume: ResumePoint) -> bool:
+    """Whether the engine can start where a run has stopped. Otherwise, it needs the earlier frames for their IDs."""
+    if options.choice is None or options.has_prompts or resume.last.from_user:
+        return True
+    return options.refine is not None and is_decided(options.choice, resume)
+
+
+def _after(index: int, results: Generator[FrameResult, None, None]) -> Generator[FrameResult, None, None]:
+    with closing(results):
+        yield from (result for result in results if result.index > index)
 
 
 def _then_check_gpu(

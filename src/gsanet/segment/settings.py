@@ -16,10 +16,16 @@ class EngineSettings:
     """Later frames vote on a thing whose mean logit is less than this below 0."""
     still: float = 0.7
     """Minimum share of a found piece that other frames show unchanged, for a part of the background."""
-    quiet: float = 0.8
-    """A key frame is skipped if the flow fails on less than this share of what ``keyframe_overlap`` allows."""
+    disagreement: float = 0.4
+    """Largest error of a warped mask that the tracker confirms, relative to what ``keyframe_overlap`` allows."""
+    new_area: float = 0.2
+    """Smallest changed area of the background that needs a key frame, relative to the objects and likewise."""
+    longest_distance: float = 2.0
+    """Time from one key frame to the next, at most."""
+    longest_choice: float = 4.0
+    """Time after which a key frame has its subjects chosen again, even if the tracker confirms them."""
     longest_skip: int = 4
-    """Intervals from one key frame to the next in a quiet scene."""
+    """Intervals from one key frame to the next, at most, if the user sets the interval or maps are only warped."""
     propagation_scale: float = 0.6
     """Side of the propagation network's input, relative to that of the tracker."""
     warp_noise: int = 10

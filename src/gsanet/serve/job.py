@@ -110,6 +110,7 @@ class ServedJob:
         is_before_backdrops = any(view.boxes and not view.areas for view in self.views)
         return {
             "device": self.device,
+            "matting": options.chosen_matting,
             "free_weights": self.free_weights,
             "backdrop_choice": NO_BACKDROP if is_before_backdrops else options.backdrop,
             "from_user": bool(self.corrections) or options.has_prompts,

@@ -20,6 +20,9 @@ REFINER = "lite"
 """Name of the packaged network that corrects masks."""
 
 PACKAGED_REFINER = Path(str(resources.files("gsanet") / "weights" / f"{REFINER}.refiner.onnx"))
+MATTING_VARIABLE = "GSANET_MATTING"
+"""Names the matting network of runs without the option."""
+
 PACKAGED_MATTING = PACKAGED_REFINER.with_name("matting.onnx")
 
 SAM2 = "sam2"

@@ -7,7 +7,7 @@ from states import SHAPE, frame_state, moving, square
 from gsanet import Options
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.loop import follow
-from gsanet.segment.motion.planning import plan_frames, skip_quiet_keyframes
+from gsanet.segment.motion.planning import plan_frames
 
 SPEED = 1
 
@@ -115,23 +115,11 @@ def test_online_the_network_runs_where_the_flow_loses_the_object(overlap, segmen
     assert follower.frames == segmented
 
 
-def keyframes_after_skipping(frames):
-    asked = []
-    planned = skip_quiet_keyframes(frames, lambda frame: asked.append(frame.info.index) or square(4), 0.2, 16)
-    keyframes = [frame.info.index for frame in planned if frame.is_keyframe]
-    assert asked == keyframes, "GSA-Net runs on key frames only"
-    return keyframes
-
-
-def test_a_quiet_shot_needs_fewer_key_frames():
-    assert keyframes_after_skipping(clip(60, cuts=(0, 42))) == [0, 8, 16, 32, 42, 52]
-
-
-def test_key_frames_stay_where_the_flow_fails():
-    frames = [*clip(31)]
-    for index in (18, 29):
-        frames[index].link.backward_confidence[:4, :4] = 0
-    assert keyframes_after_skipping(frames) == [0, 8, 16, 20, 30], "the last frame may become one, too"
+def test_frames_far_from_the_next_key_frame_do_not_wait_for_it():
+    read, follower = [], WholeSquare()
+    frames = (read.append(frame) or frame for frame in clip(101, interval=100))
+    assert max(len(read) - done for done, _ in enumerate(run(frames, follower))) == 32
+    assert follower.frames == [0, 100]
 
 
 @pytest.mark.parametrize(("overlap", "segmented"), [(0.8, [0, 8]), (0.92, [0, 5, 8]), (0.97, [0, 2, 4, 6, 8])])

@@ -31,7 +31,7 @@ def numbered(count, cuts=(0,)):
 
 def test_intervals_end_with_a_keyframe_or_the_shot():
     intervals = split_at_keyframes(numbered(15, cuts=(0, 7, 9, 10)), lambda frame: frame.is_keyframe)
-    indices = [[frame.info.index for frame in interval] for interval in intervals]
+    indices = [[frame.info.index for frame in interval] for interval, _ in intervals]
     assert indices == [[0], [1, 2, 3, 4], [5, 6], [7], [8], [9], [10], [11, 12], [13, 14]]
 
 
@@ -41,7 +41,7 @@ def test_frames_before_an_error_are_kept():
         raise OSError("the disk")
 
     intervals = split_at_keyframes(broken(), lambda frame: frame.is_keyframe)
-    assert [next(intervals)[-1].info.index for _ in range(3)] == [0, 4, 5]
+    assert [next(intervals)[0][-1].info.index for _ in range(3)] == [0, 4, 5]
     with pytest.raises(OSError, match="the disk"):
         next(intervals)
 

@@ -27,7 +27,8 @@ def follow(
     last: ObjectMaps = {}  # of the last key frame
     iou: float | None = None  # its predicted IoU
     flow: AccumulatedFlow | None = None  # to it
-    for interval in split_at_keyframes(frames, lambda own: options.online or own.is_keyframe or own.link is None):
+    intervals = split_at_keyframes(frames, lambda own: options.online or own.is_keyframe or own.link is None)
+    for interval, is_closed in intervals:
         frame = interval[-1]
         frame.to_keyframe, flow = frame.to_keyframe or continue_flow(flow, (own.link for own in interval)), None
         if frame.link is None:
@@ -36,7 +37,7 @@ def follow(
         elif frame.is_keyframe:
             last = follower.step(frame)
             maps = interpolator.interpolate([*interval], last)
-        elif options.online:
+        elif options.online or not is_closed:  # only the last key frame is known
             frame.predicted_iou, flow = iou, frame.to_keyframe
             maps = iter([interpolator.extrapolate(frame)])
         else:  # the shot ends between two key frames

@@ -114,6 +114,12 @@ class ObjectManager:
         self._last_id = max(self._last_id, item.id)
         return item
 
+    def restore(self, id: int) -> ClipObject:
+        """Follows an object of a stopped run again, and returns it."""
+        item = next((own for own in self._away if own.id == id), None) or ClipObject(Role.THING, id)
+        self._away = [other for other in self._away if other is not item]
+        return self.add(item)
+
     def retire(self, item: ClipObject) -> None:
         """Stops following an object."""
         self._followed = [other for other in self._followed if other is not item]

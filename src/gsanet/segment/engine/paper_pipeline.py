@@ -33,7 +33,7 @@ class PaperPipeline(Pipeline):
         smooths = options.smooth and not options.refine
         linker = FlowLinker(lookahead=smooths and not options.online)
         frames: Iterator[FrameState]
-        with closing(self._segment(self.clip, linker)) as frames:
+        with closing(self._segment(linker)) as frames:
             if smooths:
                 size = limited_size((self.clip.height, self.clip.width), self.flow_source.size)
                 frames = smooth_over_time(frames, size, 0 if options.online else LOOKAHEAD)

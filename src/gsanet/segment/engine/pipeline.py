@@ -19,14 +19,16 @@ from gsanet.segment.engine.live import follow_camera
 from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
 from gsanet.segment.motion.frames import FrameInfo, FrameState, ObjectMaps
+from gsanet.segment.motion.keyframes import WINDOW
 from gsanet.segment.motion.large_frames import NETWORK_SIDE, reread_images
 from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.motion.planning import plan_frames
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.saliency import SaliencyFunction, SaliencyPredictor
-from gsanet.segment.options import NO_BACKDROP
+from gsanet.segment.options import NO_BACKDROP, Options
 from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.segment.result import FrameResult
+from gsanet.segment.resume_point import ResumePoint
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.limits import MAX_REFINE_SIDE
 from gsanet.utils.threads import prefetch
@@ -37,6 +39,9 @@ from gsanet.video.writers.formats import LARGE
 
 CLOSE_TIMEOUT = 1.0
 """Seconds that closing a live clip waits for its next frame."""
+
+_USUAL_FPS = 30
+"""The frame rate for which the presets have their intervals."""
 
 Followed: TypeAlias = Generator[tuple[FrameState, ObjectMaps], None, None]
 """Frames with the maps of their objects."""
@@ -53,6 +58,7 @@ class Pipeline(ABC):
             all stages before the next one is read: for live frames and for profiling.
         wait: whether the frames of a live clip wait for the large networks (:meth:`gsanet.Segmenter.live`).
         saliency: takes the place of GSA-Net.
+        resume: the run starts with the last frame of this stopped run, and continues its shot and its objects.
 
     Raises:
         GsanetError: an option is invalid.
@@ -72,6 +78,7 @@ class Pipeline(ABC):
         threads: bool = True,
         wait: bool | None = True,
         saliency: SaliencyFunction | None = None,
+        resume: ResumePoint | None = None,
     ) -> None:
         options, runtime = networks.options, networks.gsanet
         if clip.live:
@@ -83,12 +90,13 @@ class Pipeline(ABC):
         self.views = options.views(clip.height, clip.width, networks.config)
         precision = "float32" if runtime is None or runtime.precision == "float32" else "auto"
         self.flow_source = open_flow_source(options, clip, runtime.device if runtime else "cpu", precision)
-        self._threads, self._wait = threads, wait
+        self._threads, self._wait, self.resume = threads, wait, resume
+        self._has_all_slots = bool(slots) and slots != "keyframes"
         self._objects = ObjectManager()
         self._with_ids = bool(options.choice or self._given_frames)
         self.tracker_side = options.refine_size or min(max(self.views[0].size), MAX_REFINE_SIDE)
         """Size of the tracker's input (:meth:`Tracker.encode`)."""
-        self._interval = options.keyframe_interval if options.sparse else 1
+        self._interval = _regular_interval(options, clip)
         is_large = clip.height * clip.width > LARGE and not clip.live
         self._reread_images = is_large and images
         """Whether results get their images from a second decoder."""
@@ -100,16 +108,15 @@ class Pipeline(ABC):
         self._saliency = saliency or self._open_saliency(batch, slots)
 
     def _open_saliency(self, batch: int, slots: bool | Literal["keyframes"]) -> SaliencyPredictor | SaliencyFunction:
-        has_all_slots = bool(slots) and slots != "keyframes"
         if (runtime := self.networks.gsanet) is None:
-            if has_all_slots:
+            if self._has_all_slots:
                 raise GsanetError("this model has no GSA-Net, and so no slot maps: use the model lite for them")
             return SaliencyFunction(self.networks.find_prominent)
         return SaliencyPredictor(
             runtime,
             self.views,
             wait=self.options.sparse and not (self.clip.live or self.options.refine),
-            slots=has_all_slots,
+            slots=self._has_all_slots,
             keyframe_slots=bool(slots),
             batch=batch,
             # All threads work on the newest frame of a live clip.
@@ -135,7 +142,7 @@ class Pipeline(ABC):
 
     def run(self) -> Generator[FrameResult, None, None]:
         """Yields the results in frame order. Closing this generator stops all threads and closes the clip."""
-        with closing(self._segment(self.clip, FlowLinker(lookahead=False))) as frames:
+        with closing(self._segment(FlowLinker(lookahead=False))) as frames:
             yield from self._results(frames)
 
     def find(self, frames: Iterable[Frame]) -> Generator[FrameState, None, None]:
@@ -145,9 +152,10 @@ class Pipeline(ABC):
     def _find(self, frames: Iterable[FrameState]) -> Generator[FrameState, None, None]:
         return self._saliency.predict_frames(frames)
 
-    def _segment(self, frames: Iterable[Frame], linker: FlowLinker) -> Generator[FrameState, None, None]:
-        """The *frames* with their final maps, and with those of their objects if the results have IDs."""
-        linked = self._link(frames, linker)
+    def _segment(self, linker: FlowLinker) -> Generator[FrameState, None, None]:
+        """The frames with their final maps, and with those of their objects if the results have IDs."""
+        linker.shot = self.resume.last.shot if self.resume else 0
+        linked = self._link(self._read(), linker)
         if self._wait:
             followed = self._follow(linked)
         else:
@@ -160,6 +168,11 @@ class Pipeline(ABC):
                 objects = [*maps.values()] or [np.zeros(self.views[0].size, np.float32)]
                 frame.finish(np.max(objects, axis=0) if frame.is_given else join_objects(objects))
                 yield frame
+
+    def _read(self) -> Iterator[Frame]:
+        if self.resume is None:
+            return iter(self.clip)
+        return self.clip.frames_at(range(self.resume.last.index, self.clip.length or 0))
 
     def _link(self, frames: Iterable[Frame], linker: FlowLinker) -> Generator[FrameState, None, None]:
         """The *frames* with their links and shots. The regular key frames are marked."""
@@ -187,3 +200,11 @@ class Pipeline(ABC):
 
     def _kept_image(self, info: FrameInfo) -> Pixels | None:
         return info.image if self._image_side is None else None
+
+
+def _regular_interval(options: Options, clip: Clip) -> int:
+    """Frames from one regular key frame to the next. Unless the user sets it, a high frame rate adds no key frames."""
+    if not options.sparse:
+        return 1
+    factor = 1 if "keyframe_interval" in options.given else max(1, round(clip.fps / _USUAL_FPS))
+    return min(WINDOW, factor * options.keyframe_interval)

@@ -1,6 +1,6 @@
 """Follows the objects that a user has shown."""
 
-from collections.abc import Container, Sequence
+from collections.abc import Container, Iterable, Sequence
 from dataclasses import replace
 from typing import NamedTuple, Protocol
 
@@ -105,14 +105,19 @@ class PromptFollower(ObjectFollower):
     def start_shot(self, frame: FrameState) -> ObjectMaps:
         if not self._has_started:
             self._has_started, frame.predicted_iou = True, 1.0
+            if frame.shot:
+                self._set_missing(item for item in self._given if not item.probability.any())
             return {item.id: item.probability for item in self._given}
         for item in self._objects:
             item.memory.clear()
             item.probability = np.zeros_like(item.probability)
-        for item in self._views.keys() - self._missing.keys():
+        self._set_missing(self._views.keys() - self._missing.keys())
+        return self.step(frame)
+
+    def _set_missing(self, items: Iterable[ClipObject]) -> None:
+        for item in items:
             views = filter(None, [*self._views[item], self._last_views.get(item)])
             self._missing[item] = [Appearance.of(*view, self._network) for view in views]
-        return self.step(frame)
 
     def step_from(self, frame: FrameState, before: ObjectMaps) -> ObjectMaps:
         """Like :meth:`step`, for any frame whose previous frame has the maps *before*."""

@@ -17,7 +17,7 @@ from gsanet.segment.engine.follower import Follower, Hint, ObjectFollower
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, ObjectMemory, Role
 from gsanet.segment.label_images import label_pixels
 from gsanet.segment.motion.frames import FlowLink, FrameState, ObjectMaps
-from gsanet.segment.motion.keyframes import continue_flow
+from gsanet.segment.motion.keyframes import WINDOW, continue_flow
 from gsanet.segment.networks.crops import on_grid
 from gsanet.segment.networks.tracker import MARGIN, FrameFeatures, Tracker, box_around
 from gsanet.segment.settings import SETTINGS
@@ -25,11 +25,8 @@ from gsanet.utils.threads import DeferredErrors
 from gsanet.utils.timing import timed
 from gsanet.utils.types import ProbMap
 
-_WINDOW = 32
-"""Frames that may wait with their images. As many wait between two key frames of a quiet scene."""
-
 _LARGE_WINDOW, _LARGE_FRAME = 16, 1280 * 720
-"""The same for frames with more pixels, to save memory. At the start of a shot, the frames wait anyway."""
+"""Fewer frames wait if they have more pixels, to save memory. At the start of a shot, the frames wait anyway."""
 
 _UNION_ID = 0
 """In the place of an ID: all objects together."""
@@ -55,23 +52,27 @@ class SecondPass(ObjectFollower):
         """Runs the first pass. Yields a key frame with its maps when the next ones of its shot have theirs, too."""
         waiting: deque[FrameState] = deque()
         remembered: _Remembered = {}
-        links: list[FlowLink | None] = []  # since the last key frame
+        links: deque[FlowLink | None] = deque(maxlen=WINDOW)  # since the last key frame
+        passed = 0  # frames before the first waiting key frame. They wait in the next stage.
         source = DeferredErrors(frames)
         for frame in source:
             if frame.link is None:
                 while waiting:
-                    yield from self._release_interval(waiting, remembered)
+                    yield self._release(waiting, remembered)
                 remembered.clear()
+                passed = 0
             waiting.append(frame)
             links.append(frame.link)
             if frame.is_keyframe:
-                frame.to_keyframe, links = frame.to_keyframe or continue_flow(None, links), []
+                frame.to_keyframe = frame.to_keyframe or continue_flow(None, links)
+                links.clear()
                 frame.maps = self._first.step(frame) if frame.link else self._first.start_shot(frame)
                 remembered[frame.info.index] = self._remember(frame)
-            while waiting and len(waiting) > _window_length(waiting[0]):
-                yield from self._release_interval(waiting, remembered)
+            while waiting and not (_is_revised(waiting[0]) and passed + len(waiting) <= _window_length(waiting[0])):
+                passed = 0 if waiting[0].is_keyframe else passed + 1
+                yield self._release(waiting, remembered)
         while waiting:
-            yield from self._release_interval(waiting, remembered)
+            yield self._release(waiting, remembered)
         source.raise_deferred()
 
     @timed("refine")
@@ -88,20 +89,18 @@ class SecondPass(ObjectFollower):
             return dict.fromkeys([_UNION_ID, *maps], together)
         return {_UNION_ID: together} | {id: self._network.remember(crop, crop.take(own)) for id, own in maps.items()}
 
-    def _release_interval(self, waiting: deque[FrameState], remembered: _Remembered) -> Iterator[FrameState]:
-        """Takes the *waiting* frames up to the first key frame. Forgets the key frames that no later one needs."""
-        while waiting and not waiting[0].is_keyframe:
-            yield waiting.popleft()
-        if not waiting:
-            return
+    def _release(self, waiting: deque[FrameState], remembered: _Remembered) -> FrameState:
+        """Takes the oldest *waiting* frame. Forgets the key frames that no later one needs."""
         frame = waiting.popleft()
+        if not frame.is_keyframe:
+            return frame
         index = frame.info.index
         if frame.link is None:
             frame.next_keyframe = next((own for own in waiting if own.is_keyframe), None)
         self._objects_at[index] = _objects_near(index, remembered)
         for earlier in [own for own in remembered if own <= index][: -SETTINGS.remembered]:
             del remembered[earlier]
-        yield frame
+        return frame
 
     @timed("refine")
     def step(self, frame: FrameState) -> ObjectMaps:
@@ -109,7 +108,7 @@ class SecondPass(ObjectFollower):
         if not maps and frame.next_keyframe:  # the first pass may have missed the objects, so the memory searches them
             return self.segment_between(frame, {id: 0 * own for id, own in frame.next_keyframe.maps.items()})
         item = next((item for item in self._objects if item.id == _UNION_ID), None)
-        if not (maps and item and item.memory.read(frame.info.index)):
+        if frame.is_confirmed or not (maps and item and item.memory.read(frame.info.index)):
             return frame.maps
         known = [*maps.values()]
         predict = partial(self._predict, frame, hints={item: Hint.from_map(item, join_objects(known))})
@@ -127,8 +126,12 @@ def _split_by_id(probability: ProbMap, maps: ObjectMaps) -> ObjectMaps:
     return {id: probability * (ids == id) for id in maps}
 
 
+def _is_revised(frame: FrameState) -> bool:
+    return frame.is_keyframe and not frame.is_confirmed
+
+
 def _window_length(oldest: FrameState) -> int:
-    return _LARGE_WINDOW if oldest.link and math.prod(oldest.info.size) > _LARGE_FRAME else _WINDOW
+    return _LARGE_WINDOW if oldest.link and math.prod(oldest.info.size) > _LARGE_FRAME else WINDOW
 
 
 def _visible(maps: ObjectMaps) -> ObjectMaps:

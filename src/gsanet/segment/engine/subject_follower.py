@@ -8,9 +8,18 @@ from gsanet.data.prompts import less_certain
 from gsanet.segment.engine.association import Masks, around, associate, divide_frame, share_in, unknown_objects
 from gsanet.segment.engine.follower import Hint, MapsByObject, ObjectFollower, Predictions, compete
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, Role
+from gsanet.segment.label_images import Ids, visible_ids
 from gsanet.segment.motion.frames import FrameState, ObjectMaps
 from gsanet.segment.networks.recognition import Appearance
-from gsanet.segment.networks.tracker import INPUT_SIDE, EncodedCrop, ScoredMap, Tracker
+from gsanet.segment.networks.tracker import (
+    INPUT_SIDE,
+    MARGIN,
+    EncodedCrop,
+    FrameFeatures,
+    ScoredMap,
+    Tracker,
+    box_around,
+)
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import THRESHOLD, distance_to, fill_holes, iou_at_least, large_components, object_mask
 from gsanet.utils.timing import timed
@@ -43,7 +52,20 @@ class SubjectFollower(ObjectFollower):
     def start_shot(self, frame: FrameState) -> ObjectMaps:
         for item in self._objects:
             self._objects.retire(item)
+        if frame.stored_mask is not None:
+            self._restore(frame, frame.stored_mask)
         return self.step(frame)
+
+    def _restore(self, frame: FrameState, ids: Ids) -> None:
+        """Continues the objects that a stopped run has stored for this *frame*, by their *ids* (H,W)."""
+        features = FrameFeatures.of(frame, self._network)
+        box = box_around([(ids > 0).astype(np.float32)], (), features.size, MARGIN)
+        for id in visible_ids(ids):
+            item, crop = self._objects.restore(id), features.crop(box, self.input_side)
+            item.probability, item.last_seen = (ids == id).astype(np.float32), frame.info.time
+            # A frame does not read its own entry of the memory.
+            item.memory.add(frame.info.index - 1, self._network.remember(crop, crop.take(item.probability)))
+        self._last_found = frame.info.time
 
     @timed("refine")
     def step(self, frame: FrameState) -> ObjectMaps:

@@ -13,11 +13,12 @@ from typing import NamedTuple, TypeAlias
 
 import numpy as np
 
+from gsanet.flow.warping import AccumulatedFlow
 from gsanet.segment.backdrop.surface import border_of
 from gsanet.segment.engine.association import around, lacks_parts, match_masks, share_in
 from gsanet.segment.engine.evidence import Evidence
 from gsanet.segment.motion.frames import DetectedSubject, FlowLink, FrameInfo, FrameState
-from gsanet.segment.motion.keyframes import continue_flow
+from gsanet.segment.motion.keyframes import WINDOW, continue_flow
 from gsanet.segment.motion.links import CUT
 from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.networks.tracker import Tracker
@@ -26,7 +27,7 @@ from gsanet.utils.masks import CERTAIN, THRESHOLD, distance_to, large_components
 from gsanet.utils.threads import DeferredErrors
 from gsanet.utils.types import ProbMap
 from gsanet.video.images.io import Mask
-from gsanet.video.resize import resize
+from gsanet.video.resize import resize, resize_mask
 
 _MAX_WAITING = 48
 """Frames that wait with their images. Without a limit, slow motion would take gigabytes."""
@@ -54,6 +55,13 @@ class Votes:
     passes_until: float = -np.inf
     """Time at which it has left, if it is a passer-by."""
 
+    @classmethod
+    def of_stored(cls, thing: Detection, mask: Mask) -> "Votes":
+        """Stands for the votes of a stopped run, which has chosen the things in this *mask* (H,W)."""
+        own = object_mask(thing.probability)
+        vote = SETTINGS.nearly_sure * (1 if share_in(own, resize_mask(mask, own.shape[:2])) > THRESHOLD else -1)
+        return cls(total=vote * SETTINGS.remembered, count=SETTINGS.remembered, is_reviewed=True)
+
     @property
     def score(self) -> float:
         """Positive for a subject."""
@@ -78,29 +86,36 @@ class _Shot:
     def __init__(self, network: Tracker, kind: int | None, sample: Sampler) -> None:
         self._network, self._kind, self._sample = network, kind, sample
         self._recent: deque[_KeyFrame] = deque(maxlen=2)
-        self._links: list[FlowLink] = []
-        """Of the frames since the last key frame."""
+        self._links: deque[FlowLink] = deque(maxlen=WINDOW)
+        """Of the frames since the last key frame. A more distant key frame brings its own flow."""
+        self._flow: AccumulatedFlow | None = None
+        """From the last key frame to the last one with votes, if they differ."""
         self._clearest: list[Evidence] = []
         """The key frame with the highest votes, as soon as there is one."""
         self._samples: list[Evidence] = []
         self._sampled = -np.inf
 
     def add(self, frame: FrameState) -> _KeyFrame | None:
-        """Adds the next frame. Returns None unless it is a key frame."""
+        """Adds the next frame. Returns None unless it is a key frame with saliency."""
         self._links += [frame.link] if frame.link else []
-        if not frame.is_keyframe or frame.saliency is None:
+        if not frame.is_keyframe:
+            return None
+        flow = frame.to_keyframe or continue_flow(None, self._links)
+        self._flow = flow.then(self._flow) if flow else None
+        self._links.clear()
+        if frame.saliency is None:
             return None
         evidence = Evidence(frame, self._network)
-        if self._links and frame.to_keyframe is None:
-            frame = replace(frame, to_keyframe=continue_flow(None, self._links))
-        linked = self._link_things(frame, evidence.things)
+        linked = self._link_things(replace(frame, to_keyframe=self._flow), evidence.things)
+        if frame.stored_mask is not None:
+            linked = [Votes.of_stored(thing, frame.stored_mask > 0) for thing in evidence.things]
         for votes, thing, vote in zip(linked, evidence.things, evidence.votes, strict=True):
             votes.total += vote if self._kind is None else (thing.kind == self._kind) - 0.5
             votes.count += 1
             votes.apart += len(_separate_pieces(thing)) > 1
         self._clearest = [max([*self._clearest, evidence], key=lambda own: own.strength)]
         self._recent.append(_KeyFrame(evidence, linked))
-        self._links = []
+        self._flow = None
         return self._recent[-1]
 
     def _link_things(self, frame: FrameState, things: Sequence[Detection]) -> list[Votes]:
@@ -295,4 +310,6 @@ def _has_waited(waiting: Sequence[tuple[FrameState, _KeyFrame | None]], lookahea
     if oldest.link is None:  # at the start of a shot, all is new, and a second key frame shows what rests
         has_neighbor = any(later for _, later in islice(waiting, 1, None))
         return has_neighbor and newest.info.time - oldest.info.time >= lookahead
-    return key is None or all(newest.info.time - votes.since >= lookahead for votes in key.votes)
+    things = zip(key.evidence.things, key.votes, strict=True) if key else ()
+    undecided = (votes for thing, votes in things if thing.kind != Kind.OTHER or votes.score > -SETTINGS.nearly_sure)
+    return all(newest.info.time - votes.since >= lookahead for votes in undecided)

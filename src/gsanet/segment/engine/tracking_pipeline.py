@@ -1,26 +1,30 @@
 """The pipeline in which the tracker follows objects: those that a user shows, or else the subjects of each shot."""
 
-from collections.abc import Iterable, Iterator, Sequence
-from contextlib import closing, suppress
+from collections.abc import Generator, Iterable, Iterator, Sequence
+from contextlib import ExitStack, closing, suppress
 from dataclasses import replace
 from itertools import chain, groupby
 from typing import Any
 
-from gsanet.segment.engine.follower import Follower
+import numpy as np
+
+from gsanet.segment.engine.follower import Follower, ObjectFollower
 from gsanet.segment.engine.loop import follow
-from gsanet.segment.engine.objects import ObjectManager
+from gsanet.segment.engine.objects import ClipObject, ObjectManager, Role
 from gsanet.segment.engine.pipeline import Followed, Pipeline
 from gsanet.segment.engine.prompt_follower import PromptFollower, Prompts
+from gsanet.segment.engine.scheduler import KeyframeScheduler
 from gsanet.segment.engine.second_pass import SecondPass
 from gsanet.segment.engine.subject_follower import SubjectFollower
 from gsanet.segment.engine.subjects import choose_subjects
 from gsanet.segment.motion.frames import FrameInfo, FrameState, ObjectMaps
 from gsanet.segment.motion.large_frames import NETWORK_SIDE
-from gsanet.segment.motion.planning import skip_quiet_keyframes
 from gsanet.segment.networks.load import Networks
+from gsanet.segment.networks.recognition import Appearance
 from gsanet.segment.networks.references import sample_frames
 from gsanet.segment.networks.saliency import with_mask_of
 from gsanet.segment.propagation.network import PropagationNetwork
+from gsanet.segment.resume_point import ResumePoint
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.threads import prefetch
@@ -34,8 +38,10 @@ class TrackingPipeline(Pipeline):
     def __init__(self, networks: Networks, clip: Clip, prompts: Prompts | None = None, **arguments: Any) -> None:
         self._prompts, self._given_frames = prompts, prompts.frames if prompts else ()
         super().__init__(networks, clip, **arguments)
-        self._objects = ObjectManager(prompts.ids if prompts else ())
-        self._tracker = networks.tracker
+        self._tracker, self._is_correction = networks.tracker, arguments.get("saliency") is not None
+        self._objects = ObjectManager([*(prompts.ids if prompts else ()), self.resume.highest_id if self.resume else 0])
+        if self.resume and self.options.choice:
+            self._restore_appearances(self.resume)
         self._prompt_follower: PromptFollower | None = None
         self._last_maps: ObjectMaps = {}
         """Of the user's objects in the last frame. A click in the next frame corrects them."""
@@ -44,11 +50,12 @@ class TrackingPipeline(Pipeline):
     def _propagation(self) -> PropagationNetwork | None:
         return self.networks.propagation
 
-    def _follower(self) -> Follower:
+    def _follower(self) -> SubjectFollower:
         with_ids = self.options.choice is not None
         return SubjectFollower(self._tracker, self.tracker_side, with_ids=with_ids, objects=self._objects)
 
     def _follow(self, frames: Iterable[FrameState]) -> Followed:
+        frames = self._with_stored_mask(frames)
         if (prompts := self._prompts) is None:
             yield from self._follow_subjects(frames)
             return
@@ -62,19 +69,47 @@ class TrackingPipeline(Pipeline):
                 yield frame, maps
 
     def _follow_subjects(self, frames: Iterable[FrameState]) -> Followed:
-        options, follower = self.options, self._follower()
-        if options.sparse and not options.online:
-            change = SETTINGS.quiet * (1 - options.keyframe_overlap)
-            frames = skip_quiet_keyframes(frames, self._saliency.find, change, SETTINGS.longest_skip * self._interval)
-        found = self._saliency.predict_frames(frames)
-        if self._threads and not self.clip.live:
-            found = prefetch(found, queue_depth("found", self.clip))
-        with closing(found):
+        found, follower = self._schedule(frames, self._follower())
+        with ExitStack() as stack:
+            stack.enter_context(closing(found))
             chosen = self._choose(found)
-            if not options.online and self.clip.length != 1:
+            if not self.options.online and self.clip.length != 1:
                 follower = SecondPass(follower, self._tracker)
                 chosen = follower.read_ahead(chosen)
-            yield from follow(chosen, follower, options, self._propagation)
+            if self._threads and not self.clip.live:  # key frames in one thread, and propagation in this one
+                chosen = stack.enter_context(closing(prefetch(chosen, queue_depth("found", self.clip))))
+            yield from follow(chosen, follower, self.options, self._propagation)
+
+    def _schedule(
+        self, frames: Iterable[FrameState], follower: ObjectFollower
+    ) -> tuple[Generator[FrameState, None, None], Follower]:
+        """The *frames* with their final key frames, and the follower for them.
+
+        Online, all regular ones stay. They also stay in corrections, whose small parts hardly change the agreement.
+        """
+        if self.options.online or self._is_correction or not self.options.sparse:
+            return self._find(frames), follower
+        longest = SETTINGS.longest_skip
+        if self._propagation and "keyframe_interval" not in self.options.given:
+            longest = max(1, round(SETTINGS.longest_distance * float(self.clip.fps) / self._interval))
+        overlap = self.options.keyframe_overlap
+        scheduler = KeyframeScheduler(follower, self._saliency.find, self._interval, longest, overlap)
+        return scheduler.schedule(self._find(frames) if self._has_all_slots else frames), scheduler
+
+    def _restore_appearances(self, resume: ResumePoint) -> None:
+        """Lets the objects of a stopped run get their IDs again when they return."""
+        for id, view in resume.views.items():
+            (frame,) = self.clip.frames_at([view.index])
+            appearance = Appearance.of(frame.image, np.asarray(view.ids == id), self._tracker)
+            self._objects.retire(ClipObject(Role.THING, id, appearance=appearance))
+
+    def _with_stored_mask(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
+        """Gives the last frame of a stopped run its mask."""
+        last = self.resume and self.resume.last
+        for frame in frames:
+            if last and frame.info.index == last.index:
+                frame.stored_mask = last.mask.astype(np.uint16) if last.ids is None else last.ids
+            yield frame
 
     def _follow_prompt(self, first: FrameState, rest: Iterable[FrameState], prompts: Prompts) -> Followed:
         """Applies the prompt of the *first* frame, and follows its objects. Without a prompt, there are none yet."""
@@ -86,15 +121,16 @@ class TrackingPipeline(Pipeline):
             first = replace(first, link=None, is_keyframe=True, is_given=True, predicted_iou=1.0)
         if not (maps and prompts.is_followed(index)):
             finished = (replace(frame, is_keyframe=False) for frame in chain([first], rest))
-            yield from ((frame, maps) for frame in self._saliency.predict_frames(finished))  # for the slot maps
+            yield from ((frame, maps) for frame in self._find(finished))  # for the slot maps
             return
         first.saliency = self._saliency.find(first)
         self._prompt_follower = PromptFollower([*maps], self._tracker, prompts.memory(first), self.tracker_side)
-        with closing(self._saliency.predict_frames(chain([first], rest))) as found:
-            yield from follow(found, self._prompt_follower, self.options, self._propagation)
+        found, follower = self._schedule(chain([first], rest), self._prompt_follower)
+        with closing(found):
+            yield from follow(found, follower, self.options, self._propagation)
 
     def _find_subjects(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
-        return self._choose(self._saliency.predict_frames(frames))
+        return self._choose(self._find(frames))
 
     def _choose(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
         """Adds the subjects to the saliency of the key frames."""

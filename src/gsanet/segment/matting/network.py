@@ -16,7 +16,7 @@ from gsanet.runtime.onnx.graph import Graph
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.processes import thread_count
 from gsanet.utils.types import ImageArray, ProbMap
-from gsanet.weights.packaged import PACKAGED_MATTING
+from gsanet.weights.packaged import MATTING_VARIABLE, PACKAGED_MATTING
 
 CELL = 4
 """Pixels along a side of a cell in the input."""
@@ -32,8 +32,6 @@ INPUTS, OUTPUTS = ("image", "probability"), ("alpha", "slopes")
 
 PACKAGED, NONE = "lite", "none"
 
-VARIABLE = "GSANET_MATTING"
-
 
 def matting_name(chosen: str | None = None, free_weights: bool = False) -> str:
     """The matting network: ``lite``, ``none`` or an ONNX file.
@@ -41,7 +39,7 @@ def matting_name(chosen: str | None = None, free_weights: bool = False) -> str:
     It is the *chosen* one, else that of the variable ``GSANET_MATTING``, else ``lite``. With *free_weights*, the
     default is ``none``, and ``lite`` raises a GsanetError.
     """
-    name = chosen or os.environ.get(VARIABLE) or (NONE if free_weights else PACKAGED)
+    name = chosen or os.environ.get(MATTING_VARIABLE) or (NONE if free_weights else PACKAGED)
     if free_weights and name == PACKAGED:
         raise GsanetError(f"matting {PACKAGED} is for non-commercial use: leave it out with the model free")
     return name

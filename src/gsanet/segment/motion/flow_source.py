@@ -21,7 +21,7 @@ from gsanet.flow.sequence import pair_with_neighbor
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.motion.inputs import FrameInputs
 from gsanet.segment.motion.links import FLASH, FlowLinker
-from gsanet.segment.motion.neighbors import FrameNeighbors, brighten_neighbors, with_neighbors
+from gsanet.segment.motion.neighbors import FrameNeighbors, brighten_neighbors, limit_neighbors, with_neighbors
 from gsanet.segment.options import FlowKey, InputView, Options
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.timing import timed
@@ -79,6 +79,9 @@ class ComputedFlow:
 
 
 _LINK_FLOW = ComputedFlow({"": DISFlow("link")}, 0, causal=False)
+
+_LINK_SCALE = 5 / 7
+"""Side of the images for coarse links, relative to :attr:`FlowSource.size`. They have half as many pixels."""
 
 
 class ZeroFlow:
@@ -186,17 +189,19 @@ def compute_flow(
     for frame in with_neighbors(frames, source.lookahead, source.size, sizes, image_side, distinct):
         if only is not None and not any(info.index in only for info in (frame.info, *frame.duplicates)):
             continue
+        reduced = frame.current
         with timed("flow"):
             if brighten:
                 frame = brighten_neighbors(frame)
             if lazy:
                 flows: Mapping[FlowKey, Flow] = _LazyFlows(source, frame)
-                link = None if linker is None else linker(frame, backward=_coarse_flow(frame))
+                coarse = limit_neighbors(frame, round(_LINK_SCALE * source.size))
+                link = None if linker is None else linker(coarse, backward=_coarse_flow(coarse))
             else:
                 flows = {key: source(frame, key) for key in dict.fromkeys(view.flow_key for view in views)}
                 link = None if linker is None else linker(frame, *available_flow(frame, flows, source))
         inputs = FrameInputs(frame.images, flows, source.in_pixels)
-        yield FrameState(frame.info, inputs, link, frame.duplicates, linker.shot if linker else 0)
+        yield FrameState(frame.info, inputs, link, frame.duplicates, linker.shot if linker else 0, reduced=reduced)
 
 
 def find_shots(clip: Clip, flow_size: int) -> Iterator[range]:
@@ -215,7 +220,7 @@ def find_shots(clip: Clip, flow_size: int) -> Iterator[range]:
 
 
 def _coarse_flow(frame: FrameNeighbors) -> Flow | None:
-    """Flow to the frame before, if there is one. It is exact enough to find cuts and to link objects."""
+    """Flow to the frame before, if there is one. It is exact enough for cuts, key frames and propagation."""
     if frame.previous is None:
         return None
     return np.negative(_LINK_FLOW(frame, FlowKey("backward", _LINK_FLOW.first_method)))

@@ -6,6 +6,9 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple, TypeAlias
 
+import numpy as np
+from numpy.typing import NDArray
+
 from gsanet.flow.color_wheel import Flow
 from gsanet.flow.warping import AccumulatedFlow
 from gsanet.runtime.interface import Reference
@@ -13,7 +16,7 @@ from gsanet.segment.motion.camera import CameraTracker
 from gsanet.segment.motion.inputs import FrameInputs
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.clip import Frame
-from gsanet.video.color.yuv import Pixels, YuvImage, as_rgb
+from gsanet.video.color.yuv import Pixels, YuvImage, as_rgb, reduce_quickly, resized_rgb
 from gsanet.video.resize import limited_size, resize
 
 References: TypeAlias = Sequence[Sequence[Reference]]
@@ -50,7 +53,7 @@ class FrameInfo:
 class FlowLink(NamedTuple):
     """Optical flow between a frame and the one before it, with its confidence.
 
-    All arrays have the size at which flow between frames is computed (``flow_size``).
+    All arrays have one size, whose long side is ``flow_size`` at most.
     """
 
     backward_flow: Flow
@@ -100,10 +103,16 @@ class FrameState:
     """It has a prompt, so its maps hold exactly."""
     is_keyframe: bool = True
     """The large networks run on this frame."""
+    is_confirmed: bool = False
+    """The tracker alone has segmented this key frame, and has found the expected objects."""
+    reduced: ImageArray | None = None
+    """The one reduced copy of its image, RGB, whose long side is ``flow_size`` at most."""
     to_keyframe: AccumulatedFlow | None = None
     """The flow to the last key frame before this frame, if a stage has composed it."""
     shows_motion: bool = True
     """False for the first frame of a shot, online. Its object is a guess, and is not remembered."""
+    stored_mask: NDArray[np.uint16] | None = None
+    """Object IDs (H,W), if a stopped run has ended with this frame. Its objects continue."""
     references: References = ()
     saliency: ProbMap | None = None
     """What GSA-Net finds, if it was asked, with the chosen subjects."""
@@ -142,6 +151,12 @@ class FrameState:
         assert self.info.image is not None, "the pipeline keeps no images"
         return self.info.image
 
+    def resized(self, size: tuple[int, int]) -> ImageArray:
+        """RGB with *size* (h,w). That of a large frame comes from the reduced copy, if it has enough pixels."""
+        if self.reduced is not None and size[0] <= len(self.reduced) < self.info.size[0] / 2:
+            return reduce_quickly(self.reduced, size)
+        return resized_rgb(self.pixels, size)
+
     def camera(self, foreground: ProbMap) -> CameraTracker:
         """Finds the background of this key frame in other frames. The *foreground* (h,w) of the first call holds."""
         if self._camera is None:
@@ -171,5 +186,5 @@ class FrameState:
         """Stores the map and frees what only further predictions would need."""
         self.probability = probability
         self.inputs = self.saliency = self.subjects = self.frame_difference = self.to_keyframe = None
-        self._rgb = self.features = self._camera = self.next_keyframe = None
+        self._rgb = self.reduced = self.features = self._camera = self.next_keyframe = None
         self.references = self.detections = ()

@@ -6,23 +6,31 @@ from gsanet.flow.warping import AccumulatedFlow
 from gsanet.segment.motion.frames import FlowLink, FrameState
 from gsanet.utils.threads import DeferredErrors
 
+WINDOW = 32
+"""Frames that may wait for the next key frame with their images. Regular key frames are never further apart."""
+
 
 def split_at_keyframes(
     frames: Iterable[FrameState], is_keyframe: Callable[[FrameState], bool]
-) -> Iterator[list[FrameState]]:
-    """Splits the clip into intervals that end with a key frame, or with the last frame of a shot."""
+) -> Iterator[tuple[list[FrameState], bool]]:
+    """Splits the clip into intervals that end with a key frame, or with the last frame of a shot.
+
+    The second value says whether an interval has such an end. Frames beyond the :data:`WINDOW` come alone, without one.
+    """
     interval: list[FrameState] = []
     source = DeferredErrors(frames)
     for frame in source:
         if frame.link is None and interval:
-            yield interval
+            yield interval, True
             interval = []
         interval.append(frame)
         if is_keyframe(frame):
-            yield interval
+            yield interval, True
             interval = []
+        elif len(interval) >= WINDOW:
+            yield [interval.pop(0)], False
     if interval:
-        yield interval
+        yield interval, True
     source.raise_deferred()
 
 

@@ -10,7 +10,7 @@ from gsanet.segment.motion.frames import FrameInfo
 from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Frame
 from gsanet.video.color.brightness import brightness_table
-from gsanet.video.color.yuv import resized_rgb
+from gsanet.video.color.yuv import reduce_quickly, resized_rgb
 from gsanet.video.resize import limited_size
 
 MAX_DUPLICATES = 5
@@ -96,6 +96,13 @@ def with_neighbors(
             yield pending
     if pending is not None and lookahead:
         yield pending
+
+
+def limit_neighbors(frame: FrameNeighbors, side: int) -> FrameNeighbors:
+    """A frame and the one before it, with a long side of *side* at most."""
+    size = limited_size((frame.current.shape[0], frame.current.shape[1]), side)
+    previous = None if frame.previous is None else reduce_quickly(frame.previous, size)
+    return frame._replace(current=reduce_quickly(frame.current, size), previous=previous, next=None)
 
 
 def is_same_image(a: ImageArray, b: ImageArray) -> bool:

@@ -138,7 +138,11 @@ class Networks:
     @property
     def matting_fields(self) -> dict[str, Any]:
         """The fields of a result that choose its matting network. Results can be pickled, so they hold only names."""
-        return {"matting": self.options.matting, "free_weights": self.options.free_weights, "device": self.device}
+        return {
+            "matting": self.options.chosen_matting,
+            "free_weights": self.options.free_weights,
+            "device": self.device,
+        }
 
     @property
     def tracker_device(self) -> str | None:

@@ -14,6 +14,7 @@ from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.saliency import SaliencyFunction
 from gsanet.segment.prompts.user_prompts import Clicks, Masks, UserPrompts
 from gsanet.segment.result import FrameResult
+from gsanet.segment.resume_point import ResumePoint
 from gsanet.segment.selection.result_buffer import ResultBuffer
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.types import ProbMap
@@ -32,6 +33,7 @@ def follow_objects(
     clicks: Clicks = MappingProxyType({}),
     parts: Sequence[range] | None = None,
     stored: StoredMaps | None = None,
+    resume: ResumePoint | None = None,
     **arguments: Any,
 ) -> Generator[FrameResult, None, None]:
     """Yields a result for each frame of *clip*, in order.
@@ -41,7 +43,7 @@ def follow_objects(
     Args:
         parts: as for :class:`UserPrompts`. Each one has a mask.
         stored: takes the place of GSA-Net.
-        arguments: of :class:`TrackingPipeline`.
+        resume, arguments: of :class:`TrackingPipeline`.
 
     Raises:
         GsanetError: the clip lacks a frame.
@@ -52,6 +54,11 @@ def follow_objects(
             raise GsanetError(f"{clip.path or clip.name} has no frame {min(missing)} to follow an object from")
         gaps = [range(part.start, min(index for index in masks if index in part)) for part in parts or [whole]]
     later_clicks = {index: own for index, own in clicks.items() if not any(index in gap for gap in gaps)}
+    if resume is not None:
+        last = resume.last
+        gaps = [range(max(gap.start, last.index), gap.stop) for gap in gaps]
+        if last.from_user and last.ids is not None and not any(last.index in gap for gap in gaps):
+            masks = {last.index: last.ids, **masks}
     prompts = UserPrompts(networks, clip, masks, later_clicks, parts)
 
     def follow_backwards(gap: range) -> Iterator[FrameResult]:
@@ -66,7 +73,7 @@ def follow_objects(
                 buffer.put(own.copy_with(index=indices[own.index], flow=None))
             yield from buffer.pop_all()
 
-    pipeline = TrackingPipeline(networks, clip, prompts, saliency=_saliency(stored, whole), **arguments)
+    pipeline = TrackingPipeline(networks, clip, prompts, saliency=_saliency(stored, whole), resume=resume, **arguments)
     earlier = (result for gap in gaps if gap for result in follow_backwards(gap))
     with closing(pipeline.run()) as results, closing(earlier):
         for result in results:

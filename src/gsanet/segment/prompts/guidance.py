@@ -40,7 +40,9 @@ def run_pipeline(pipeline: Pipeline) -> Results:
         if options.choice is None:
             yield from results
         else:
-            yield from select_objects(results, options.choice, pipeline.clip, online=options.online)
+            yield from select_objects(
+                results, options.choice, pipeline.clip, online=options.online, resume=pipeline.resume
+            )
 
 
 def follow_prompts(networks: Networks, clip: Clip, **arguments: Any) -> Results:
@@ -55,8 +57,8 @@ def follow_prompts(networks: Networks, clip: Clip, **arguments: Any) -> Results:
     Raises:
         GsanetError: a mask or a point is invalid. This call raises it, not the first frame.
     """
-    options = networks.options
-    if not options.has_prompts:
+    options, resume = networks.options, arguments.get("resume")
+    if not (options.has_prompts or (resume and resume.last.from_user)):
         return _follow_missed(networks, clip, **arguments)
     masks, points = read_masks(clip, options.masks), _points_by_frame(clip, options)
     if both := masks.keys() & points.keys():

@@ -98,7 +98,9 @@ class UserPrompts(Prompts):
 
     def memory(self, frame: FrameState) -> list[KnownFrame]:
         first, *others = self._known
-        return [self._known_frame(first, frame.saliency), *(self._known_frame(own, None) for own in others)]
+        is_lost = frame.stored_mask is not None and not first.mask.any()  # what is found may be the object
+        found = None if is_lost else frame.saliency
+        return [self._known_frame(first, found), *(self._known_frame(own, None) for own in others)]
 
     def other_masks(self, index: int, *, backwards: bool = False) -> list[MaskedFrame]:
         """The masks in the memory beside that of a frame. Earlier ones would undo its changes."""

@@ -9,7 +9,7 @@ import numpy as np
 from gsanet.flow.color_wheel import Flow
 from gsanet.flow.dis import DISFlow
 from gsanet.flow.warping import warp
-from gsanet.segment.motion.camera import CameraTracker, Homography
+from gsanet.segment.motion.camera import CameraTracker
 from gsanet.segment.propagation.background import MaskedImage, align_plate
 from gsanet.segment.propagation.memory import KeyframeMemory, centroid, color_odds, look_up
 from gsanet.utils.types import ImageArray, Maps, Place
@@ -81,11 +81,11 @@ class Context:
         """
         crop = np.ascontiguousarray(image[place])
         to_last = to_last or Alignment.of(crop, last.image[place])
-        homography: Homography
         if image is self.keyframe.image:
-            to_key, homography = Alignment(np.zeros_like(to_last.flow), crop), np.eye(3)
+            to_key = Alignment(np.zeros_like(to_last.flow), crop)
         else:
-            to_key, homography = Alignment.of(crop, self.keyframe.image[place]), self._camera.homography(image)
+            to_key = Alignment.of(crop, self.keyframe.image[place])
+        homography = None if self._camera.is_still(self.keyframe.image, image) else self._camera.homography(image)
         colors = cv2.cvtColor(crop, cv2.COLOR_RGB2YCrCb)
         planes = [
             *cv2.split(crop),

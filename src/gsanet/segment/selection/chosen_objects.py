@@ -20,6 +20,7 @@ from numpy.typing import NDArray
 from gsanet.segment.label_images import nearest_label
 from gsanet.segment.object_choice import ALL, LARGEST, ObjectChoice, PointOrBox
 from gsanet.segment.result import FrameResult
+from gsanet.segment.resume_point import ResumePoint
 from gsanet.segment.selection.result_buffer import ResultBuffer
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.errors import GsanetError
@@ -36,18 +37,21 @@ class NothingAtHintError(GsanetError):
 
 
 def select_objects(
-    results: Iterable[FrameResult], choice: ObjectChoice, clip: Clip, *, online: bool
+    results: Iterable[FrameResult], choice: ObjectChoice, clip: Clip, *, online: bool, resume: ResumePoint | None = None
 ) -> Generator[FrameResult, None, None]:
     """Removes the objects that were not chosen from the masks.
 
     Args:
         results: in frame order, with IDs.
         online: no result waits for later frames.
+        resume: a stopped run for which :func:`is_decided` holds. The *results* continue it.
 
     Raises:
         GsanetError: there is no object at a hint, or none with a requested ID. For a live clip this is a note.
     """
     selector = _ObjectSelector(choice, clip, online)
+    if resume is not None:
+        selector.restore(resume)
     source = DeferredErrors(results)
     shot = -1
     with closing(ResultBuffer(clip)) as buffer:
@@ -67,6 +71,12 @@ def select_objects(
         yield from map(selector.select, buffer.pop_all())
         selector.report_empty_shots()
     source.raise_deferred()
+
+
+def is_decided(choice: ObjectChoice, resume: ResumePoint) -> bool:
+    """Whether a stopped run has seen all chosen objects. It stores no others, so later ones would get other IDs."""
+    has_later_hint = any((hint.time or 0) > resume.last.time + _TIME_TOLERANCE for hint in choice.hints)
+    return choice.ids <= resume.views.keys() and not has_later_hint and bool(resume.views or not choice.hints)
 
 
 class _ObjectSelector:
@@ -98,6 +108,12 @@ class _ObjectSelector:
     def is_final(self) -> bool:
         """Whether later frames of this shot cannot change the selection."""
         return self._online or not (self._open_hints or self._choice.object == LARGEST)
+
+    def restore(self, resume: ResumePoint) -> None:
+        """Takes the objects that a stopped run has chosen, in the place of the hints."""
+        self._open_hints, self._all_ids = [], {*range(1, resume.highest_id + 1)}
+        if self._choice.hints:
+            self._hinted_ids = {*resume.views}
 
     def begin_shot(self, shot: int) -> None:
         """Starts a new selection. After a flash, that of the shot before it continues."""

@@ -1,0 +1,95 @@
+"""The distance of key frames follows the agreement of the tracker with the last masks."""
+
+from itertools import pairwise
+
+import numpy as np
+import pytest
+from states import SHAPE, frame_state, moving, square
+
+from gsanet import Segmenter, open_clip
+from gsanet.segment.engine.follower import Follower
+from gsanet.segment.engine.scheduler import KeyframeScheduler
+from gsanet.segment.networks.load import Networks
+
+
+class Scripted(Follower):
+    """Finds a square at the place that a function gives for each frame."""
+
+    def __init__(self, place=lambda index: 4, iou=1.0):
+        self.place, self.iou = place, iou
+
+    def step(self, frame):
+        frame.predicted_iou = self.iou
+        return {1: square(self.place(frame.info.index))}
+
+    def track(self, frame, accept):
+        return maps if accept(maps := self.step(frame)) else None
+
+
+def clip(count, cuts=(0,)):
+    frames = [frame_state(i, None if i in cuts else moving(0), is_keyframe=i % 4 == 0) for i in range(count)]
+    for frame in frames:
+        frame.reduced = np.full((*SHAPE, 3), 128, np.uint8)
+    return frames
+
+
+def schedule(frames, follower=None):
+    """The key frames, and those of them on which GSA-Net runs."""
+    keyframes, found = [], []
+
+    def find(frame):
+        found.append(frame.info.index)
+        return square(4)
+
+    scheduler = KeyframeScheduler(follower or Scripted(), find, interval=4, longest=8, overlap=0.75)
+    for frame in scheduler.schedule(frames):
+        if frame.is_keyframe:
+            (scheduler.step if frame.link else scheduler.start_shot)(frame)
+            keyframes.append(frame.info.index)
+    return keyframes, found
+
+
+def test_the_distance_grows_and_subjects_are_chosen_again_after_four_seconds():
+    assert schedule(clip(160)) == ([0, 8, 24, 56, 88, 120, 152], [0, 8, 120])
+
+
+def test_a_cut_starts_anew_and_a_short_shot_has_two_key_frames():
+    assert schedule(clip(70, cuts=(0, 42, 45))) == ([0, 8, 24, 42, 44, 45, 52, 68], [0, 8, 42, 44, 45, 52])
+
+
+def test_a_disagreement_is_decided_in_its_own_frame_and_shortens_the_distance():
+    follower = Scripted(lambda index: 4 if index < 50 else 8)
+    assert schedule(clip(110), follower) == ([0, 8, 24, 56, 72, 104], [0, 8, 56, 72])
+
+
+def test_an_unsure_tracker_gets_all_regular_key_frames():
+    assert schedule(clip(21), Scripted(iou=0.8)) == ([0, 8, 12, 16, 20],) * 2
+
+
+@pytest.mark.parametrize(("place", "found"), [(np.s_[10:, 34:], [0, 8, 32]), (np.s_[8:10, 6:8], [0, 8])])
+def test_only_a_change_beside_the_subject_needs_a_decision(place, found):
+    frames = clip(40)
+    for frame in frames[30:]:
+        frame.reduced[place] = 255
+    assert schedule(frames)[1] == found
+
+
+@pytest.mark.fake_networks
+@pytest.mark.parametrize(
+    ("fps", "options", "longest"), [(32, {}, 64), (64, {}, 128), (64, {"keyframe_interval": 8}, 32)]
+)
+def test_distances_count_in_seconds_unless_the_user_sets_the_interval(monkeypatch, fps, options, longest):
+    keyframes = []
+
+    def record(frames, *_):
+        keyframes.extend(frame.info.index for frame in frames if frame.is_keyframe)
+        return ()
+
+    monkeypatch.setattr("gsanet.segment.engine.tracking_pipeline.follow", record)
+    monkeypatch.setattr(Networks, "propagation", object())
+    frames = np.full((6 * fps, 48, 64, 3), 110, np.uint8)
+    frames[:, 12:36, 20:44] = 240
+    frames[::2] += 4  # no duplicates
+    assert not [*Segmenter.from_pretrained(size=64, **options).stream(open_clip(frames, fps=fps))]
+    assert max(later - index for index, later in pairwise(keyframes)) == longest
+    assert options or len(keyframes) == 5
