@@ -92,7 +92,7 @@ def test_the_window_is_bounded(interval):
 
 
 def test_large_frames_have_a_shorter_window_after_the_first_one(monkeypatch):
-    monkeypatch.setattr("gsanet.segment.engine.second_pass._LARGE_FRAME", 0)
+    monkeypatch.setattr("gsanet.segment.motion.keyframes._LARGE_FRAME", 0)
     [*run(clip(81), network=(network := Majority()))]
     assert max(network.memories[0]) == 32 and max(network.memories[40]) == 48
 

@@ -206,4 +206,5 @@ def test_engine_continues_with_the_numbers_of_the_whole_clip(tiny_clip, last):
     rest = segmenter.stream(tiny_clip, resume=ResumePoint(whole[last], {}, 0))
     for new, old in zip(rest, whole[last + 1 :], strict=True):
         assert (new.index, new.time, new.name, new.shot) == (old.index, old.time, old.name, old.shot)
-        assert np.count_nonzero(new.mask & old.mask) > 0.8 * np.count_nonzero(new.mask | old.mask)
+        (alone,) = segmenter.segment(old.image)  # the fake networks smear the masks between key frames
+        assert np.count_nonzero(new.mask & alone) > 0.8 * np.count_nonzero(new.mask | alone)

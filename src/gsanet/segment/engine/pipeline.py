@@ -12,6 +12,7 @@ from typing import Literal, TypeAlias
 import numpy as np
 
 from gsanet.flow.dis import DIS_METHODS
+from gsanet.runtime.allocator import give_back_freed_memory
 from gsanet.segment.engine.cleaning import join_objects
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.frame_results import frame_results
@@ -19,7 +20,7 @@ from gsanet.segment.engine.live import follow_camera
 from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
 from gsanet.segment.motion.frames import FrameInfo, FrameState, ObjectMaps
-from gsanet.segment.motion.keyframes import WINDOW
+from gsanet.segment.motion.keyframes import WINDOW, window_length
 from gsanet.segment.motion.large_frames import NETWORK_SIDE, reread_images
 from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.motion.planning import plan_frames
@@ -42,6 +43,9 @@ CLOSE_TIMEOUT = 1.0
 
 _USUAL_FPS = 30
 """The frame rate for which the presets have their intervals."""
+
+_TRIM_INTERVAL = 8
+"""Large frames leave gaps in the heap. These return to the system after this many frames."""
 
 Followed: TypeAlias = Generator[tuple[FrameState, ObjectMaps], None, None]
 """Frames with the maps of their objects."""
@@ -167,6 +171,8 @@ class Pipeline(ABC):
                 frame.render_flow = frame.get_inputs().flow_renderer(self.views[0])
                 objects = [*maps.values()] or [np.zeros(self.views[0].size, np.float32)]
                 frame.finish(np.max(objects, axis=0) if frame.is_given else join_objects(objects))
+                if frame.info.index % _TRIM_INTERVAL == 0 and window_length(frame) < WINDOW:
+                    give_back_freed_memory()
                 yield frame
 
     def _read(self) -> Iterator[Frame]:

@@ -4,7 +4,6 @@ The first pass knows only the past, and nothing at the start of a shot. The seco
 other key frames do not share.
 """
 
-import math
 from collections import deque
 from collections.abc import Iterable, Iterator
 from functools import partial
@@ -17,16 +16,13 @@ from gsanet.segment.engine.follower import Follower, Hint, ObjectFollower
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, ObjectMemory, Role
 from gsanet.segment.label_images import label_pixels
 from gsanet.segment.motion.frames import FlowLink, FrameState, ObjectMaps
-from gsanet.segment.motion.keyframes import WINDOW, continue_flow
+from gsanet.segment.motion.keyframes import WINDOW, continue_flow, window_length
 from gsanet.segment.networks.crops import on_grid
 from gsanet.segment.networks.tracker import MARGIN, FrameFeatures, Tracker, box_around
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.threads import DeferredErrors
 from gsanet.utils.timing import timed
 from gsanet.utils.types import ProbMap
-
-_LARGE_WINDOW, _LARGE_FRAME = 16, 1280 * 720
-"""Fewer frames wait if they have more pixels, to save memory. At the start of a shot, the frames wait anyway."""
 
 _UNION_ID = 0
 """In the place of an ID: all objects together."""
@@ -68,7 +64,7 @@ class SecondPass(ObjectFollower):
                 links.clear()
                 frame.maps = self._first.step(frame) if frame.link else self._first.start_shot(frame)
                 remembered[frame.info.index] = self._remember(frame)
-            while waiting and not (_is_revised(waiting[0]) and passed + len(waiting) <= _window_length(waiting[0])):
+            while waiting and not (_is_revised(waiting[0]) and passed + len(waiting) <= window_length(waiting[0])):
                 passed = 0 if waiting[0].is_keyframe else passed + 1
                 yield self._release(waiting, remembered)
         while waiting:
@@ -128,10 +124,6 @@ def _split_by_id(probability: ProbMap, maps: ObjectMaps) -> ObjectMaps:
 
 def _is_revised(frame: FrameState) -> bool:
     return frame.is_keyframe and not frame.is_confirmed
-
-
-def _window_length(oldest: FrameState) -> int:
-    return _LARGE_WINDOW if oldest.link and math.prod(oldest.info.size) > _LARGE_FRAME else WINDOW
 
 
 def _visible(maps: ObjectMaps) -> ObjectMaps:

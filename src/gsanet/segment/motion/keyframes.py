@@ -1,5 +1,6 @@
 """Intervals between key frames."""
 
+import math
 from collections.abc import Callable, Iterable, Iterator
 
 from gsanet.flow.warping import AccumulatedFlow
@@ -9,13 +10,21 @@ from gsanet.utils.threads import DeferredErrors
 WINDOW = 32
 """Frames that may wait for the next key frame with their images. Regular key frames are never further apart."""
 
+_LARGE_WINDOW, _LARGE_FRAME = 16, 1280 * 720
+"""Fewer frames wait if they have more pixels, to save memory."""
+
+
+def window_length(oldest: FrameState) -> int:
+    """Number of frames that may wait, from the *oldest* one on. At the start of a shot, they wait anyway."""
+    return _LARGE_WINDOW if oldest.link and math.prod(oldest.info.size) > _LARGE_FRAME else WINDOW
+
 
 def split_at_keyframes(
     frames: Iterable[FrameState], is_keyframe: Callable[[FrameState], bool]
 ) -> Iterator[tuple[list[FrameState], bool]]:
     """Splits the clip into intervals that end with a key frame, or with the last frame of a shot.
 
-    The second value says whether an interval has such an end. Frames beyond the :data:`WINDOW` come alone, without one.
+    The second value says whether an interval has such an end. Frames beyond the window come alone, without one.
     """
     interval: list[FrameState] = []
     source = DeferredErrors(frames)
@@ -27,7 +36,7 @@ def split_at_keyframes(
         if is_keyframe(frame):
             yield interval, True
             interval = []
-        elif len(interval) >= WINDOW:
+        elif len(interval) >= window_length(frame):
             yield [interval.pop(0)], False
     if interval:
         yield interval, True
