@@ -225,3 +225,11 @@ def test_living_pieces_that_stay_apart_are_two_subjects(maps, kind, count):
     first, *_ = decide([[Detection(own, kind, 0.9, 0)] for own in maps], maps, weights={"bias": 1})
     assert len(first.detections) == count
     np.testing.assert_array_equal(sum(own.probability for own in first.detections), maps[0])
+
+
+def test_the_furniture_of_an_empty_room_does_not_join_a_person_who_enters():
+    cushion = Detection(CUSHION, Kind.OTHER, 0.9, 3)
+    things, found = [[cushion]] * 16 + [[MAN, cushion]] * 8, [CUSHION] * 16 + [MAN.probability] * 8
+    images = [draw(own[:-1]) for own in things]
+    maps = choose(things, found, images=images, weights=SUBJECT_WEIGHTS | {"bias": -7})
+    assert shows(maps[16], MAN.probability) and not any(shows(own, CUSHION) for own in maps)

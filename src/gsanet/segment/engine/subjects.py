@@ -79,6 +79,12 @@ class _KeyFrame(NamedTuple):
     evidence: Evidence
     votes: list[Votes]
 
+    def withdraw_votes(self) -> None:
+        """Takes back its votes for furniture. They would outweigh the few key frames after a person has entered."""
+        for votes, thing, vote in zip(self.votes, self.evidence.things, self.evidence.votes, strict=True):
+            if thing.kind == Kind.OTHER:
+                votes.total -= max(0, vote)
+
 
 class _Shot:
     """Links the things of a shot from key frame to key frame. Arguments: see :func:`choose_subjects`."""
@@ -164,6 +170,7 @@ class _Shot:
             found = subjects
         elif not has_owner and self._is_furniture(evidence, object_mask(subjects if subjects.any() else found)):
             found, subjects = np.zeros_like(found), np.zeros_like(found)
+            key.withdraw_votes()
         elif subjects.any():
             active = found if difference is None else np.maximum(found, difference)
             objects = [*belongings, *(own.probability for own in detections if not own.is_living)]
