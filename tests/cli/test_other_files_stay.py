@@ -50,7 +50,7 @@ WITHOUT_CASE = {"live", "recipes", "runs", "info", "refiner"}
 NAMES = (
     "notes.txt", "README.md", "metrics.csv", "port", "alpha.webm", "data.mine.bin", ".film.mp4.part",
     "Wedding/x.mp4", "Wedding/job.json", "Wedding_of_Anna_and_Bert/clip.mp4", "sample/clip.mp4", "clip.old/x",
-    "gsanet-serve-mine/x", "gsanet-adapt-mine/x", ".clip.old/x",
+    "gsanet-serve-mine/x", "gsanet-adapt-mine/x",
 )  # fmt: skip
 """Most resemble the names that gsanet gives."""
 

@@ -99,7 +99,7 @@ with gsanet.Segmenter.from_pretrained("free", quality="fast", refine_size={SIDE}
     result = live.step(next(iter(gsanet.open_clip("photo.png"))).image)
 assert result.matte.any()
 with pytest.raises(gsanet.GsanetError):  # this is the damaged copy
-    result.copy_with(free_weights=False).matte
+    result.copy_with(free_weights=False, matting=None).matte
 """
 
 

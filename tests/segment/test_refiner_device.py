@@ -12,6 +12,7 @@ from gsanet.segment import Options, Segmenter, segment_to_folder
 from gsanet.segment.engine.subject_follower import SubjectFollower
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.saliency import SaliencyPredictor
+from gsanet.segment.propagation.propagator import Propagator
 
 
 @pytest.mark.process
@@ -30,7 +31,7 @@ def test_a_shown_object_needs_the_tracker():
 
 
 @pytest.mark.process
-def test_on_a_gpu_both_networks_run_at_the_same_time(tiny_runtime, tiny_frames, monkeypatch):
+def test_on_a_gpu_key_frames_and_propagation_run_at_the_same_time(tiny_runtime, tiny_frames, monkeypatch):
     expected = Segmenter(tiny_runtime).segment(tiny_frames)
     threads = {}
 
@@ -45,7 +46,8 @@ def test_on_a_gpu_both_networks_run_at_the_same_time(tiny_runtime, tiny_frames, 
 
     record(SaliencyPredictor, "_predict_full_frames")
     record(SubjectFollower, "step")
+    record(Propagator, "step")
     monkeypatch.setattr(tiny_runtime, "device", "directml")
     monkeypatch.setattr(type(tiny_runtime), "workers", 1)
     np.testing.assert_array_equal(Segmenter(tiny_runtime).segment(tiny_frames), expected)
-    assert threads[SaliencyPredictor].isdisjoint(threads[SubjectFollower])
+    assert threads[Propagator].isdisjoint(threads[SaliencyPredictor] | threads[SubjectFollower])

@@ -52,3 +52,11 @@ def test_an_object_keeps_its_id_when_the_networks_lose_it_and_find_it_anew():
 def test_a_sliver_beside_an_object_is_no_object():
     (ids,) = ids_of([({1: box(10, 30)}, box(32, 33))])
     assert ids[32] == ids.max() == 1
+
+
+def test_a_later_object_of_the_networks_does_not_take_the_id_of_a_separate_thing():
+    first, thing, later = np.zeros((3, 60, 200), np.float32)
+    first[20:40, 10:30] = thing[20:40, 90:110] = later[20:40, 170:190] = 1
+    separate = SeparateThings(ObjectManager())
+    assert [*separate.add_to(separate.renumber({1: first}), first + thing > 0)] == [1, 2]
+    assert [*separate.renumber({1: first, 2: later})] == [*separate.renumber({1: first, 2: later})] == [1, 3]

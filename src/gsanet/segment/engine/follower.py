@@ -117,8 +117,6 @@ class ObjectFollower(Follower):
         segmented = self._segment(frame, hints, certain=np.stack([*expected.values()]))
         if not accept(self._by_id(self._finish(frame, segmented))):
             return None
-        for item in self._objects:
-            item.last_seen = frame.info.time
         return self._by_id(self._finish_keyframe(frame, segmented))
 
     def _result_id(self, item: ClipObject) -> int:

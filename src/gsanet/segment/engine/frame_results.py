@@ -19,7 +19,7 @@ from gsanet.video.color.yuv import Pixels
 def frame_results(
     frames: Iterable[FrameState],
     networks: Networks,
-    objects: ObjectManager,
+    used_ids: Iterable[int],
     image_of: Callable[[FrameInfo], Pixels | None],
     *,
     with_ids: bool,
@@ -28,9 +28,9 @@ def frame_results(
     """One result for each of the finished *frames*, and for each of their duplicates.
 
     Args:
-        objects: gives IDs to the objects that only a backdrop shows.
+        used_ids: of prompts and stored results. Objects that only a backdrop shows get others.
     """
-    options, separate = networks.options, SeparateThings(objects)
+    options, separate = networks.options, SeparateThings(ObjectManager(used_ids))
     finder = BackdropFinder(options.backdrop, options.threshold, is_photo=is_photo, adds_things=options.kind is None)
     for frame in frames:
         if frame.link is None:
@@ -40,7 +40,7 @@ def frame_results(
         keyed = KeyedFrame(_cleaned(frame, options))
         if frame.info.image is not None and not frame.from_user:
             keyed = finder.key(frame.info.image, keyed.probability, frame.info.alpha)
-        maps = frame.maps
+        maps = frame.maps if frame.from_user else separate.renumber(frame.maps)
         if options.choice and keyed.backdrop:
             maps = separate.add_to(maps, object_mask(keyed.probability))
         ids: Ids | None = None

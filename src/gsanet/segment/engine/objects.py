@@ -108,10 +108,15 @@ class ObjectManager:
         self._last_id += 1
         return self._last_id
 
+    def reserve(self, id: int) -> int:
+        """Keeps :meth:`new_id` from returning this ID, and returns it."""
+        self._last_id = max(self._last_id, id)
+        return id
+
     def add(self, item: ClipObject) -> ClipObject:
         """Follows an object from now on, and returns it."""
         self._followed.append(item)
-        self._last_id = max(self._last_id, item.id)
+        self.reserve(item.id)
         return item
 
     def restore(self, id: int) -> ClipObject:

@@ -64,7 +64,7 @@ class PaperPipeline(Pipeline):
         tracker, size = self.networks.tracker, self.views[0].size
         frames = (replace(frame, saliency=resize(frame.get_probability(), size)) for frame in frames)
         frames = plan_frames(frames, self.options.keyframe_interval)
-        follower = SubjectFollower(tracker, self.tracker_side, with_ids=True, objects=self._objects)
+        follower = SubjectFollower(tracker, self.tracker_side, with_ids=True)
         chosen = choose_subjects(frames, tracker, 0 if self.options.online else SETTINGS.lookahead)
         for frame, maps in follow(chosen, follower, self.options, self.networks.propagation):
             yield replace(frame, maps=maps, predicted_iou=None)

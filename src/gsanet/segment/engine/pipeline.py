@@ -17,7 +17,6 @@ from gsanet.segment.engine.cleaning import join_objects
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.frame_results import frame_results
 from gsanet.segment.engine.live import follow_camera
-from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
 from gsanet.segment.motion.frames import FrameInfo, FrameState, ObjectMaps
 from gsanet.segment.motion.keyframes import WINDOW, window_length
@@ -96,7 +95,7 @@ class Pipeline(ABC):
         self.flow_source = open_flow_source(options, clip, runtime.device if runtime else "cpu", precision)
         self._threads, self._wait, self.resume = threads, wait, resume
         self._has_all_slots = bool(slots) and slots != "keyframes"
-        self._objects = ObjectManager()
+        self._used_ids = [resume.highest_id] if resume else []
         self._with_ids = bool(options.choice or self._given_frames)
         self.tracker_side = options.refine_size or min(max(self.views[0].size), MAX_REFINE_SIDE)
         """Size of the tracker's input (:meth:`Tracker.encode`)."""
@@ -201,7 +200,7 @@ class Pipeline(ABC):
     def _results(self, frames: Iterable[FrameState]) -> Iterator[FrameResult]:
         with reread_images(self.clip) if self._reread_images else nullcontext(self._kept_image) as image_of:
             yield from frame_results(
-                frames, self.networks, self._objects, image_of, with_ids=self._with_ids, is_photo=self.clip.length == 1
+                frames, self.networks, self._used_ids, image_of, with_ids=self._with_ids, is_photo=self.clip.length == 1
             )
 
     def _kept_image(self, info: FrameInfo) -> Pixels | None:

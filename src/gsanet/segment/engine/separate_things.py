@@ -23,6 +23,21 @@ class SeparateThings:
         self._earlier_ids: dict[int, int] = {}
         """ID of an object of the networks -> the ID that it had before."""
         self._seen: set[int] = set()
+        self._own_ids: set[int] = set()
+        self._renumbered: dict[int, int] = {}
+
+    def renumber(self, maps: ObjectMaps) -> ObjectMaps:
+        """The *maps* of the next frame, with a new ID for each object whose own one was given out here.
+
+        The networks number their objects in another thread. With one counter, IDs would depend on timing.
+        """
+        for id in sorted(maps.keys() - self._renumbered.keys()):
+            self._renumbered[id] = self._new_id() if id in self._own_ids else self._objects.reserve(id)
+        return {self._renumbered[id]: own for id, own in maps.items()}
+
+    def _new_id(self) -> int:
+        self._own_ids.add(id := self._objects.new_id())
+        return id
 
     def start_shot(self) -> None:
         """Gives the things of the next frame new IDs."""
@@ -42,7 +57,7 @@ class SeparateThings:
         count, groups = cv2.connectedComponents(dilated(rest, band).view(np.uint8))
         things: dict[int, Mask] = {}
         for group in sorted((groups == label for label in range(1, count)), key=np.count_nonzero, reverse=True):
-            id = self._last_id_at(group & rest) or self._objects.new_id()
+            id = self._last_id_at(group & rest) or self._new_id()
             things[id] = things.get(id, group) | group
         self._last = things
         for id, group in things.items():

@@ -1,6 +1,6 @@
 """Follows the subjects of a clip without prompts, each as an object of its own (docs/engine.md)."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 import numpy as np
 
@@ -33,7 +33,7 @@ class SubjectFollower(ObjectFollower):
 
     Args:
         with_ids: whether each subject has its own map in the results. Otherwise, all share ID 1.
-        objects: the list of the clip, if another stage takes IDs from it, too.
+        objects: the list of the clip, if it has objects or IDs already.
     """
 
     def __init__(
@@ -72,6 +72,13 @@ class SubjectFollower(ObjectFollower):
         maps = self._segment_keyframe(frame)
         self._identify(frame, maps)
         return self._by_id(maps)
+
+    def track(self, frame: FrameState, accept: Callable[[ObjectMaps], bool]) -> ObjectMaps | None:
+        if maps := super().track(frame, accept):
+            self._last_found = frame.info.time
+            for item in self._objects:
+                item.last_seen = frame.info.time
+        return maps
 
     def _segment_keyframe(self, frame: FrameState) -> MapsByObject:
         """The map of each object in a key frame."""

@@ -39,7 +39,8 @@ class TrackingPipeline(Pipeline):
         self._prompts, self._given_frames = prompts, prompts.frames if prompts else ()
         super().__init__(networks, clip, **arguments)
         self._tracker, self._is_correction = networks.tracker, arguments.get("saliency") is not None
-        self._objects = ObjectManager([*(prompts.ids if prompts else ()), self.resume.highest_id if self.resume else 0])
+        self._used_ids += prompts.ids if prompts else ()
+        self._objects = ObjectManager(self._used_ids)
         if self.resume and self.options.choice:
             self._restore_appearances(self.resume)
         self._prompt_follower: PromptFollower | None = None
