@@ -56,7 +56,7 @@ def test_jobs_give_the_same_answers(client, answers):
 
 
 def test_a_stored_click_holds_in_a_further_correction_and_its_export(client, answers):
-    (clicked,) = (id for id, job in answers.items() if job["corrections"])
+    (clicked,) = (id for id, job in answers.items() if job["corrections"] and "frames" in job)
     id = submit(client, f"{clicked}/corrections", time=0.08, exclude=[[5, 5]])
     _, offset, image_bytes, mask_bytes, _ = describe(client, id)["frames"][0]
     mask = client.get(f"/v1/jobs/{id}/preview/file").content[offset + image_bytes :][:mask_bytes]

@@ -129,9 +129,11 @@ class KeyframeScheduler(Follower):
 
         The last maps count warped or as they are. The flow drifts while a talker gestures and stays in place.
         """
+        ious = [1.0 if frame.predicted_iou is None else frame.predicted_iou]
+        if frame.link is None:
+            return 1 - ious[0]
         if maps.keys() != self._maps.keys():
             return 1.0
-        ious = [1.0 if frame.predicted_iou is None else frame.predicted_iou]
         for id, probability in maps.items():
             last = resize(self._maps[id], probability.shape[:2])
             ious.append(max(_iou(probability, expected) for expected in (last, frame.from_keyframe(last))))
@@ -140,9 +142,11 @@ class KeyframeScheduler(Follower):
     def _adapt(self, frame: FrameState, maps: ObjectMaps) -> ObjectMaps:
         """Doubles the distance if the *maps* of a key frame are as expected, and halves it otherwise. Returns them."""
         first_index, distance = self._pending.popleft()
-        if frame.link and first_index == self._first_index:
-            self._has_agreed = self._error(frame, maps) < self._max_error
-            self._distance = min(2 * distance, self._longest) if self._has_agreed else max(1, distance // 2)
+        if first_index == self._first_index:
+            # The first frame of a shot has only its predicted IoU, which cannot lengthen the distance.
+            agrees = self._error(frame, maps) < self._max_error
+            self._has_agreed = agrees and frame.link is not None
+            self._distance = min(2 * distance, self._longest) if agrees else max(1, distance // 2)
         if not self._pending:
             self._foreground = _union(maps.values(), next(iter(maps.values()), self._foreground).shape)
         self._maps = maps

@@ -63,7 +63,7 @@ def test_a_disagreement_is_decided_in_its_own_frame_and_shortens_the_distance():
 
 
 def test_an_unsure_tracker_gets_all_regular_key_frames():
-    assert schedule(clip(21), Scripted(iou=0.8)) == ([0, 8, 12, 16, 20],) * 2
+    assert schedule(clip(21), Scripted(iou=0.8)) == ([0, 4, 8, 12, 16, 20],) * 2
 
 
 @pytest.mark.parametrize(("place", "found"), [(np.s_[10:, 34:], [0, 8, 32]), (np.s_[8:10, 6:8], [0, 8])])
