@@ -15,7 +15,7 @@ from gsanet.utils.errors import GsanetError
 Meanings = dict[str, str]
 
 QUALITIES: Meanings = {
-    "fast": "smaller images, fewer key frames and simpler edges: for long clips",
+    "fast": "smaller images and simpler edges: for long clips",
     "balanced": "the large networks run on key frames: on few in quiet scenes, on many in fast ones",
     "best": "more of these frames, at a higher resolution: slower",
     "plain": "one forward pass per frame at the model's size, and nothing else: to compare models as papers do",

@@ -327,9 +327,14 @@ class Options:
         return changed
 
     @property
+    def is_fast(self) -> bool:
+        """Whether the preset is ``fast``. It gives bulky objects fewer pixels, and has no matting network."""
+        return self._given[0] == "fast"
+
+    @property
     def chosen_matting(self) -> str | None:
         """The option ``matting``. With the preset ``fast``, it is ``none`` unless the user chooses a network."""
-        is_left_out = self._given[0] == "fast" and not os.environ.get(MATTING_VARIABLE)
+        is_left_out = self.is_fast and not os.environ.get(MATTING_VARIABLE)
         return self.matting or ("none" if is_left_out else None)
 
     @property
@@ -386,14 +391,14 @@ _SUBJECTS: OptionChanges = {"scales": (6 / 7,), "keyframe_interval": 8, "refine"
 """What the choice of subjects depends on. All presets with a tracker share it."""
 
 QUALITY: dict[Quality, OptionChanges] = {
-    "fast": {**_SUBJECTS, "keyframe_overlap": 0.6, "refine_size": 224},
+    "fast": {**_SUBJECTS, "keyframe_overlap": 0.75, "refine_size": 280},
     "balanced": {**_SUBJECTS, "keyframe_overlap": 0.75},
     "best": {**_SUBJECTS, "keyframe_overlap": 0.87, "refine_size": 476},
     "plain": {"fovea": "off", "keyframes": False, "smooth": False, "clean": False, "backdrop": NO_BACKDROP},
 }
 """Options of each preset.
 
-From ``fast`` to ``best``, the tracker and the propagation network see more pixels, and there are more key frames.
+From ``fast`` to ``best``, the tracker and the propagation network see more pixels. ``best`` has more key frames.
 ``fast`` has no matting network.
 Other sizes of GSA-Net's input, mirrored frames and flow in both directions gain nothing.
 

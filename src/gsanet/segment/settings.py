@@ -28,6 +28,10 @@ class EngineSettings:
     """Intervals from one key frame to the next, at most, if the user sets the interval or maps are only warped."""
     propagation_scale: float = 0.6
     """Side of the propagation network's input, relative to that of the tracker."""
+    fast_propagation_scales: tuple[float, float] = (0.48, 0.75)
+    """The same with the preset ``fast``: for a bulky object, such as a talker, and for one with thin limbs."""
+    thickness: float = 48
+    """Between these sides, an object is scaled to about this mean thickness in pixels."""
     warp_noise: int = 10
     """A frame gets the warped last map if the flow leaves no cell with a larger color error, of 255."""
     max_warps: int = 3

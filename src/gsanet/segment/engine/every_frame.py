@@ -25,6 +25,7 @@ class Interpolator:
     def __init__(self, follower: Follower, options: Options, network: PropagationNetwork | None) -> None:
         self._follower, self._network = follower, network
         self._max_doubt, self._threshold = 1 - options.keyframe_overlap, options.threshold
+        self._scales = SETTINGS.fast_propagation_scales if options.is_fast else (SETTINGS.propagation_scale,) * 2
 
     def start(self, frame: FrameState, maps: ObjectMaps) -> ObjectMaps:
         """Begins a shot. If the next key frame has maps, it takes the place of the frame before this one."""
@@ -87,8 +88,8 @@ class Interpolator:
         if self._network is None:
             return FlowPropagator(self._last.index, probability, self._threshold)
         assert self._last.image is not None, "the pipeline keeps no images"
-        side = round(SETTINGS.propagation_scale * self._follower.input_side)
-        return Propagator(self._network, MaskedImage(as_rgb(self._last.image), probability), side)
+        min_side, side = (round(scale * self._follower.input_side) for scale in self._scales)
+        return Propagator(self._network, MaskedImage(as_rgb(self._last.image), probability), side, min_side)
 
     def _separate(self, maps: ObjectMaps) -> ObjectMaps:
         """The *maps* with the size of those of the key frame. Each pixel belongs to one of them at most."""

@@ -107,18 +107,6 @@ class ObjectFollower(Follower):
         segmented = self._segment(frame, hints, certain=np.stack([*expected.values()]))
         return self._by_id(self._finish(frame, segmented))
 
-    @timed("refine")
-    def track(self, frame: FrameState, accept: Callable[[ObjectMaps], bool]) -> ObjectMaps | None:
-        """Like :meth:`step` with the tracker alone. None, and no change, if an object is lost or *accept* refuses."""
-        expected = {item: frame.from_keyframe(item.probability) for item in self._objects}
-        hints = {item: Hint.from_map(item, probability) for item, probability in expected.items()}
-        if not hints or any(hint.is_lost for item, hint in hints.items() if item.role is not Role.DISTRACTOR):
-            return None
-        segmented = self._segment(frame, hints, certain=np.stack([*expected.values()]))
-        if not accept(self._by_id(self._finish(frame, segmented))):
-            return None
-        return self._by_id(self._finish_keyframe(frame, segmented))
-
     def _result_id(self, item: ClipObject) -> int:
         """The ID of an object in the results. 0 if they leave it out."""
         return item.id

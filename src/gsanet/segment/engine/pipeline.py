@@ -190,6 +190,7 @@ class Pipeline(ABC):
             brighten=bool(self.options.refine),
             # Maps that are warped need exact flow, but a camera cannot wait for it.
             lazy=self.options.flow in DIS_METHODS and (self._propagation is not None or not self._wait),
+            fine_links=self._with_ids,
             distinct=self._given_frames,
         )
         if self._threads:

@@ -13,7 +13,8 @@ import numpy as np
 from gsanet.flow.resize import resize_flow
 from gsanet.flow.warping import AccumulatedFlow, photometric_similarity
 from gsanet.segment.engine.association import around
-from gsanet.segment.engine.follower import Follower, ObjectFollower
+from gsanet.segment.engine.follower import Follower
+from gsanet.segment.engine.subject_follower import SubjectFollower
 from gsanet.segment.motion.frames import FrameState, ObjectMaps
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import THRESHOLD, object_mask
@@ -37,7 +38,7 @@ class KeyframeScheduler(Follower):
 
     def __init__(
         self,
-        follower: ObjectFollower,
+        follower: SubjectFollower,
         find: Callable[[FrameState], ProbMap],
         interval: int,
         longest: int,

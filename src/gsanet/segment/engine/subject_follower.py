@@ -73,12 +73,19 @@ class SubjectFollower(ObjectFollower):
         self._identify(frame, maps)
         return self._by_id(maps)
 
+    @timed("refine")
     def track(self, frame: FrameState, accept: Callable[[ObjectMaps], bool]) -> ObjectMaps | None:
-        if maps := super().track(frame, accept):
-            self._last_found = frame.info.time
-            for item in self._objects:
-                item.last_seen = frame.info.time
-        return maps
+        """Like :meth:`step` with the tracker alone. None, and no change, if an object is lost or *accept* refuses."""
+        expected = {item: frame.from_keyframe(item.probability) for item in self._objects}
+        hints = {item: Hint.from_map(item, probability) for item, probability in expected.items()}
+        if not hints or any(hint.is_lost for hint in hints.values()):
+            return None
+        segmented = self._segment(frame, hints, certain=np.stack([*expected.values()]))
+        if not accept(self._by_id(self._finish(frame, segmented))):
+            return None
+        for item in self._objects:
+            item.last_seen = self._last_found = frame.info.time
+        return self._by_id(self._finish_keyframe(frame, segmented))
 
     def _segment_keyframe(self, frame: FrameState) -> MapsByObject:
         """The map of each object in a key frame."""

@@ -8,7 +8,7 @@ from typing import Any
 
 import numpy as np
 
-from gsanet.segment.engine.follower import Follower, ObjectFollower
+from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.loop import follow
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, Role
 from gsanet.segment.engine.pipeline import Followed, Pipeline
@@ -38,7 +38,7 @@ class TrackingPipeline(Pipeline):
     def __init__(self, networks: Networks, clip: Clip, prompts: Prompts | None = None, **arguments: Any) -> None:
         self._prompts, self._given_frames = prompts, prompts.frames if prompts else ()
         super().__init__(networks, clip, **arguments)
-        self._tracker, self._is_correction = networks.tracker, arguments.get("saliency") is not None
+        self._tracker = networks.tracker
         self._used_ids += prompts.ids if prompts else ()
         self._objects = ObjectManager(self._used_ids)
         if self.resume and self.options.choice:
@@ -82,13 +82,10 @@ class TrackingPipeline(Pipeline):
             yield from follow(chosen, follower, self.options, self._propagation)
 
     def _schedule(
-        self, frames: Iterable[FrameState], follower: ObjectFollower
+        self, frames: Iterable[FrameState], follower: SubjectFollower
     ) -> tuple[Generator[FrameState, None, None], Follower]:
-        """The *frames* with their final key frames, and the follower for them.
-
-        Online, all regular ones stay. They also stay in corrections, whose small parts hardly change the agreement.
-        """
-        if self.options.online or self._is_correction or not self.options.sparse:
+        """The *frames* with their final key frames, and the follower for them. Online, all regular ones stay."""
+        if self.options.online or not self.options.sparse:
             return self._find(frames), follower
         longest = SETTINGS.longest_skip
         if self._propagation and "keyframe_interval" not in self.options.given:
@@ -126,9 +123,9 @@ class TrackingPipeline(Pipeline):
             return
         first.saliency = self._saliency.find(first)
         self._prompt_follower = PromptFollower([*maps], self._tracker, prompts.memory(first), self.tracker_side)
-        found, follower = self._schedule(chain([first], rest), self._prompt_follower)
-        with closing(found):
-            yield from follow(found, follower, self.options, self._propagation)
+        # All regular key frames stay. A small part that the user has corrected would hardly change the agreement.
+        with closing(self._find(chain([first], rest))) as found:
+            yield from follow(found, self._prompt_follower, self.options, self._propagation)
 
     def _find_subjects(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
         return self._choose(self._find(frames))

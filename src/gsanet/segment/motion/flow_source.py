@@ -7,6 +7,7 @@ from itertools import pairwise, starmap
 from pathlib import Path
 from typing import Protocol
 
+import cv2
 import numpy as np
 
 from gsanet.data.layout import FLOW, RAW
@@ -21,11 +22,20 @@ from gsanet.flow.sequence import pair_with_neighbor
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.motion.inputs import FrameInputs
 from gsanet.segment.motion.links import FLASH, FlowLinker
-from gsanet.segment.motion.neighbors import FrameNeighbors, brighten_neighbors, limit_neighbors, with_neighbors
+from gsanet.segment.motion.neighbors import (
+    FrameNeighbors,
+    brighten_neighbors,
+    limit_neighbors,
+    network_image,
+    with_neighbors,
+)
 from gsanet.segment.options import FlowKey, InputView, Options
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.timing import timed
+from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip, Frame
+from gsanet.video.color.brightness import brightness_table
+from gsanet.video.color.yuv import Pixels
 from gsanet.video.images.io import read_rgb
 from gsanet.video.inputs.frame_names import natural_key
 from gsanet.video.inputs.image_sequence import list_images
@@ -173,6 +183,7 @@ def compute_flow(
     image_side: int | None = 0,
     brighten: bool = False,
     lazy: bool = False,
+    fine_links: bool = False,
     distinct: Container[int] = (),
 ) -> Generator[FrameState, None, None]:
     """First stage of the pipeline: each frame with its resized images, its flow and its link to the frame before.
@@ -183,9 +194,11 @@ def compute_flow(
         image_side: as for :meth:`FrameInfo.of`.
         brighten: whether to brighten dark frames.
         lazy: compute the flow of the *views* only when it is used, and coarser flow for the links.
+        fine_links: whether such links keep the full size of the flow. It tells similar objects apart where they cross.
         distinct: as for :func:`with_neighbors`.
     """
-    sizes = [view.size for view in views]
+    defers_images = lazy and source.lookahead and image_side is None  # the frame waits with its image anyway
+    sizes = [] if defers_images else [view.size for view in views]
     for frame in with_neighbors(frames, source.lookahead, source.size, sizes, image_side, distinct):
         if only is not None and not any(info.index in only for info in (frame.info, *frame.duplicates)):
             continue
@@ -195,12 +208,15 @@ def compute_flow(
                 frame = brighten_neighbors(frame)
             if lazy:
                 flows: Mapping[FlowKey, Flow] = _LazyFlows(source, frame)
-                coarse = limit_neighbors(frame, round(_LINK_SCALE * source.size))
+                coarse = frame if fine_links else limit_neighbors(frame, round(_LINK_SCALE * source.size))
                 link = None if linker is None else linker(coarse, backward=_coarse_flow(coarse))
             else:
                 flows = {key: source(frame, key) for key in dict.fromkeys(view.flow_key for view in views)}
                 link = None if linker is None else linker(frame, *available_flow(frame, flows, source))
-        inputs = FrameInputs(frame.images, flows, source.in_pixels)
+        images = frame.images
+        if defers_images and frame.info.image is not None:
+            images = _LazyImages(frame.info.image, reduced, brighten)
+        inputs = FrameInputs(images, flows, source.in_pixels)
         yield FrameState(frame.info, inputs, link, frame.duplicates, linker.shot if linker else 0, reduced=reduced)
 
 
@@ -224,6 +240,18 @@ def _coarse_flow(frame: FrameNeighbors) -> Flow | None:
     if frame.previous is None:
         return None
     return np.negative(_LINK_FLOW(frame, FlowKey("backward", _LINK_FLOW.first_method)))
+
+
+class _LazyImages(dict[tuple[int, int], ImageArray]):
+    """Resizes a frame for GSA-Net at the first use. Most frames have none."""
+
+    def __init__(self, pixels: Pixels, reduced: ImageArray, brighten: bool) -> None:
+        self._pixels, self._reduced, self._brighten = pixels, reduced, brighten
+
+    def __missing__(self, size: tuple[int, int]) -> ImageArray:
+        image = network_image(self._pixels, self._reduced, size)
+        table = brightness_table(self._reduced) if self._brighten else None
+        return self.setdefault(size, image if table is None else cv2.LUT(image, table))
 
 
 class _LazyFlows(dict[FlowKey, Flow]):

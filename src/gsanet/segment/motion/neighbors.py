@@ -10,7 +10,7 @@ from gsanet.segment.motion.frames import FrameInfo
 from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Frame
 from gsanet.video.color.brightness import brightness_table
-from gsanet.video.color.yuv import reduce_quickly, resized_rgb
+from gsanet.video.color.yuv import Pixels, reduce_quickly, resized_rgb
 from gsanet.video.resize import limited_size
 
 MAX_DUPLICATES = 5
@@ -85,10 +85,7 @@ def with_neighbors(
                 previous = pending.previous
             elif follows:
                 previous = pending.current
-        is_large = frame.size[0] > 2 * len(small)  # then it takes long to resize
-        resized = {
-            own: resized_rgb(small if is_large and own[0] <= len(small) else frame.pixels, own) for own in image_sizes
-        }
+        resized = {own: network_image(frame.pixels, small, own) for own in image_sizes}
         info = FrameInfo.of(frame, image_side)
         pending = FrameNeighbors(info, small, previous, None, images=resized, is_duplicate=is_duplicate)
         del frame  # frees its image before the next one is decoded
@@ -96,6 +93,12 @@ def with_neighbors(
             yield pending
     if pending is not None and lookahead:
         yield pending
+
+
+def network_image(pixels: Pixels, reduced: ImageArray, size: tuple[int, int]) -> ImageArray:
+    """A frame with *size* (h,w). A large one takes long to resize, so its *reduced* copy serves."""
+    is_large = pixels.shape[0] > 2 * len(reduced)
+    return resized_rgb(reduced if is_large and size[0] <= len(reduced) else pixels, size)
 
 
 def limit_neighbors(frame: FrameNeighbors, side: int) -> FrameNeighbors:

@@ -43,10 +43,11 @@ class Propagator:
 
     Args:
         first: the frame before them.
+        min_side: a bulky object may get a smaller side, down to this one.
     """
 
-    def __init__(self, network: PropagationNetwork, first: MaskedImage, side: int) -> None:
-        self._network, self._side = network, side
+    def __init__(self, network: PropagationNetwork, first: MaskedImage, side: int, min_side: int | None = None) -> None:
+        self._network, self._side, self._side_limits = network, side, (min_side or side, side)
         self._scale = math.inf
         self._last = self._plate = first
         self._source = first
@@ -57,6 +58,7 @@ class Propagator:
     @timed("propagate")
     def set_keyframe(self, frame: FrameState, probability: ProbMap) -> None:
         """Sets the key frame of the next frames. Offline, it is the last of them."""
+        self._side = int(np.clip(SETTINGS.thickness * _slenderness(probability), *self._side_limits))
         size = self._choose_size(frame.pixels, probability)
         keyframe = MaskedImage(frame.resized(size), resize(probability, size))
         self._source = self._last = self._last.resized(size)
@@ -175,6 +177,13 @@ def _is_explained(image: ImageArray, warped: ImageArray, probability: ProbMap) -
     cells = (len(image) // STRIDE, image.shape[1] // STRIDE)
     inside = cv2.erode(object_mask(resize(probability, cells)).view(np.uint8), np.ones((5, 5), np.uint8))
     return bool(resize(cv2.absdiff(image, warped), cells)[inside == 0].max(initial=0) <= SETTINGS.warp_noise)
+
+
+def _slenderness(probability: ProbMap) -> float:
+    """The side of a square with the area of an object's box, divided by the object's mean thickness."""
+    mask = object_mask(probability).view(np.uint8)
+    outline = cv2.countNonZero(cv2.morphologyEx(mask, cv2.MORPH_GRADIENT, np.ones((2, 2), np.uint8)))
+    return math.sqrt(_box_share(probability) * mask.size) * outline / max(1, 2 * cv2.countNonZero(mask))
 
 
 def _box_share(probability: ProbMap) -> float:
