@@ -34,6 +34,7 @@ class KeyframeScheduler(Follower):
         interval: frames from one regular key frame to the next.
         longest: such intervals from one key frame to the next, at most.
         overlap: the option ``keyframe_overlap``.
+        first_distance: intervals between key frames until the follower has segmented the first one of a shot.
     """
 
     def __init__(
@@ -43,9 +44,10 @@ class KeyframeScheduler(Follower):
         interval: int,
         longest: int,
         overlap: float,
+        first_distance: int = 2,
     ) -> None:
         self._follower, self._find, self.input_side = follower, find, follower.input_side
-        self._interval, self._longest = interval, longest
+        self._interval, self._longest, self._first_distance = interval, longest, first_distance
         self._max_error = SETTINGS.disagreement * (1 - overlap)
         self._max_change = SETTINGS.new_area * (1 - overlap)
         self._pending: deque[tuple[int, int]] = deque()
@@ -84,7 +86,7 @@ class KeyframeScheduler(Follower):
 
     def _begin_shot(self, frame: FrameState) -> None:
         self._first_index = self._key_index = frame.info.index
-        self._distance = min(2, self._longest)
+        self._distance = min(self._first_distance, self._longest)
         """Intervals from the last key frame to the next one."""
         self._has_agreed = False
         self._foreground = np.zeros((1, 1), np.float32)

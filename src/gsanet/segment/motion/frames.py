@@ -152,10 +152,8 @@ class FrameState:
         return self.info.image
 
     def resized(self, size: tuple[int, int]) -> ImageArray:
-        """RGB with *size* (h,w). It comes from the reduced copy, if that has enough pixels."""
-        is_large = self.reduced is not None and self.info.size[0] > 2 * len(self.reduced)
-        # Resizing twice blurs unless the second step is large, too. Only a large frame saves enough time for that.
-        if self.reduced is not None and size[0] <= len(self.reduced) * (1 if is_large else 0.75):
+        """RGB with *size* (h,w). That of a large frame comes from the reduced copy, if it has enough pixels."""
+        if self.reduced is not None and size[0] <= len(self.reduced) < self.info.size[0] / 2:
             return reduce_quickly(self.reduced, size)
         return resized_rgb(self.pixels, size)
 
