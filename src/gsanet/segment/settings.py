@@ -20,6 +20,8 @@ class EngineSettings:
     """Largest error of a warped mask that the tracker confirms, relative to what ``keyframe_overlap`` allows."""
     new_area: float = 0.2
     """Smallest changed area of the background that needs a key frame, relative to the objects and likewise."""
+    uncertain_area: float = 0.8
+    """The same for the area in which the flow has become unreliable, also inside the objects."""
     longest_distance: float = 2.0
     """Time from one key frame to the next, at most."""
     longest_choice: float = 4.0

@@ -93,3 +93,9 @@ def test_distances_count_in_seconds_unless_the_user_sets_the_interval(monkeypatc
     assert not [*Segmenter.from_pretrained(size=64, **options).stream(open_clip(frames, fps=fps))]
     assert max(later - index for index, later in pairwise(keyframes)) == longest
     assert options or len(keyframes) == 5
+
+
+def test_the_tracker_alone_checks_a_subject_in_which_the_flow_fails():
+    frames = clip(40)
+    frames[30].link.backward_confidence[7:11, 5:9] = 0
+    assert schedule(frames) == ([0, 8, 24, 32], [0, 8])

@@ -50,6 +50,7 @@ class KeyframeScheduler(Follower):
         self._interval, self._longest, self._first_distance = interval, longest, first_distance
         self._max_error = SETTINGS.disagreement * (1 - overlap)
         self._max_change = SETTINGS.new_area * (1 - overlap)
+        self._max_uncertain = SETTINGS.uncertain_area * (1 - overlap)
         self._pending: deque[tuple[int, int]] = deque()
         """Of each key frame that waits for the follower: the first index of its shot, and its distance in intervals."""
         self._maps: ObjectMaps = {}
@@ -68,7 +69,9 @@ class KeyframeScheduler(Follower):
                 flow = frame.link.backward.then(flow)
                 if frame.is_keyframe or is_last:
                     frame.to_keyframe = flow
-                    frame.is_keyframe = self._is_due(frame, is_last) or self._has_new_content(frame, {})
+                    frame.is_keyframe = (
+                        self._is_due(frame, is_last) or self._is_uncertain(flow) or self._has_new_content(frame, {})
+                    )
             if frame.is_keyframe:
                 self._add_keyframe(frame)
                 flow = None
@@ -99,6 +102,10 @@ class KeyframeScheduler(Follower):
     def _is_due(self, frame: FrameState, is_last: bool) -> bool:
         """Each shot has at least two key frames, so that the tracker can correct GSA-Net."""
         return self._intervals_until(frame) >= self._distance or (is_last and self._key_index == self._first_index)
+
+    def _is_uncertain(self, flow: AccumulatedFlow) -> bool:
+        """Whether the *flow* to the last key frame has lost much. Propagation then loses a hand before the body."""
+        return bool(np.mean(flow.confidence < THRESHOLD) > self._max_uncertain * object_mask(self._foreground).mean())
 
     def _has_new_content(self, frame: FrameState, maps: ObjectMaps) -> bool:
         """Whether the flow fails to explain a *frame* by the last key frame, beside the objects and these *maps*."""
