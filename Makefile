@@ -100,6 +100,7 @@ results: $(LIGHT)
 	$(BIN)/python benchmarks/quality.py $(TRIAL)
 
 performance: $(READY)
+	OMP_NUM_THREADS=1 $(BIN)/python benchmarks/long_clips.py $(or $(CLIP),src/gsanet/assets/bunny.mp4)
 	OMP_NUM_THREADS=1 $(BIN)/python benchmarks/speed.py $(or $(CLIP),src/gsanet/assets/bunny.mp4) --phone
 	$(BIN)/python benchmarks/live.py --stream
 

@@ -89,7 +89,7 @@ def test_distances_count_in_seconds_unless_the_user_sets_the_interval(monkeypatc
     monkeypatch.setattr(Networks, "propagation", object())
     frames = np.full((6 * fps, 48, 64, 3), 110, np.uint8)
     frames[:, 12:36, 20:44] = 240
-    frames[::2] += 4  # no duplicates
+    frames[::2, 16:24, 24:32] -= 3  # no duplicates
     assert not [*Segmenter.from_pretrained(size=64, **options).stream(open_clip(frames, fps=fps))]
     assert max(later - index for index, later in pairwise(keyframes)) == longest
     assert options or len(keyframes) == 5
