@@ -24,8 +24,9 @@ from gsanet.video.inputs.clip_spec import ClipSpec, camera, is_folder, parse_cli
 from gsanet.video.inputs.file_kinds import VIDEOS, check_not_raw, files_in, folders_in
 from gsanet.video.inputs.image_sequence import RGB, shorten_list
 from gsanet.video.readers.animation import Animation
+from gsanet.video.readers.camera import capture_frames
 from gsanet.video.readers.image_folder import ImageFolder
-from gsanet.video.readers.memory import ArrayClip, ListClip, LiveClip, capture_frames, is_capture, is_tensor, to_numpy
+from gsanet.video.readers.memory import ArrayClip, ListClip, LiveClip, is_capture, is_tensor, to_numpy
 from gsanet.video.readers.stream import StreamClip
 from gsanet.video.readers.video_file import VideoFile
 from gsanet.video.trim import TimeRange, TrimmedClip, parse_time
@@ -82,6 +83,24 @@ def open_clip(
     if isinstance(source, ClipSpec):
         clip.keep_location = source.keep_location
     return TrimmedClip(clip, time_range) if time_range else clip
+
+
+def open_camera(
+    source: int | str, *, size: tuple[int, int] | None = None, fps: Fraction | float | None = None
+) -> StreamClip:
+    """Opens a camera by its number or device, and requests a *size* (width, height) and a frame rate.
+
+    If the camera gives other values, the clip has those and a warning.
+
+    Raises:
+        GsanetError: the source is not a camera or cannot be opened, or *size* or *fps* is not above 0.
+    """
+    spec = camera(source) if isinstance(source, int) else parse_clip(source)
+    if spec.kind != "camera":
+        raise GsanetError(f"{spec.display_name} is not a camera: leave out the size and the frame rate")
+    if size and min(size) < 1:
+        raise GsanetError(f"width and height must be more than 0, got {size[0]}x{size[1]}")
+    return StreamClip(spec, camera_size=size, camera_fps=None if fps is None else check_fps(fps))
 
 
 def _open(source: Source, fps: Fraction | None) -> Clip:

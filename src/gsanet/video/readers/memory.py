@@ -210,18 +210,3 @@ def _with_alpha(value: object, index: int) -> ImageArray:
     if image.ndim != 3 or image.shape[-1] != 3 or image.dtype != np.uint8:
         raise GsanetError(f"frame {index} must be a uint8 RGB array of shape (H,W,3), got {image.dtype} {image.shape}")
     return image
-
-
-def capture_frames(capture: Any) -> Iterator[ImageArray]:
-    """Yields the remaining frames of a ``cv2.VideoCapture`` as RGB, and leaves it open.
-
-    Raises:
-        GsanetError: the capture is not open.
-    """
-    if not capture.isOpened():
-        raise GsanetError("this cv2.VideoCapture is not open: check its file name or camera number")
-    while True:
-        success, image = capture.read()
-        if not success:
-            return
-        yield np.ascontiguousarray(image[..., ::-1])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import os
 import select
 import stat
@@ -15,6 +16,7 @@ from pathlib import Path
 from typing import Any
 
 import av
+import cv2
 from av.video.frame import VideoFrame
 
 from gsanet.utils.errors import GsanetError
@@ -23,9 +25,9 @@ from gsanet.video.clip import DEFAULT_FPS, Frame, StreamedClip
 from gsanet.video.color.bit_depth import FEWER_BITS, max_finite
 from gsanet.video.color.frame_to_rgb import DisplayInfo, RgbConverter, is_16_bit
 from gsanet.video.inputs.clip_spec import STDIN, ClipSpec
+from gsanet.video.readers.camera import capture_frames, open_capture
 from gsanet.video.readers.decoder import FASTEST, VideoDecoder, error_text, open_input
 from gsanet.video.readers.deinterlace import deinterlace
-from gsanet.video.readers.memory import capture_frames
 from gsanet.video.readers.timestamps import HELD, MonotonicTimestamps, has_decode_order_times
 
 Frames = Generator[tuple[float | None, ImageArray]]
@@ -43,24 +45,39 @@ class StreamClip(StreamedClip):
     Args:
         source: its :attr:`ClipSpec.is_stream` is true.
         fps: frame rate of a raw stream, as for :class:`~gsanet.video.readers.video_file.VideoFile`.
+        camera_size: (width, height) to request from a camera.
+        camera_fps: frame rate to request from a camera.
 
     Raises:
         GsanetError: the camera does not exist, the server does not answer, or the data are not a video.
     """
 
-    def __init__(self, source: ClipSpec, fps: Fraction | None = None) -> None:
+    def __init__(
+        self,
+        source: ClipSpec,
+        fps: Fraction | None = None,
+        *,
+        camera_size: tuple[int, int] | None = None,
+        camera_fps: Fraction | None = None,
+    ) -> None:
         self.stopped = False
         self.raw_fps = fps
         self.hint = "does it send video?"
         self.frame_duration = 0.0
         # No path, so that other code does not open the pipe or camera a second time.
         super().__init__(source.display_name, None, 1, 1, DEFAULT_FPS)
-        open_frames = {"camera": _camera, "pipe": _pipe}.get(source.kind, _from_net)
-        frames, self.fps = open_frames(source, self)
+        if source.kind == "camera":
+            frames, self.fps = _camera(source, self, camera_size, camera_fps)
+        else:
+            frames, self.fps = (_pipe if source.kind == "pipe" else _from_net)(source, self)
         first = next(frames, None)
         if first is None:
             raise GsanetError(f"{source.display_name}: no frame arrived; {self.hint}")
         self.height, self.width = first[1].shape[:2]
+        same_rate = math.isclose(camera_fps or self.fps, self.fps, rel_tol=0.01)  # 29.97 counts as 30
+        if not same_rate or camera_size not in (None, (self.width, self.height)):
+            mode = f"{self.width}x{self.height} at {float(self.fps):.4g} frames a second"
+            self.add_warning(f"it gives {mode} instead of the requested size or rate")
         self._display_name, self.name = source.display_name, source.name
         self._remaining: Frames | None = frames
         self._first = first
@@ -212,26 +229,21 @@ def _describe(clip: StreamClip, frame: VideoFrame, converter: RgbConverter) -> N
         )
 
 
-def _camera(spec: ClipSpec, clip: StreamClip) -> tuple[Frames, Fraction]:
-    """Opens a camera with OpenCV, which supports all operating systems. Timestamps are arrival times."""
-    import cv2
-
-    device = spec.address
-    if device.isdecimal() and sys.platform.startswith("linux") and not Path(f"/dev/video{int(device)}").exists():
-        raise GsanetError(f"there is no camera {int(device)} (/dev/video{int(device)}) and no file source {device}")
-    capture = cv2.VideoCapture(int(device) if device.isdecimal() else device)
-    if not capture.isOpened():
-        capture.release()
-        raise GsanetError(f"{spec.display_name} cannot be opened: is it a camera, and does no other program use it?")
+def _camera(
+    spec: ClipSpec, clip: StreamClip, size: tuple[int, int] | None, fps: Fraction | None
+) -> tuple[Frames, Fraction]:
+    """Opens a camera. Timestamps are arrival times."""
+    capture = open_capture(spec, size, fps)
     rate = capture.get(cv2.CAP_PROP_FPS)
-    fps = Fraction(rate).limit_denominator(1001) if 0 < rate < FASTEST else DEFAULT_FPS
+    fps = Fraction(rate).limit_denominator(1001) if 0 < rate < FASTEST else fps or DEFAULT_FPS
     return _read_camera(capture, clip), fps
 
 
 def _read_camera(capture: Any, clip: StreamClip) -> Frames:
     try:
-        for image in capture_frames(capture):
+        for image in capture_frames(capture, lambda: clip.stopped):
             yield time.monotonic(), image
-        clip.add_warning("the camera sends no more frames")
+        if not clip.stopped:
+            clip.add_warning("the camera sends no more frames")
     finally:
         capture.release()
