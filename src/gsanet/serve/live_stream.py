@@ -3,7 +3,8 @@
 import socket
 import sys
 import threading
-from collections.abc import Iterator
+import time
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from fractions import Fraction
 from http.server import BaseHTTPRequestHandler
@@ -12,6 +13,7 @@ from typing import NamedTuple
 
 import av
 import cv2
+import numpy as np
 
 from gsanet.serve.security import is_loopback
 from gsanet.utils.errors import GsanetError
@@ -22,6 +24,12 @@ _TIME_BASE = Fraction(1, 1000)
 
 _SEND_BUFFER = 1 << 18
 """Bytes, less than a frame. The system would otherwise queue several frames for a slow reader."""
+
+_MUX_BUFFER = 1 << 22
+"""Bytes, more than a frame of 1280x720. Each full buffer costs a call from FFmpeg to Python."""
+
+_MAX_AGE = 0.5
+"""Seconds. A new reader skips an older frame."""
 
 
 class LiveImage(NamedTuple):
@@ -37,6 +45,7 @@ class _Server(ThreadingTCPServer):
     allow_reuse_address = sys.platform != "win32"  # there, it would share the port with a running server
     frames: LatestValue[LiveImage]
     fps: Fraction
+    on_demand: Callable[[], object]
 
 
 class _Handler(BaseHTTPRequestHandler):
@@ -58,8 +67,9 @@ class _Handler(BaseHTTPRequestHandler):
         self.send_header("Connection", "close")
         with suppress(OSError):
             self.end_headers()
-            for data in _mux(self.server.frames, self.server.fps):
-                self.wfile.write(b"%x\r\n%b\r\n" % (len(data), data))
+            for data in _mux(_demand_frames(self.server.frames, self.server.on_demand), self.server.fps):
+                for part in (b"%x\r\n" % len(data), data, b"\r\n"):  # joining them would copy the frame
+                    self.wfile.write(part)
             self.wfile.write(b"0\r\n\r\n")
 
     def log_message(self, format: str, *arguments: object) -> None:
@@ -72,27 +82,59 @@ class _Chunks(list[bytes]):
     write = list.append
 
 
-def _mux(frames: LatestValue[LiveImage], fps: Fraction) -> Iterator[bytes]:
-    """The bytes of each frame. Those of the first one begin with the header."""
-    chunks, start, last = _Chunks(), None, -1
-    with av.open(chunks, "w", format="nut", options={"flush_packets": "1", "write_index": "0"}) as container:
+def _demand_frames(frames: LatestValue[LiveImage], on_demand: Callable[[], object]) -> Iterator[LiveImage]:
+    """Frames for one reader. Calls *on_demand* before each wait."""
+    oldest = time.monotonic() - _MAX_AGE
+    on_demand()
+    for index, frame in enumerate(frames):
+        if index or frame.time >= oldest or frames.closed:
+            yield frame
+        on_demand()
+
+
+def _timestamps(frames: Iterable[LiveImage], fps: Fraction) -> Iterator[tuple[int, ImageArray]]:
+    """(timestamp, image) of each frame, from 0.
+
+    OBS plays out each gap between timestamps, which delays all later frames. So a step is at most one frame period.
+    Steps are rounded down, so that a late reader catches up.
+    """
+    pts, previous = 0, None
+    for frame in frames:
+        if previous is not None:
+            pts += max(1, int(min(frame.time - previous, 1.0 / fps) / _TIME_BASE))
+        previous = frame.time
+        yield pts, frame.image
+
+
+def _mux(frames: Iterable[LiveImage], fps: Fraction) -> Iterator[bytes]:
+    """The bytes of the stream. Each frame is complete before the next one is read."""
+    chunks, options = _Chunks(), {"flush_packets": "1", "write_index": "0"}
+    with av.open(chunks, "w", format="nut", options=options, buffer_size=_MUX_BUFFER) as container:
         stream = container.add_stream("rawvideo", fps, pix_fmt="bgra", time_base=_TIME_BASE)
         assert isinstance(stream, av.VideoStream)
-        for image, time in frames:
-            if start is None:
-                start, (stream.height, stream.width) = time, image.shape[:2]
-            bgra = cv2.cvtColor(image, cv2.COLOR_RGBA2BGRA if image.shape[2] == 4 else cv2.COLOR_RGB2BGRA)
-            frame = av.VideoFrame.from_ndarray(bgra, format="bgra")
-            last = max(last + 1, round((time - start) / _TIME_BASE))
-            frame.pts, frame.time_base = last, _TIME_BASE
-            container.mux(stream.encode(frame))
-            yield b"".join(chunks)
+        for pts, image in _timestamps(frames, fps):
+            if pts == 0:
+                stream.height, stream.width = image.shape[:2]
+            # The pixels go straight into the packet. An encoder would only copy them.
+            packet = av.Packet(stream.height * stream.width * 4)
+            bgra = np.frombuffer(memoryview(packet), np.uint8).reshape(*image.shape[:2], 4)
+            cv2.cvtColor(image, cv2.COLOR_RGBA2BGRA if image.shape[2] == 4 else cv2.COLOR_RGB2BGRA, bgra)
+            packet.stream, packet.time_base, packet.is_keyframe = stream, _TIME_BASE, True
+            packet.pts = packet.dts = pts
+            container.mux(packet)
+            yield from chunks
             chunks.clear()
 
 
 @contextmanager
-def serve_frames(frames: LatestValue[LiveImage], fps: Fraction, port: int) -> Iterator[str]:
-    """Serves the *frames* during the block, and yields their address.
+def serve_frames(
+    frames: LatestValue[LiveImage], fps: Fraction, port: int, *, on_demand: Callable[[], object] = lambda: None
+) -> Iterator[str]:
+    """Serves the *frames* during the block, and yields their address. All frames have the same size.
+
+    Args:
+        on_demand: the thread of each reader calls it once before each wait for a frame. The calls pause while the
+            socket of that reader is full.
 
     Raises:
         GsanetError: the port is in use.
@@ -101,7 +143,7 @@ def serve_frames(frames: LatestValue[LiveImage], fps: Fraction, port: int) -> It
         server = _Server(("127.0.0.1", port), _Handler)
     except OSError as error:
         raise GsanetError(f"cannot listen on port {port} ({error.strerror}): choose another --port") from None
-    server.frames, server.fps = frames, fps
+    server.frames, server.fps, server.on_demand = frames, fps, on_demand
     with server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         try:
