@@ -391,7 +391,7 @@ _SUBJECTS: OptionChanges = {"scales": (6 / 7,), "keyframe_interval": 8, "refine"
 """What the choice of subjects depends on. All presets with a tracker share it."""
 
 QUALITY: dict[Quality, OptionChanges] = {
-    "fast": {**_SUBJECTS, "keyframe_overlap": 0.75, "refine_size": 280},
+    "fast": {**_SUBJECTS, "keyframe_overlap": 0.75, "refine_size": 280, "flow_size": 320},
     "balanced": {**_SUBJECTS, "keyframe_overlap": 0.75},
     "best": {**_SUBJECTS, "keyframe_overlap": 0.87, "refine_size": 476},
     "plain": {"fovea": "off", "keyframes": False, "smooth": False, "clean": False, "backdrop": NO_BACKDROP},

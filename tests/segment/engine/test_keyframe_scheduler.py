@@ -41,7 +41,7 @@ def schedule(frames, follower=None):
         found.append(frame.info.index)
         return square(4)
 
-    scheduler = KeyframeScheduler(follower or Scripted(), find, interval=4, longest=8, overlap=0.75)
+    scheduler = KeyframeScheduler(follower or Scripted(), find, interval=4, longest=8, tolerance=0.25)
     for frame in scheduler.schedule(frames):
         if frame.is_keyframe:
             (scheduler.step if frame.link else scheduler.start_shot)(frame)

@@ -33,7 +33,7 @@ class KeyframeScheduler(Follower):
         find: runs GSA-Net.
         interval: frames from one regular key frame to the next.
         longest: such intervals from one key frame to the next, at most.
-        overlap: the option ``keyframe_overlap``.
+        tolerance: scales the errors that need a key frame. Usually, it is one minus the option ``keyframe_overlap``.
         first_distance: intervals between key frames until the follower has segmented the first one of a shot.
     """
 
@@ -43,14 +43,14 @@ class KeyframeScheduler(Follower):
         find: Callable[[FrameState], ProbMap],
         interval: int,
         longest: int,
-        overlap: float,
+        tolerance: float,
         first_distance: int = 2,
     ) -> None:
         self._follower, self._find, self.input_side = follower, find, follower.input_side
         self._interval, self._longest, self._first_distance = interval, longest, first_distance
-        self._max_error = SETTINGS.disagreement * (1 - overlap)
-        self._max_change = SETTINGS.new_area * (1 - overlap)
-        self._max_uncertain = SETTINGS.uncertain_area * (1 - overlap)
+        self._max_error = SETTINGS.disagreement * tolerance
+        self._max_change = SETTINGS.new_area * tolerance
+        self._max_uncertain = SETTINGS.uncertain_area * tolerance
         self._pending: deque[tuple[int, int]] = deque()
         """Of each key frame that waits for the follower: the first index of its shot, and its distance in intervals."""
         self._maps: ObjectMaps = {}

@@ -90,9 +90,9 @@ class TrackingPipeline(Pipeline):
         longest = SETTINGS.longest_skip
         if self._propagation and "keyframe_interval" not in self.options.given:
             longest = max(1, round(SETTINGS.longest_distance * float(self.clip.fps) / self._interval))
-        overlap = self.options.keyframe_overlap
+        tolerance = (1 - self.options.keyframe_overlap) * (SETTINGS.fast_tolerance if self.options.is_fast else 1)
         first = 1 if self._with_ids else 2  # objects may cross while the subjects of a shot are chosen
-        scheduler = KeyframeScheduler(follower, self._saliency.find, self._interval, longest, overlap, first)
+        scheduler = KeyframeScheduler(follower, self._saliency.find, self._interval, longest, tolerance, first)
         return scheduler.schedule(self._find(frames) if self._has_all_slots else frames), scheduler
 
     def _restore_appearances(self, resume: ResumePoint) -> None:

@@ -153,7 +153,7 @@ class FrameState:
 
     def resized(self, size: tuple[int, int]) -> ImageArray:
         """RGB with *size* (h,w). That of a large frame comes from the reduced copy, if it has enough pixels."""
-        if self.reduced is not None and size[0] <= len(self.reduced) < self.info.size[0] / 2:
+        if self.reduced is not None and size[0] <= len(self.reduced) <= self.info.size[0] / 2:
             return reduce_quickly(self.reduced, size)
         return resized_rgb(self.pixels, size)
 
