@@ -1,5 +1,6 @@
 """``gsanet live``: cuts out a camera for OBS and for calls."""
 
+import re
 from typing import Annotated, Any
 
 import typer
@@ -11,20 +12,30 @@ from gsanet.utils.errors import GsanetError
 from gsanet.utils.startup import stop_signal
 
 
-@command("gsanet live 0", "gsanet live 0 --virtual-camera --blur 20", "gsanet live holiday.mp4 --background green")
-@opt.segmenter_options("device", "matting")
+@command(
+    "gsanet live 0",
+    "gsanet live 0 --virtual-camera --object people --blur 20",
+    "gsanet live holiday.mp4 --background green",
+)
+@opt.segmenter_options("device")
 def live(
     source: Annotated[str, typer.Argument(metavar="CAMERA")],
     port: Annotated[int, typer.Option(min=0, max=65535, metavar="N")] = 7861,
     background: Annotated[str | None, typer.Option(metavar="WHAT", show_default="transparent; in calls blur")] = None,
     blur: Annotated[int | None, typer.Option(metavar="N", show_default="10")] = None,
     virtual_camera: Annotated[bool, typer.Option("--virtual-camera")] = False,
+    object: Annotated[str | None, typer.Option(metavar="people|animals|largest|all", show_default=False)] = None,
+    camera_size: Annotated[str | None, typer.Option(metavar="WxH", show_default="the camera's own")] = None,
+    camera_fps: Annotated[float | None, typer.Option(metavar="N", show_default="the camera's own")] = None,
+    backdrop: Annotated[str | None, typer.Option(metavar="COLOR", show_default="none")] = None,
+    matting: Annotated[str | None, typer.Option(metavar="lite|none|FILE", show_default="none")] = None,
     *,
     arguments: dict[str, Any],
 ) -> None:
     """Cut out a camera, for OBS and for calls.
 
     Prints an address on this machine. A Media Source of OBS shows it with transparency. Ctrl-C stops it.
+    Its networks are for non-commercial use only.
 
     Args:
         source: The number of a camera, from 0. A video file plays as a camera, again and again.
@@ -32,35 +43,54 @@ def live(
         background: New background: a color, an image, a video, blur, grayscale, or transparent.
         blur: Strength of the background blur, from 1 to 100.
         virtual_camera: Also show the result as a camera that calls can choose. It needs the package pyvirtualcam.
+        object: Show only people, only animals, the largest subject, or also those far behind it. By default, it shows
+            the people and animals near the camera, or else a thing that moves.
+        camera_size: Ask the camera for this size, such as 1280x720.
+        camera_fps: Ask the camera for this frame rate.
+        backdrop: Key a screen of this color, such as green. It is slower, and keeps all things before the screen.
+        matting: Network for the edges. It is slower.
     """
     from contextlib import nullcontext
 
     from gsanet.results.background import BLUR, TRANSPARENT, open_background
     from gsanet.results.edits import Edits
     from gsanet.segment import Segmenter
-    from gsanet.serve.live import cut_out_live, open_virtual_camera
+    from gsanet.segment.engine.private_pipeline import check_private
+    from gsanet.segment.options import NO_BACKDROP, preset
+    from gsanet.serve.live import Demand, cut_out_live, open_virtual_camera
     from gsanet.serve.live_stream import LiveImage, serve_frames
     from gsanet.utils.latest import LatestValue
-    from gsanet.video.open_clip import open_clip
+    from gsanet.video.open_clip import open_camera, open_clip
 
     text = Edits(blur=blur).background_or_blur(background) or (BLUR if virtual_camera else TRANSPARENT)
     if virtual_camera and text == TRANSPARENT:
         raise GsanetError("a virtual camera has no transparency: choose another --background")
-    clip, frames = open_clip(source), LatestValue[LiveImage]()
+    size = None if camera_size is None else _parse_size(camera_size)
+    options = preset("fast", {"object": object, "backdrop": backdrop or NO_BACKDROP, "matting": matting})
+    check_private(options)
+    clip = open_camera(source, size=size, fps=camera_fps) if size or camera_fps is not None else open_clip(source)
+    frames, demand, warnings_at_start = LatestValue[LiveImage](), Demand(), len(clip.warnings)
     behind = open_background(text, clip.pixel_aspect, blur)
     with (
         handle_stop("stopped"),
-        serve_frames(frames, clip.fps, port) as address,
+        serve_frames(frames, clip.fps, port, on_demand=demand.request) as address,
         open_virtual_camera(clip) if virtual_camera else nullcontext() as show_in_calls,
     ):
 
         def send(frame: LiveImage) -> None:
+            demand.fulfill()
             frames.put(frame)
             if show_in_calls:
                 show_in_calls(frame.image)
 
-        segmenter = Segmenter.from_pretrained(quality="fast", **arguments)
+        segmenter = Segmenter.from_pretrained(options=options, **arguments)
         typer.echo(address)
-        cut_out_live(clip, segmenter, behind, send)
-        if clip.warnings and not stop_signal:  # the warning has said why the camera ended
+        cut_out_live(clip, segmenter, behind, send, lambda: virtual_camera or demand.exists())
+        if len(clip.warnings) > warnings_at_start and not stop_signal:  # the warning has said why the camera ended
             raise typer.Exit(1)
+
+
+def _parse_size(text: str) -> tuple[int, int]:
+    if not (match := re.fullmatch(r"\s*(\d{1,5})\s*[xX×*,]\s*(\d{1,5})\s*", text)):
+        raise GsanetError(f"--camera-size is a width and a height, such as 1280x720; got {text!r}")
+    return int(match[1]), int(match[2])

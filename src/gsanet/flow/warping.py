@@ -44,7 +44,12 @@ def warp_labels(labels: NDArray[np.uint16], flow: Flow) -> NDArray[np.uint16]:
 
 def photometric_similarity(image: ImageArray, other: ImageArray, flow: Flow) -> ProbMap:
     """Compares *image* (h,w,3) with *other* warped by *flow*. Returns a value from 0 to 1 for each pixel, (h,w)."""
-    difference = cv2.transform(cv2.absdiff(image, warp(other, flow)), np.full((1, 3), 1 / 3, np.float32))
+    return color_similarity(image, warp(other, flow))
+
+
+def color_similarity(image: ImageArray, other: ImageArray) -> ProbMap:
+    """How much each pixel of an *image* (h,w,3) equals that of an *other* one, from 0 to 1."""
+    difference = cv2.transform(cv2.absdiff(image, other), np.full((1, 3), 1 / 3, np.float32))
     squared = np.square(cv2.blur(difference, (5, 5)), dtype=np.float32)
     return cv2.exp(np.float32(-0.5 / _COLOR_DIFFERENCE**2) * squared)
 

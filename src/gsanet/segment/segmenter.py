@@ -5,7 +5,7 @@ from __future__ import annotations
 import atexit
 import os
 from collections.abc import Generator, Mapping
-from contextlib import closing, suppress
+from contextlib import closing, nullcontext, suppress
 from copy import copy
 from fractions import Fraction
 from typing import TYPE_CHECKING, Any, Literal
@@ -16,7 +16,10 @@ from numpy.typing import NDArray
 
 from gsanet.runtime.interface import ModelInfo, Precision, Runtime, RuntimeName
 from gsanet.runtime.load import load_runtime, make_runtime, renamed_runtime
+from gsanet.segment.engine.live import keyframe_threads
 from gsanet.segment.engine.open_pipeline import open_pipeline
+from gsanet.segment.engine.pipeline import Pipeline
+from gsanet.segment.engine.private_pipeline import PrivatePipeline, check_private
 from gsanet.segment.free_model import warn_of_duration
 from gsanet.segment.gpu_check import start_check, uses_verdicts
 from gsanet.segment.networks.load import Networks
@@ -217,6 +220,7 @@ class Segmenter:
         fps: Fraction | float = DEFAULT_FPS,
         slots: bool = False,
         wait: bool | None = None,
+        private: bool = False,
         **changes: Unpack[OptionChanges],
     ) -> LiveSegmenter:
         """A session for single frames, from a camera or a game loop: pass each to :meth:`LiveSegmenter.step`.
@@ -228,6 +232,8 @@ class Segmenter:
                 propagation network runs in the step. Masks then depend on the speed of the machine. None: with the
                 preset ``fast``, only frames that come faster than *fps* wait.
                 Sessions with slot maps or tracked objects always wait.
+            private: keeps the room out of the masks, as ``gsanet live`` does. No step waits, and masks are empty
+                until a person, an animal or a moving thing is found. Results have no IDs.
             changes: fields of the options, which replace those of the segmenter.
 
         Raises:
@@ -238,9 +244,14 @@ class Segmenter:
         if options.has_prompts:
             raise GsanetError("a live session takes no masks or excluded points: pass the frames to Segmenter.stream")
         options.warn_without_effect()
-        if slots or options.choice or (wait is None and options.given["quality"] != "fast"):
+        if private:
+            if slots or wait:
+                raise GsanetError("a private session never waits: leave out slots and wait")
+            check_private(options)
+            wait = False
+        elif slots or options.choice or (wait is None and options.given["quality"] != "fast"):
             wait = True
-        return LiveSegmenter(self.runtime, options, check_fps(fps), slots, wait)
+        return LiveSegmenter(self.runtime, options, check_fps(fps), slots, wait, private)
 
     def _require_own_process(self) -> None:
         if self.runtime.name == "torch" and os.getpid() != self._process:
@@ -259,10 +270,16 @@ class LiveSegmenter:
     """
 
     def __init__(
-        self, runtime: Runtime | ModelInfo, options: Options, fps: Fraction, slots: bool, wait: bool | None = True
+        self,
+        runtime: Runtime | ModelInfo,
+        options: Options,
+        fps: Fraction,
+        slots: bool,
+        wait: bool | None = True,
+        private: bool = False,
     ) -> None:
         self._networks = Networks.of(runtime, options)
-        self._slots, self._fps, self._wait = slots, fps, wait
+        self._slots, self._fps, self._wait, self._private = slots, fps, wait, private
         self._clip: QueueClip | None = None
         self._results: Generator[FrameResult, None, None] | None = None
         self._closed = False
@@ -282,13 +299,19 @@ class LiveSegmenter:
         if self._clip is None or self._results is None:
             height, width = to_rgb_array(image, 0).shape[:2]
             self._clip = QueueClip(height, width, self._fps)
-            pipeline = open_pipeline(self._networks, self._clip, slots=self._slots, threads=False, wait=self._wait)
+            pipeline = self._open_pipeline(self._clip)
             self._results = _then_check_gpu(run_pipeline(pipeline), pipeline.networks)
         self._clip.push(image, time)
         result = next(self._results, None)
         if result is None:
             raise GsanetError("this live session ended with an error: start a new one with Segmenter.live()")
         return result
+
+    def _open_pipeline(self, clip: QueueClip) -> Pipeline:
+        with nullcontext() if self._wait else keyframe_threads():
+            if self._private:
+                return PrivatePipeline(self._networks, clip)
+            return open_pipeline(self._networks, clip, slots=self._slots, threads=False, wait=self._wait)
 
     def close(self) -> None:
         """Ends the session."""

@@ -34,7 +34,7 @@ class EngineSettings:
     """Side of the propagation network's input, relative to that of the tracker."""
     fast_propagation_scales: tuple[float, float] = (0.48, 0.75)
     """The same with the preset ``fast``: for a bulky object, such as a talker, and for one with thin limbs."""
-    thickness: float = 48
+    thickness: float = 56
     """Between these sides, an object is scaled to about this mean thickness in pixels."""
     warp_noise: int = 10
     """A frame gets the warped last map if the flow leaves no cell with a larger color error, of 255."""
@@ -46,6 +46,24 @@ class EngineSettings:
     """Minimum area of a further subject, relative to the largest one. Somebody twice as far away has it."""
     same_object: float = 0.3
     """Minimum intersection over union of two masks of the same object."""
+
+    # Cameras
+    camera_link_side: int = 128
+    """Long side of the links. They only find cuts, and say roughly where the objects of a key frame have gone."""
+    camera_sides: tuple[int, int] = (112, 224)
+    """Side of the propagation network's input on a slow machine, and on a fast one."""
+    camera_load: float = 0.7
+    """Share of the time between two frames that the propagation should take."""
+    same_mask: float = 0.85
+    """Minimum intersection over union at which a late key frame confirms the mask that its frame has got."""
+    moving: float = 0.15
+    """An object moves if the share of its pixels that change is this much above that of the other pixels."""
+    resting_area: float = 0.05
+    """Minimum share of the frame of a person or an animal that has not moved. A smaller one may be a picture."""
+    near_area: float = 1 / 3
+    """As ``similar_area``. The frame cuts off a speaker, but shows all of somebody behind."""
+    resting_time: float = 3.0
+    """Time for which the tracker follows an object that is no longer chosen."""
 
     # Following
     remembered: int = 5

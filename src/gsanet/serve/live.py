@@ -1,11 +1,15 @@
 """Cuts out a camera. Reading, segmenting and rendering each have a thread, and each takes the newest frame."""
 
+import math
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from importlib import import_module
+from itertools import groupby
 from typing import TypeVar
+
+import cv2
 
 from gsanet.results.background import Background
 from gsanet.results.renderer import Renderer
@@ -19,33 +23,80 @@ from gsanet.video.clip import Clip
 
 T = TypeVar("T")
 
+IDLE_TIME = 3.0
+"""Seconds without demand after which the networks stop. After a pause, the subject is searched again."""
+
+
+class Demand:
+    """Says whether anybody reads the frames. Several threads may use it."""
+
+    def __init__(self) -> None:
+        self._until = -math.inf
+
+    def request(self) -> None:
+        """A reader waits for the next frame, however long it takes."""
+        self._until = math.inf
+
+    def fulfill(self) -> None:
+        """Call it before a frame is sent."""
+        self._until = min(self._until, time.monotonic() + IDLE_TIME)
+
+    def exists(self) -> bool:
+        """Whether a reader waits, or has got a frame a short time ago."""
+        return time.monotonic() < self._until
+
 
 def cut_out_live(
-    clip: Clip, segmenter: Segmenter, background: Background | None, send: Callable[[LiveImage], object]
+    clip: Clip,
+    segmenter: Segmenter,
+    background: Background | None,
+    send: Callable[[LiveImage], object],
+    is_wanted: Callable[[], bool] = lambda: True,
 ) -> None:
-    """Calls *send* with the cut-outs of a camera until it ends. A file plays at its own speed, again and again."""
+    """Calls *send* with the cut-outs of a camera until it ends. A file plays at its own speed, again and again.
+
+    Args:
+        is_wanted: while it returns False, frames are dropped.
+
+    Raises:
+        GsanetError: a network or the camera has failed. The last frame that was sent shows only the background.
+    """
+    cv2.setNumThreads(1)  # each stage has its own thread, and idle threads of OpenCV would spin
     renderer = Renderer(clip, background=background)
 
     def segment(frames: LatestValue[LiveImage]) -> Iterator[FrameResult]:
-        with segmenter.live(fps=clip.fps, wait=False) as live:
-            for frame in frames:
-                yield live.step(frame.image, frame.time - start)
+        for wanted, group in groupby(frames, lambda _: is_wanted()):
+            if wanted:
+                with segmenter.live(fps=clip.fps, private=True) as live:
+                    yield from (live.step(frame.image, frame.time - start) for frame in group)
 
-    start = time.monotonic()
-    with _in_thread(_play(clip)) as frames, _in_thread(segment(frames)) as results, closing(frames):
-        for result in results:
-            send(LiveImage(renderer(result).composite, start + result.time))
+    start, result = time.monotonic(), None
+    try:
+        with _in_thread(_play(clip, is_wanted)) as frames, _in_thread(segment(frames)) as results, closing(frames):
+            for result in results:
+                send(LiveImage(renderer(result).composite, start + result.time))
+    except GsanetError:
+        if result is not None:  # readers keep showing the last frame
+            empty = result.copy_with(probability=0 * result.low_res_probability, backdrop=None, matting="none")
+            send(LiveImage(renderer(empty).composite, time.monotonic()))
+        raise
 
 
-def _play(clip: Clip) -> Iterator[LiveImage]:
+def _play(clip: Clip, is_wanted: Callable[[], bool]) -> Iterator[LiveImage]:
+    """A camera is always read, so that its buffer has no old frames. A file pauses, and repeats its last frame."""
     if clip.live:
         yield from (LiveImage(frame.image, time.monotonic()) for frame in clip)
         return
     while True:
         start = time.monotonic()
         for frame in clip:
+            image = frame.image
+            while not is_wanted():
+                yield LiveImage(image, time.monotonic())
+                time.sleep(0.1)
+                start = time.monotonic() - frame.time
             time.sleep(max(0, start + frame.time - time.monotonic()))
-            yield LiveImage(frame.image, time.monotonic())
+            yield LiveImage(image, time.monotonic())
         time.sleep(clip.last_duration)
 
 

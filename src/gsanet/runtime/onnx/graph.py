@@ -7,7 +7,8 @@ import os
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from functools import cache, cached_property
+from contextvars import ContextVar
+from functools import cache
 from pathlib import Path
 from typing import Any, ClassVar, NamedTuple, TypeAlias
 
@@ -50,6 +51,19 @@ def observe_calls(observer: Callable[[GraphRun], None]) -> Iterator[None]:
         _observers.remove(observer)
 
 
+_max_threads: ContextVar[int | None] = ContextVar("max_threads", default=None)
+
+
+@contextmanager
+def limit_graph_threads(count: int) -> Iterator[None]:
+    """Graphs that this thread opens or runs in the block use *count* CPU threads at most."""
+    token = _max_threads.set(count)
+    try:
+        yield
+    finally:
+        _max_threads.reset(token)
+
+
 class Graph:
     """An open graph. Several threads may call it.
 
@@ -68,6 +82,8 @@ class Graph:
 
     def __init__(self, name: str, source: Callable[[str], str | bytes], threads: int = 1, device: str = "cpu") -> None:
         self.name, self.source, self._threads = name, source, threads
+        self._cpu_sessions: dict[int, Any] = {}
+        """By their number of threads, which ONNX Runtime cannot change later."""
         self._is_auto, self._process = device == "auto", os.getpid()
         self._device = auto_device(name)[0] if self._is_auto else device
         if self.device != "cpu":
@@ -75,7 +91,7 @@ class Graph:
                 self._gpu_session = new_session(source(self._device), name, threads, self._device)
                 if self._gpu_session.get_providers() == [CPU]:
                     _warn_of_unusable(self._device)
-                    self._device, self._cpu_session = "cpu", self._gpu_session
+                    self._device, self._cpu_sessions[threads] = "cpu", self._gpu_session
         session = self._cpu_session if self.device == "cpu" else self._gpu_session
         self.inputs, self.outputs = session.get_inputs(), session.get_outputs()
         self.optional_inputs = session.get_overridable_initializers()
@@ -124,9 +140,12 @@ class Graph:
                 return [*arrays]
         return [output[0] for output in self.run(None, inputs)]
 
-    @cached_property
+    @property
     def _cpu_session(self) -> Any:
-        return new_session(self.source("cpu"), self.name, self._threads)
+        threads = min(self._threads, _max_threads.get() or self._threads)
+        if threads not in self._cpu_sessions:
+            self._cpu_sessions[threads] = new_session(self.source("cpu"), self.name, threads)
+        return self._cpu_sessions[threads]
 
     @contextmanager
     def _observed(self, inputs: Inputs) -> Iterator[None]:

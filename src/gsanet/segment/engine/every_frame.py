@@ -5,7 +5,6 @@ from collections.abc import Iterator, Sequence
 
 import numpy as np
 
-from gsanet.flow.warping import AccumulatedFlow
 from gsanet.segment.engine.follower import Follower, separate_objects
 from gsanet.segment.motion.frames import FrameState, ObjectMaps
 from gsanet.segment.options import Options
@@ -50,30 +49,14 @@ class Interpolator:
         self._propagators, self._last = {id: self._propagators[id] for id in maps}, keyframe.info
         yield self._separate({id: propagator.finish_keyframe() for id, propagator in self._propagators.items()})
 
-    def add_past_keyframe(self, frame: FrameState, maps: ObjectMaps, flow: AccumulatedFlow | None) -> None:
-        """Continues from the *maps* of a key frame that has passed. The *flow* leads to it from the last frame."""
-        self._set_keyframe(frame, maps)
-        self._propagators = {id: self._propagators[id] for id in maps}
-        for propagator in self._propagators.values():
-            propagator.finish_past_keyframe(flow)
-
     def extrapolate(self, frame: FrameState) -> ObjectMaps:
-        """Like :meth:`propagate`. In doubt, the follower corrects the maps."""
-        maps = self.propagate(frame)
-        if not self.is_in_doubt:
+        """Segments the next frame. If more is uncertain than ``keyframe_overlap`` allows, the follower corrects it."""
+        self._last = frame.info
+        maps = self._separate({id: propagator.step(frame) for id, propagator in self._propagators.items()})
+        if all(propagator.doubt < self._max_doubt for propagator in self._propagators.values()):
             return maps
         corrected = self._follower.segment_between(frame, maps)
         return self._separate({id: self._propagators[id].correct(corrected.get(id, 0 * maps[id])) for id in maps})
-
-    def propagate(self, frame: FrameState) -> ObjectMaps:
-        """Segments the next frame, without the large networks."""
-        self._last = frame.info
-        return self._separate({id: propagator.step(frame) for id, propagator in self._propagators.items()})
-
-    @property
-    def is_in_doubt(self) -> bool:
-        """Whether more of a mask of the last frame is uncertain than ``keyframe_overlap`` allows."""
-        return any(propagator.doubt >= self._max_doubt for propagator in self._propagators.values())
 
     def _set_keyframe(self, frame: FrameState, maps: ObjectMaps) -> None:
         self._size = next((own.shape[:2] for own in maps.values()), self._size)

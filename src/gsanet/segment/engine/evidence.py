@@ -8,7 +8,7 @@ from itertools import compress
 import numpy as np
 
 from gsanet.flow.dis import DISFlow
-from gsanet.flow.warping import photometric_similarity
+from gsanet.flow.warping import color_similarity, photometric_similarity
 from gsanet.segment.engine.subject_features import subject_features
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.networks.detector import Kind
@@ -16,13 +16,8 @@ from gsanet.segment.networks.recognition import Appearance
 from gsanet.segment.networks.tracker import FrameFeatures, Tracker
 from gsanet.segment.propagation.background import MaskedImage
 from gsanet.utils.masks import CERTAIN, object_mask
-from gsanet.utils.types import ImageArray, ProbMap
+from gsanet.utils.types import ProbMap
 from gsanet.video.resize import resize
-
-
-def _color_similarity(image: ImageArray, other: ImageArray) -> ProbMap:
-    """How much each pixel of an *image* (h,w,3) equals that of an *other* one, from 0 to 1."""
-    return photometric_similarity(image, other, np.zeros((*image.shape[:2], 2), np.float32))
 
 
 class Evidence:
@@ -79,11 +74,11 @@ class Evidence:
 
     def unchanged(self, other: "Evidence") -> ProbMap:
         """How much each pixel (h,w) equals that of an *other* frame, from 0 to 1."""
-        return _color_similarity(self.image, other.image)
+        return color_similarity(self.image, other.image)
 
     def difference(self, other: "Evidence") -> ProbMap:
         """How much each pixel (h,w) differs from that of an *other* frame after the camera's motion, from 0 to 1."""
-        return 1 - _color_similarity(self.image, self._align(other).image)
+        return 1 - color_similarity(self.image, self._align(other).image)
 
     def background(self, others: Sequence["Evidence"]) -> ProbMap:
         """The pixels (h,w) that look the same in another frame, in which a subject is found and they are not.
@@ -91,7 +86,7 @@ class Evidence:
         The camera may have moved in between.
         """
         aligned = (self._align(other) for other in others if other.strength and other is not self)
-        maps = (_color_similarity(self.image, image) * (1 - foreground) for image, foreground in aligned)
+        maps = (color_similarity(self.image, image) * (1 - foreground) for image, foreground in aligned)
         return reduce(np.maximum, maps, np.zeros_like(self.saliency))
 
     def _align(self, other: "Evidence") -> MaskedImage:

@@ -3,23 +3,27 @@
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import AbstractContextManager, closing
 from copy import deepcopy
-from dataclasses import dataclass, replace
+from dataclasses import replace
+from enum import Enum, auto
 from time import monotonic
 from typing import TypeAlias
 
 import numpy as np
 
 from gsanet.flow.warping import AccumulatedFlow
-from gsanet.segment.engine.every_frame import Interpolator
+from gsanet.runtime.onnx.graph import limit_graph_threads
+from gsanet.segment.engine.cleaning import join_objects
 from gsanet.segment.engine.follower import Follower
-from gsanet.segment.motion.frames import FrameState, ObjectMaps
+from gsanet.segment.motion.frames import FlowLink, FrameState, ObjectMaps
 from gsanet.segment.motion.keyframes import continue_flow
 from gsanet.segment.options import Options
+from gsanet.segment.propagation.live_propagator import LateKeyframe, LivePropagator
 from gsanet.segment.propagation.network import PropagationNetwork
-
-MAX_DELAY = 0.75
-"""Seconds of the clip after which a frame waits for the last key frame. This happens on slow machines."""
+from gsanet.segment.settings import SETTINGS
+from gsanet.utils.processes import thread_count
+from gsanet.utils.types import ProbMap
 
 BUFFERED = 6
 """Frames that a camera may deliver at once from its buffer. More early frames in a row are those of a file."""
@@ -31,12 +35,15 @@ Find: TypeAlias = Callable[[Iterable[FrameState]], Iterator[FrameState]]
 """Says what the subjects of key frames are. It yields each one before it reads the next."""
 
 
-@dataclass
-class _PendingKeyframe:
-    """A key frame that the other thread works on."""
+class Waiting(Enum):
+    """The frames that wait for the large networks."""
 
-    time: float
-    result: Future[tuple[FrameState, ObjectMaps]]
+    NONE = auto()
+    """A shot has empty masks until its first key frame is ready."""
+    SHOTS = auto()
+    """The first frame of each shot."""
+    FILES = auto()
+    """These, and all key frames while frames come faster than the frame rate."""
 
 
 class _FrameRateMonitor:
@@ -56,54 +63,107 @@ class _FrameRateMonitor:
         self._clock = monotonic()
 
 
+def keyframe_threads() -> AbstractContextManager[None]:
+    """Limits the large networks in a block to the cores that the propagation network leaves."""
+    return limit_graph_threads((thread_count() + 1) // 2)
+
+
 def follow_camera(
     frames: Iterable[FrameState],
     find: Find,
     follower: Follower,
     options: Options,
     network: PropagationNetwork | None,
-    *,
-    may_wait: bool = False,
+    fps: float,
+    waiting: Waiting,
 ) -> Generator[tuple[FrameState, ObjectMaps], None, None]:
-    """Like :func:`gsanet.segment.engine.loop.follow` online, but only the first frame of a shot has to wait.
+    """Like :func:`gsanet.segment.engine.loop.follow` online, but with one map for all objects.
 
     The other thread gets a frame if it is free, and if a key frame is due or the propagation is in doubt.
-
-    Args:
-        may_wait: whether key frames wait for their own result while frames come faster than the frame rate.
     """
-    interpolator, pace, waiting = Interpolator(follower, options, network), _FrameRateMonitor(), deque[FrameState]()
-    found = find(iter(waiting.popleft, None))
-
-    def segment(frame: FrameState) -> tuple[FrameState, ObjectMaps]:
-        waiting.append(frame)
-        frame = next(found)
-        return frame, follower.step(frame) if frame.link else follower.start_shot(frame)
-
-    task: _PendingKeyframe | None = None
-    flow: AccumulatedFlow | None = None  # from the last frame to the last key frame
-    iou: float | None = None  # predicted for that one
+    propagator, pace = LivePropagator(network, fps, options.threshold), _FrameRateMonitor()
+    counts_seconds = network is not None and "keyframe_interval" not in options.given
     is_due = False
-    with ThreadPoolExecutor(1, "gsanet-live") as pool:
+    with closing(_KeyframeThread(find, follower, propagator)) as keyframes:
         for frame in frames:
-            waits = (may_wait and pace.is_too_fast(frame.info.time)) or frame.link is None
-            if task and (waits or task.result.done() or frame.info.time - task.time >= MAX_DELAY):
-                keyframe, key_maps = task.result.result()
-                interpolator.add_past_keyframe(keyframe, key_maps, flow)
-                task, iou = None, keyframe.predicted_iou
-            flow = continue_flow(flow, [frame.link])
-            maps = interpolator.propagate(frame) if frame.link else {}
-            is_due = is_due or frame.is_keyframe or interpolator.is_in_doubt
-            if is_due and task is None:
-                info = replace(frame.info, image=deepcopy(frame.info.image))  # the user may draw on it meanwhile
-                result = pool.submit(segment, replace(frame, info=info, is_keyframe=True, to_keyframe=flow))
-                task, flow, is_due = _PendingKeyframe(frame.info.time, result), None, False
-            if task and waits:
-                (keyframe, key_maps), task = task.result.result(), None
-                if frame.link is None:
-                    interpolator.start(keyframe, key_maps)
-                interpolator.add_past_keyframe(keyframe, key_maps, None)
-                maps, iou = key_maps, keyframe.predicted_iou
-            frame.predicted_iou = iou
+            is_file = waiting is Waiting.FILES and pace.is_too_fast(frame.info.time)
+            waits = is_file or (frame.link is None and waiting is not Waiting.NONE)
+            keyframes.collect(wait=waits)
+            keyframes.add_link(frame.link)
+            probability = propagator.step(frame)
+            if counts_seconds and not is_file:
+                is_due |= frame.link is None or frame.info.time >= keyframes.next_time
+            else:
+                is_due |= frame.is_keyframe
+            is_due |= propagator.doubt >= 1 - options.keyframe_overlap
+            if is_due and not keyframes.is_busy:
+                keyframes.submit(frame)
+                is_due = False
+                if waits and (keyframe := keyframes.collect(wait=True)):
+                    probability = keyframe.probability
+            frame.predicted_iou = keyframes.predicted_iou
             pace.restart_clock()
-            yield frame, maps
+            yield frame, {1: probability}
+
+
+class _KeyframeThread:
+    """Segments one key frame at a time, and gives it to the *propagator*."""
+
+    def __init__(self, find: Find, follower: Follower, propagator: LivePropagator) -> None:
+        self._follower, self._propagator = follower, propagator
+        self._to_find: deque[FrameState] = deque()
+        self._found = find(iter(self._to_find.popleft, None))
+        self._pool = ThreadPoolExecutor(1, "gsanet-live")
+        self._task: Future[tuple[LateKeyframe, float | None]] | None = None
+        self._flow: AccumulatedFlow | None = None
+        """From the last frame to the last key frame."""
+        self._has_cut = True
+        """Whether a shot has begun since that key frame."""
+        self._time = self.next_time = -np.inf
+        """Of that key frame, and when the next one is due: at once, until one confirms the propagated mask."""
+        self.predicted_iou: float | None = None
+
+    @property
+    def is_busy(self) -> bool:
+        """Whether a key frame has not been collected."""
+        return self._task is not None
+
+    def add_link(self, link: FlowLink | None) -> None:
+        """Call it with the *link* of each frame."""
+        self._flow = continue_flow(self._flow, [link])
+        self._has_cut |= link is None
+
+    def submit(self, frame: FrameState) -> None:
+        """Starts on the last *frame* of the propagator. It gets a copy of its image, on which the user may draw."""
+        link, flow = (None, None) if self._has_cut else (frame.link, self._flow)
+        keyframe = replace(frame, is_keyframe=True, link=link, to_keyframe=flow)
+        frame.info = replace(frame.info, image=deepcopy(frame.info.image))
+        self._task = self._pool.submit(self._segment, keyframe, self._propagator.start_keyframe())
+        self._time, self.next_time = frame.info.time, np.inf
+        self._flow, self._has_cut = None, False
+
+    def collect(self, *, wait: bool) -> LateKeyframe | None:
+        """Renews the propagator, if a key frame of this shot is ready. Raises the error of the thread."""
+        if self._task is None or not (wait or self._task.done()):
+            return None
+        (keyframe, predicted_iou), self._task = self._task.result(), None
+        if self._has_cut:
+            return None
+        self._propagator.renew(keyframe, self._flow)
+        self.predicted_iou = predicted_iou
+        self.next_time = self._time + (SETTINGS.longest_distance if keyframe.confirms else 0)
+        return keyframe
+
+    def close(self) -> None:
+        """Waits for the end of the thread."""
+        self._pool.shutdown()
+
+    def _segment(
+        self, frame: FrameState, encode: Callable[[FrameState, ProbMap], LateKeyframe]
+    ) -> tuple[LateKeyframe, float | None]:
+        nothing = np.zeros(frame.get_reduced().shape[:2], np.float32)
+        with keyframe_threads():
+            self._to_find.append(frame)
+            frame = next(self._found)
+            maps = self._follower.step(frame) if frame.link else self._follower.start_shot(frame)
+        return encode(frame, join_objects([*maps.values()] or [nothing])), frame.predicted_iou

@@ -16,7 +16,7 @@ from gsanet.runtime.allocator import give_back_freed_memory
 from gsanet.segment.engine.cleaning import join_objects
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.frame_results import frame_results
-from gsanet.segment.engine.live import follow_camera
+from gsanet.segment.engine.live import Waiting, follow_camera
 from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
 from gsanet.segment.motion.frames import FrameInfo, FrameState, ObjectMaps
 from gsanet.segment.motion.keyframes import WINDOW, window_length
@@ -29,6 +29,7 @@ from gsanet.segment.options import NO_BACKDROP, Options
 from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.segment.result import FrameResult
 from gsanet.segment.resume_point import ResumePoint
+from gsanet.segment.settings import SETTINGS
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.limits import MAX_REFINE_SIDE
 from gsanet.utils.threads import prefetch
@@ -131,6 +132,19 @@ class Pipeline(ABC):
         """Segments the frames between key frames. Without it, maps are warped along the flow."""
         return None
 
+    @property
+    def _link_side(self) -> int | None:
+        """As for :func:`compute_flow`. Fine links tell similar objects apart where they cross."""
+        if self._propagation and not self._wait:
+            return SETTINGS.camera_link_side
+        return self.flow_source.size if self._with_ids else None
+
+    def _follow_camera(self, frames: Iterable[FrameState]) -> Followed:
+        """Like :meth:`_follow`, with the key frames in another thread."""
+        waiting = Waiting.FILES if self._wait is None else Waiting.SHOTS
+        find, fps = self._find_subjects, float(self.clip.fps)
+        return follow_camera(frames, find, self._follower(), self.options, self._propagation, fps, waiting)
+
     def _find_subjects(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
         """Adds to the key frames what the follower needs."""
         return self._find(frames)
@@ -159,11 +173,7 @@ class Pipeline(ABC):
         """The frames with their final maps, and with those of their objects if the results have IDs."""
         linker.shot = self.resume.last.shot if self.resume else 0
         linked = self._link(self._read(), linker)
-        if self._wait:
-            followed = self._follow(linked)
-        else:
-            find, may_wait = self._find_subjects, self._wait is None
-            followed = follow_camera(linked, find, self._follower(), self.options, self._propagation, may_wait=may_wait)
+        followed = self._follow(linked) if self._wait else self._follow_camera(linked)
         with closing(linked), closing(followed):
             for frame, maps in followed:
                 frame.maps = maps if self._with_ids else {}
@@ -190,7 +200,7 @@ class Pipeline(ABC):
             brighten=bool(self.options.refine),
             # Maps that are warped need exact flow, but a camera cannot wait for it.
             lazy=self.options.flow in DIS_METHODS and (self._propagation is not None or not self._wait),
-            fine_links=self._with_ids,
+            link_side=self._link_side,
             distinct=self._given_frames,
         )
         if self._threads:

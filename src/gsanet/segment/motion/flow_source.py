@@ -183,7 +183,7 @@ def compute_flow(
     image_side: int | None = 0,
     brighten: bool = False,
     lazy: bool = False,
-    fine_links: bool = False,
+    link_side: int | None = None,
     distinct: Container[int] = (),
 ) -> Generator[FrameState, None, None]:
     """First stage of the pipeline: each frame with its resized images, its flow and its link to the frame before.
@@ -194,10 +194,10 @@ def compute_flow(
         image_side: as for :meth:`FrameInfo.of`.
         brighten: whether to brighten dark frames.
         lazy: compute the flow of the *views* only when it is used, and coarser flow for the links.
-        fine_links: whether such links keep the full size of the flow. It tells similar objects apart where they cross.
+        link_side: long side of such links, at most. By default, they have half the pixels of the flow.
         distinct: as for :func:`with_neighbors`.
     """
-    defers_images = lazy and source.lookahead and image_side is None  # the frame waits with its image anyway
+    defers_images = lazy and image_side is None  # the frame keeps its image anyway
     sizes = [] if defers_images else [view.size for view in views]
     for frame in with_neighbors(frames, source.lookahead, source.size, sizes, image_side, distinct):
         if only is not None and not any(info.index in only for info in (frame.info, *frame.duplicates)):
@@ -208,7 +208,7 @@ def compute_flow(
                 frame = brighten_neighbors(frame)
             if lazy:
                 flows: Mapping[FlowKey, Flow] = _LazyFlows(source, frame)
-                coarse = frame if fine_links else limit_neighbors(frame, round(_LINK_SCALE * source.size))
+                coarse = limit_neighbors(frame, link_side or round(_LINK_SCALE * source.size))
                 link = None if linker is None else linker(coarse, backward=_coarse_flow(coarse))
             else:
                 flows = {key: source(frame, key) for key in dict.fromkeys(view.flow_key for view in views)}

@@ -167,6 +167,11 @@ class FrameState:
         """Warps a map (h,w) of the last key frame to this frame. At the start of a shot, it stays as it is."""
         return probability if self.to_keyframe is None else self.to_keyframe.warp(probability)
 
+    def get_reduced(self) -> ImageArray:
+        """:attr:`reduced`. Only valid before :meth:`finish`."""
+        assert self.reduced is not None, "this frame is finished"
+        return self.reduced
+
     def get_saliency(self) -> ProbMap:
         """:attr:`saliency` of a key frame. Only valid before :meth:`finish`."""
         assert self.saliency is not None, "GSA-Net has not seen this frame"

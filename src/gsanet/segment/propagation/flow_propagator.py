@@ -70,7 +70,3 @@ class FlowPropagator:
         """The map of the key frame, which is the next frame."""
         self._index, self._drift = self._key_index, 0
         return self.correct(self._key_map)
-
-    def finish_past_keyframe(self, flow: AccumulatedFlow | None) -> None:
-        """Continues from the key frame, which has passed. The *flow* leads to it from the last frame."""
-        self._source, self._flow = self._key_map, flow

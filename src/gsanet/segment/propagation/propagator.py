@@ -1,12 +1,13 @@
 """The state of the propagation network for one object: its last frame, its key frames and the background."""
 
 import math
+from copy import copy
 
 import cv2
 import numpy as np
 
 from gsanet.flow.resize import resize_flow
-from gsanet.flow.warping import AccumulatedFlow, warp
+from gsanet.flow.warping import warp
 from gsanet.runtime.onnx.graph import Features
 from gsanet.segment.motion.frames import FlowLink, FrameState
 from gsanet.segment.propagation.background import MaskedImage, update_plate
@@ -134,12 +135,17 @@ class Propagator:
         self._plate, self._warps_left = update_plate(self._context.plate, self._last), SETTINGS.max_warps
         return self._last.probability
 
-    def finish_past_keyframe(self, flow: AccumulatedFlow | None) -> None:
-        """Continues from the key frame, which has passed. The *flow* leads to it from the last frame."""
-        keyframe = self._context.keyframe
-        probability = keyframe.probability if flow is None else flow.warp(keyframe.probability)
-        self._source = self._last = MaskedImage(self._last.image, probability)
-        self._plate = update_plate(self._context.plate, keyframe)
+    def with_past_keyframe(self, frame: FrameState, probability: ProbMap, side: int) -> "Propagator":
+        """A copy with a new *side*, whose memory and plate have this key frame. Another thread may use the original."""
+        renewed = copy(self)
+        renewed._side_limits = side, side
+        renewed.set_keyframe(frame, probability)
+        renewed._plate = update_plate(renewed._context.plate, renewed._context.keyframe)
+        return renewed
+
+    def continue_from(self, last: MaskedImage) -> None:
+        """Replaces the last frame by one of any size."""
+        self._source = self._last = last.resized(self._last.probability.shape[:2])
 
     def _choose_size(self, image: Pixels, probability: ProbMap) -> tuple[int, int]:
         """Size (h,w) of the scaled frames."""

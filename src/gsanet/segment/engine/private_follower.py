@@ -1,0 +1,148 @@
+"""Chooses and follows the subjects of a camera whose room must not show (docs/engine.md).
+
+A clip always has a subject, and later frames can vote on it. A camera may show an empty room for hours.
+"""
+
+from collections.abc import Callable
+from typing import NamedTuple
+
+import numpy as np
+
+from gsanet.flow.warping import color_similarity
+from gsanet.segment.engine.association import around, share_in
+from gsanet.segment.engine.objects import ClipObject, Role
+from gsanet.segment.engine.subject_follower import SubjectFollower
+from gsanet.segment.motion.camera import CameraTracker
+from gsanet.segment.motion.frames import DetectedSubject, FrameState, ObjectMaps
+from gsanet.segment.networks.detector import Detection, Kind
+from gsanet.segment.networks.tracker import FrameFeatures, Tracker
+from gsanet.segment.object_choice import ALL, LARGEST, ObjectChoice
+from gsanet.segment.propagation.background import MaskedImage, align_plate
+from gsanet.segment.settings import SETTINGS
+from gsanet.utils.masks import THRESHOLD, iou_at_least, large_components, object_mask
+from gsanet.utils.types import ImageArray, ProbMap
+from gsanet.video.images.io import Mask
+from gsanet.video.resize import resize
+
+
+class _Keyframe(NamedTuple):
+    """A reduced key frame (h,w,3), with all detected people and animals."""
+
+    image: ImageArray
+    living: list[Detection]
+
+    @property
+    def covered(self) -> ProbMap:
+        """Their map (h,w)."""
+        return _sum([own.probability for own in self.living], self.image.shape[:2])
+
+    def changes_since(self, last: "_Keyframe", foreground: ProbMap) -> Mask:
+        """The pixels (h,w) that have changed, unless the camera's motion explains it, or somebody has uncovered them.
+
+        Args:
+            foreground: map (h,w) of what does not show the camera's motion.
+        """
+        aligned = align_plate(MaskedImage(last.image, last.covered), CameraTracker(self.image, foreground))
+        reliable = _sum([own.probability for own in self.living if own.is_living], self.image.shape[:2])
+        uncovered = around(object_mask(aligned.probability)) & ~object_mask(reliable)
+        return _differs(self.image, last.image) & _differs(self.image, aligned.image) & ~uncovered
+
+
+class PrivateFollower(SubjectFollower):
+    """Follows the people and animals near the camera. Without them, it follows what stands out and keeps moving.
+
+    Args:
+        find: runs GSA-Net.
+        choice: a kind, the largest subject, or all subjects at any distance.
+    """
+
+    def __init__(
+        self, network: Tracker, input_side: int, find: Callable[[FrameState], ProbMap], choice: ObjectChoice
+    ) -> None:
+        super().__init__(network, input_side)
+        self._find, self._choice = find, choice
+
+    def start_shot(self, frame: FrameState) -> ObjectMaps:
+        self._last: _Keyframe | None = None
+        self._had_motion = False
+        self._chosen_at: dict[ClipObject, float] = {}
+        return super().start_shot(frame)
+
+    def step(self, frame: FrameState) -> ObjectMaps:
+        time, size = frame.info.time, frame.get_reduced().shape[:2]
+        frame.detections = self._choose(frame)
+        frame.saliency = frame.subjects = _sum([own.probability for own in frame.detections], size)
+        chosen = object_mask(frame.subjects)
+        for item in self._objects:
+            if time - self._chosen_at[item] > SETTINGS.resting_time:
+                self._objects.retire(item)
+        maps = super().step(frame)
+        for item in self._objects:
+            if share_in(object_mask(resize(item.probability, size)), chosen) >= SETTINGS.same_object:
+                self._chosen_at[item] = time
+        self._chosen_at = {item: self._chosen_at.get(item, time) for item in self._objects}
+        return maps
+
+    def _choose(self, frame: FrameState) -> list[DetectedSubject]:
+        size, kind = frame.get_reduced().shape[:2], self._choice.kind
+        things = FrameFeatures.of(frame, self._network).things
+        living = [own._replace(probability=resize(own.probability, size)) for own in things if own.kind != Kind.OTHER]
+        living = [own for own in living if own.score >= SETTINGS.candidate]
+        now = _Keyframe(frame.get_reduced(), living)
+        last, self._last = self._last or now, now
+        changed = now.changes_since(last, now.covered)
+        followed = [object_mask(resize(item.probability, size)) for item in self._objects if item.role is Role.LIVING]
+        living = [own for own in living if kind in (None, own.kind) and _is_alive(own, changed, followed)]
+        moving = [] if living or kind is not None else self._moving_things(frame, now, last)
+        subjects = [DetectedSubject(own.probability, is_living=True) for own in self._nearest(living, followed)]
+        if self._had_motion:  # a screen that lights up changes only once
+            subjects += moving
+        self._had_motion = bool(moving)
+        if self._choice.object == LARGEST:
+            return sorted(subjects, key=lambda own: _area(own.probability))[-1:]
+        return subjects
+
+    def _moving_things(self, frame: FrameState, now: _Keyframe, last: _Keyframe) -> list[DetectedSubject]:
+        """The pieces of GSA-Net's map that move. It does not run if nothing has changed."""
+        if _differs(now.image, last.image).mean() < SETTINGS.lost:
+            return []
+        found = resize(self._find(frame), now.image.shape[:2])
+        changed = now.changes_since(last, found)
+        pieces = large_components(object_mask(found), SETTINGS.min_component)
+        return [DetectedSubject(found * own, is_living=False) for own in pieces if _is_moving(own, changed)]
+
+    def _nearest(self, living: list[Detection], followed: list[Mask]) -> list[Detection]:
+        """Leaves out people who are far behind another subject. The detector may have missed a *followed* one.
+
+        The size of an animal does not tell its distance.
+        """
+        if self._choice == ObjectChoice(ALL):
+            return living
+        largest = max([0, *(_area(own.probability) for own in living), *(int(own.sum()) for own in followed)])
+        min_area = SETTINGS.near_area * largest
+        return [own for own in living if own.kind == Kind.ANIMAL or _area(own.probability) >= min_area]
+
+
+def _is_moving(mask: Mask, changed: Mask) -> bool:
+    """Whether more of a *mask* (h,w) has *changed* than of the rest. Light changes both."""
+    return share_in(mask, changed) - share_in(~mask, changed) >= SETTINGS.moving
+
+
+def _is_alive(thing: Detection, changed: Mask, followed: list[Mask]) -> bool:
+    """Whether a detected person or animal is no picture, toy or coat."""
+    mask = object_mask(thing.probability)
+    is_obvious = thing.is_living and mask.mean() >= SETTINGS.resting_area
+    is_followed = any(iou_at_least(mask, own, SETTINGS.same_object) for own in followed)
+    return bool(is_obvious or is_followed or _is_moving(mask, changed))
+
+
+def _area(probability: ProbMap) -> int:
+    return int(object_mask(probability).sum())
+
+
+def _differs(image: ImageArray, other: ImageArray) -> Mask:
+    return color_similarity(image, other) < THRESHOLD
+
+
+def _sum(maps: list[ProbMap], size: tuple[int, int]) -> ProbMap:
+    return np.minimum(sum(maps, np.zeros(size, np.float32)), 1)

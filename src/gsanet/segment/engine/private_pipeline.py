@@ -1,0 +1,37 @@
+"""The pipeline of ``gsanet live``. No frame waits, and a mask is empty unless the camera shows a subject."""
+
+from collections.abc import Iterable
+
+from gsanet.segment.engine.live import Waiting, follow_camera
+from gsanet.segment.engine.pipeline import Followed
+from gsanet.segment.engine.private_follower import PrivateFollower
+from gsanet.segment.engine.tracking_pipeline import TrackingPipeline
+from gsanet.segment.motion.frames import FrameState
+from gsanet.segment.networks.load import Networks
+from gsanet.segment.object_choice import ObjectChoice
+from gsanet.segment.options import AUTO, NO_BACKDROP, Options
+from gsanet.utils.errors import GsanetError
+from gsanet.video.clip import Clip
+
+
+def check_private(options: Options) -> None:
+    """Raises a GsanetError if a :class:`PrivatePipeline` cannot follow these *options*."""
+    if options.choice and options.choice.object is None:
+        raise GsanetError("this live stream has no IDs or hints: choose the object people, animals, largest or all")
+    if options.refine is None:
+        raise GsanetError("a private session needs the tracker: choose another quality or refine")
+
+
+class PrivatePipeline(TrackingPipeline):
+    """Its results have no IDs. A backdrop is keyed only if it is named, because a key adds the things before it."""
+
+    def __init__(self, networks: Networks, clip: Clip) -> None:
+        options = networks.options
+        self._choice = options.choice or ObjectChoice()
+        backdrop = NO_BACKDROP if options.backdrop == AUTO else options.backdrop
+        super().__init__(networks.with_options(object=None, backdrop=backdrop), clip, threads=False, wait=False)
+
+    def _follow_camera(self, frames: Iterable[FrameState]) -> Followed:
+        follower = PrivateFollower(self._tracker, self.tracker_side, self._saliency.find, self._choice)
+        fps = float(self.clip.fps)
+        return follow_camera(frames, iter, follower, self.options, self._propagation, fps, Waiting.NONE)
