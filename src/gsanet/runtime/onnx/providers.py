@@ -125,6 +125,9 @@ def new_session(source: str | bytes, name: str, threads: int = 1, device: str = 
     options.enable_mem_pattern = options.enable_cpu_mem_arena = False
     try:
         if session_providers(device) == [CPU]:
+            _create_shared_arena()
+            options.add_session_config_entry("session.use_env_allocators", "1")
+            options.add_session_config_entry("session.use_device_allocator_for_initializers", "1")
             session = onnxruntime.InferenceSession(source, options, providers=[CPU])
         else:
             session = _new_gpu_session(source, options, device)
@@ -133,6 +136,16 @@ def new_session(source: str | bytes, name: str, threads: int = 1, device: str = 
     session.disable_fallback()  # Graph decides what follows an error
     session._model_bytes = None  # a copy of the weights, which only that fallback needs
     return session
+
+
+@cache
+def _create_shared_arena() -> None:
+    """All sessions reuse its memory. In the heap of glibc, their aligned blocks would leave gaps of 100 MB."""
+    onnxruntime = import_onnxruntime()
+    kind, memory = onnxruntime.OrtAllocatorType.ORT_ARENA_ALLOCATOR, onnxruntime.OrtMemType.DEFAULT
+    info = onnxruntime.OrtMemoryInfo("Cpu", kind, 0, memory)
+    with suppress(RuntimeError):  # another thread or library has created one
+        onnxruntime.create_and_register_allocator(info, onnxruntime.OrtArenaCfg({}))
 
 
 def _new_gpu_session(source: str | bytes, options: Any, device: str) -> Any:
