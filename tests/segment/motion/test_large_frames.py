@@ -12,8 +12,9 @@ from test_memory import Counting, EmptyRuntime
 
 from gsanet import Options
 from gsanet.segment import Segmenter
-from gsanet.segment.motion.frames import FrameInfo
+from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.motion.large_frames import reread_images
+from gsanet.segment.resume_point import ResumePoint
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.threads import BackgroundWriter
 from gsanet.video import ArrayClip
@@ -39,6 +40,25 @@ def test_results_equal_those_of_small_frames(tiny_runtime, tiny_clip, monkeypatc
         assert (first.index, first.time, first.name) == (second.index, second.time, second.name)
         np.testing.assert_array_equal(first.image, second.image)
         np.testing.assert_array_equal(first.mask, second.mask)
+
+
+@pytest.mark.parametrize("stop", [None, 2])
+def test_skipped_frames_wait_without_their_images_and_get_the_same_results(tiny_clip, monkeypatch, stop):
+    monkeypatch.setattr("gsanet.video.color.frame_to_rgb._MIN_PLANES", 0)
+    segmenter, released, restore = Segmenter.from_pretrained(), [], FrameState.restore_image
+    resume = stop and ResumePoint([*segmenter.stream(tiny_clip)][stop], {}, 0)
+    kept = [*segmenter.stream(tiny_clip, resume=resume)]
+
+    def note(frame):
+        released.append(frame.info.image is None)
+        restore(frame)
+
+    monkeypatch.setattr(FrameState, "restore_image", note)
+    monkeypatch.setattr("gsanet.segment.motion.keyframes._LARGE_FRAME", 0)
+    for first, second in zip(kept, segmenter.stream(tiny_clip, resume=resume), strict=True):
+        np.testing.assert_array_equal(first.image, second.image)
+        np.testing.assert_array_equal(first.probability, second.probability)
+    assert released and all(released)
 
 
 def test_duplicates_keep_their_own_images(tiny_runtime, tiny_frames, large):

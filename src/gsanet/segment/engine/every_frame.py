@@ -51,6 +51,7 @@ class Interpolator:
 
     def extrapolate(self, frame: FrameState) -> ObjectMaps:
         """Segments the next frame. If more is uncertain than ``keyframe_overlap`` allows, the follower corrects it."""
+        frame.restore_image()
         self._last = frame.info
         maps = self._separate({id: propagator.step(frame) for id, propagator in self._propagators.items()})
         if all(propagator.doubt < self._max_doubt for propagator in self._propagators.values()):

@@ -23,7 +23,7 @@ class FrameByFrame(Follower):
     def step(self, frame: FrameState) -> ObjectMaps:
         found = self._find(frame)
         if self._correct is not None:
-            found = self._correct(frame.image, resize(found, (frame.image.shape[0], frame.image.shape[1])))
+            found = self._correct(frame.image, resize(found, frame.pixels.shape[:2]))
         return {1: found}
 
     def segment_between(self, frame: FrameState, expected: ObjectMaps) -> ObjectMaps:

@@ -20,7 +20,7 @@ from gsanet.segment.engine.live import Waiting, follow_camera
 from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
 from gsanet.segment.motion.frames import FrameInfo, FrameState, ObjectMaps
 from gsanet.segment.motion.keyframes import WINDOW, window_length
-from gsanet.segment.motion.large_frames import NETWORK_SIDE, reread_images
+from gsanet.segment.motion.large_frames import NETWORK_SIDE, frames_from, reread_images
 from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.motion.planning import plan_frames
 from gsanet.segment.networks.load import Networks
@@ -95,6 +95,7 @@ class Pipeline(ABC):
         precision = "float32" if runtime is None or runtime.precision == "float32" else "auto"
         self.flow_source = open_flow_source(options, clip, runtime.device if runtime else "cpu", precision)
         self._threads, self._wait, self.resume = threads, wait, resume
+        self._start = resume.last.index if resume else 0
         self._has_all_slots = bool(slots) and slots != "keyframes"
         self._used_ids = [resume.highest_id] if resume else []
         self._with_ids = bool(options.choice or self._given_frames)
@@ -172,7 +173,7 @@ class Pipeline(ABC):
     def _segment(self, linker: FlowLinker) -> Generator[FrameState, None, None]:
         """The frames with their final maps, and with those of their objects if the results have IDs."""
         linker.shot = self.resume.last.shot if self.resume else 0
-        linked = self._link(self._read(), linker)
+        linked = self._link(frames_from(self.clip, self._start), linker)
         followed = self._follow(linked) if self._wait else self._follow_camera(linked)
         with closing(linked), closing(followed):
             for frame, maps in followed:
@@ -183,11 +184,6 @@ class Pipeline(ABC):
                 if frame.info.index % _TRIM_INTERVAL == 0 and window_length(frame) < WINDOW:
                     give_back_freed_memory()
                 yield frame
-
-    def _read(self) -> Iterator[Frame]:
-        if self.resume is None:
-            return iter(self.clip)
-        return self.clip.frames_at(range(self.resume.last.index, self.clip.length or 0))
 
     def _link(self, frames: Iterable[Frame], linker: FlowLinker) -> Generator[FrameState, None, None]:
         """The *frames* with their links and shots. The regular key frames are marked."""
@@ -209,7 +205,9 @@ class Pipeline(ABC):
             yield from plan_frames(states, self._interval, online=self.options.online)
 
     def _results(self, frames: Iterable[FrameState]) -> Iterator[FrameResult]:
-        with reread_images(self.clip) if self._reread_images else nullcontext(self._kept_image) as image_of:
+        with (
+            reread_images(self.clip, self._start) if self._reread_images else nullcontext(self._kept_image) as image_of
+        ):
             yield from frame_results(
                 frames, self.networks, self._used_ids, image_of, with_ids=self._with_ids, is_photo=self.clip.length == 1
             )

@@ -75,6 +75,7 @@ class KeyframeScheduler(Follower):
             if frame.is_keyframe:
                 self._add_keyframe(frame)
                 flow = None
+            frame.is_skipped = not (frame.is_keyframe or is_last)
             yield frame
         source.raise_deferred()
 

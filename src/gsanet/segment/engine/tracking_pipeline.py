@@ -17,8 +17,9 @@ from gsanet.segment.engine.scheduler import KeyframeScheduler
 from gsanet.segment.engine.second_pass import SecondPass
 from gsanet.segment.engine.subject_follower import SubjectFollower
 from gsanet.segment.engine.subjects import choose_subjects
-from gsanet.segment.motion.frames import FrameInfo, FrameState, ObjectMaps
-from gsanet.segment.motion.large_frames import NETWORK_SIDE
+from gsanet.segment.motion.frames import FrameInfo, FrameState, ObjectMaps, Reread
+from gsanet.segment.motion.keyframes import WINDOW, window_length
+from gsanet.segment.motion.large_frames import NETWORK_SIDE, reread_images
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.recognition import Appearance
 from gsanet.segment.networks.references import sample_frames
@@ -29,6 +30,7 @@ from gsanet.segment.settings import SETTINGS
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.threads import prefetch
 from gsanet.video.clip import Clip
+from gsanet.video.color.yuv import YuvImage
 from gsanet.video.queues import queue_depth
 
 
@@ -56,30 +58,41 @@ class TrackingPipeline(Pipeline):
         return SubjectFollower(self._tracker, self.tracker_side, with_ids=with_ids, objects=self._objects)
 
     def _follow(self, frames: Iterable[FrameState]) -> Followed:
-        frames = self._with_stored_mask(frames)
+        with reread_images(self.clip, self._start) as reread:
+            yield from self._follow_sections(self._with_stored_mask(frames), reread)
+
+    def _follow_sections(self, frames: Iterable[FrameState], reread: Reread) -> Followed:
         if (prompts := self._prompts) is None:
-            yield from self._follow_subjects(frames)
+            yield from self._follow_subjects(frames, reread)
             return
         for (is_covered, _), group in groupby(frames, lambda frame: prompts.section(frame.info.index)):
             first, rest = next(group), group  # noqa: B031 - the rest follows the first frame
             if not is_covered:
-                yield from self._follow_subjects(chain([replace(first, link=None)], rest))
+                yield from self._follow_subjects(chain([replace(first, link=None)], rest), reread)
                 continue
             for frame, maps in self._follow_prompt(first, rest, prompts):
                 frame.from_user, self._last_maps = True, maps
                 yield frame, maps
 
-    def _follow_subjects(self, frames: Iterable[FrameState]) -> Followed:
+    def _follow_subjects(self, frames: Iterable[FrameState], reread: Reread) -> Followed:
         found, follower = self._schedule(frames, self._follower())
         with ExitStack() as stack:
             stack.enter_context(closing(found))
-            chosen = self._choose(found)
+            chosen = self._choose(self._release_images(found, reread))
             if not self.options.online and self.clip.length != 1:
                 follower = SecondPass(follower, self._tracker)
                 chosen = follower.read_ahead(chosen)
             if self._threads and not self.clip.live:  # key frames in one thread, and propagation in this one
                 chosen = stack.enter_context(closing(prefetch(chosen, queue_depth("found", self.clip))))
             yield from follow(chosen, follower, self.options, self._propagation)
+
+    def _release_images(self, frames: Iterable[FrameState], reread: Reread) -> Iterator[FrameState]:
+        """Lets large frames wait without their images, if these need no costly conversion of colors."""
+        for frame in frames:
+            is_large = window_length(frame) < WINDOW and self._image_side is None
+            if frame.is_skipped and is_large and isinstance(frame.pixels, YuvImage):
+                frame.release_image(reread)
+            yield frame
 
     def _schedule(
         self, frames: Iterable[FrameState], follower: SubjectFollower

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import NamedTuple, TypeAlias
 
 import numpy as np
@@ -50,6 +50,10 @@ class FrameInfo:
         return cls(frame.index, frame.time, frame.name, frame.size, None if image_side == 0 else image, frame.alpha)
 
 
+Reread: TypeAlias = Callable[[FrameInfo], Pixels]
+"""Decodes the image of a frame again (:mod:`gsanet.segment.motion.large_frames`)."""
+
+
 class FlowLink(NamedTuple):
     """Optical flow between a frame and the one before it, with its confidence.
 
@@ -83,7 +87,7 @@ class DetectedSubject(NamedTuple):
 class FrameState:
     """The one record of a frame on its way through the pipeline. Each stage fills in its fields.
 
-    Its RGB image, its features and its camera tracker are computed at their first use. :meth:`finish` releases them.
+    Its features and its camera tracker are computed at their first use. :meth:`finish` releases them.
 
     A stage must not change a frame that it has yielded: the next stage may work on it in another thread.
     """
@@ -103,6 +107,8 @@ class FrameState:
     """It has a prompt, so its maps hold exactly."""
     is_keyframe: bool = True
     """The large networks run on this frame."""
+    is_skipped: bool = False
+    """No large network needs this frame before the propagation reaches it."""
     is_confirmed: bool = False
     """The tracker alone has segmented this key frame, and has found the expected objects."""
     reduced: ImageArray | None = None
@@ -135,21 +141,29 @@ class FrameState:
     """Draws the flow image."""
     features: object = None
     """What the tracker has computed (``FrameFeatures.of``)."""
-    _rgb: ImageArray | None = None
     _camera: CameraTracker | None = None
+    _reread: Reread | None = None
 
     @property
     def image(self) -> ImageArray:
-        """RGB (H,W,3) of :attr:`pixels`. Only the large networks need it."""
-        if self._rgb is None:
-            self._rgb = as_rgb(self.pixels)
-        return self._rgb
+        """RGB (H,W,3) of :attr:`pixels`. Only the large networks need it. It is not kept, to save memory."""
+        return as_rgb(self.pixels)
 
     @property
     def pixels(self) -> Pixels:
         """The image. Only valid if the tracker runs."""
         assert self.info.image is not None, "the pipeline keeps no images"
         return self.info.image
+
+    def release_image(self, reread: Reread) -> None:
+        """Frees the image of a skipped frame until :meth:`restore_image`, which calls *reread*."""
+        self.info, self._reread = replace(self.info, image=None), reread
+        self.inputs = replace(self.get_inputs(), images={})
+
+    def restore_image(self) -> None:
+        """Decodes the image again, if it was released."""
+        if self._reread is not None:
+            self.info, self._reread = replace(self.info, image=self._reread(self.info)), None
 
     def resized(self, size: tuple[int, int]) -> ImageArray:
         """RGB with *size* (h,w). That of a large frame comes from the reduced copy, if it has enough pixels."""
@@ -191,5 +205,5 @@ class FrameState:
         """Stores the map and frees what only further predictions would need."""
         self.probability = probability
         self.inputs = self.saliency = self.subjects = self.frame_difference = self.to_keyframe = None
-        self._rgb = self.reduced = self.features = self._camera = self.next_keyframe = None
+        self.reduced = self.features = self._camera = self.next_keyframe = None
         self.references = self.detections = ()

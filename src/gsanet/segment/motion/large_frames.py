@@ -2,6 +2,8 @@
 
 A result follows many frames after its image was decoded. Above 2560x1440 the waiting images would take most of the
 memory. A second decoder reads them again instead, and the tracker gets reduced images.
+
+Above 1280x720, only the frames between key frames wait without their images. That changes no mask.
 """
 
 from collections.abc import Callable, Generator, Iterator
@@ -9,20 +11,25 @@ from contextlib import contextmanager
 
 from gsanet.segment.motion.frames import FrameInfo
 from gsanet.utils.errors import GsanetError
-from gsanet.video.clip import Clip
+from gsanet.video.clip import Clip, Frame
 from gsanet.video.color.yuv import Pixels
 
 NETWORK_SIDE = 1920
 """Long side of the reduced images that wait for the tracker."""
 
 
+def frames_from(clip: Clip, start: int) -> Iterator[Frame]:
+    """The frames of a clip from the index *start* on."""
+    return clip.frames_at(range(start, clip.length or 0)) if start else iter(clip)
+
+
 @contextmanager
-def reread_images(clip: Clip) -> Iterator[Callable[[FrameInfo], Pixels]]:
-    """Decodes the clip again. Yields a function that returns the image of a frame; call it in frame order.
+def reread_images(clip: Clip, start: int = 0) -> Iterator[Callable[[FrameInfo], Pixels]]:
+    """Decodes the clip again from frame *start*. Yields a function that returns the images of frames, in order.
 
     That function raises a GsanetError if the clip has changed in the meantime.
     """
-    frames = iter(clip)
+    frames = frames_from(clip, start)
 
     def image_of(info: FrameInfo) -> Pixels:
         frame = next((own for own in frames if own.index == info.index), None)

@@ -16,6 +16,7 @@ from gsanet.segment.networks.detector import Detection
 from gsanet.segment.settings import SUBJECT_WEIGHTS
 from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ImageArray, Maps, ProbMap
+from gsanet.video.color.yuv import Pixels, as_rgb
 from gsanet.video.resize import resize
 
 INPUT_SIDE = 364
@@ -207,10 +208,8 @@ class FrameFeatures:
         min_share: as for :meth:`Tracker.can_reuse`.
     """
 
-    def __init__(
-        self, network: Tracker, image: ImageArray, side: int = INPUT_SIDE, min_share: float = _MIN_SHARE
-    ) -> None:
-        self.network, self.image, self._side, self._min_share = network, image, side, min_share
+    def __init__(self, network: Tracker, image: Pixels, side: int = INPUT_SIDE, min_share: float = _MIN_SHARE) -> None:
+        self.network, self._pixels, self._side, self._min_share = network, image, side, min_share
         self.size = (image.shape[0], image.shape[1])
         self._crops: list[EncodedCrop] = []
 
@@ -218,8 +217,13 @@ class FrameFeatures:
     def of(cls, frame: FrameState, network: Tracker) -> "FrameFeatures":
         """Those of a *frame* of a clip. They stay with it until it is finished."""
         if not isinstance(frame.features, cls):
-            frame.features = cls(network, frame.image)
+            frame.features = cls(network, frame.pixels)
         return frame.features
+
+    @property
+    def image(self) -> ImageArray:
+        """RGB (H,W,3)."""
+        return as_rgb(self._pixels)
 
     @cached_property
     def things(self) -> list[Detection]:
