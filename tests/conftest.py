@@ -3,10 +3,13 @@
 import gc
 import os
 import pickle
+from concurrent.futures import Executor
 from copy import deepcopy
 from fractions import Fraction
 from functools import cache, lru_cache
+from itertools import count
 from pathlib import Path
+from types import SimpleNamespace
 from unittest.mock import patch
 
 import numpy as np
@@ -153,3 +156,18 @@ def shared():
     if not (folder / "data").is_dir():
         pytest.skip(f"no shared data at {folder} (set GSANET_SHARED)")
     return folder
+
+
+@pytest.fixture
+def instant_keyframes(monkeypatch):
+    """A key frame of a live session is ready at the next step, or `late` steps after it, on any machine."""
+
+    class Pool(Executor):
+        late = 0
+
+        def submit(self, function, *arguments):
+            result, steps = function(*arguments), count()
+            return SimpleNamespace(result=lambda: result, done=lambda: next(steps) >= self.late)
+
+    monkeypatch.setattr("gsanet.segment.engine.live.ThreadPoolExecutor", lambda *_: Pool())
+    return Pool

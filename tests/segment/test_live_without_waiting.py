@@ -11,7 +11,7 @@ import pytest
 from gsanet import GsanetError, Options, Segmenter
 from gsanet.evaluation import region_similarity
 from gsanet.segment.engine.follower import Follower
-from gsanet.segment.engine.live import BUFFERED, MAX_DELAY, follow_camera
+from gsanet.segment.engine.live import BUFFERED, Waiting, follow_camera
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.motion.neighbors import with_neighbors
@@ -44,11 +44,11 @@ class SlowNetwork(Follower):
         raise AssertionError("the thread of the camera runs no large network")
 
 
-def follow(clip, network, find=iter, interval=1, **options):
+def follow(clip, network, find=iter, interval=1, waiting=Waiting.SHOTS):
     """The frames of a live clip with their maps, which are warped between key frames."""
     linker = FlowLinker(lookahead=False)
-    frames = (FrameState(own.info, None, linker(own)) for own in with_neighbors(clip, False, 160))
-    return follow_camera(plan_frames(frames, interval, online=True), find, network, Options(), None, **options)
+    frames = (FrameState(own.info, None, linker(own), reduced=own.current) for own in with_neighbors(clip, False, 160))
+    return follow_camera(plan_frames(frames, interval, online=True), find, network, Options(), None, FPS, waiting)
 
 
 @pytest.fixture
@@ -66,7 +66,7 @@ def session():
 
 def test_masks_follow_the_flow_while_the_network_is_busy(session):
     step, network = session
-    for index in range(int(MAX_DELAY * FPS)):
+    for index in range(2 * FPS):
         image, mask = moving_square(index)
         frame, maps = step(image)
         assert (frame.info.index, frame.info.time) == (index, pytest.approx(index / FPS))
@@ -75,11 +75,11 @@ def test_masks_follow_the_flow_while_the_network_is_busy(session):
     assert network.times == [0]
 
 
-def test_an_old_mask_and_a_cut_wait_for_the_network(session):
+def test_a_cut_waits_for_the_network(session):
     step, network = session
     network.released.set()
     for index in range(3 * FPS):
-        assert step(moving_square(index)[0])[0].info.time - network.times[-1] <= 2 * MAX_DELAY + 0.1
+        step(moving_square(index)[0])
     assert step(moving_square(0, seed=1)[0])[0].link is None
     assert network.times[-1] == pytest.approx(3)
 
@@ -88,7 +88,7 @@ def test_an_old_mask_and_a_cut_wait_for_the_network(session):
 def test_only_frames_that_come_too_fast_wait_for_the_network(monkeypatch, source):
     clip, network, clock = QueueClip(96, 160, Fraction(FPS)), SlowNetwork(), [0.0]
     monkeypatch.setattr("gsanet.segment.engine.live.monotonic", lambda: clock[0])
-    with closing(follow(clip, network, may_wait=True)) as results:
+    with closing(follow(clip, network, waiting=Waiting.FILES)) as results:
         for index in range(BUFFERED + 5):
             waits = source == "file" and index >= BUFFERED
             if waits:
@@ -101,9 +101,26 @@ def test_only_frames_that_come_too_fast_wait_for_the_network(monkeypatch, source
         network.released.set()
 
 
-def test_the_large_networks_rest_until_a_key_frame_is_due(monkeypatch):
+def test_without_waiting_a_shot_is_empty_until_its_own_key_frame_is_ready(instant_keyframes):
     clip, network = QueueClip(96, 160, Fraction(FPS)), SlowNetwork()
-    monkeypatch.setattr("gsanet.segment.engine.live.MAX_DELAY", 0)
+    network.released.set()
+    for index in range(6):
+        clip.push(moving_square(index, seed=index // 3)[0])
+    has_mask = [maps[1].any() for _, maps in follow(clip, network, waiting=Waiting.NONE)]
+    assert has_mask == [False, True, True] * 2
+
+
+def test_a_key_frame_from_before_a_cut_is_dropped(instant_keyframes):
+    clip, network = QueueClip(96, 160, Fraction(FPS)), SlowNetwork()
+    network.released.set()
+    instant_keyframes.late = 1
+    for index in range(5):
+        clip.push(moving_square(index, seed=min(1, index))[0])
+    assert [maps[1].any() for _, maps in follow(clip, network, waiting=Waiting.NONE)] == [False] * 4 + [True]
+
+
+def test_the_large_networks_rest_until_a_key_frame_is_due(instant_keyframes):
+    clip, network = QueueClip(96, 160, Fraction(FPS)), SlowNetwork()
     network.released.set()
     with closing(follow(clip, network, interval=4)) as results:
         for index in range(10):

@@ -2,18 +2,22 @@
 
 import subprocess
 import sys
+from contextlib import nullcontext
 from fractions import Fraction
-from itertools import islice
+from itertools import dropwhile, islice
 from unittest.mock import MagicMock, Mock
 
 import av
+import cv2
 import httpx
 import numpy as np
 import pytest
 from typer.testing import CliRunner
 
-from gsanet import GsanetError
+from gsanet import GsanetError, open_clip
 from gsanet.cli.app import app
+from gsanet.segment.result import result_from_masks
+from gsanet.serve.live import IDLE_TIME, Demand, cut_out_live
 from gsanet.serve.live_stream import LiveImage, serve_frames
 from gsanet.utils.latest import LatestValue
 
@@ -51,22 +55,53 @@ def test_a_file_plays_again_and_again_until_it_is_stopped(tiny_clip):
     command = [sys.executable, "-m", "gsanet", "live", tiny_clip, "--port", "0"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
         try:
-            frames = np.stack([*islice(read_stream(process.stdout.readline().strip()), 14)])
+            stream = read_stream(process.stdout.readline().strip())
+            first = next(stream)
+            frames = np.stack([*islice(dropwhile(lambda own: own[..., 3].max() < 255, islice(stream, 2000)), 14)])
         finally:
             process.terminate()
         assert (process.wait(60), process.stderr.read()) == (143, "gsanet: stopped\n")
+    assert not first.any()
     assert frames.shape == (14, 64, 96, 4) and np.ptp(frames[..., 3]) == 255
+
+
+def test_demand_lasts_while_a_reader_waits_and_shortly_after_its_frame(monkeypatch):
+    demand, clock = Demand(), Mock(return_value=0)
+    monkeypatch.setattr("gsanet.serve.live.time", Mock(monotonic=clock))
+    assert not demand.exists()
+    demand.request()
+    for clock.return_value in (100, 100 + IDLE_TIME / 2):
+        demand.fulfill()
+        assert demand.exists()
+    clock.return_value = 100 + IDLE_TIME
+    assert not demand.exists()
+
+
+def test_no_network_runs_without_a_reader(tiny_frames):
+    segmenter, sent = Mock(), []
+    cut_out_live(open_clip(iter(tiny_frames)), segmenter, None, sent.append, lambda: False)
+    assert not sent and not segmenter.mock_calls
+
+
+def test_the_last_frame_after_an_error_has_only_the_background(tiny_clip):
+    clip, segmenter, sent = open_clip(tiny_clip), MagicMock(), []
+    result = result_from_masks(next(iter(clip)), np.ones((64, 96), np.float32)).copy_with(matting="none")
+    segmenter.live.return_value = nullcontext(Mock(step=Mock(side_effect=[result, GsanetError("no network")])))
+    with pytest.raises(GsanetError, match="no network"):
+        cut_out_live(clip, segmenter, None, sent.append)
+    assert [frame.image.any() for frame in sent] == [True, False]
 
 
 def test_a_virtual_camera_gets_the_background_until_the_camera_is_unplugged(tiny_frames, monkeypatch, caplog):
     camera = Mock(get=lambda _: 12, read=Mock(side_effect=[*((True, own) for own in tiny_frames), (False, None)]))
     monkeypatch.setattr("cv2.VideoCapture", lambda _: camera)
-    monkeypatch.setattr("gsanet.video.readers.stream.sys", Mock(platform="darwin"))
+    monkeypatch.setattr("gsanet.video.readers.camera.sys", Mock(platform="darwin"))
     monkeypatch.setitem(sys.modules, "pyvirtualcam", virtual := MagicMock())
     virtual.Camera.return_value.__exit__.return_value = False
-    command = ["live", "0", "--port", "0", "--virtual-camera", "--background", "10,20,200"]
+    command = ["live", "0", "--port", "0", "--virtual-camera", "--background", "10,20,200", "--camera-size", "96X64"]
     assert CliRunner().invoke(app, command, catch_exceptions=False).exit_code == 1
     assert len(caplog.messages) == 1 and "the camera sends no more frames" in caplog.text
+    camera.set.assert_any_call(cv2.CAP_PROP_FRAME_WIDTH, 96)
     virtual.Camera.assert_called_once_with(96, 64, 12)
     (image,) = virtual.Camera.return_value.send.call_args.args
     assert image.shape == (64, 96, 3) and (image == (10, 20, 200)).all(2).any()
@@ -74,7 +109,12 @@ def test_a_virtual_camera_gets_the_background_until_the_camera_is_unplugged(tiny
 
 @pytest.mark.parametrize(
     ("arguments", "message"),
-    [(["57"], "camera"), (["0", "--virtual-camera", "--background", "transparent"], "no transparency")],
+    [
+        (["57"], "camera"),
+        (["57", "--camera-size", "hd"], "1280x720"),
+        (["57", "--object", "2"], "no IDs"),
+        (["0", "--virtual-camera", "--background", "transparent"], "no transparency"),
+    ],
 )
 def test_errors_name_their_cause(arguments, message):
     with pytest.raises(GsanetError, match=message):

@@ -1,6 +1,7 @@
 """The bundled propagation network in the engine's loop. Key frames have given masks."""
 
 import shutil
+from itertools import count
 
 import cv2
 import numpy as np
@@ -8,7 +9,6 @@ import pytest
 
 from gsanet import Options, open_clip
 from gsanet.evaluation import region_similarity
-from gsanet.segment.engine.every_frame import Interpolator
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.loop import follow
 from gsanet.segment.motion.flow_source import ZeroFlow, compute_flow
@@ -16,6 +16,8 @@ from gsanet.segment.motion.keyframes import continue_flow
 from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.motion.planning import plan_frames
 from gsanet.segment.networks.load import load_propagation_network, load_tracker
+from gsanet.segment.propagation.live_propagator import LivePropagator
+from gsanet.segment.settings import SETTINGS
 from gsanet.weights.packaged import find_refiner
 
 pytestmark = pytest.mark.process
@@ -152,18 +154,51 @@ def test_it_serves_the_tracker_of_a_user_unless_the_other_bundled_weights_are_le
     assert bundled() is not None
 
 
+def with_late_keyframe(frames, first, late):
+    """The masks of frames 3 and 4. The key frame 1 arrives between them, with the map *late*."""
+    states, propagator = [*link_frames(open_clip(frames), Options())], LivePropagator(bundled(), 1e-3, 0.5)
+    propagator.side = SETTINGS.camera_sides[1]
+    propagator.step(states[0])
+    propagator.renew(propagator.start_keyframe()(states[0], first.astype(np.float32)), None)
+    propagator.step(states[1])
+    keyframe = propagator.start_keyframe()(states[1], late.astype(np.float32))
+    *_, before = map(propagator.step, states[2:4])
+    propagator.renew(keyframe, continue_flow(None, [state.link for state in states[2:4]]))
+    return [cv2.resize(own, (WIDTH, HEIGHT)) > 0.5 for own in (before, propagator.step(states[4]))]
+
+
 def test_a_late_key_frame_removes_a_former_subject_and_keeps_a_moving_hand():
     frames, truth, hands = waving()
-    options, oracle = Options(keyframe_overlap=0), Oracle(truth)
-    states, interpolator = [*link_frames(open_clip(frames), options)], Interpolator(oracle, options, bundled())
-    both = {1: truth[0].any(0).astype(np.float32)}
-    interpolator.add_past_keyframe(states[0], interpolator.start(states[0], both), None)
-    *_, before = [interpolator.propagate(state) for state in states[1:4]]
-    flow = continue_flow(None, [state.link for state in states[2:4]])
-    interpolator.add_past_keyframe(states[1], {1: truth[1, 0].astype(np.float32)}, flow)
-    mask = interpolator.propagate(states[4])[1] > 0.5
-    assert region_similarity(before[1] > 0.5, truth[3].any(0)) > 0.9
+    before, mask = with_late_keyframe(frames, truth[0].any(0), truth[1, 0])
+    assert region_similarity(before, truth[3].any(0)) > 0.9
     assert region_similarity(mask, truth[4, 0] > 0) > 0.9 and mask[hands[4]]
+
+
+def test_a_late_key_frame_that_confirms_the_mask_is_not_warped(monkeypatch):
+    frames, truth, hands = waving()
+    monkeypatch.delattr("gsanet.flow.warping.AccumulatedFlow.warp")
+    _, mask = with_late_keyframe(frames, truth[0, 0], truth[1, 0])
+    assert region_similarity(mask, truth[4, 0] > 0) > 0.9 and mask[hands[4]]
+
+
+def test_a_late_key_frame_without_an_object_empties_the_mask():
+    frames, truth, _ = waving()
+    before, mask = with_late_keyframe(frames, truth[0, 0], 0 * truth[1, 0])
+    assert before.any() and not mask.any()
+
+
+def test_a_faster_machine_gets_finer_maps(monkeypatch):
+    frames, truth, _ = waving()
+
+    def last_map(seconds):
+        monkeypatch.setattr("gsanet.segment.propagation.live_propagator.perf_counter", count(0, seconds).__next__)
+        propagator = LivePropagator(bundled(), 30, 0.5)
+        for state, masks in zip(link_frames(open_clip(frames[:3]), Options()), truth, strict=False):
+            probability = propagator.step(state)
+            propagator.renew(propagator.start_keyframe()(state, masks.any(0).astype(np.float32)), None)
+        return probability
+
+    assert last_map(0.002).size > 3 * last_map(0.1).size
 
 
 def test_an_object_that_enters_far_from_its_place_in_the_key_frame_is_found_at_once():
