@@ -42,7 +42,7 @@ def test_a_switch_of_scenes_leaves_no_delay(in_obs, tmp_path):
 
 @pytest.mark.slow
 def test_a_media_source_shows_true_alpha(in_obs, red_disk, tmp_path):
-    in_obs("alpha", Path(sys.executable).with_name("gsanet"), "live", red_disk)
+    in_obs("alpha", Path(sys.executable).with_name("gsanet"), "live", red_disk, "--backdrop", "white")
     image = np.asarray(Image.open(tmp_path / "obs.png"))[:180, :320, :3]
     assert (image[..., 0] > 100).sum() == pytest.approx(np.pi * 30.5**2, rel=0.1)
     assert (image == (0, 0, 255)).all(2).mean() > 0.9

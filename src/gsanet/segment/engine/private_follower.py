@@ -6,6 +6,7 @@ A clip always has a subject, and later frames can vote on it. A camera may show 
 from collections.abc import Callable
 from typing import NamedTuple
 
+import cv2
 import numpy as np
 
 from gsanet.flow.warping import color_similarity
@@ -141,7 +142,9 @@ def _area(probability: ProbMap) -> int:
 
 
 def _differs(image: ImageArray, other: ImageArray) -> Mask:
-    return color_similarity(image, other) < THRESHOLD
+    """The pixels (h,w) of two images that differ, after the camera's change of exposure and white balance."""
+    gains = np.median((image[::4, ::4] + 1.0) / (other[::4, ::4] + 1.0), axis=(0, 1))
+    return color_similarity(image, cv2.transform(other, np.diag(gains))) < THRESHOLD
 
 
 def _sum(maps: list[ProbMap], size: tuple[int, int]) -> ProbMap:
