@@ -39,7 +39,10 @@ def _run() -> int | str | None:
     from gsanet.cli.app import app
     from gsanet.cli.commands import register
     from gsanet.utils.errors import GsanetError, Interrupted
+    from gsanet.utils.processes import thread_count
 
+    # The stages of a clip run side by side already, and idle threads of OpenCV spin.
+    os.environ.setdefault("OPENCV_FOR_THREADS_NUM", str(max(1, thread_count() // 2)))
     sys.argv[1:] = map(_with_path, sys.argv[1:])
     warnings.filterwarnings("ignore", module=r"PIL\.")  # about large images and unusual metadata
     try:

@@ -55,7 +55,8 @@ def _row_gain(image: ImageArray, other: ImageArray) -> NDArray[np.float32] | Non
     """
     step = max(1, image.shape[1] // _SAMPLES)
     first, second = (frame[:, ::step, 1] + np.float32(_NOISE) for frame in (image, other))  # green, for brightness
-    if np.median(np.abs(np.log(second.sum(axis=1) / first.sum(axis=1)))) < _MIN_CHANGE:  # quick, and nearly always true
+    is_steady = np.abs(np.log(second.sum(axis=1) / first.sum(axis=1))) < _MIN_CHANGE
+    if 2 * np.count_nonzero(is_steady) > len(is_steady):  # quick, and nearly always true
         return None
     difference = np.log(second / first)
     row_change = np.median(difference, axis=1)
