@@ -391,7 +391,7 @@ _SUBJECTS: OptionChanges = {"scales": (6 / 7,), "keyframe_interval": 8, "refine"
 """What the choice of subjects depends on. All presets with a tracker share it."""
 
 QUALITY: dict[Quality, OptionChanges] = {
-    "fast": {**_SUBJECTS, "keyframe_overlap": 0.75, "refine_size": 280, "flow_size": 320},
+    "fast": {**_SUBJECTS, "keyframe_overlap": 0.75, "refine_size": 280},
     "balanced": {**_SUBJECTS, "keyframe_overlap": 0.75},
     "best": {**_SUBJECTS, "keyframe_overlap": 0.87, "refine_size": 476},
     "plain": {"fovea": "off", "keyframes": False, "smooth": False, "clean": False, "backdrop": NO_BACKDROP},
@@ -399,7 +399,7 @@ QUALITY: dict[Quality, OptionChanges] = {
 """Options of each preset.
 
 From ``fast`` to ``best``, the tracker and the propagation network see more pixels. ``best`` has more key frames.
-``fast`` has no matting network.
+``fast`` has fewer, and no matting network.
 Other sizes of GSA-Net's input, mirrored frames and flow in both directions gain nothing.
 
 ``plain``: the protocol of the paper, with one forward pass per frame at the model's size and no post-processing."""

@@ -40,6 +40,8 @@ class EngineSettings:
     """A frame gets the warped last map if the flow leaves no cell with a larger color error, of 255."""
     max_warps: int = 3
     """Such frames in a row. Colors do not show the motion of a dark object before a dark wall."""
+    fast_warps: tuple[int, int] = (40, 2)
+    """These two limits with the preset ``fast``, and for a camera."""
     max_doubt: float = 0.32
     """Expected error of the propagation network at which all of a mask is uncertain, relative to its area."""
     similar_area: float = 0.25
@@ -48,6 +50,8 @@ class EngineSettings:
     """Minimum intersection over union of two masks of the same object."""
 
     # Cameras
+    camera_flow_size: int = 320
+    """The option ``flow_size`` if frames do not wait. It divides the usual widths, which makes the reduction cheap."""
     camera_link_side: int = 128
     """Long side of the links. They only find cuts, and say roughly where the objects of a key frame have gone."""
     camera_sides: tuple[int, int] = (112, 224)

@@ -22,7 +22,7 @@ class Interpolator:
     """Gives each frame its maps, from those that a *follower* has for the key frames. Each map has a propagator."""
 
     def __init__(self, follower: Follower, options: Options, network: PropagationNetwork | None) -> None:
-        self._follower, self._network = follower, network
+        self._follower, self._network, self._is_fast = follower, network, options.is_fast
         self._max_doubt, self._threshold = 1 - options.keyframe_overlap, options.threshold
         self._scales = SETTINGS.fast_propagation_scales if options.is_fast else (SETTINGS.propagation_scale,) * 2
 
@@ -73,7 +73,8 @@ class Interpolator:
             return FlowPropagator(self._last.index, probability, self._threshold)
         assert self._last.image is not None, "the pipeline keeps no images"
         min_side, side = (round(scale * self._follower.input_side) for scale in self._scales)
-        return Propagator(self._network, MaskedImage(as_rgb(self._last.image), probability), side, min_side)
+        first = MaskedImage(as_rgb(self._last.image), probability)
+        return Propagator(self._network, first, side, min_side, is_fast=self._is_fast)
 
     def _separate(self, maps: ObjectMaps) -> ObjectMaps:
         """The *maps* with the size of those of the key frame. Each pixel belongs to one of them at most."""

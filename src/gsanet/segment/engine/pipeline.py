@@ -87,6 +87,8 @@ class Pipeline(ABC):
         options, runtime = networks.options, networks.gsanet
         if clip.live:
             options = options.change({"online": True})
+            if not wait and "flow_size" not in options.given:
+                options = options.change({"flow_size": SETTINGS.camera_flow_size})
         elif options.methods and not options.online and clip.length == 1:
             # A single image has no motion, so every method and direction would give the same view.
             options = options.change({"flow": "none", "flow_weights": None})
@@ -138,7 +140,9 @@ class Pipeline(ABC):
         """As for :func:`compute_flow`. Fine links tell similar objects apart where they cross."""
         if self._propagation and not self._wait:
             return SETTINGS.camera_link_side
-        return self.flow_source.size if self._with_ids else None
+        if self._with_ids:
+            return self.flow_source.size
+        return self.flow_source.size // 2 if self.options.is_fast else None
 
     def _follow_camera(self, frames: Iterable[FrameState]) -> Followed:
         """Like :meth:`_follow`, with the key frames in another thread."""

@@ -45,9 +45,19 @@ class Propagator:
     Args:
         first: the frame before them.
         min_side: a bulky object may get a smaller side, down to this one.
+        is_fast: whether more frames get a warped map.
     """
 
-    def __init__(self, network: PropagationNetwork, first: MaskedImage, side: int, min_side: int | None = None) -> None:
+    def __init__(
+        self,
+        network: PropagationNetwork,
+        first: MaskedImage,
+        side: int,
+        min_side: int | None = None,
+        *,
+        is_fast: bool = False,
+    ) -> None:
+        self._noise, self._max_warps = SETTINGS.fast_warps if is_fast else (SETTINGS.warp_noise, SETTINGS.max_warps)
         self._network, self._side, self._side_limits = network, side, (min_side or side, side)
         self._scale = math.inf
         self._last = self._plate = first
@@ -80,11 +90,11 @@ class Propagator:
         if place := self._place(np.maximum(source.probability, self._context.keyframe.probability)):
             aligned = _align(image, source.image, place, link)
             probability[place] = expected = warp(source.probability[place], aligned.flow)
-            if self._warps_left and _is_explained(image[place], aligned.image, expected):
+            if self._warps_left and _warp_error(image[place], aligned.image, expected) <= self._noise:
                 self._warps_left -= 1
                 return probability
             probability[place] = self._predict(image, place, self._network.encode(image[place]), aligned, expected)
-        self._source, self._warps_left = self._last, SETTINGS.max_warps
+        self._source, self._warps_left = self._last, self._max_warps
         return probability
 
     def _predict(
@@ -132,7 +142,7 @@ class Propagator:
             expected = warp(self._source.probability[place], aligned.flow)
             probability[place] = self._predict(image, place, features, aligned, expected)
         self._source = self._last = MaskedImage(image, probability)
-        self._plate, self._warps_left = update_plate(self._context.plate, self._last), SETTINGS.max_warps
+        self._plate, self._warps_left = update_plate(self._context.plate, self._last), self._max_warps
         return self._last.probability
 
     def with_past_keyframe(self, frame: FrameState, probability: ProbMap, side: int) -> "Propagator":
@@ -178,11 +188,11 @@ def _align(image: ImageArray, other: ImageArray, place: Place, link: FlowLink | 
     return Alignment(flow, warp(other[place], flow))
 
 
-def _is_explained(image: ImageArray, warped: ImageArray, probability: ProbMap) -> bool:
-    """Whether a *warped* frame equals an *image* (h,w,3) up to noise. The inside of the object may differ."""
+def _warp_error(image: ImageArray, warped: ImageArray, probability: ProbMap) -> int:
+    """The largest difference of a cell between a *warped* frame and an *image* (h,w,3). The inside does not count."""
     cells = (len(image) // STRIDE, image.shape[1] // STRIDE)
     inside = cv2.erode(object_mask(resize(probability, cells)).view(np.uint8), np.ones((5, 5), np.uint8))
-    return bool(resize(cv2.absdiff(image, warped), cells)[inside == 0].max(initial=0) <= SETTINGS.warp_noise)
+    return int(resize(cv2.absdiff(image, warped), cells)[inside == 0].max(initial=0))
 
 
 def _slenderness(probability: ProbMap) -> float:
