@@ -194,6 +194,12 @@ def test_live(tiny_clip):
     assert [row[0] for row in table(run("live.py", tiny_clip))] == ["True", "False"]
 
 
+@pytest.mark.slow
+def test_live_stream():
+    rows = table(run("live.py", "--stream", "--seconds", 1, "--rows", 2))
+    assert len(rows) == 2 and all(0 < float(median) <= float(high) for _, median, high, *_ in rows)
+
+
 def test_many_clips():
     rows = table(run("many_clips.py", "--clips", 3, "--engine", "none", "--real", 0))
     steps = ["find clips", "plan jobs", "run jobs (none, 2 workers)", "write the report"]

@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import Any
 
 import cv2
-import numpy as np
 
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.types import ImageArray
@@ -78,7 +77,7 @@ def capture_frames(capture: Any, is_stopped: Callable[[], bool] = lambda: False)
     while True:
         success, image = capture.read()
         if success:
-            yield np.ascontiguousarray(image[..., ::-1])
+            yield cv2.cvtColor(image, cv2.COLOR_BGR2RGB) if image.shape[2:] == (3,) else image
             end = time.monotonic() + timeout
         elif is_stopped() or not capture.isOpened() or time.monotonic() >= end:
             return
