@@ -50,6 +50,8 @@ class EngineSettings:
     """Minimum intersection over union of two masks of the same object."""
 
     # Cameras
+    camera_distance: float = 0.5
+    """Time to the next key frame after one that confirms no mask. In less time, a slow thing would show no motion."""
     camera_flow_size: int = 320
     """The option ``flow_size`` if frames do not wait. It divides the usual widths, which makes the reduction cheap."""
     camera_link_side: int = 128

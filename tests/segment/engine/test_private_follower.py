@@ -87,6 +87,10 @@ def test_the_choice_among_a_speaker_a_guest_a_cat_and_a_passer_by(object, sides)
     assert {own.side for own in shown([[SPEAKER], group], object)[-1]} == sides
 
 
+def test_the_largest_subject_stays_beside_a_slightly_larger_one():
+    assert shown([[SPEAKER]] + [[SPEAKER, Thing(140, 95)]] * 5, "largest") == [[SPEAKER]] * 6
+
+
 def test_a_speaker_whom_the_detector_misses_stays_and_keeps_a_passer_by_out():
     missed = SPEAKER._replace(score=0.3)
     assert shown([[SPEAKER], [missed, Thing(200, 35)]])[-1] == [missed]

@@ -120,7 +120,7 @@ class _KeyframeThread:
         self._has_cut = True
         """Whether a shot has begun since that key frame."""
         self._time = self.next_time = -np.inf
-        """Of that key frame, and when the next one is due: at once, until one confirms the propagated mask."""
+        """Of that key frame, and when the next one is due."""
         self.predicted_iou: float | None = None
 
     @property
@@ -151,7 +151,7 @@ class _KeyframeThread:
             return None
         self._propagator.renew(keyframe, self._flow)
         self.predicted_iou = predicted_iou
-        self.next_time = self._time + (SETTINGS.longest_distance if keyframe.confirms else 0)
+        self.next_time = self._time + (SETTINGS.longest_distance if keyframe.confirms else SETTINGS.camera_distance)
         return keyframe
 
     def close(self) -> None:

@@ -96,11 +96,13 @@ class PrivateFollower(SubjectFollower):
         living = [own for own in living if kind in (None, own.kind) and _is_alive(own, changed, followed)]
         moving = [] if living or kind is not None else self._moving_things(frame, now, last)
         subjects = [DetectedSubject(own.probability, is_living=True) for own in self._nearest(living, followed)]
-        if self._had_motion:  # a screen that lights up changes only once
+        # A screen that lights up changes only once.
+        if self._had_motion or any(item.role is Role.THING for item in self._objects):
             subjects += moving
         self._had_motion = bool(moving)
-        if self._choice.object == LARGEST:
-            return sorted(subjects, key=lambda own: _area(own.probability))[-1:]
+        if self._choice.object == LARGEST:  # followed pixels count twice, so that two similar people do not take turns
+            weight = 1 + np.any([np.zeros(size, bool), *followed], axis=0)
+            return sorted(subjects, key=lambda own: float((weight * own.probability).sum()))[-1:]
         return subjects
 
     def _moving_things(self, frame: FrameState, now: _Keyframe, last: _Keyframe) -> list[DetectedSubject]:

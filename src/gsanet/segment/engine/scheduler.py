@@ -110,9 +110,9 @@ class KeyframeScheduler(Follower):
 
     def _has_new_content(self, frame: FrameState, maps: ObjectMaps) -> bool:
         """Whether the flow fails to explain a *frame* by the last key frame, beside the objects and these *maps*."""
-        assert frame.reduced is not None and self._key_image is not None and frame.to_keyframe is not None
-        images, size = [frame.reduced, self._key_image], (frame.reduced.shape[0], frame.reduced.shape[1])
-        if (table := brightness_table(frame.reduced)) is not None:
+        assert self._key_image is not None and frame.to_keyframe is not None
+        images, size = [frame.get_reduced(), self._key_image], frame.get_reduced().shape[:2]
+        if (table := brightness_table(images[0])) is not None:
             images = [cv2.LUT(image, table) for image in images]
         changed = photometric_similarity(images[0], images[1], resize_flow(frame.to_keyframe.flow, size)) < THRESHOLD
         before = resize(self._foreground, size)

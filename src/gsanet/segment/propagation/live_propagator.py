@@ -51,8 +51,8 @@ class LivePropagator:
 
     @property
     def doubt(self) -> float:
-        """The share of the last mask that is uncertain. It is 1 without an object, because one may enter."""
-        return self._propagator.doubt if self._propagator else 1
+        """The share of the last mask that is uncertain."""
+        return self._propagator.doubt if self._propagator else 0
 
     def step(self, frame: FrameState) -> ProbMap:
         """Map (h,w) of the next frame. It is empty until its shot has a key frame with an object."""
