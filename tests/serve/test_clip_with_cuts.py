@@ -12,7 +12,7 @@ from typer.testing import CliRunner
 from fake_networks import FakeTracker
 from gsanet import Segmenter
 from gsanet.cli.app import app
-from gsanet.segment.engine.pipeline import Pipeline
+from gsanet.segment.engine import pipeline
 from gsanet.segment.resume_point import ResumePoint
 from gsanet.serve.job import ServedJob
 from gsanet.serve.previews import PREVIEW, decode_ids, read_mask, write_frame
@@ -137,11 +137,11 @@ def test_a_click_on_the_page_changes_only_its_shot(clip, queue, correct, finishe
     ids=["all", "id", "hint", "mask"],
 )
 def test_a_stopped_run_keeps_its_objects_and_segments_only_the_rest(clip, monkeypatch, options, stop):
-    segmenter, starts, read = Segmenter.from_pretrained(backdrop="none", **options), [], Pipeline._read
+    segmenter, starts, read = Segmenter.from_pretrained(backdrop="none", **options), [], pipeline.frames_from
     *_, last = finished = (whole := [*segmenter.stream(clip)])[: stop + 1]
     views = {item.id: result for result in finished for item in result.objects if item.picked}
     resume = ResumePoint(last, views, max(item.id for result in finished for item in result.objects))
-    monkeypatch.setattr(Pipeline, "_read", lambda self: starts.append(next(read(self)).name) or read(self))
+    monkeypatch.setattr(pipeline, "frames_from", lambda *where: starts.append(next(read(*where)).name) or read(*where))
     for new, old in zip(segmenter.stream(clip, resume=resume), whole[stop + 1 :], strict=True):
         assert (new.index, new.time, new.shot) == (old.index, old.time, old.shot)
         assert new.ids[CENTER[::-1]] == old.ids[CENTER[::-1]]

@@ -44,10 +44,10 @@ def live(
         blur: Strength of the background blur, from 1 to 100.
         virtual_camera: Also show the result as a camera that calls can choose. It needs the package pyvirtualcam.
         object: Show only people, only animals, the largest subject, or also those far behind it. By default, it shows
-            the people and animals near the camera, or else a thing that moves.
+            the people and animals near the camera, or else an object that moves.
         camera_size: Ask the camera for this size, such as 1280x720.
         camera_fps: Ask the camera for this frame rate.
-        backdrop: Key a screen of this color, such as green. It is slower, and keeps all things before the screen.
+        backdrop: Key a screen of this color, such as green. It is slower, and keeps all objects before the screen.
         matting: Network for the edges. It is slower.
     """
     from contextlib import nullcontext

@@ -44,6 +44,16 @@ class ObjectChoice:
     kind: int | None = None
     """Index in :data:`KINDS`."""
 
+    @property
+    def is_largest(self) -> bool:
+        """Whether it is the largest object."""
+        return self.object == LARGEST
+
+    @property
+    def is_all(self) -> bool:
+        """Whether it is all objects, of any kind."""
+        return self.object == ALL and self.kind is None
+
 
 def prompt_text(value: Any) -> Any:
     """Numbers of Python programs as on the command line: ``(320, 180)`` is ``320,180``. Spaces separate points."""

@@ -7,11 +7,10 @@ import numpy as np
 import pytest
 
 from fake_networks import FakeTracker
-from gsanet import GsanetError, Segmenter, open_clip
+from gsanet import GsanetError, Options, Segmenter, open_clip
 from gsanet.segment.engine.private_follower import PrivateFollower
 from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.networks.detector import Detection, Kind
-from gsanet.segment.object_choice import ObjectChoice, parse_object_choice
 
 SIZE = (144, 256)
 
@@ -45,7 +44,7 @@ def shown(keyframes, object=None, light=lambda _: 1):
     def find(frame):
         return np.max([own.map for own in keyframes[frame.info.index]], axis=0)
 
-    follower = PrivateFollower(tracker, 112, find, parse_object_choice(object, None) or ObjectChoice())
+    follower = PrivateFollower(tracker, 112, find, Options(object=object))
     for index, things in enumerate(keyframes):
         image = texture(0)
         for own in things:

@@ -17,7 +17,7 @@ from gsanet.segment.motion.camera import CameraTracker
 from gsanet.segment.motion.frames import DetectedSubject, FrameState, ObjectMaps
 from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.networks.tracker import FrameFeatures, Tracker
-from gsanet.segment.object_choice import ALL, LARGEST, ObjectChoice
+from gsanet.segment.options import Options
 from gsanet.segment.propagation.background import MaskedImage, align_plate
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import THRESHOLD, iou_at_least, large_components, object_mask
@@ -54,14 +54,14 @@ class PrivateFollower(SubjectFollower):
 
     Args:
         find: runs GSA-Net.
-        choice: a kind, the largest subject, or all subjects at any distance.
+        options: their ``object`` is a kind, the largest subject, or all subjects at any distance.
     """
 
     def __init__(
-        self, network: Tracker, input_side: int, find: Callable[[FrameState], ProbMap], choice: ObjectChoice
+        self, network: Tracker, input_side: int, find: Callable[[FrameState], ProbMap], options: Options
     ) -> None:
         super().__init__(network, input_side)
-        self._find, self._choice = find, choice
+        self._find, self._choice, self._kind = find, options.choice, options.kind
 
     def start_shot(self, frame: FrameState) -> ObjectMaps:
         self._last: _Keyframe | None = None
@@ -85,7 +85,7 @@ class PrivateFollower(SubjectFollower):
         return maps
 
     def _choose(self, frame: FrameState) -> list[DetectedSubject]:
-        size, kind = frame.get_reduced().shape[:2], self._choice.kind
+        size, kind = frame.get_reduced().shape[:2], self._kind
         things = FrameFeatures.of(frame, self._network).things
         living = [own._replace(probability=resize(own.probability, size)) for own in things if own.kind != Kind.OTHER]
         living = [own for own in living if own.score >= SETTINGS.candidate]
@@ -100,7 +100,8 @@ class PrivateFollower(SubjectFollower):
         if self._had_motion or any(item.role is Role.THING for item in self._objects):
             subjects += moving
         self._had_motion = bool(moving)
-        if self._choice.object == LARGEST:  # followed pixels count twice, so that two similar people do not take turns
+        if self._choice and self._choice.is_largest:
+            # Followed pixels count twice, so that two similar people do not take turns.
             weight = 1 + np.any([np.zeros(size, bool), *followed], axis=0)
             return sorted(subjects, key=lambda own: float((weight * own.probability).sum()))[-1:]
         return subjects
@@ -119,7 +120,7 @@ class PrivateFollower(SubjectFollower):
 
         The size of an animal does not tell its distance.
         """
-        if self._choice == ObjectChoice(ALL):
+        if self._choice and self._choice.is_all:
             return living
         largest = max([0, *(_area(own.probability) for own in living), *(int(own.sum()) for own in followed)])
         min_area = SETTINGS.near_area * largest

@@ -8,7 +8,6 @@ from gsanet.segment.engine.private_follower import PrivateFollower
 from gsanet.segment.engine.tracking_pipeline import TrackingPipeline
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.networks.load import Networks
-from gsanet.segment.object_choice import ObjectChoice
 from gsanet.segment.options import AUTO, NO_BACKDROP, Options
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip
@@ -26,12 +25,11 @@ class PrivatePipeline(TrackingPipeline):
     """Its results have no IDs. A backdrop is keyed only if it is named, because a key adds the things before it."""
 
     def __init__(self, networks: Networks, clip: Clip) -> None:
-        options = networks.options
-        self._choice = options.choice or ObjectChoice()
+        self._given_options = options = networks.options
         backdrop = NO_BACKDROP if options.backdrop == AUTO else options.backdrop
         super().__init__(networks.with_options(object=None, backdrop=backdrop), clip, threads=False, wait=False)
 
     def _follow_camera(self, frames: Iterable[FrameState]) -> Followed:
-        follower = PrivateFollower(self._tracker, self.tracker_side, self._saliency.find, self._choice)
+        follower = PrivateFollower(self._tracker, self.tracker_side, self._saliency.find, self._given_options)
         fps = float(self.clip.fps)
         return follow_camera(frames, iter, follower, self.options, self._propagation, fps, Waiting.NONE)

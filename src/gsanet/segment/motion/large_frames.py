@@ -6,10 +6,10 @@ memory. A second decoder reads them again instead, and the tracker gets reduced 
 Above 1280x720, only the frames between key frames wait without their images. That changes no mask.
 """
 
-from collections.abc import Callable, Generator, Iterator
-from contextlib import contextmanager
+from collections.abc import Generator, Iterator
+from contextlib import closing, contextmanager
 
-from gsanet.segment.motion.frames import FrameInfo
+from gsanet.segment.motion.frames import FrameInfo, Reread
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip, Frame
 from gsanet.video.color.yuv import Pixels
@@ -18,13 +18,13 @@ NETWORK_SIDE = 1920
 """Long side of the reduced images that wait for the tracker."""
 
 
-def frames_from(clip: Clip, start: int) -> Iterator[Frame]:
+def frames_from(clip: Clip, start: int) -> Generator[Frame, None, None]:
     """The frames of a clip from the index *start* on."""
-    return clip.frames_at(range(start, clip.length or 0)) if start else iter(clip)
+    yield from clip.frames_at(range(start, clip.length or 0)) if start else iter(clip)
 
 
 @contextmanager
-def reread_images(clip: Clip, start: int = 0) -> Iterator[Callable[[FrameInfo], Pixels]]:
+def reread_images(clip: Clip, start: int = 0) -> Iterator[Reread]:
     """Decodes the clip again from frame *start*. Yields a function that returns the images of frames, in order.
 
     That function raises a GsanetError if the clip has changed in the meantime.
@@ -37,11 +37,8 @@ def reread_images(clip: Clip, start: int = 0) -> Iterator[Callable[[FrameInfo], 
             raise clip_changed_error(clip, info.index)
         return frame.pixels
 
-    try:
+    with closing(frames):
         yield image_of
-    finally:
-        if isinstance(frames, Generator):
-            frames.close()
 
 
 def clip_changed_error(clip: Clip, index: int) -> GsanetError:
