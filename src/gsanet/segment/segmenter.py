@@ -249,7 +249,7 @@ class Segmenter:
                 raise GsanetError("a private session never waits: leave out slots and wait")
             check_private(options)
             wait = False
-        elif slots or options.choice or (wait is None and options.given["quality"] != "fast"):
+        elif slots or options.choice or (wait is None and not options.is_fast):
             wait = True
         return LiveSegmenter(self.runtime, options, check_fps(fps), slots, wait, private)
 

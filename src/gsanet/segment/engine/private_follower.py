@@ -4,6 +4,7 @@ A clip always has a subject, and later frames can vote on it. A camera may show 
 """
 
 from collections.abc import Callable
+from functools import reduce
 from typing import NamedTuple
 
 import cv2
@@ -11,11 +12,12 @@ import numpy as np
 
 from gsanet.flow.warping import color_similarity
 from gsanet.segment.engine.association import around, share_in
+from gsanet.segment.engine.follower import add_maps
 from gsanet.segment.engine.objects import ClipObject, Role
 from gsanet.segment.engine.subject_follower import SubjectFollower
 from gsanet.segment.motion.camera import CameraTracker
 from gsanet.segment.motion.frames import DetectedSubject, FrameState, ObjectMaps
-from gsanet.segment.networks.detector import Detection, Kind
+from gsanet.segment.networks.detector import Detection, Kind, find_living
 from gsanet.segment.networks.tracker import FrameFeatures, Tracker
 from gsanet.segment.options import Options
 from gsanet.segment.propagation.background import MaskedImage, align_plate
@@ -35,7 +37,7 @@ class _Keyframe(NamedTuple):
     @property
     def covered(self) -> ProbMap:
         """Their map (h,w)."""
-        return _sum([own.probability for own in self.living], self.image.shape[:2])
+        return _sum_maps([own.probability for own in self.living], self.image.shape[:2])
 
     def changes_since(self, last: "_Keyframe", foreground: ProbMap) -> Mask:
         """The pixels (h,w) that have changed, unless the camera's motion explains it, or somebody has uncovered them.
@@ -44,9 +46,9 @@ class _Keyframe(NamedTuple):
             foreground: map (h,w) of what does not show the camera's motion.
         """
         aligned = align_plate(MaskedImage(last.image, last.covered), CameraTracker(self.image, foreground))
-        reliable = _sum([own.probability for own in self.living if own.is_living], self.image.shape[:2])
+        reliable = _sum_maps(find_living(self.living, self.image.shape[:2]), self.image.shape[:2])
         uncovered = around(object_mask(aligned.probability)) & ~object_mask(reliable)
-        return _differs(self.image, last.image) & _differs(self.image, aligned.image) & ~uncovered
+        return _changed_pixels(self.image, last.image) & _changed_pixels(self.image, aligned.image) & ~uncovered
 
 
 class PrivateFollower(SubjectFollower):
@@ -72,7 +74,7 @@ class PrivateFollower(SubjectFollower):
     def step(self, frame: FrameState) -> ObjectMaps:
         time, size = frame.info.time, frame.get_reduced().shape[:2]
         frame.detections = self._choose(frame)
-        frame.saliency = frame.subjects = _sum([own.probability for own in frame.detections], size)
+        frame.saliency = frame.subjects = _sum_maps([own.probability for own in frame.detections], size)
         chosen = object_mask(frame.subjects)
         for item in self._objects:
             if time - self._chosen_at[item] > SETTINGS.resting_time:
@@ -108,7 +110,7 @@ class PrivateFollower(SubjectFollower):
 
     def _moving_things(self, frame: FrameState, now: _Keyframe, last: _Keyframe) -> list[DetectedSubject]:
         """The pieces of GSA-Net's map that move. It does not run if nothing has changed."""
-        if _differs(now.image, last.image).mean() < SETTINGS.lost:
+        if _changed_pixels(now.image, last.image).mean() < SETTINGS.lost:
             return []
         found = resize(self._find(frame), now.image.shape[:2])
         changed = now.changes_since(last, found)
@@ -144,11 +146,11 @@ def _area(probability: ProbMap) -> int:
     return int(object_mask(probability).sum())
 
 
-def _differs(image: ImageArray, other: ImageArray) -> Mask:
+def _changed_pixels(image: ImageArray, other: ImageArray) -> Mask:
     """The pixels (h,w) of two images that differ, after the camera's change of exposure and white balance."""
     gains = np.median((image[::4, ::4] + 1.0) / (other[::4, ::4] + 1.0), axis=(0, 1))
     return color_similarity(image, cv2.transform(other, np.diag(gains))) < THRESHOLD
 
 
-def _sum(maps: list[ProbMap], size: tuple[int, int]) -> ProbMap:
-    return np.minimum(sum(maps, np.zeros(size, np.float32)), 1)
+def _sum_maps(maps: list[ProbMap], size: tuple[int, int]) -> ProbMap:
+    return reduce(add_maps, maps, np.zeros(size, np.float32))

@@ -18,7 +18,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.segment.label_images import nearest_label
-from gsanet.segment.object_choice import ALL, LARGEST, ObjectChoice, PointOrBox
+from gsanet.segment.object_choice import ALL, ObjectChoice, PointOrBox
 from gsanet.segment.result import FrameResult
 from gsanet.segment.resume_point import ResumePoint
 from gsanet.segment.selection.result_buffer import ResultBuffer
@@ -107,7 +107,7 @@ class _ObjectSelector:
     @property
     def is_final(self) -> bool:
         """Whether later frames of this shot cannot change the selection."""
-        return self._online or not (self._open_hints or self._choice.object == LARGEST)
+        return self._online or not (self._open_hints or self._choice.is_largest)
 
     def restore(self, resume: ResumePoint) -> None:
         """Takes the objects that a stopped run has chosen, in the place of the hints."""
@@ -134,7 +134,7 @@ class _ObjectSelector:
         for tracked in result.objects:
             self._all_ids.add(tracked.id)
             self._total_areas[tracked.id] += tracked.area
-        if self._choice.object == LARGEST:
+        if self._choice.is_largest:
             self._selected_ids = {id for id, _ in self._total_areas.most_common(1)}
         for hint in list(self._open_hints):
             hint_time = start_time if hint.time is None else hint.time
