@@ -111,6 +111,15 @@ def test_a_round_portrait_with_a_margin_is_a_scene():
     assert keyed(compose(flat(WHITE), (disk, textured(WALL)), (BUST * disk, BROWN)), BUST * disk).backdrop is None
 
 
+@pytest.mark.parametrize("found", [(60, 60, 160, 110), (95, 80, 125, 100)], ids=["bright half", "detail"])
+def test_a_round_photograph_above_a_title_keeps_its_dark_half(found):
+    photograph, title = textured((150, 130, 110)), letters(50, 170)
+    photograph[110:] *= 0.12
+    photograph[120:140, 100:120] = 0
+    image = compose(flat((0, 0, 0)), (DISC, photograph), (title, WHITE))
+    assert alpha_error(keyed(image, DISC * shape("rectangle", found)), DISC + title) < 0.04
+
+
 def test_a_reflection_stays_out():
     box, mirrored = shape("rectangle", (150, 40, 230, 120)), shape("rectangle", (150, 120, 230, 200))
     image = compose(flat(WHITE), (0.3 * mirrored, textured(BROWN)), (box, textured(BROWN)))
@@ -136,12 +145,12 @@ def test_a_wall_above_a_floor_is_no_backdrop():
     assert keyed(image, DISC).backdrop is None
 
 
-@pytest.mark.parametrize("screen", [lit(GREEN), flat(GREEN)], ids=["lit", "flat"])
-def test_stands_edges_and_markers_of_a_green_screen_stay_out(screen):
+@pytest.mark.parametrize(("screen", "adds_things"), [(lit(GREEN), True), (flat(GREEN), False)], ids=["lit", "people"])
+def test_stands_edges_and_markers_of_a_green_screen_stay_out(screen, adds_things):
     room = shape("rectangle", (0, 0, 50, HEIGHT)) + shape("rectangle", (350, 0, WIDTH, HEIGHT))
     stand, marker = shape("rectangle", (300, 20, 304, HEIGHT)), shape("rectangle", (90, 50, 96, 56))
     image = compose(screen, (room, textured(WALL)), (stand + marker, (20, 20, 20)), (BUST, textured(BROWN)))
-    result = keyed(image, BUST)
+    result = keyed(image, BUST, BackdropFinder(adds_things=adds_things))
     assert result.backdrop and alpha_error(result, BUST) < 0.01
 
 

@@ -1,24 +1,33 @@
 """Finds the plain backdrop of a shot, and corrects the masks of the networks with it.
 
-A drawn backdrop keeps all that differs from it. A filmed screen keys what the networks have chosen. Before anything
-else, such as a wall or the sky, the networks decide alone.
+A drawn backdrop or screen keeps all that differs from it. A filmed screen keys what the networks have chosen.
+Before anything else, such as a wall or the sky, the networks decide alone.
 """
 
 from collections.abc import Callable
 from dataclasses import replace
-from functools import cache, cached_property, partial
-from typing import NamedTuple
+from functools import cache, partial
 
 import cv2
 import numpy as np
 
-from gsanet.segment.backdrop.bars import area_between_bars, scaled_place, without_bars
+from gsanet.segment.backdrop.bars import area_between_bars, without_bars
 from gsanet.segment.backdrop.drawn import FAINT, Separation, separate
-from gsanet.segment.backdrop.screen import ScreenMattes, find_screen, has_hue_of, is_smooth, purity, screen_color
+from gsanet.segment.backdrop.pictures import is_scene, round_picture_with_title
+from gsanet.segment.backdrop.screen import (
+    ScreenMattes,
+    drawn_screen_color,
+    find_screen,
+    has_hue_of,
+    is_smooth,
+    purity,
+    screen_color,
+)
 from gsanet.segment.backdrop.surface import (
+    FLAT,
+    ROUNDING,
     TOLERANCE,
     Backdrop,
-    band_width,
     border_of,
     difference,
     fit_stripes,
@@ -27,14 +36,15 @@ from gsanet.segment.backdrop.surface import (
     median_color,
     with_shading,
 )
+from gsanet.segment.backdrop.view import FrameView, KeyedFrame, share
 from gsanet.segment.options import AUTO, NO_BACKDROP
 from gsanet.utils.colors import parse_color
-from gsanet.utils.masks import THRESHOLD, bounding_box, dilated, eroded, fill_holes, object_mask, overlapping_components
+from gsanet.utils.masks import THRESHOLD, dilated, eroded
 from gsanet.utils.timing import timed
 from gsanet.utils.types import Color, ImageArray, Place, ProbMap
-from gsanet.video.color.yuv import Pixels, mean_level, resized_rgb
+from gsanet.video.color.yuv import Pixels, mean_level
 from gsanet.video.images.io import Mask
-from gsanet.video.resize import Array, limited_size, resize
+from gsanet.video.resize import resize
 
 _VIDEO_SIDE, _PHOTO_SIDE = 640, 1280
 """Long side of the masks. The cut-out has the resolution of the frame."""
@@ -51,6 +61,9 @@ _NAMED_COLOR = 100
 _MIN_SURROUND = 0.4
 """Lowest share of the ring around a subject that shows its backdrop."""
 
+_MIN_SCREEN = 0.2
+"""Lowest share of a drawn screen in all that is not the subject. A banner has less."""
+
 _EXACT = 1
 """Largest difference of most pixels of a drawn backdrop from its surface. Real light is less regular."""
 
@@ -60,41 +73,39 @@ _LIGHT_CHANGE = 0.1
 _WHITE: Color = (255, 255, 255)
 
 
-class KeyedFrame(NamedTuple):
-    """A frame after :meth:`BackdropFinder.key`."""
-
-    probability: ProbMap
-    backdrop: Backdrop | None = None
-    by_color: float = 0
-    """The share of the mask that its colors prove."""
-
-    def corrected_iou(self, predicted: float | None) -> float | None:
-        """The IoU that the tracker has *predicted*, without its doubt about this share."""
-        return None if predicted is None else predicted + (1 - predicted) * self.by_color
-
-
 class BackdropFinder:
     """Keys the consecutive frames of a clip.
 
     Args:
         choice: the option ``backdrop``.
         is_photo: whether the clip has one frame, which may take longer.
+        is_live: whether it is from a camera. The room beside its screen must never show.
         adds_things: whether things that the networks have left out join the masks.
     """
 
     def __init__(
-        self, choice: str = AUTO, threshold: float = THRESHOLD, *, is_photo: bool = False, adds_things: bool = True
+        self,
+        choice: str = AUTO,
+        threshold: float = THRESHOLD,
+        *,
+        is_photo: bool = False,
+        is_live: bool = False,
+        adds_things: bool = True,
     ) -> None:
         self._side = _PHOTO_SIDE if is_photo else _VIDEO_SIDE
         self._choice, self._threshold, self._adds_things = choice, threshold, adds_things
         self._color = None if choice in (AUTO, NO_BACKDROP) else parse_color(choice)
+        self._names_screen = self._color is not None and is_key_color(self._color)
+        self._is_live, self._keeps_effects = is_live, adds_things and not is_live
         self.start_shot()
 
     def start_shot(self) -> None:
         """Lets the next frame decide anew."""
         self._is_drawn: bool | None = None
         self._screen: Color | None = None
+        self._drawn_screen: Color | None = None
         self._judged_light: float | None = None
+        self._has_subject = False
 
     def key(self, pixels: Pixels, probability: ProbMap, alpha: ImageArray | None = None) -> KeyedFrame:
         """The map of the next frame (H,W,3). It is 0 in black bars, and where the source is transparent.
@@ -112,20 +123,44 @@ class BackdropFinder:
 
     @timed("smooth")
     def _key(self, pixels: Pixels, area: Place, probability: ProbMap, alpha: ImageArray | None) -> KeyedFrame | None:
-        thumbnail = _View(pixels, area, probability, self._threshold, _THUMBNAIL)
+        thumbnail = FrameView(pixels, area, probability, self._threshold, _THUMBNAIL)
         if min(thumbnail.size) < _SMALLEST:
             return None
-        view = cache(partial(_View, pixels, area, probability, self._threshold, self._side))
+        view = cache(partial(FrameView, pixels, area, probability, self._threshold, self._side))
+        light, last = mean_level(pixels), self._judged_light
+        is_due = last is None or abs(light - last) > _LIGHT_CHANGE * last
+        self._has_subject = self._has_subject or bool(thumbnail.mask.any())
+        if alpha is None and not self._is_live and (is_due or self._drawn_screen):
+            self._drawn_screen = self._find_drawn_screen(thumbnail)
+        if color := self._drawn_screen:
+            screen = Backdrop(color, np.full_like(view().image, color), is_drawn=True, is_key=True)
+            return self._key_screen(view(), screen, keeps_all=self._keeps_effects)
         if self._is_drawn is not False and (keyed := self._key_drawn(thumbnail, view, alpha)):
             return keyed
-        self._judge_screen(thumbnail, mean_level(pixels))
-        return None if self._screen is None else self._key_screen(view(), self._screen)
+        self._judge_screen(thumbnail, light, is_due)
+        keeps_all = self._keeps_effects and self._names_screen and not self._has_subject
+        if self._screen and (filmed := find_screen(view().image, view().mask, self._screen)):
+            return self._key_screen(view(), filmed, keeps_all=keeps_all)
+        # Something may cover all of the named screen, as a closed curtain does.
+        return KeyedFrame(view().pad(np.ones(view().size, np.float32))) if keeps_all else None
+
+    def _find_drawn_screen(self, view: FrameView) -> Color | None:
+        """The color of a drawn screen in a thumbnail. Its things may reach the border, and later cover all of it."""
+        if (color := self._drawn_screen or drawn_screen_color(view.image)) is None:
+            return None
+        if self._color and not (self._names_screen and _is_like(np.array([[color]], np.uint8), self._color)):
+            return None
+        is_large = share(_is_near(view.image, color, TOLERANCE), ~view.mask) > _MIN_SCREEN
+        is_behind = not view.mask.any() or share(_is_like(view.image, color), view.ring) > _MIN_SURROUND
+        if self._drawn_screen or self._color:
+            return color if is_large or is_behind else None
+        return color if is_large and is_behind and fit_stripes(view.image, ~view.mask) is None else None
 
     def _key_drawn(
-        self, thumbnail: "_View", open_view: Callable[[], "_View"], alpha: ImageArray | None
+        self, thumbnail: FrameView, open_view: Callable[[], FrameView], alpha: ImageArray | None
     ) -> KeyedFrame | None:
         """The first frame that shows anything decides whether a shot is drawn. A clip may fade in."""
-        if alpha is not None and _share(thumbnail.crop(alpha) < 128, thumbnail.ring) > _MIN_SURROUND:
+        if alpha is not None and share(thumbnail.crop(alpha) < 128, thumbnail.ring) > _MIN_SURROUND:
             view = open_view()
             backdrop = Backdrop(_WHITE, np.full_like(view.image, 255), is_drawn=True, alpha=view.crop(alpha))
         elif (surface := self._drawn_surface(thumbnail)) is None:
@@ -137,6 +172,8 @@ class BackdropFinder:
             view = open_view()
             backdrop = replace(_with_detail(surface, view), is_forced=self._color is not None)
         things = separate(view.image, backdrop, view.mask)
+        if self._adds_things and (disk := round_picture_with_title(difference(view.image, backdrop.plate))) is not None:
+            things = things._replace(subject=things.subject | disk)
         if self._is_drawn is None:
             self._is_drawn = self._decide(backdrop, things)
         if not self._is_drawn:
@@ -145,7 +182,7 @@ class BackdropFinder:
         plate = cv2.copyTo(view.image, (dilated(things.shadows, 2) & ~mask).view(np.uint8), backdrop.plate.copy())
         return view.keyed(mask, replace(backdrop, plate=plate, alpha=None if backdrop.alpha is None else alpha))
 
-    def _drawn_surface(self, view: "_View") -> Backdrop | None:
+    def _drawn_surface(self, view: FrameView) -> Backdrop | None:
         """The flat color, the gradient or the stripes of a thumbnail, if it has such a backdrop."""
         image, visible = view.image, ~dilated(view.mask, 1)
         border = border_of(view.size) & visible
@@ -157,12 +194,15 @@ class BackdropFinder:
         surface = fit_surface(image, visible, color) if stripes is None else stripes
         distance = difference(image, surface)
         if self._is_drawn or is_forced:  # things may cover much of it
-            is_plain = max(_share(distance <= TOLERANCE, own) for own in (border, view.ring)) > _MIN_SURROUND
+            is_plain = max(share(distance <= TOLERANCE, own) for own in (border, view.ring)) > _MIN_SURROUND
         else:
             is_flat = stripes is not None or np.ptp(surface, axis=(0, 1)).max() <= TOLERANCE // 2
-            rounding = is_flat and is_key_color(color)  # one step of chroma is two steps of RGB
-            is_plain = _share(distance <= _EXACT + rounding, border) > (0.7 if is_flat else 0.95)
-            is_plain &= _share(distance <= TOLERANCE, view.ring) > _MIN_SURROUND
+            if is_flat and is_key_color(color):  # things may cover its border
+                is_plain = max(share(distance <= ROUNDING, own) for own in (border, visible)) > FLAT
+            else:
+                is_plain = share(distance <= _EXACT, border) > (FLAT if is_flat else 0.95)
+            is_logo = self._adds_things and round_picture_with_title(distance) is not None
+            is_plain &= is_logo or share(distance <= TOLERANCE, view.ring) > _MIN_SURROUND
             is_plain &= is_flat or screen_color(image, view.mask, view.ring) is None
         return Backdrop(color, surface, is_drawn=True, is_key=_is_key_for(view, color)) if is_plain else None
 
@@ -171,35 +211,33 @@ class BackdropFinder:
         color = backdrop.color
         if backdrop.is_forced and not backdrop.is_key:
             return True
-        if _is_picture(things):
+        if is_scene(things):
             return False
         if not (is_key_color(color) or min(color) >= 255 - TOLERANCE or max(color) <= TOLERANCE):
             # A wall has such a pale color. Its room shows at the border of the frame, or this cuts off the subject.
             return not (things.has_clutter or (things.subject & border_of(things.subject.shape)).any())
-        if things.has_clutter:  # or lettering that slides in
+        is_effect = self._keeps_effects and backdrop.is_key and not things.subject.any()
+        if things.has_clutter and not is_effect:  # or lettering that slides in
             self._screen = color if backdrop.is_key else None
             return None
         return True
 
-    def _judge_screen(self, view: "_View", light: float) -> None:
+    def _judge_screen(self, view: FrameView, light: float, is_due: bool) -> None:
         """Looks for a screen when a subject appears, and again when the *light* changes."""
-        last = self._judged_light
-        is_due = last is None or abs(light - last) > _LIGHT_CHANGE * last
         if self._color is not None:
-            if is_key_color(self._color) and (is_due or self._screen is None):
+            if self._names_screen and (is_due or self._screen is None):
                 self._screen, self._judged_light = _named_screen(view, self._color), light
         elif is_due and view.mask.any():
-            still_shows = self._screen and _share(_is_like(view.image, self._screen), view.ring) > _MIN_SURROUND
+            still_shows = self._screen and share(_is_like(view.image, self._screen), view.ring) > _MIN_SURROUND
             self._screen = screen_color(view.image, view.mask, view.ring) or (self._screen if still_shows else None)
             self._judged_light = light
 
-    def _key_screen(self, view: "_View", color: Color) -> KeyedFrame | None:
-        if (screen := find_screen(view.image, view.mask, color)) is None:
-            return None
-        return view.keyed(ScreenMattes(view.image, screen, view.mask).keyed_mask(self._adds_things), screen)
+    def _key_screen(self, view: FrameView, screen: Backdrop, *, keeps_all: bool) -> KeyedFrame:
+        mattes = ScreenMattes(view.image, screen, view.mask)
+        return view.keyed(mattes.all_things() if keeps_all else mattes.keyed_mask(self._adds_things), screen)
 
 
-def _with_detail(surface: Backdrop, view: "_View") -> Backdrop:
+def _with_detail(surface: Backdrop, view: FrameView) -> Backdrop:
     """The drawn *surface* of a thumbnail at the size of a *view*, with its soft shadows."""
     visible = ~dilated(view.mask, 2)
     stripes = fit_stripes(view.image, visible)
@@ -207,8 +245,8 @@ def _with_detail(surface: Backdrop, view: "_View") -> Backdrop:
     return replace(with_shading(view.image, plate, visible, surface.color), is_drawn=True, is_key=surface.is_key)
 
 
-def _is_near(image: ImageArray, color: Color) -> Mask:
-    return difference(image, np.full_like(image, color)) <= _NAMED_COLOR
+def _is_near(image: ImageArray, color: Color, limit: int = _NAMED_COLOR) -> Mask:
+    return difference(image, np.full_like(image, color)) <= limit
 
 
 def _is_like(image: ImageArray, key: Color) -> Mask:
@@ -216,76 +254,14 @@ def _is_like(image: ImageArray, key: Color) -> Mask:
     return purity(image, key) >= purity(np.array([[key]], np.uint8), key) / 3
 
 
-def _named_screen(view: "_View", named: Color) -> Color | None:
+def _named_screen(view: FrameView, named: Color) -> Color | None:
     """The color in a thumbnail that the user means. It may lie inside the subject, as a display does."""
     shows = eroded(_is_like(view.image, named) & is_smooth(view.image), 1)
     return median_color(view.image[shows]) if shows.any() else None
 
 
-def _is_key_for(view: "_View", color: Color) -> bool:
+def _is_key_for(view: FrameView, color: Color) -> bool:
     """Whether a *color* is saturated, and most of the subject has another hue."""
     plate = np.full_like(view.image, color)
     subject = view.mask & (difference(view.image, plate) > 2 * TOLERANCE)
-    return is_key_color(color) and _share(~(has_hue_of(view.image, plate) & _is_like(view.image, color)), subject) > 0.5
-
-
-def _is_picture(things: Separation) -> bool:
-    """Whether the other things are a scene around the subject, as in a round or square photograph with a margin."""
-    rest = things.others | things.shadows
-    whole = fill_holes(overlapping_components(rest | things.subject, things.subject))
-    inner, outer = bounding_box(things.subject, band_width(rest.shape)), bounding_box(whole)
-    if inner is None or outer is None or (rest & whole).mean() < 0.1:
-        return False
-    sides = sum((out.start < own.start) + (own.stop < out.stop) for own, out in zip(inner, outer, strict=True))
-    y, x = np.meshgrid(*(np.linspace(-1, 1, side) for side in whole[outer].shape), indexing="ij")
-    is_regular = any(np.mean(whole[outer] == shape) > 0.95 for shape in (True, np.hypot(x, y) <= 1))
-    return sides >= (2 if is_regular else 4)
-
-
-class _View:
-    """The part of a frame between its black bars, with the mask of the networks. The frame has the long *side*."""
-
-    def __init__(self, pixels: Pixels, area: Place, probability: ProbMap, threshold: float, side: int) -> None:
-        self._whole = limited_size(pixels.shape[:2], side)
-        self._area = scaled_place(area, pixels.shape, self._whole)
-        self._pixels, self._probability, self._threshold = pixels, probability, threshold
-        rows, columns = self._area
-        self.size = (rows.stop - rows.start, columns.stop - columns.start)
-
-    @cached_property
-    def image(self) -> ImageArray:
-        """RGB (h,w,3). Most frames of a shot without a backdrop never need it."""
-        return np.ascontiguousarray(resized_rgb(self._pixels, self._whole)[self._area])
-
-    @cached_property
-    def mask(self) -> Mask:
-        """Of the networks, (h,w)."""
-        return np.ascontiguousarray(object_mask(resize(self._probability, self._whole), self._threshold)[self._area])
-
-    @cached_property
-    def ring(self) -> Mask:
-        """Around the subject of a thumbnail, beyond its hair. Without one, it is all that is not in the mask."""
-        ring = dilated(self.mask, 5) & ~dilated(self.mask, 2)
-        return ring if ring.any() else ~self.mask
-
-    def keyed(self, mask: Mask, backdrop: Backdrop) -> KeyedFrame:
-        """The whole frame, from the *mask* and the *backdrop* of this part."""
-        by_color = _share(difference(self.image, backdrop.plate) >= FAINT, mask) if backdrop.alpha is None else 1
-        noise = None if backdrop.noise is None else self.pad(backdrop.noise)
-        whole = replace(backdrop, plate=self.pad(backdrop.plate), noise=noise)
-        return KeyedFrame(self.pad(mask.astype(np.float32)), whole, by_color)
-
-    def crop(self, alpha: ImageArray) -> ImageArray:
-        """The same part of a plane (H,W)."""
-        return np.ascontiguousarray(resize(alpha, self._whole)[self._area])
-
-    def pad(self, values: Array) -> Array:
-        """*values* (h,w) or (h,w,3) of this part, with black bars."""
-        whole = np.zeros((*self._whole, *values.shape[2:]), values.dtype)
-        whole[self._area] = values
-        return whole
-
-
-def _share(mask: Mask, where: Mask) -> float:
-    """The share of the pixels *where* that are in a *mask*; 1 without such pixels."""
-    return float(mask[where].mean()) if where.any() else 1.0
+    return is_key_color(color) and share(~(has_hue_of(view.image, plate) & _is_like(view.image, color)), subject) > 0.5

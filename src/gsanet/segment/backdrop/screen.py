@@ -1,4 +1,4 @@
-"""Filmed green and blue screens: the color difference, the clean plate, and the mattes that the networks give.
+"""Filmed and drawn screens: the color difference, the clean plate, and the mattes that the networks give.
 
 The key is that of Vlahos, as in "Blue Screen Matting" (Smith and Blinn, 1996).
 """
@@ -9,10 +9,13 @@ import cv2
 import numpy as np
 
 from gsanet.segment.backdrop.surface import (
+    FLAT,
+    ROUNDING,
     TOLERANCE,
     Backdrop,
     band_width,
     border_of,
+    difference,
     fill_in,
     largest_channel,
     median_color,
@@ -27,6 +30,10 @@ _MIN_PURITY: dict[Color, float] = {(0, 255, 0): 0.25, (0, 0, 255): 0.45}
 
 _MIN_DIFFERENCE = 20
 """Of a screen. In less light, noise would decide the key."""
+
+_DRAWN_KEYS: tuple[Color, ...] = ((0, 255, 0), (0, 0, 255), (255, 0, 255))
+_DRAWN_PURITY, _DRAWN_DIFFERENCE = 0.5, 100
+"""Lowest values of a drawn screen. Paler colors and other hues are a part of a design, whose shapes may share them."""
 
 _FOLIAGE = 52
 """Hue in steps of two degrees. Leaves and grass are yellower."""
@@ -73,13 +80,41 @@ def screen_color(image: ImageArray, mask: Mask, ring: Mask) -> Color | None:
     """
     hue = cv2.cvtColor(image, cv2.COLOR_RGB2HSV)[..., 0]
     for key, minimum in _MIN_PURITY.items():
-        difference = color_difference(image, key)
-        shows = ring & (purity(image, key) >= minimum) & (difference >= _MIN_DIFFERENCE) & (hue >= _FOLIAGE)
+        excess = color_difference(image, key)
+        shows = ring & (purity(image, key) >= minimum) & (excess >= _MIN_DIFFERENCE) & (hue >= _FOLIAGE)
         smooth = shows & is_smooth(image)
         if shows.sum() > 2 / 3 * ring.sum() and smooth.sum() > ring.sum() / 3:
-            tinted = mask & (difference > CLIP * np.median(difference[smooth]))
+            tinted = mask & (excess > CLIP * np.median(excess[smooth]))
             return None if tinted.sum() > mask.sum() / 2 else median_color(image[smooth])
     return None
+
+
+def has_screen_color(image: ImageArray) -> Mask:
+    """The pixels (h,w) of an *image* (h,w,3) with a color in which screens are drawn: vivid green, blue or magenta."""
+    vivid = (
+        (purity(image, key) >= _DRAWN_PURITY) & (color_difference(image, key) >= _DRAWN_DIFFERENCE)
+        for key in _DRAWN_KEYS
+    )
+    return reduce(np.logical_or, vivid)
+
+
+def drawn_screen_color(thumbnail: ImageArray) -> Color | None:
+    """The most frequent of these colors, if it is flat and no mere spot. Real light spreads a color."""
+    colors, counts = np.unique(thumbnail[has_screen_color(thumbnail)].view("V3"), return_counts=True)
+    if not len(colors):
+        return None
+    red, green, blue = colors[counts.argmax()].tobytes()
+    distance = difference(thumbnail, np.full_like(thumbnail, (red, green, blue)))
+    is_flat = np.mean(distance <= ROUNDING) > max(0.01, FLAT * np.mean(distance <= TOLERANCE))
+    return (red, green, blue) if is_flat else None
+
+
+def is_screen(backdrop: Backdrop) -> bool:
+    """Whether the color difference keys a *backdrop*: if it is filmed, or drawn in one color of a screen."""
+    if not backdrop.is_drawn:
+        return True
+    plate = backdrop.plate[::8, ::8]
+    return backdrop.is_key and bool(has_screen_color(plate)[plate.any(2)].all())  # apart from black bars
 
 
 def find_screen(image: ImageArray, mask: Mask, color: Color) -> Backdrop | None:
@@ -103,7 +138,8 @@ def spread(values: ImageArray, known: Mask) -> ProbMap:
 def clear_difference(screen: Backdrop) -> ProbMap:
     """The color difference (h,w) from which a pixel is transparent."""
     own = color_difference(screen.plate, screen.color).astype(np.float32)
-    return np.maximum(own - np.maximum(CLIP * own, 0 if screen.noise is None else screen.noise), 1)
+    noise = screen.tolerance if screen.noise is None else np.maximum(CLIP * own, screen.noise)
+    return np.maximum(own - noise, 1)
 
 
 class ScreenMattes:
@@ -115,15 +151,17 @@ class ScreenMattes:
         """Pixels by which the outline of the networks may be wrong."""
         self.difference, self.clear = color_difference(image, screen.color), clear_difference(screen)
         self.alpha = 1 - self.difference / self.clear
+        self.clip = 0 if screen.is_drawn else CLIP
+        """Alpha this close to 0 or 1 is noise."""
         inside = eroded(mask, self._rim)
         clearly = inside & (self.alpha < _CLEARLY) & has_hue_of(image, screen.plate)
-        self.core = inside & ~overlapping_components(inside & (self.alpha < 1 - CLIP), clearly)
+        self.core = inside & ~overlapping_components(inside & (self.alpha < 1 - self.clip), clearly)
         """Stays solid, such as a bluish shirt. It lacks gaps, veils and glass."""
 
     def garbage(self, stops: Mask) -> Mask:
         """Markers, stands and other things: all that is apart from the subject, or reaches the *stops* (h,w)."""
         near = dilated(self._mask, self._rim)
-        parts = (self.alpha > CLIP) & ~near
+        parts = (self.alpha > self.clip) & ~near
         attached = overlapping_components(parts, dilated(near, 1))
         dropped = (parts & ~attached) | overlapping_components(parts, stops & ~dilated(self._mask, self._band))
         return (dilated(dropped, self._rim + 1) | ~dilated(near | attached, 1)) & ~self._mask
@@ -131,10 +169,16 @@ class ScreenMattes:
     def keyed_mask(self, adds_parts: bool) -> Mask:
         """The subject without its gaps. Parts that touch it join it, unless they reach the border of the frame."""
         stops = border_of(self._mask.shape) if adds_parts else ~self._mask
-        visible = (self.alpha > CLIP) & ~self.garbage(stops)
+        visible = (self.alpha > self.clip) & ~self.garbage(stops)
         # Thin parts count if they are mostly opaque. The outline of the networks holds, because a key widens it.
         beyond = visible & ~dilated(self._mask, self._rim) & ((self.alpha > 0.5) | eroded(visible, self._rim))
         return self.core | overlapping_components(visible & (self._mask | dilated(beyond, self._rim)), self._mask)
+
+    def all_things(self) -> Mask:
+        """All that covers the screen, without a garbage matte. Faint parts count if they are wide, as smoke is."""
+        solid = self.alpha > 0.5
+        faint = eroded((self.alpha > self.clip) & ~dilated(solid, self._rim), self._rim)
+        return self.core | solid | ((self.alpha > self.clip) & dilated(faint, self._band))
 
 
 def has_hue_of(image: ImageArray, plate: ImageArray) -> Mask:

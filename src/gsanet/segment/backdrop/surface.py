@@ -14,6 +14,12 @@ from gsanet.video.resize import limit_size, resize, resize_mask
 TOLERANCE = 8
 """Largest difference of a channel from the backdrop that encoders cause."""
 
+ROUNDING = 2
+"""Largest difference of most pixels of a drawn, saturated color. One step of chroma is two steps of RGB."""
+
+FLAT = 0.7
+"""Lowest share of the pixels of a flat backdrop that have its exact color."""
+
 _BAND = 0.02
 """Distance to which hair and leaves reach beyond a mask of the networks, relative to the long side."""
 
@@ -131,7 +137,12 @@ def fit_stripes(image: ImageArray, visible: Mask) -> ImageArray | None:
     if is_clear.mean() < 0.8 or steps.max(initial=0) <= 2 * TOLERANCE or np.mean(steps <= 1) < 0.9:
         return None
     rows = colors[(np.cumsum(is_clear) - 1).clip(0)]
-    return np.repeat(rows[:, None], image.shape[1], axis=1)
+    stripes = np.repeat(rows[:, None], image.shape[1], axis=1)
+    fits, fits_one_color = (
+        np.count_nonzero(difference(image, own) <= TOLERANCE)
+        for own in (stripes, np.full_like(image, median_color(colors)))
+    )
+    return stripes if fits >= fits_one_color else None  # things at both borders are no stripe
 
 
 def with_shading(image: ImageArray, surface: ImageArray, visible: Mask, color: Color) -> Backdrop:

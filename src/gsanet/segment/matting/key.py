@@ -1,6 +1,6 @@
 """Alpha and colors before a known backdrop, at the resolution of the frame.
 
-A filmed screen has its own key (:mod:`gsanet.segment.matting.screen_key`). The rest of this module is for drawn ones.
+Screens have their own key (:mod:`gsanet.segment.matting.screen_key`). The rest of this module is for other backdrops.
 
 A pixel mixes the color of the object with that of the backdrop. The first comes from opaque pixels nearby, and the
 second is known. Alpha is the pixel's position on the line between both, as in "A Bayesian Approach to Digital Matting"
@@ -16,7 +16,7 @@ from numpy.typing import NDArray
 
 from gsanet.segment.backdrop.bars import area_between_bars
 from gsanet.segment.backdrop.drawn import FAINT
-from gsanet.segment.backdrop.screen import color_difference
+from gsanet.segment.backdrop.screen import color_difference, is_screen
 from gsanet.segment.backdrop.surface import (
     TOLERANCE,
     Backdrop,
@@ -68,7 +68,7 @@ def key_alpha(
     crop = _Crop(as_rgb(padded_crop(pixels, place)), mask, band, math.ceil(max(size) / max(backdrop.plate.shape)))
     if backdrop.alpha is not None:
         alpha, colors = crop.of_cutout(backdrop.alpha[place])
-    elif backdrop.is_drawn:
+    elif not is_screen(backdrop):
         alpha, colors = crop.unmix(resize(backdrop.plate, size)[place], backdrop)
         if backdrop.is_key:
             remove_spill(colors, alpha, backdrop.color, max(size))

@@ -1,10 +1,12 @@
-"""Alpha and colors before a filmed screen, at the resolution of the frame: a color difference key."""
+"""Alpha and colors before a filmed or drawn screen, at the resolution of the frame: a color difference key."""
 
 import cv2
 import numpy as np
 
 from gsanet.segment.backdrop.screen import CLIP, ScreenMattes, color_difference, spread
 from gsanet.segment.backdrop.surface import Backdrop, band_width
+from gsanet.segment.matting.guided_filter import box_mean
+from gsanet.segment.matting.spill import remove_spill
 from gsanet.utils.masks import dilated, eroded
 from gsanet.utils.types import Color, ImageArray, Place, ProbMap
 from gsanet.video.color.yuv import Pixels, resized_rgb
@@ -16,6 +18,9 @@ _CELLS = 6
 
 _REACH = 3
 """Depth to which the light of a screen tints the object, in bands."""
+
+_WINDOW, _EPSILON = 5, 100
+"""Side in pixels in which alpha is fitted to luma, and the variance of luma below which there is no edge."""
 
 
 def key_screen(
@@ -31,9 +36,11 @@ def key_screen(
 
     mattes = ScreenMattes(resized_rgb(frame, (mask.shape[0], mask.shape[1])), screen, mask)
     # The rim of a greenish part is solid where it has the color of the core beside it.
-    solid = np.maximum(spread(mattes.difference, mattes.core), CLIP * mattes.clear)
+    solid = np.maximum(spread(mattes.difference, mattes.core), mattes.clip * mattes.clear)
     clear, span = (enlarged(cv2.convertScaleAbs(own)) for own in (mattes.clear, (mattes.clear - solid).clip(1)))
     opacity = cv2.divide(cv2.subtract(clear, color_difference(image, screen.color)), span, scale=255)
+    if screen.is_drawn:  # the luma of a filmed screen has noise
+        opacity = _with_detail_of_luma(opacity, image)
     opacity = cv2.max(cv2.min(opacity, soft_matte(~mattes.garbage(~mask))), soft_matte(mattes.core))
     alpha, colors = opacity.astype(np.float32) / np.float32(255), image.copy()
 
@@ -44,8 +51,23 @@ def key_screen(
         # Where the garbage matte cuts the subject from a desk, the pixel has no screen in it.
         share = np.minimum(own / full.clip(1).astype(np.float32), 1 - alpha.take(soft))[:, None]
         colors.reshape(-1, 3)[soft] = np.rint((mixed - share * plate) / (1 - share)).clip(0, 255)
-    _despill(colors, alpha, screen.color, band_width(frame.shape))
+    if screen.is_drawn:  # it may cast no light, so the tint is measured
+        remove_spill(colors, alpha, screen.color, max(frame.shape))
+    else:
+        _despill(colors, alpha, screen.color, band_width(frame.shape))
     return alpha, colors
+
+
+def _with_detail_of_luma(opacity: ImageArray, image: ImageArray) -> ImageArray:
+    """Sharpens the *opacity* (H,W) of a key. It comes from chroma, which videos store at half the resolution."""
+    luma, alpha = cv2.cvtColor(image, cv2.COLOR_RGB2GRAY).astype(np.float32), opacity.astype(np.float32)
+    blurred = cv2.GaussianBlur(luma, (3, 3), 0)
+    mean = box_mean(blurred, _WINDOW)
+    covariance = box_mean(blurred * alpha, _WINDOW) - mean * box_mean(alpha, _WINDOW)
+    slope = covariance / (box_mean(blurred * blurred, _WINDOW) - mean * mean + _EPSILON)
+    detail = slope * (luma - cv2.GaussianBlur(blurred, (3, 3), 0))
+    sharp = cv2.add(cv2.GaussianBlur(alpha, (3, 3), 0), detail, dtype=cv2.CV_8U)
+    return np.asarray(cv2.copyTo(sharp, opacity))  # the pure screen stays clear
 
 
 def _despill(colors: ImageArray, alpha: ProbMap, key: Color, band: int) -> None:
