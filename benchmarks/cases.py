@@ -55,6 +55,8 @@ CASES = {
     "pot": Case("117_spout_without_pot/clip", 0, [(35, 2, 85, 35), (20, 62, 70, 90)], []),
     "trousers": Case("118_two_cats/clip", 0, [(68, 89, 85, 99)], [(93, 45, 100, 80)]),
     "hard-shadow": Case("119_hard_shadow/clip", 0, [(47, 73, 51, 79)], [(52.5, 70, 65, 90)]),
+    "curtain": Case("125_effects_on_green/curtain", 2, [(0, 0, 25, 100), (75, 0, 100, 100)], [(40, 0, 60, 100)]),
+    "tent": Case("131_tent_behind/clip", 10, [(54, 55, 62, 85)], [(76, 0, 100, 100)]),
 }
 
 

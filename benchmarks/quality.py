@@ -18,7 +18,19 @@ import numpy as np
 import onnxruntime
 from belongings import Faults
 from cached_session import CachedSession, prune_cache
-from quality_sets import ALPHA_ERRORS, FAULTS, HELD_OUT_MODEL, HELD_OUT_SETS, KEY_GAINS, SETS, SHARED, WARNINGS, Score
+from quality_sets import (
+    ALPHA_ERRORS,
+    FAULTS,
+    FLASHES,
+    HELD_OUT_MODEL,
+    HELD_OUT_SETS,
+    HOLDERS,
+    KEY_GAINS,
+    SETS,
+    SHARED,
+    WARNINGS,
+    Score,
+)
 
 from gsanet import Segmenter
 from gsanet.evaluation.compare import bootstrap
@@ -38,6 +50,9 @@ def print_set(name: str, scores: dict[str, Score], stored: dict[str, list[float]
     differences = [score.mean - stored[clip][0] for clip, score in scores.items() if clip in stored]
     change = f"{bootstrap(np.array(differences)):+.1f}" if differences else ""
     print(f"| **{name}** | mean | **{mean:.1f}** | {right} of {len(scores)} right | {change} |", flush=True)
+    if FLASHES:
+        print(f"| {name} | flashing pieces | {sum(FLASHES)} | in {np.count_nonzero(FLASHES)} of {len(FLASHES)} | |")
+        FLASHES.clear()
 
 
 def print_unsure(group: str, js: np.ndarray, is_unsure: np.ndarray) -> None:
@@ -88,7 +103,8 @@ def main() -> None:
             if not arguments.clips or clip in arguments.clips.split(","):
                 mean, lowest = scores[clip] = score(segmenter.with_options(**changes))
                 change = f"{mean - before[clip][0]:+.1f}" if clip in before else ""
-                print(f"| {name} | {clip} | {mean:.1f} | {lowest:.1f} | {change} |", flush=True)
+                note = " (its holder does not count)" * (clip in HOLDERS)
+                print(f"| {name} | {clip}{note} | {mean:.1f} | {lowest:.1f} | {change} |", flush=True)
         if scores:
             print_set(name, scores, before)
         if arguments.store:

@@ -3,6 +3,7 @@
 The sets are in `../shared`, or in the folder GSANET_SHARED:
 
 - subjects, moving, everyday: J of the labelled frames. A clip is right if no such frame has a J below 90.
+  The holder of the teddy does not count. His outline covers most of the frame, so that clip mainly scores recall.
 - between: the same for frames between the key frames of `subjects`, if label_between.py has labelled them.
 - held: J with the things that subjects hold and wear, in clips from COCO (belongings.py) and in those of `subjects`.
 - every_frame: clips with true alpha in all frames. The score is the share of the cut-outs without a visible fault.
@@ -26,7 +27,7 @@ from __future__ import annotations
 
 import os
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import closing
 from functools import cache, partial
 from itertools import islice, pairwise, product
@@ -41,6 +42,7 @@ from belongings import Label, find_faults, find_owners, render_owner
 from cases import CASES, Case, case_j
 from edges import edge_error
 from even_photos import even_photos
+from flashes import find_flashes
 from fur import render_fur
 from objects import ObjectSequence, load_sequence, render_clip
 from rooms import FPS, ROOMS, render_room, room_files
@@ -69,6 +71,11 @@ FAULT_DISTANCE, FAULT_AREA = 4, 40
 IGNORED = 128
 """Value of pixels in a label that do not count."""
 
+HOLDERS = {
+    "teddy": [(0, 0), (100, 0), (100, 100), (86, 100), (70, 90), (54, 88), (50, 100), (0, 100)],
+}
+"""People who are neither right nor wrong: a model-labelled outline for all labelled frames, in percent of the frame."""
+
 
 class Score(NamedTuple):
     """Of a clip, in percent."""
@@ -89,6 +96,22 @@ def frame_j(result: FrameResult, mask: np.ndarray, truth: np.ndarray, group: str
     return j
 
 
+FLASHES: list[int] = []
+"""The number of flashing pieces in each clip of the running set."""
+
+
+def stream(segmenter: Segmenter, clip: Path | list[np.ndarray]) -> Generator[FrameResult, None, None]:
+    """The results of a *clip*. The flashing pieces in all that are read are recorded in :data:`FLASHES`."""
+    masks = []
+    try:
+        with closing(segmenter.stream(clip)) as results:
+            for result in results:
+                masks.append(result.low_res_probability > result.threshold)
+                yield result
+    finally:
+        FLASHES.append(sum(1 for _ in find_flashes(masks)))
+
+
 Clips = Iterator[tuple[str, Callable[[Segmenter], Score]]]
 """The name of each clip, and a function that scores it."""
 
@@ -104,10 +127,13 @@ def labelled_frames(
 ) -> Iterator[tuple[FrameResult, np.ndarray, np.ndarray]]:
     """Result, mask and label of the frames that have a file in the folder *labels*."""
     files = {int(file.stem): file for file in labels.glob("*.png")}
-    with closing(segmenter.stream(clip)) as results:
+    with closing(stream(segmenter, clip)) as results:
         for result in results:
             if file := files.pop(result.index, None):
                 label = cv2.imread(str(file), cv2.IMREAD_GRAYSCALE)
+                if holder := HOLDERS.get(clip.stem):
+                    corners = np.rint(np.multiply(holder, label.shape[::-1]) / 100).astype(np.int32)
+                    label = np.maximum(label, cv2.fillPoly(np.zeros_like(label), [corners], IGNORED))
                 mask = cv2.resize(result.mask.view(np.uint8), label.shape[::-1], interpolation=cv2.INTER_NEAREST) > 0
                 yield result, mask, label
             if not files:
@@ -139,7 +165,7 @@ def held_clips() -> Clips:
 def score_owner(file: Path, label: Label, sways: bool, segmenter: Segmenter) -> Score:
     """J of a person of COCO with the things."""
     frames, labels = zip(*render_owner(file, label, sways=sways), strict=True)
-    results = zip(segmenter.stream([*frames]), labels, strict=True)
+    results = zip(stream(segmenter, [*frames]), labels, strict=True)
     return score_held((result, result.mask, own) for result, own in results)
 
 
@@ -183,7 +209,7 @@ def alpha_clips(folder: str) -> Clips:
 def score_alpha(clip: Path, alphas: Path, segmenter: Segmenter) -> Score:
     """Share of the frames without a fault, such as a lost hand. Their errors are recorded in :data:`ALPHA_ERRORS`."""
     scores = []
-    for result, truth in zip(segmenter.stream(clip), np.load(alphas)["alpha"] / 255, strict=True):
+    for result, truth in zip(stream(segmenter, clip), np.load(alphas)["alpha"] / 255, strict=True):
         errors = np.abs(result.matte / 65535 - truth)
         sides = (cv2.distanceTransform(side.view(np.uint8), cv2.DIST_L2, 3) for side in (truth > 0.5, truth <= 0.5))
         has_fault = np.count_nonzero(errors[sum(sides) >= FAULT_DISTANCE] > 0.5) > FAULT_AREA
@@ -242,7 +268,7 @@ def score_video(name: str, segmenter: Segmenter) -> Score:
     """J&F of a video, without its first and last frame."""
     frames = davis_videos()[name].frames
     scores = []
-    for result, frame in zip(segmenter.stream([read_rgb(frame.rgb) for frame in frames]), frames, strict=True):
+    for result, frame in zip(stream(segmenter, [read_rgb(frame.rgb) for frame in frames]), frames, strict=True):
         truth = read_mask_annotation(frame.gt)
         scores.append((frame_j(result, result.mask, truth, "davis") + 100 * boundary_accuracy(result.mask, truth)) / 2)
     return Score(float(np.mean(scores[1:-1])), min(scores[1:-1]))

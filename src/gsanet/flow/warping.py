@@ -13,7 +13,7 @@ from gsanet.utils.types import ImageArray, ProbMap
 
 Array = TypeVar("Array", NDArray[np.float32], NDArray[np.uint8])
 
-_COLOR_DIFFERENCE = 15.0
+COLOR_DIFFERENCE = 15.0
 """Standard deviation of the color difference, of 255, averaged over the channels and a window of 5 x 5."""
 
 _INVERSION_STEPS = 2
@@ -51,7 +51,7 @@ def color_similarity(image: ImageArray, other: ImageArray) -> ProbMap:
     """How much each pixel of an *image* (h,w,3) equals that of an *other* one, from 0 to 1."""
     difference = cv2.transform(cv2.absdiff(image, other), np.full((1, 3), 1 / 3, np.float32))
     squared = np.square(cv2.blur(difference, (5, 5)), dtype=np.float32)
-    return cv2.exp(np.float32(-0.5 / _COLOR_DIFFERENCE**2) * squared)
+    return cv2.exp(np.float32(-0.5 / COLOR_DIFFERENCE**2) * squared)
 
 
 class AccumulatedFlow(NamedTuple):

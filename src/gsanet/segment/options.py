@@ -150,7 +150,7 @@ class Options:
 
     See :mod:`gsanet.segment.engine.smoothing`."""
     clean: bool = True
-    """Remove specks and fill small holes.
+    """Remove specks and small holes, and those that flicker.
 
     See :mod:`gsanet.segment.engine.cleaning`."""
     refine: Annotated[str | None, BeforeValidator(_refiner_name)] = None

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 import cv2
 import numpy as np
 
+from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import bounding_box, dilated, object_mask
 from gsanet.utils.timing import timed
@@ -25,6 +26,15 @@ def join_objects(maps: Sequence[ProbMap]) -> ProbMap:
     return np.where(between, closed, total)
 
 
+def without_specks(frame: FrameState, threshold: float) -> ProbMap:
+    """The map (h,w) of a finished frame without specks and small holes. That of a prompt holds exactly."""
+    if frame.is_given:
+        return frame.get_probability()
+    if frame.from_user and frame.maps:  # a small object of the user is no speck beside a large one
+        return join_objects([remove_specks(own, threshold) for own in frame.maps.values()])
+    return remove_specks(frame.get_probability(), threshold)
+
+
 @timed("smooth")
 def remove_specks(probability: ProbMap, threshold: float) -> ProbMap:
     """Removes specks and fills small holes in the mask of a map (H,W).
@@ -39,8 +49,11 @@ def remove_specks(probability: ProbMap, threshold: float) -> ProbMap:
 
 def _clean(probability: ProbMap, threshold: float) -> ProbMap:
     mask = object_mask(probability, threshold)
-    if len(cv2.findContours(mask.view(np.uint8), cv2.RETR_LIST, cv2.CHAIN_APPROX_SIMPLE)[0]) == 1:
-        return probability  # one piece without a hole
+    outlines, _ = cv2.findContours(mask.view(np.uint8), cv2.RETR_LIST, cv2.CHAIN_APPROX_SIMPLE)
+    # The outline of a hole runs through the pixels around it.
+    smallest = min(cv2.contourArea(own) - cv2.arcLength(own, closed=True) for own in outlines)
+    if len(outlines) == 1 or smallest > max(SETTINGS.max_speck, SETTINGS.max_hole) * np.count_nonzero(mask):
+        return probability
     _, labels, stats, _ = cv2.connectedComponentsWithStats(mask.view(np.uint8), connectivity=8)
     areas = stats[:, cv2.CC_STAT_AREA]
     largest = areas[1:].max(initial=0)  # label 0 is the background

@@ -1,18 +1,17 @@
-"""The last stage of every pipeline: it cleans and keys the maps, and turns them into results."""
+"""The last stage of every pipeline: it keys the maps, and turns them into results."""
 
 from collections.abc import Callable, Iterable, Iterator
 
-from gsanet.segment.backdrop.finder import BackdropFinder, KeyedFrame
-from gsanet.segment.engine.cleaning import join_objects, remove_specks
+from gsanet.segment.backdrop.finder import BackdropFinder
+from gsanet.segment.backdrop.view import KeyedFrame
 from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.engine.separate_things import SeparateThings
 from gsanet.segment.label_images import Ids, label_pixels
 from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.networks.load import Networks
-from gsanet.segment.options import NO_BACKDROP, Options
+from gsanet.segment.options import NO_BACKDROP
 from gsanet.segment.result import FrameResult, list_objects, no_image
 from gsanet.utils.masks import object_mask
-from gsanet.utils.types import ProbMap
 from gsanet.video.color.yuv import Pixels
 
 
@@ -24,6 +23,7 @@ def frame_results(
     *,
     with_ids: bool,
     is_photo: bool,
+    is_live: bool,
 ) -> Iterator[FrameResult]:
     """One result for each of the finished *frames*, and for each of their duplicates.
 
@@ -31,13 +31,15 @@ def frame_results(
         used_ids: of prompts and stored results. Objects that only a backdrop shows get others.
     """
     options, separate = networks.options, SeparateThings(ObjectManager(used_ids))
-    finder = BackdropFinder(options.backdrop, options.threshold, is_photo=is_photo, adds_things=options.kind is None)
+    finder = BackdropFinder(
+        options.backdrop, options.threshold, is_photo=is_photo, is_live=is_live, adds_things=options.kind is None
+    )
     for frame in frames:
         if frame.link is None:
             finder.start_shot()
             separate.start_shot()
         assert frame.render_flow is not None
-        keyed = KeyedFrame(_cleaned(frame, options))
+        keyed = KeyedFrame(frame.get_probability())
         if frame.info.image is not None and not frame.from_user:
             keyed = finder.key(frame.info.image, keyed.probability, frame.info.alpha)
         maps = frame.maps if frame.from_user else separate.renumber(frame.maps)
@@ -68,12 +70,3 @@ def frame_results(
                 ids = label_pixels(result.mask, maps) if ids is None else ids
                 result.ids, result.objects = ids.copy(), list_objects(ids)
             yield result
-
-
-def _cleaned(frame: FrameState, options: Options) -> ProbMap:
-    """The map (h,w) of all objects, without specks and small holes."""
-    if frame.is_given or not options.clean:
-        return frame.get_probability()
-    if frame.from_user and frame.maps:  # a small object of the user is no speck beside a large one
-        return join_objects([remove_specks(own, options.threshold) for own in frame.maps.values()])
-    return remove_specks(frame.get_probability(), options.threshold)

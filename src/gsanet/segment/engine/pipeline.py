@@ -7,13 +7,15 @@ it and fills in its own fields.
 from abc import ABC, abstractmethod
 from collections.abc import Container, Generator, Iterable, Iterator
 from contextlib import closing, nullcontext
+from dataclasses import replace
 from typing import Literal, TypeAlias
 
 import numpy as np
 
 from gsanet.flow.dis import DIS_METHODS
 from gsanet.runtime.allocator import give_back_freed_memory
-from gsanet.segment.engine.cleaning import join_objects
+from gsanet.segment.engine.cleaning import join_objects, without_specks
+from gsanet.segment.engine.flicker import remove_flicker
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.frame_results import frame_results
 from gsanet.segment.engine.live import Waiting, follow_camera
@@ -208,12 +210,28 @@ class Pipeline(ABC):
         with closing(states):
             yield from plan_frames(states, self._interval, online=self.options.online)
 
+    def _clean(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
+        """Removes specks, and what flickers. That needs later frames. Without the tracker, smoothing does this job."""
+        options = self.options
+        cleaned = (replace(frame, probability=without_specks(frame, options.threshold)) for frame in frames)
+        if options.online or not options.refine:
+            return cleaned
+        radius = min(WINDOW // 2, round(SETTINGS.lookahead / 3 * float(self.clip.fps)))
+        return remove_flicker(cleaned, radius, options.threshold)
+
     def _results(self, frames: Iterable[FrameState]) -> Iterator[FrameResult]:
+        frames = self._clean(frames) if self.options.clean else frames
         with (
             reread_images(self.clip, self._start) if self._reread_images else nullcontext(self._kept_image) as image_of
         ):
             yield from frame_results(
-                frames, self.networks, self._used_ids, image_of, with_ids=self._with_ids, is_photo=self.clip.length == 1
+                frames,
+                self.networks,
+                self._used_ids,
+                image_of,
+                with_ids=self._with_ids,
+                is_photo=self.clip.length == 1,
+                is_live=self.clip.live,
             )
 
     def _kept_image(self, info: FrameInfo) -> Pixels | None:

@@ -182,8 +182,8 @@ class FrameState:
         return probability if self.to_keyframe is None else self.to_keyframe.warp(probability)
 
     def get_reduced(self) -> ImageArray:
-        """:attr:`reduced`. Only valid before :meth:`finish`."""
-        assert self.reduced is not None, "this frame is finished"
+        """:attr:`reduced`. Only valid for a frame with flow."""
+        assert self.reduced is not None, "this frame has no reduced copy"
         return self.reduced
 
     def get_saliency(self) -> ProbMap:
@@ -205,5 +205,5 @@ class FrameState:
         """Stores the map and frees what only further predictions would need."""
         self.probability = probability
         self.inputs = self.saliency = self.subjects = self.frame_difference = self.to_keyframe = None
-        self.reduced = self.features = self._camera = self.next_keyframe = None
+        self.features = self._camera = self.next_keyframe = None
         self.references = self.detections = ()
