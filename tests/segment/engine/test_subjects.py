@@ -233,3 +233,12 @@ def test_the_furniture_of_an_empty_room_does_not_join_a_person_who_enters():
     images = [draw(own[:-1]) for own in things]
     maps = choose(things, found, images=images, weights=SUBJECT_WEIGHTS | {"bias": -7})
     assert shows(maps[16], MAN.probability) and not any(shows(own, CUSHION) for own in maps)
+
+
+@pytest.mark.parametrize(
+    ("may_be_other", "is_found", "is_person"), [(True, False, False), (False, False, True), (True, True, True)]
+)
+def test_a_large_doubtful_person_that_is_not_found_is_scenery(may_be_other, is_found, is_person):
+    tent = Detection(np.maximum(square(26), square(32)), Kind.PERSON, 0.9, 3, may_be_other)
+    for found in choose([[MAN, tent]] * 3, [MAN.probability + is_found * tent.probability] * 3, kind=Kind.PERSON):
+        assert shows(found, MAN.probability) and shows(found, tent.probability) == is_person

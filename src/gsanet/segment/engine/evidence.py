@@ -11,11 +11,11 @@ from gsanet.flow.dis import DISFlow
 from gsanet.flow.warping import color_similarity, photometric_similarity
 from gsanet.segment.engine.subject_features import subject_features
 from gsanet.segment.motion.frames import FrameState
-from gsanet.segment.networks.detector import Kind
+from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.networks.recognition import Appearance
 from gsanet.segment.networks.tracker import FrameFeatures, Tracker
 from gsanet.segment.propagation.background import MaskedImage
-from gsanet.utils.masks import CERTAIN, object_mask
+from gsanet.utils.masks import CERTAIN, THRESHOLD, object_mask, weighted_mean
 from gsanet.utils.types import ProbMap
 from gsanet.video.resize import resize
 
@@ -27,7 +27,8 @@ class Evidence:
         assert frame.saliency is not None
         self.info, self.time = replace(frame.info, image=None), frame.info.time
         self.saliency = frame.saliency
-        self.things = [thing for thing in FrameFeatures.of(frame, network).things if thing.is_candidate]
+        things = correct_kinds(FrameFeatures.of(frame, network).things, self.saliency)
+        self.things = [thing for thing in things if thing.is_candidate]
         size = (self.saliency.shape[0], self.saliency.shape[1])
         self.image = resize(frame.image, size)
         self._appearances: dict[int, Appearance] = {}
@@ -64,6 +65,8 @@ class Evidence:
         def similarity(to: int) -> float:
             return self._appearance(own).similarity(other._appearance(to))
 
+        if self._is_living[own] != other._is_living[number]:
+            return False
         best = similarity(number)
         return best >= minimum and all(similarity(rival) <= best for rival in range(len(other.things)))
 
@@ -93,3 +96,21 @@ class Evidence:
         """An *other* frame with its foreground, as the camera of this one shows it."""
         seen, (height, width) = MaskedImage(other.image, other._foreground), self.saliency.shape
         return seen.align(other._camera.homography(self.image), np.s_[0:height, 0:width])
+
+
+def correct_kinds(things: Sequence[Detection], saliency: ProbMap) -> list[Detection]:
+    """The *things*, with :attr:`Kind.OTHER` for scenery that the detector takes for clothes, such as a tent.
+
+    That is a doubtful person outside the *saliency* (h,w), who is larger than a sure person or animal in it.
+    """
+
+    def is_found(thing: Detection) -> bool:
+        return weighted_mean(resize(saliency, thing.probability.shape[:2]), thing.probability) > THRESHOLD
+
+    def is_scenery(thing: Detection) -> bool:
+        if thing.kind != Kind.PERSON or not thing.may_be_other or is_found(thing):
+            return False
+        sure = (own for own in things if own.kind != Kind.OTHER and not own.may_be_other)
+        return any(is_found(own) and own.probability.sum() < thing.probability.sum() for own in sure)
+
+    return [thing._replace(kind=Kind.OTHER) if is_scenery(thing) else thing for thing in things]

@@ -18,6 +18,8 @@ from gsanet.video.resize import resize
 
 MAX_DETECTIONS = 12
 
+_SIGNIFICANT = 0.05
+"""Probability of a kind below which it is ruled out."""
 
 ANIMALS = {"bird", "cat", "dog", "horse", "sheep", "cow", "elephant", "bear", "zebra", "giraffe"}
 """Classes of COCO."""
@@ -49,6 +51,8 @@ class Detection(NamedTuple):
     """IoU of its mask with the true one, as the network predicts it."""
     prominence: float
     """Logit: whether a photographer meant this thing."""
+    may_be_other: bool = False
+    """Whether the network gives :attr:`Kind.OTHER` a chance. For a real person, it hardly ever does."""
 
     @property
     def is_living(self) -> bool:
@@ -88,7 +92,9 @@ def suppress_overlaps(
         is_same = common >= THRESHOLD * (areas + areas[best] - common)
         voted = np.average(masks[is_same], axis=0, weights=scores[is_same] ** 2)
         probability = np.minimum(voted, 1 - taken[layer])
-        things.append(Detection(probability, Kind(kinds[best].argmax()), float(scores[best]), float(prominence[best])))
+        kind, odds = Kind(kinds[best].argmax()), np.exp(kinds[best] - kinds[best].max())
+        may_be_other = bool(odds[Kind.OTHER] > _SIGNIFICANT * odds.sum())
+        things.append(Detection(probability, kind, float(scores[best]), float(prominence[best]), may_be_other))
         taken[layer] = np.maximum(taken[layer], voted)
         is_covered = inside @ object_mask(taken[layer]).ravel().astype(np.float32) >= THRESHOLD * areas
         is_free &= ~is_same & ~(is_covered & (layers == layer))
