@@ -9,9 +9,12 @@ class EngineSettings:
 
     # Subjects and key frames
     lookahead: float = 1.0
-    """Time for which a frame with a new thing waits, so that later frames help to choose its subjects."""
+    """Time for which a frame with a new thing waits, so that later frames help to choose its subjects.
+
+    One with a loose piece or a hole waits a third as long.
+    """
     samples: tuple[float, ...] = (2, 4, 8, 16, 32)
-    """Times after it at which single frames are sampled, if the choice is in doubt."""
+    """Times after it at which single frames are sampled, if the choice is in doubt. ``fast`` takes every other one."""
     nearly_sure: float = 4.0
     """Later frames vote on a thing whose mean logit is less than this below 0."""
     still: float = 0.7

@@ -11,7 +11,7 @@ Queue = Literal["decoded", "found", "results", "rendered"]
 
 _SHARES: dict[Queue, tuple[float, int]] = {
     "decoded": (0.2, 16),
-    "found": (0.35, 8),
+    "found": (0.35, 4),
     "results": (0.2, 2),
     "rendered": (0.25, 2),
 }

@@ -78,7 +78,8 @@ class TrackingPipeline(Pipeline):
         found, follower = self._schedule(frames, self._follower())
         with ExitStack() as stack:
             stack.enter_context(closing(found))
-            chosen = self._choose(self._release_images(found, reread))
+            # The preset fast has no matting network, and spends that memory to decode each frame once.
+            chosen = self._choose(found if self.options.is_fast else self._release_images(found, reread))
             if not self.options.online and self.clip.length != 1:
                 follower = SecondPass(follower, self._tracker)
                 chosen = follower.read_ahead(chosen)
@@ -156,6 +157,7 @@ class TrackingPipeline(Pipeline):
     def _sample(self, after: FrameInfo, times: Sequence[float]) -> Iterator[FrameState]:
         """The frames at these *times* in seconds *after* one, with what GSA-Net finds. Online, none."""
         last = 0 if self.options.online else (self.clip.length or 0) - 2
+        times = times[::2] if self.options.is_fast else times
         indices = {min(last, after.index + round(seconds * self.clip.fps)) for seconds in times}
         later = sorted(index for index in indices if index > after.index)
         frames = sample_frames(self.clip, later, self.views, self.flow_source, image_side=NETWORK_SIDE, brighten=True)

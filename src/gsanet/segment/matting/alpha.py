@@ -87,7 +87,7 @@ class FilteredRegion(NamedTuple):
     cells: ImageArray
     """The reduced image in its own color space, (h,w,3)."""
     purity: ImageArray
-    """Share of each pixel's own color in the cut-out, from 0 to 255, (H,W). The rest is from pure neighbors."""
+    """Share of each pixel's own color in the cut-out, from 0 to 255, of any size. Pure neighbors give the rest."""
 
 
 AnyRegion: TypeAlias = Region | KeyedRegion | FilteredRegion

@@ -62,16 +62,17 @@ def _faded_colors(image: Pixels, region: FilteredRegion) -> list[ImageArray]:
     total = box_mean(weight, _NEIGHBORS)
     fills = [cv2.convertScaleAbs(box_mean(own * weight, _NEIGHBORS) / total) for own in cv2.split(cells)]
     if isinstance(image, YuvImage):
-        half = resize(share, (len(share) // 2, share.shape[1] // 2))
-        return [*map(_fade, planes_of(region.image), fills, (share, half, half))]
+        return [_fade(plane, fill, share) for plane, fill in zip(planes_of(region.image), fills, strict=True)]
     fill = region.image.colors_to_rgb(cv2.merge(fills)) if isinstance(region.image, YuvImage) else cv2.merge(fills)
     return [_fade(as_rgb(padded_crop(image, region.place)), fill, cv2.merge([share] * 3))]
 
 
 def _fade(plane: ImageArray, fill: ImageArray, share: ImageArray) -> ImageArray:
     """Mixes a *share* from 0 to 255 of a *plane* with a smaller *fill*."""
-    rest = cv2.multiply(resize(fill, plane.shape[:2]), ~share, scale=1 / 255)
-    return cv2.add(cv2.multiply(plane, share, scale=1 / 255), rest)
+    size = plane.shape[:2]
+    share = resize(share, size) if len(share) > len(plane) else share
+    rest = cv2.multiply(resize(fill, share.shape[:2]), ~share, scale=1 / 255)
+    return cv2.add(cv2.multiply(plane, resize(share, size), scale=1 / 255), resize(rest, size))
 
 
 def _rgb_colors(region: Region, opacity: ImageArray) -> ImageArray:

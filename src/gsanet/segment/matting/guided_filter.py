@@ -22,6 +22,9 @@ _CELLS = 320
 _WINDOW = 5
 """Side of a window, in cells. A larger one gains fur, and takes in more of a cluttered background."""
 
+_HALVED_CELL = 6
+"""From this side of a cell on, as at 1080p, alpha is computed at the resolution of chroma."""
+
 _EPSILON = 60
 """Variance of colors from 0 to 255 below which there is no edge."""
 
@@ -45,18 +48,22 @@ def filter_alpha(image: Pixels, probability: ProbMap, threshold: float) -> Filte
     place = _around(box[0], len(probability), height, cell), _around(box[1], probability.shape[1], width, cell)
     image, frame = padded_crop(image, place), np.s_[0:height, 0:width]
     rows, columns = cells = image.shape[0] // cell, image.shape[1] // cell
-    colors = cv2.merge([reduce_quickly(plane, cells) for plane in planes_of(image)])
+    planes = planes_of(image)
+    if cell >= _HALVED_CELL:
+        planes = [resize(plane, (image.shape[0] // 2, image.shape[1] // 2)) for plane in planes]
+    colors = cv2.merge([reduce_quickly(plane, cells) for plane in planes])
     reduced = probability
     if max(probability.shape) > 4 * _CELLS:  # resampling would skip pixels
         reduced = reduce_quickly(probability, limited_size(probability.shape, 2 * _CELLS))
     mask = resize(_sharpened(resample(reduced, frame, place, (2 * rows, 2 * columns)), threshold), cells)
-    alpha = _apply(_fit(colors, mask, _YUV_GAINS if isinstance(image, YuvImage) else (1, 1, 1)), image)
-    _remove_specks(alpha, mask, cell)
+    alpha = _apply(_fit(colors, mask, _YUV_GAINS if isinstance(image, YuvImage) else (1, 1, 1)), planes)
+    _remove_specks(alpha, mask)
     gain = 255 / (_PURE - _MIXED)
     purity = cv2.addWeighted(alpha, gain, alpha, 0, -gain * _MIXED, dtype=cv2.CV_8U)
     if purity.max() == 0:  # the filter has faded a tiny object
         alpha = resample(object_mask(probability, threshold).astype(np.float32), frame, place, image.shape)
         purity[:] = 255
+    alpha = resize(alpha, image.shape[:2])  # before the clipping, which keeps the outline sharp
     return FilteredRegion(place, alpha.clip(0, 1, alpha), image, colors, purity)
 
 
@@ -109,10 +116,10 @@ def _solve(upper_triangle: Sequence[ProbMap], right: ProbMap) -> ProbMap:
     return np.stack([(p - b * y - c * z) / a, y, z])
 
 
-def _apply(coefficients: Sequence[ProbMap], image: Pixels) -> ProbMap:
-    """Alpha (H,W) of an *image*, not clipped. Chroma is added first, at its own size."""
+def _apply(coefficients: Sequence[ProbMap], planes: Sequence[ImageArray]) -> ProbMap:
+    """Alpha (H,W) of the *planes* of an image, not clipped. Chroma is added first, at its own size."""
     *slopes, alpha = coefficients
-    channels = image.yuv if isinstance(image, YuvImage) else cv2.split(image)
+    channels = planes if len(planes) > 1 else cv2.split(planes[0])
     for slope, channel in zip(slopes[::-1], channels[::-1], strict=True):
         alpha, term = resize(alpha, channel.shape), resize(slope, channel.shape)
         term *= channel
@@ -120,13 +127,14 @@ def _apply(coefficients: Sequence[ProbMap], image: Pixels) -> ProbMap:
     return alpha
 
 
-def _remove_specks(alpha: ProbMap, mask: ProbMap, cell: int) -> None:
+def _remove_specks(alpha: ProbMap, mask: ProbMap) -> None:
     """Clears small spots of *alpha* (H,W) beside the *mask* of the cells. They come from noise or texture."""
+    cell = len(alpha) / len(mask)
     outlines, _ = cv2.findContours((alpha > VISIBLE).view(np.uint8), cv2.RETR_LIST, cv2.CHAIN_APPROX_SIMPLE)
     for outline in outlines:
         if 0 <= -cv2.contourArea(outline, oriented=True) < (2 * cell) ** 2:  # holes have the other orientation
             x, y, width, height = cv2.boundingRect(outline)
-            if mask[(y + height // 2) // cell, (x + width // 2) // cell] < 0.5:
+            if mask[int((y + height // 2) / cell), int((x + width // 2) / cell)] < 0.5:
                 cv2.drawContours(alpha, [outline], 0, 0, cv2.FILLED)
 
 

@@ -3,7 +3,8 @@
 A result follows many frames after its image was decoded. Above 2560x1440 the waiting images would take most of the
 memory. A second decoder reads them again instead, and the tracker gets reduced images.
 
-Above 1280x720, only the frames between key frames wait without their images. That changes no mask.
+Above 1280x720, only the frames between key frames wait without their images, except with ``fast``.
+That changes no mask.
 """
 
 from collections.abc import Generator, Iterator
