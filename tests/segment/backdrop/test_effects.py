@@ -87,3 +87,13 @@ def test_a_screen_ends_when_it_dissolves_into_a_scene():
     finder = BackdropFinder()
     assert keyed(compose(flat(BLUE), (CONFETTI, GRAY)), NOTHING, finder).backdrop
     assert np.array_equal(keyed(compose(textured(WALL), (DISC, BROWN)), DISC, finder).mask, DISC > 0.5)
+
+
+def test_a_frame_stays_if_the_networks_take_its_screen_for_the_subject():
+    screen = shape("rectangle", (20, 20, 360, 180))
+    assert alpha_error(keyed(compose(textured(BROWN), (screen, LIME)), screen), 1 - screen) < 0.03
+
+
+def test_thin_faint_rain_stays():
+    rain = 0.35 * sum(shape("rectangle", (x, 50, x + 2, 90)) for x in range(20, WIDTH, 40))
+    assert alpha_error(keyed(compose(flat(LIME), (rain, GRAY)), NOTHING), rain) < 0.4

@@ -150,11 +150,14 @@ class BackdropFinder:
             return None
         if self._color and not (self._names_screen and _is_like(np.array([[color]], np.uint8), self._color)):
             return None
-        is_large = share(_is_near(view.image, color, TOLERANCE), ~view.mask) > _MIN_SCREEN
+        shows = _is_near(view.image, color, TOLERANCE)
+        is_large = share(shows, ~view.mask) > _MIN_SCREEN
+        is_most = shows.mean() > 0.5  # the networks may take a framed screen for the subject
         is_behind = not view.mask.any() or share(_is_like(view.image, color), view.ring) > _MIN_SURROUND
         if self._drawn_screen or self._color:
-            return color if is_large or is_behind else None
-        return color if is_large and is_behind and fit_stripes(view.image, ~view.mask) is None else None
+            return color if is_most or is_large or is_behind else None
+        is_found = is_most or (is_large and is_behind)
+        return color if is_found and fit_stripes(view.image, ~view.mask) is None else None
 
     def _key_drawn(
         self, thumbnail: FrameView, open_view: Callable[[], FrameView], alpha: ImageArray | None

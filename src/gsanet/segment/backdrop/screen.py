@@ -175,10 +175,11 @@ class ScreenMattes:
         return self.core | overlapping_components(visible & (self._mask | dilated(beyond, self._rim)), self._mask)
 
     def all_things(self) -> Mask:
-        """All that covers the screen, without a garbage matte. Faint parts count if they are wide, as smoke is."""
-        solid = self.alpha > 0.5
-        faint = eroded((self.alpha > self.clip) & ~dilated(solid, self._rim), self._rim)
-        return self.core | solid | ((self.alpha > self.clip) & dilated(faint, self._band))
+        """All that covers the screen, without a garbage matte. The faint rim of a solid thing does not count."""
+        solid, visible = self.alpha > 0.5, self.alpha > self.clip
+        apart = visible & ~dilated(solid, self._rim)
+        smoke, rain = dilated(eroded(apart, self._rim), self._band), apart & (self.alpha > self.clip + CLIP)
+        return self.core | solid | (visible & smoke) | rain
 
 
 def has_hue_of(image: ImageArray, plate: ImageArray) -> Mask:

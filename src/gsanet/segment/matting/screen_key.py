@@ -39,9 +39,8 @@ def key_screen(
     solid = np.maximum(spread(mattes.difference, mattes.core), mattes.clip * mattes.clear)
     clear, span = (enlarged(cv2.convertScaleAbs(own)) for own in (mattes.clear, (mattes.clear - solid).clip(1)))
     opacity = cv2.divide(cv2.subtract(clear, color_difference(image, screen.color)), span, scale=255)
-    if screen.is_drawn:  # the luma of a filmed screen has noise
-        opacity = _with_detail_of_luma(opacity, image)
-    opacity = cv2.max(cv2.min(opacity, soft_matte(~mattes.garbage(~mask))), soft_matte(mattes.core))
+    highest, lowest = soft_matte(~mattes.garbage(~mask)), soft_matte(mattes.core)
+    opacity = cv2.max(cv2.min(opacity, highest), lowest)
     alpha, colors = opacity.astype(np.float32) / np.float32(255), image.copy()
 
     soft = np.flatnonzero((opacity > 0) & (opacity < 255))
@@ -51,7 +50,8 @@ def key_screen(
         # Where the garbage matte cuts the subject from a desk, the pixel has no screen in it.
         share = np.minimum(own / full.clip(1).astype(np.float32), 1 - alpha.take(soft))[:, None]
         colors.reshape(-1, 3)[soft] = np.rint((mixed - share * plate) / (1 - share)).clip(0, 255)
-    if screen.is_drawn:  # it may cast no light, so the tint is measured
+    if screen.is_drawn:  # its luma has no noise, and it may cast no light
+        alpha = cv2.max(_with_detail_of_luma(opacity, image), lowest).astype(np.float32) / np.float32(255)
         remove_spill(colors, alpha, screen.color, max(frame.shape))
     else:
         _despill(colors, alpha, screen.color, band_width(frame.shape))
