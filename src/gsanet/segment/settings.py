@@ -26,7 +26,7 @@ class EngineSettings:
     uncertain_area: float = 0.8
     """The same for the area in which the flow has become unreliable, also inside the objects."""
     fast_tolerance: float = 2.0
-    """Factor on these three limits with the preset ``fast``."""
+    """Factor on these three limits and on the next two times with the preset ``fast``."""
     longest_distance: float = 2.0
     """Time from one key frame to the next, at most."""
     longest_choice: float = 4.0

@@ -35,6 +35,7 @@ class KeyframeScheduler(Follower):
         longest: such intervals from one key frame to the next, at most.
         tolerance: scales the errors that need a key frame. Usually, it is one minus the option ``keyframe_overlap``.
         first_distance: intervals between key frames until the follower has segmented the first one of a shot.
+        longest_choice: as the setting of this name.
     """
 
     def __init__(
@@ -45,9 +46,11 @@ class KeyframeScheduler(Follower):
         longest: int,
         tolerance: float,
         first_distance: int = 2,
+        longest_choice: float = SETTINGS.longest_choice,
     ) -> None:
         self._follower, self._find, self.input_side = follower, find, follower.input_side
         self._interval, self._longest, self._first_distance = interval, longest, first_distance
+        self._longest_choice = longest_choice
         self._max_error = SETTINGS.disagreement * tolerance
         self._max_change = SETTINGS.new_area * tolerance
         self._max_uncertain = SETTINGS.uncertain_area * tolerance
@@ -131,7 +134,7 @@ class KeyframeScheduler(Follower):
         else:
             frame.saliency = self._find(frame)
             self._foreground = _union([frame.saliency, frame.from_keyframe(self._foreground)], frame.saliency.shape)
-            self._next_choice: float = frame.info.time + SETTINGS.longest_choice
+            self._next_choice: float = frame.info.time + self._longest_choice
         self._pending.append((self._first_index, max(1, self._intervals_until(frame))))
         self._key_index, self._key_image = frame.info.index, frame.reduced
 

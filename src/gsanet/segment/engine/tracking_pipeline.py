@@ -101,12 +101,14 @@ class TrackingPipeline(Pipeline):
         """The *frames* with their final key frames, and the follower for them. Online, all regular ones stay."""
         if self.options.online or not self.options.sparse:
             return self._find(frames), follower
-        longest = SETTINGS.longest_skip
+        longest, factor = SETTINGS.longest_skip, SETTINGS.fast_tolerance if self.options.is_fast else 1
         if self._propagation and "keyframe_interval" not in self.options.given:
-            longest = max(1, round(SETTINGS.longest_distance * float(self.clip.fps) / self._interval))
-        tolerance = (1 - self.options.keyframe_overlap) * (SETTINGS.fast_tolerance if self.options.is_fast else 1)
+            longest = max(1, round(factor * SETTINGS.longest_distance * float(self.clip.fps) / self._interval))
+        tolerance = (1 - self.options.keyframe_overlap) * factor
         first = 1 if self._with_ids else 2  # objects may cross while the subjects of a shot are chosen
-        scheduler = KeyframeScheduler(follower, self._saliency.find, self._interval, longest, tolerance, first)
+        scheduler = KeyframeScheduler(
+            follower, self._saliency.find, self._interval, longest, tolerance, first, factor * SETTINGS.longest_choice
+        )
         return scheduler.schedule(self._find(frames) if self._has_all_slots else frames), scheduler
 
     def _restore_appearances(self, resume: ResumePoint) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from contextlib import AbstractContextManager, suppress
 from fractions import Fraction
 from pathlib import Path
@@ -60,13 +60,20 @@ class VideoDecoder(AbstractContextManager["VideoDecoder"]):
         self.read_error: Exception | None = None
         self._context = _codec_context(self.stream)
 
-    def frames(self) -> Iterator[VideoFrame]:
-        """Yields frames from the current position in display order. Damaged packets are counted and skipped."""
+    def frames(self, needed: Container[int] | None = None) -> Iterator[VideoFrame]:
+        """Yields frames from the current position in display order. Damaged packets are counted and skipped.
+
+        Args:
+            needed: timestamps. Other frames may be left out if no frame refers to them.
+        """
         for packet in self._packets():
             is_empty = packet is None or not packet.size
             is_last = packet is None or (is_empty and packet.pts is None and packet.dts is None)
             if is_empty and not is_last:
                 continue  # an empty packet repeats the previous frame, but would flush the decoder
+            if needed is not None and self._context.name == "h264":  # other codecs may pack several frames
+                is_needed = packet is None or packet.pts is None or packet.pts in needed
+                self._context.skip_frame = "DEFAULT" if is_needed else "NONREF"
             try:
                 yield from self._context.decode(packet)
             except av.EOFError:

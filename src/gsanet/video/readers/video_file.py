@@ -229,14 +229,15 @@ class VideoFile(Clip):
     def _decode_at(self, decoder: VideoDecoder, indices: list[int]) -> Iterator[tuple[int, VideoFrame]]:
         """Yields decoded frames by index. Ends if a frame is not where the index says."""
         times, keys, *_ = self._index
-        frames = decoder.frames()
+        needed = None if self._is_interlaced else {times[index] for index in indices}  # fields may have own packets
+        frames = decoder.frames(needed)
         position = times[0] - 1 if times else 0
         for index in indices:
             key = bisect_right(keys, times[index]) - 1
             if key >= 0 and keys[key] > position:
                 if not decoder.seek(keys[key]):
                     return
-                frames = decoder.frames()
+                frames = decoder.frames(needed)
             for decoded in frames:
                 position = decoded.pts if decoded.pts is not None else times[index] + 1
                 if position >= times[index]:
