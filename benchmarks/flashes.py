@@ -21,6 +21,7 @@ from gsanet.segment.engine.flicker import remove_flicker
 from gsanet.segment.motion.frames import FrameState
 from gsanet.utils.masks import dilated, large_components
 from gsanet.video.images.io import Mask
+from gsanet.video.resize import resize_mask
 
 TILE, COLUMNS = 110, 16
 
@@ -49,7 +50,7 @@ def _duration(piece: Mask, masks: Sequence[Mask]) -> int:
     """Number of the next *masks* that have half of the area of a *piece* near its last place."""
     area = np.count_nonzero(piece)
     for number, mask in enumerate(masks):
-        piece = mask & dilated(piece, round(STEP * max(mask.shape)))
+        piece = resize_mask(mask, piece.shape) & dilated(piece, round(STEP * max(piece.shape)))
         if np.count_nonzero(piece) < area / 2:
             return number
     return len(masks)

@@ -242,3 +242,10 @@ def test_a_large_doubtful_person_that_is_not_found_is_scenery(may_be_other, is_f
     tent = Detection(np.maximum(square(26), square(32)), Kind.PERSON, 0.9, 3, may_be_other)
     for found in choose([[MAN, tent]] * 3, [MAN.probability + is_found * tent.probability] * 3, kind=Kind.PERSON):
         assert shows(found, MAN.probability) and shows(found, tent.probability) == is_person
+
+
+@pytest.mark.parametrize(("later", "is_chosen"), [(0.5, False), (3, True)])
+def test_a_rejected_thing_needs_clear_votes_to_appear(later, is_chosen):
+    things = [[MAN, Detection(WOMAN.probability, Kind.OTHER, 0.9, vote)] for vote in [-0.1] * 6 + [later] * 6]
+    found = choose(things, [MAN.probability] * 12, weights={"prominence": 1})
+    assert shows(found[-1], WOMAN.probability) == is_chosen

@@ -50,6 +50,8 @@ class Votes:
     apart: int = 0
     """Key frames in which it consists of separate pieces."""
     is_reviewed: bool = False
+    is_rejected: bool | None = None
+    """At its first decision. That is one more vote, so that scenery with a mean near 0 does not appear later."""
     later: float = 0
     """Sum of the votes in samples."""
     passes_until: float = -np.inf
@@ -65,7 +67,12 @@ class Votes:
     @property
     def score(self) -> float:
         """Positive for a subject."""
-        return self.total / self.count + self.later
+        return (self.total - SETTINGS.nearly_sure * bool(self.is_rejected)) / self.count + self.later
+
+    def record_decision(self) -> None:
+        """Keeps the first decision that rests on more than one key frame."""
+        if self.is_rejected is None and self.count > 1:
+            self.is_rejected = bool(self.score <= 0)
 
     @property
     def stays_apart(self) -> bool:
@@ -89,8 +96,9 @@ class _KeyFrame(NamedTuple):
 class _Shot:
     """Links the things of a shot from key frame to key frame. Arguments: see :func:`choose_subjects`."""
 
-    def __init__(self, network: Tracker, kind: int | None, sample: Sampler) -> None:
+    def __init__(self, network: Tracker, lookahead: float, kind: int | None, sample: Sampler) -> None:
         self._network, self._kind, self._sample = network, kind, sample
+        self._keeps_decisions = kind is None and lookahead > 0  # online, the first ones have too little evidence
         self._recent: deque[_KeyFrame] = deque(maxlen=2)
         self._links: deque[FlowLink] = deque(maxlen=WINDOW)
         """Of the frames since the last key frame. A more distant key frame brings its own flow."""
@@ -154,6 +162,8 @@ class _Shot:
         for thing, votes in things:
             if self._kind is None and thing.is_living and not votes.is_reviewed:
                 self._review(votes)
+            if self._keeps_decisions and thing.score >= SETTINGS.reliable:
+                votes.record_decision()
             if evidence.time < votes.passes_until:
                 found = found * (thing.probability < CERTAIN)
             elif _is_owner(thing, votes):
@@ -251,13 +261,13 @@ def choose_subjects(
         sample: reads later frames of the clip. Without it, the frames that wait decide alone.
     """
     waiting: deque[tuple[FrameState, _KeyFrame | None]] = deque()
-    shot = _Shot(network, kind, sample)
+    shot = _Shot(network, lookahead, kind, sample)
     source = DeferredErrors(frames)
     for frame in source:
         if frame.link is None:
             while waiting:
                 yield shot.with_subjects(*waiting.popleft())
-            shot = _Shot(network, kind, sample)
+            shot = _Shot(network, lookahead, kind, sample)
         waiting.append((frame, shot.add(frame)))
         while waiting and _has_waited(waiting, lookahead):
             yield shot.with_subjects(*waiting.popleft())
