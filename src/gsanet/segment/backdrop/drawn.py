@@ -6,6 +6,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet.segment.backdrop.parts import MaskParts
 from gsanet.segment.backdrop.screen import color_difference
 from gsanet.segment.backdrop.surface import (
     Backdrop,
@@ -52,7 +53,7 @@ def separate(image: ImageArray, backdrop: Backdrop, mask: Mask) -> Separation:
     else:
         subject = mask & ~_neutral_gaps(distance, differs, mask) & ~_around_one_color(image, distance, differs, mask)
 
-    parts = _Parts(differs & ~mask)
+    parts = MaskParts(differs & ~mask)
     is_attached = parts.share(dilated(subject, 2)) > 0
     is_visible = (parts.share(distance >= FAINT) > 0.25) & (parts.areas > 2)
     is_shadow = is_attached & _is_shadow_or_reflection(parts, image, backdrop, distance, differs, subject)
@@ -65,26 +66,6 @@ def separate(image: ImageArray, backdrop: Backdrop, mask: Mask) -> Separation:
     return Separation(subject | outline, parts.mask(is_other), parts.mask(is_shadow & ~is_rim), int(clutter.sum()) > 2)
 
 
-class _Parts:
-    """The connected components of a *mask* (h,w). Arrays have a value for the background, and one for each part."""
-
-    def __init__(self, mask: Mask) -> None:
-        _, self._labels, stats, centers = cv2.connectedComponentsWithStats(mask.view(np.uint8))
-        self._pixels = np.flatnonzero(mask)
-        self._own_labels = self._labels.take(self._pixels)
-        self.areas, self.rows = stats[:, cv2.CC_STAT_AREA].clip(1), centers[:, 1]
-
-    def share(self, where: Mask) -> NDArray[np.float64]:
-        """The share of each part that lies in a mask (h,w)."""
-        return np.asarray(np.bincount(self._own_labels, where.take(self._pixels), len(self.areas)) / self.areas)
-
-    def mask(self, is_chosen: NDArray[np.bool_]) -> Mask:
-        """The pixels (h,w) of some parts."""
-        mask = np.zeros(self._labels.shape, bool)
-        mask.put(self._pixels, is_chosen.take(self._own_labels))
-        return mask
-
-
 def _differs(distance: ImageArray, tolerance: int) -> Mask:
     """Pixels that show more of a thing than of the backdrop, by their *distance* (h,w) from its color."""
     ringing = cv2.dilate(distance, np.ones((9, 9), np.uint8)) // 8
@@ -94,7 +75,7 @@ def _differs(distance: ImageArray, tolerance: int) -> Mask:
 
 
 def _is_shadow_or_reflection(
-    parts: _Parts, image: ImageArray, backdrop: Backdrop, distance: ImageArray, differs: Mask, subject: Mask
+    parts: MaskParts, image: ImageArray, backdrop: Backdrop, distance: ImageArray, differs: Mask, subject: Mask
 ) -> NDArray[np.bool_]:
     """A shadow is an even shade of the backdrop, or it has a soft outline. A reflection is fainter than the subject."""
     if not subject.any():

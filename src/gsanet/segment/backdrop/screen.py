@@ -8,6 +8,7 @@ from functools import reduce
 import cv2
 import numpy as np
 
+from gsanet.segment.backdrop.parts import MaskParts
 from gsanet.segment.backdrop.surface import (
     FLAT,
     ROUNDING,
@@ -105,7 +106,7 @@ def drawn_screen_color(thumbnail: ImageArray) -> Color | None:
         return None
     red, green, blue = colors[counts.argmax()].tobytes()
     distance = difference(thumbnail, np.full_like(thumbnail, (red, green, blue)))
-    is_flat = np.mean(distance <= ROUNDING) > max(0.01, FLAT * np.mean(distance <= TOLERANCE))
+    is_flat = np.mean(distance <= ROUNDING) > max(0.01, FLAT * float(np.mean(distance <= TOLERANCE)))
     return (red, green, blue) if is_flat else None
 
 
@@ -155,7 +156,11 @@ class ScreenMattes:
         """Alpha this close to 0 or 1 is noise."""
         inside = eroded(mask, self._rim)
         clearly = inside & (self.alpha < _CLEARLY) & has_hue_of(image, screen.plate)
-        self.core = inside & ~overlapping_components(inside & (self.alpha < 1 - self.clip), clearly)
+        translucent = overlapping_components(inside & (self.alpha < 1 - self.clip), clearly)
+        if screen.is_drawn:  # drawn things often have its hue, and one gap must not make them translucent
+            parts = MaskParts(translucent)
+            translucent &= parts.mask(parts.share(clearly) > CLIP) | dilated(clearly, self._rim)
+        self.core = inside & ~translucent
         """Stays solid, such as a bluish shirt. It lacks gaps, veils and glass."""
 
     def garbage(self, stops: Mask) -> Mask:
