@@ -76,8 +76,8 @@ def test_frames_before_the_start_are_not_decoded(tmp_path, monkeypatch):
     decoded = []
     decode = VideoDecoder.frames
 
-    def count_frames(self):
-        for frame in decode(self):
+    def count_frames(self, needed=None):
+        for frame in decode(self, needed):
             decoded.append(frame.pts)
             yield frame
 

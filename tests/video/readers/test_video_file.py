@@ -67,9 +67,9 @@ def test_frames_at_decodes_only_near_each_frame(tmp_path, monkeypatch):
     decoded = 0
     decode = VideoDecoder.frames
 
-    def count_frames(self):
+    def count_frames(self, needed=None):
         nonlocal decoded
-        for frame in decode(self):
+        for frame in decode(self, needed):
             decoded += 1
             yield frame
 
