@@ -24,8 +24,8 @@ from gsanet.segment.backdrop.screen import (
     screen_color,
 )
 from gsanet.segment.backdrop.surface import (
-    FLAT,
-    ROUNDING,
+    CHROMA_ROUNDING,
+    MIN_FLAT_SHARE,
     TOLERANCE,
     Backdrop,
     border_of,
@@ -201,10 +201,10 @@ class BackdropFinder:
         else:
             is_flat = stripes is not None or np.ptp(surface, axis=(0, 1)).max() <= TOLERANCE // 2
             if is_flat and is_key_color(color):  # things may cover its border
-                is_plain = max(share(distance <= ROUNDING, own) for own in (border, visible)) > FLAT
+                is_plain = max(share(distance <= CHROMA_ROUNDING, own) for own in (border, visible)) > MIN_FLAT_SHARE
             else:
-                is_plain = share(distance <= _EXACT, border) > (FLAT if is_flat else 0.95)
-            is_logo = self._adds_things and round_picture_with_title(distance) is not None
+                is_plain = share(distance <= _EXACT, border) > (MIN_FLAT_SHARE if is_flat else 0.95)
+            is_logo = is_plain and self._adds_things and round_picture_with_title(distance) is not None
             is_plain &= is_logo or share(distance <= TOLERANCE, view.ring) > _MIN_SURROUND
             is_plain &= is_flat or screen_color(image, view.mask, view.ring) is None
         return Backdrop(color, surface, is_drawn=True, is_key=_is_key_for(view, color)) if is_plain else None

@@ -10,8 +10,8 @@ import numpy as np
 
 from gsanet.segment.backdrop.parts import MaskParts
 from gsanet.segment.backdrop.surface import (
-    FLAT,
-    ROUNDING,
+    CHROMA_ROUNDING,
+    MIN_FLAT_SHARE,
     TOLERANCE,
     Backdrop,
     band_width,
@@ -106,7 +106,7 @@ def drawn_screen_color(thumbnail: ImageArray) -> Color | None:
         return None
     red, green, blue = colors[counts.argmax()].tobytes()
     distance = difference(thumbnail, np.full_like(thumbnail, (red, green, blue)))
-    is_flat = np.mean(distance <= ROUNDING) > max(0.01, FLAT * float(np.mean(distance <= TOLERANCE)))
+    is_flat = np.mean(distance <= CHROMA_ROUNDING) > max(0.01, MIN_FLAT_SHARE * float(np.mean(distance <= TOLERANCE)))
     return (red, green, blue) if is_flat else None
 
 

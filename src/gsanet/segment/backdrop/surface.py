@@ -14,10 +14,10 @@ from gsanet.video.resize import limit_size, resize, resize_mask
 TOLERANCE = 8
 """Largest difference of a channel from the backdrop that encoders cause."""
 
-ROUNDING = 2
+CHROMA_ROUNDING = 2
 """Largest difference of most pixels of a drawn, saturated color. One step of chroma is two steps of RGB."""
 
-FLAT = 0.7
+MIN_FLAT_SHARE = 0.7
 """Lowest share of the pixels of a flat backdrop that have its exact color."""
 
 _BAND = 0.02

@@ -28,7 +28,7 @@ from gsanet.video.resize import Array
 Points = NDArray[np.float32]
 """x and y from 0 to 1, (n,2)."""
 
-_POINTS = 200
+_MAX_POINTS = 200
 """Of a piece, at most."""
 
 
@@ -54,18 +54,18 @@ class _Voter(NamedTuple):
 
 def remove_flicker(frames: Iterable[FrameState], radius: int, threshold: float) -> Iterator[FrameState]:
     """Cleans the maps of finished *frames*. One with a loose piece or a hole waits for up to *radius* later ones."""
-    shot, source = _Shot(radius, threshold), DeferredErrors(frames)
+    shot, source = _SlidingWindow(radius, threshold), DeferredErrors(frames)
     for frame in source:
         if frame.link is None or frame.from_user:
             yield from shot.release(has_ended=True)
-            shot = _Shot(radius, threshold)
+            shot = _SlidingWindow(radius, threshold)
         shot.add(frame)
         yield from shot.release(has_ended=frame.from_user)  # alone in its shot, a user's mask gets no other vote
     yield from shot.release(has_ended=True)
     source.raise_deferred()
 
 
-class _Shot:
+class _SlidingWindow:
     """The newest frames of a shot."""
 
     def __init__(self, radius: int, threshold: float) -> None:
@@ -96,9 +96,8 @@ class _Shot:
 
 def _has_small_outline(mask: Mask) -> bool:
     outlines, _ = cv2.findContours(mask.view(np.uint8), cv2.RETR_LIST, cv2.CHAIN_APPROX_SIMPLE)
-    return len(outlines) > 1 and min(map(cv2.contourArea, outlines)) < SETTINGS.large_component * int(
-        np.count_nonzero(mask)
-    )
+    max_area = SETTINGS.large_component * int(np.count_nonzero(mask))
+    return len(outlines) > 1 and min(map(cv2.contourArea, outlines)) < max_area
 
 
 @timed("smooth")
@@ -131,7 +130,7 @@ def _small_components(mask: Mask, max_area: float, is_object: bool) -> Iterator[
 
 def _points_of(piece: Mask) -> Points:
     pixels = cv2.findNonZero(piece.view(np.uint8)).reshape(-1, 2)
-    return np.asarray((pixels[:: 1 + len(pixels) // _POINTS] + 0.5) / piece.shape[::-1], np.float32)
+    return np.asarray((pixels[:: 1 + len(pixels) // _MAX_POINTS] + 0.5) / piece.shape[::-1], np.float32)
 
 
 def _mean_vote(points: Points, past: Sequence[_Voter], future: Sequence[_Voter]) -> float:

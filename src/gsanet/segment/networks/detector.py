@@ -18,7 +18,7 @@ from gsanet.video.resize import resize
 
 MAX_DETECTIONS = 12
 
-_SIGNIFICANT = 0.05
+_MIN_KIND_PROBABILITY = 0.05
 """Probability of a kind below which it is ruled out."""
 
 ANIMALS = {"bird", "cat", "dog", "horse", "sheep", "cow", "elephant", "bear", "zebra", "giraffe"}
@@ -93,7 +93,7 @@ def suppress_overlaps(
         voted = np.average(masks[is_same], axis=0, weights=scores[is_same] ** 2)
         probability = np.minimum(voted, 1 - taken[layer])
         kind, odds = Kind(kinds[best].argmax()), np.exp(kinds[best] - kinds[best].max())
-        may_be_other = bool(odds[Kind.OTHER] > _SIGNIFICANT * odds.sum())
+        may_be_other = bool(odds[Kind.OTHER] > _MIN_KIND_PROBABILITY * odds.sum())
         things.append(Detection(probability, kind, float(scores[best]), float(prominence[best]), may_be_other))
         taken[layer] = np.maximum(taken[layer], voted)
         is_covered = inside @ object_mask(taken[layer]).ravel().astype(np.float32) >= THRESHOLD * areas
