@@ -106,3 +106,11 @@ def test_the_frames_before_an_error_get_their_maps():
     with pytest.raises(GsanetError, match="damaged"):
         results.extend(run(damaged()))
     assert len(results) == 12
+
+
+@pytest.mark.parametrize(("long_start", "waiting"), [(True, 33), (False, 17)])
+def test_fewer_large_frames_may_wait_at_the_start_of_a_shot(long_start, waiting, monkeypatch):
+    monkeypatch.setattr("gsanet.segment.motion.keyframes._LARGE_FRAME", 0)
+    frames = clip(40)
+    next(SecondPass(Given({}), Majority(), long_start).read_ahead(frames))
+    assert next(frames).info.index == waiting

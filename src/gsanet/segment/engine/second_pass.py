@@ -36,11 +36,14 @@ class SecondPass(ObjectFollower):
 
     All subjects of a key frame are one object, and each pixel keeps the nearest ID. With a memory for each ID, a
     belonging that changes its owner would be lost.
+
+    Args:
+        long_start: as for :func:`window_length`.
     """
 
-    def __init__(self, first: Follower, network: Tracker) -> None:
+    def __init__(self, first: Follower, network: Tracker, long_start: bool = True) -> None:
         super().__init__(ObjectManager(), network, first.input_side)
-        self._first = first
+        self._first, self._long_start = first, long_start
         self._objects_at: dict[int, ObjectManager] = {}
         """For each key frame between :meth:`read_ahead` and :meth:`step`, by its index."""
 
@@ -64,12 +67,16 @@ class SecondPass(ObjectFollower):
                 links.clear()
                 frame.maps = self._first.step(frame) if frame.link else self._first.start_shot(frame)
                 remembered[frame.info.index] = self._remember(frame)
-            while waiting and not (_is_revised(waiting[0]) and passed + len(waiting) <= window_length(waiting[0])):
+            while waiting and not self._waits(waiting[0], passed + len(waiting)):
                 passed = 0 if waiting[0].is_keyframe else passed + 1
                 yield self._release(waiting, remembered)
         while waiting:
             yield self._release(waiting, remembered)
         source.raise_deferred()
+
+    def _waits(self, frame: FrameState, count: int) -> bool:
+        """Whether the oldest of *count* frames waits for later key frames."""
+        return frame.is_keyframe and not frame.is_confirmed and count <= window_length(frame, self._long_start)
 
     @timed("refine")
     def _remember(self, frame: FrameState) -> dict[int, Any]:
@@ -120,10 +127,6 @@ def _split_by_id(probability: ProbMap, maps: ObjectMaps) -> ObjectMaps:
         return dict.fromkeys(maps, probability)
     ids = label_pixels(probability > 0, maps)
     return {id: probability * (ids == id) for id in maps}
-
-
-def _is_revised(frame: FrameState) -> bool:
-    return frame.is_keyframe and not frame.is_confirmed
 
 
 def _visible(maps: ObjectMaps) -> ObjectMaps:

@@ -79,9 +79,11 @@ class TrackingPipeline(Pipeline):
         with ExitStack() as stack:
             stack.enter_context(closing(found))
             # The preset fast has no matting network, and spends that memory to decode each frame once.
-            chosen = self._choose(found if self.options.is_fast else self._release_images(found, reread))
+            keeps_images = self.options.is_fast and SETTINGS.lookahead * self.clip.fps <= WINDOW
+            chosen = self._choose(found if keeps_images else self._release_images(found, reread))
             if not self.options.online and self.clip.length != 1:
-                follower = SecondPass(follower, self._tracker)
+                # FFmpeg never frees the buffers of the most frames that have waited.
+                follower = SecondPass(follower, self._tracker, long_start=not keeps_images)
                 chosen = follower.read_ahead(chosen)
             if self._threads and not self.clip.live:  # key frames in one thread, and propagation in this one
                 chosen = stack.enter_context(closing(prefetch(chosen, queue_depth("found", self.clip))))

@@ -14,9 +14,10 @@ _LARGE_WINDOW, _LARGE_FRAME = 16, 1280 * 720
 """Fewer frames wait if they have more pixels, to save memory."""
 
 
-def window_length(oldest: FrameState) -> int:
-    """Number of frames that may wait, from the *oldest* one on. At the start of a shot, they wait anyway."""
-    return _LARGE_WINDOW if oldest.link and math.prod(oldest.info.size) > _LARGE_FRAME else WINDOW
+def window_length(oldest: FrameState, long_start: bool = True) -> int:
+    """Number of frames that may wait, from the *oldest* one on. With a *long_start*, a shot begins with the most."""
+    is_large = math.prod(oldest.info.size) > _LARGE_FRAME
+    return _LARGE_WINDOW if is_large and (oldest.link or not long_start) else WINDOW
 
 
 def split_at_keyframes(
