@@ -21,6 +21,7 @@ COMMANDS = {
     "cropped": "--save masks,cutout,matte --crop --grow -1 --feather 2",
     "inverted": "--save masks,matte,composite --invert --grow 4 --background blur",
     "sticker": "--save masks,cutout --aspect 1:1 --outline white --outline-width 3 --matting none",
+    "free": "--save masks,matte --model free --quality balanced",
 }
 """Output folder -> its options. A release skips those with options that it lacks."""
 
