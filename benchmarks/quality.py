@@ -1,6 +1,6 @@
 """Scores the masks of all clips with labels, and compares each clip with a stored run. `make quality` calls this.
 
-    python benchmarks/quality.py [--sets subjects,moving] [--set online=true] [--store]
+    python benchmarks/quality.py [--sets subjects,moving] [--set online=true] [--model free] [--store]
 
 quality_sets.py describes the sets. The outputs of the large networks stay in `runs/quality`, so a second run computes
 only what has changed. Before each set, that folder is cut to 12 GB.
@@ -35,10 +35,10 @@ from quality_sets import (
 from gsanet import Segmenter
 from gsanet.evaluation.compare import bootstrap
 from gsanet.segment.settings import SETTINGS
-from gsanet.weights.packaged import find_weights
+from gsanet.weights.packaged import FREE, find_weights
 
 HERE = Path(__file__).parent
-STORED = HERE / "quality.json"
+STORED = {"lite": HERE / "quality.json", FREE: HERE / "quality_free.json"}
 
 RIGHT, BAD = 90, 80
 
@@ -70,16 +70,25 @@ def print_alpha_errors() -> None:
             print(f"{folder}, {name}: {100 * faults:.0f} % with a fault, MAD {mad:.2f}")
 
 
+def gsanet_hash(model: str) -> str:
+    """Of the weights of GSA-Net, which are no part of its graph."""
+    if model == FREE:
+        return hashlib.sha1().hexdigest()
+    with find_weights(model) as weights:
+        return hashlib.sha1(weights.read_bytes()).hexdigest()
+
+
 def main() -> None:
     """Prints a row for each clip and for each set."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--sets", default=",".join(SETS), help="names, separated by commas")
     parser.add_argument("--clips", default="", help="only these, separated by commas")
+    parser.add_argument("--model", choices=STORED, default="lite")
     parser.add_argument("--quality", default="balanced")
     parser.add_argument(
         "--set", action="append", default=[], metavar="NAME=JSON", help="change an option or a setting of the engine"
     )
-    parser.add_argument("--stored", type=Path, default=STORED, help="scores to compare with")
+    parser.add_argument("--stored", type=Path, help="scores to compare with")
     parser.add_argument("--store", action="store_true", help="replace the stored scores")
     parser.add_argument("--cache", type=Path, default=HERE.parent / "runs" / "quality")
     arguments = parser.parse_args()
@@ -87,16 +96,16 @@ def main() -> None:
         parser.error(f"there are no clips in {SHARED}: set GSANET_SHARED to their folder")
     changes = {name: json.loads(value) for name, _, value in (text.partition("=") for text in arguments.set)}
     vars(SETTINGS).update({name: changes.pop(name) for name in vars(SETTINGS).keys() & changes.keys()})
+    arguments.stored = arguments.stored or STORED[arguments.model]
     stored = json.loads(arguments.stored.read_text()) if arguments.stored.is_file() else {}
     onnxruntime.InferenceSession = CachedSession
     print("| set | clip | score | lowest | difference |\n|---|---|---|---|---|")
     for name in arguments.sets.split(","):
         prune_cache(arguments.cache)
-        model = HELD_OUT_MODEL if name in HELD_OUT_SETS else "lite"
-        with find_weights(model) as weights:
-            CachedSession.folder = arguments.cache / hashlib.sha1(weights.read_bytes()).hexdigest()
+        model = HELD_OUT_MODEL if name in HELD_OUT_SETS and arguments.model != FREE else arguments.model
+        CachedSession.folder = arguments.cache / gsanet_hash(model)
         segmenter = Segmenter.from_pretrained(
-            model, quality=arguments.quality, runtime="onnx", device="cpu", refine="lite"
+            model, quality=arguments.quality, runtime="onnx", device="cpu", refine=arguments.model
         )
         before, scores = stored.get(name, {}), {}
         for clip, score in SETS[name]():

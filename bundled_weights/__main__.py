@@ -1,8 +1,9 @@
 """Trains the tracker, the propagation network and the matting network, from DINOv2 alone.
 
     python -m bundled_weights DATA -o runs/lite
+    python -m bundled_weights DATA -o runs/free --recipe bundled_weights/free.toml
 
-docs/training.md lists the data sets in DATA. The folder `weights` of the run then has the files for src/gsanet/weights.
+docs/training.md lists the data sets in DATA. The folder `weights` of the run then has the files for the package.
 Ctrl-C or SIGTERM stops the run, and the same command continues it.
 """
 
@@ -13,9 +14,9 @@ from pathlib import Path
 import cv2
 import torch
 
-from bundled_weights.labels.records import COMMITTED
 from bundled_weights.recipe import RECIPE, Recipe
 from bundled_weights.run import STAGES, Run
+from bundled_weights.training_data import TRAINING_DATA
 from gsanet.runtime.allocator import keep_freed_memory
 from gsanet.utils.errors import GsanetError
 
@@ -29,14 +30,17 @@ def main() -> None:
     parser.add_argument("--set", action="append", default=[], metavar="TABLE.KEY=VALUE", help="change the recipe")
     parser.add_argument("--scale", type=float, default=1, help="share of the clips and steps, for a trial")
     parser.add_argument("--only", nargs="+", choices=STAGES, default=STAGES, metavar="STAGE", help=", ".join(STAGES))
-    parser.add_argument("--labels", type=Path, default=COMMITTED, help="a file of bundled_weights.labels")
+    parser.add_argument("--labels", type=Path, help="a file of bundled_weights.labels")
     parser.add_argument("--pretrained", type=Path, metavar="FOLDER", help="continue the decoder of these weights")
     arguments = parser.parse_args()
     keep_freed_memory()
     cv2.setNumThreads(0)
     torch.set_flush_denormal(True)  # denormal numbers are ten times slower
     recipe = Recipe(arguments.recipe, arguments.set, arguments.scale)
-    run = Run(arguments.data, arguments.out, recipe, arguments.labels, arguments.pretrained)
+    if recipe.model not in TRAINING_DATA:
+        parser.error(f"run.model is {' or '.join(TRAINING_DATA)}, not {recipe.model}")
+    data = TRAINING_DATA[recipe.model](arguments.data, arguments.labels)
+    run = Run(data, arguments.out, recipe, arguments.pretrained)
     for name in sorted(arguments.only, key=STAGES.index):
         stage = getattr(run, name)
         print(f"{name}: {stage.__doc__}", flush=True)

@@ -84,8 +84,10 @@ def _trace(
         )
 
 
-def write_manifest(out: Path, files: Sequence[Path], inputs: Sequence[Path], recipe: Mapping[str, Any]) -> None:
-    """Writes ``manifest.json`` into the folder *out*: the *recipe*, and the SHA-256 of its *inputs* and *files*.
+def write_manifest(
+    out: Path, files: Sequence[Path], inputs: Sequence[Path], licenses: Mapping[str, str], recipe: Mapping[str, Any]
+) -> None:
+    """Writes ``manifest.json`` into the folder *out*: the *recipe*, the *licenses*, and the SHA-256 of each file.
 
     Raises:
         GsanetError: a stage has not written its file.
@@ -95,6 +97,7 @@ def write_manifest(out: Path, files: Sequence[Path], inputs: Sequence[Path], rec
     manifest = {
         "files": {file.relative_to(out).as_posix(): sha256(file) for file in files},
         "inputs": {file.name: sha256(file) for file in inputs},
+        "licenses": licenses,
         "recipe": recipe,
     }
     write_text(out / "manifest.json", json.dumps(manifest, indent=1) + "\n")

@@ -16,7 +16,7 @@ _SCALED = {"clips": 12, "steps": 2, "warmup": 1, "validate_every": 200, "validat
 
 
 class Recipe:
-    """The tables of a recipe *file*.
+    """The tables of a recipe *file*. Missing settings are those of :data:`RECIPE`.
 
     Args:
         changes: ``table.key=value``. They are not scaled.
@@ -27,7 +27,8 @@ class Recipe:
     """
 
     def __init__(self, file: Path = RECIPE, changes: Sequence[str] = (), scale: float = 1) -> None:
-        self.tables: dict[str, Any] = parse_toml(file.read_text(encoding="utf-8"), file.name)
+        defaults, given = (parse_toml(own.read_text(encoding="utf-8"), own.name) for own in (RECIPE, file))
+        self.tables: dict[str, Any] = merged(defaults, given)
         for table in self.tables.values():
             for key in table.keys() & _SCALED.keys():
                 table[key] = max(_SCALED[key], round(scale * table[key]))
@@ -35,6 +36,11 @@ class Recipe:
             if change.partition(".")[0] not in self.tables:
                 raise GsanetError(f"--set {change}: begin with one of the tables {', '.join(self.tables)}")
             apply_change(self.tables, change)
+
+    @property
+    def model(self) -> str:
+        """Name of the model. It decides what the networks learn from (:mod:`bundled_weights.training_data`)."""
+        return str(self.tables["run"]["model"])
 
     def clips(self, stage: str) -> int:
         """Number of the clips that a *stage* renders."""

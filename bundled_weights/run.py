@@ -3,7 +3,7 @@
 import json
 import shutil
 from dataclasses import dataclass, replace
-from functools import cached_property, partial
+from functools import partial
 from pathlib import Path
 
 import numpy as np
@@ -11,13 +11,11 @@ import torch
 
 from bundled_weights import export
 from bundled_weights.choice.fit import Examples, describe_errors, find_examples, fit_weights
-from bundled_weights.choice.real_clips import CHOICES, ClipWithBoxes, ClipWithMasks, davis_clips, read_choices
+from bundled_weights.choice.real_clips import CHOICES
 from bundled_weights.choice.rendered_clips import RenderedClip
-from bundled_weights.clips.library import Library
 from bundled_weights.decoder.prompts import Proposals, propose
 from bundled_weights.decoder.segments import Segments, find_segments
 from bundled_weights.decoder.stage import DecoderStage
-from bundled_weights.labels.records import COMMITTED, Record, read_records
 from bundled_weights.labels.sources import COCO_VALIDATION, image_file
 from bundled_weights.matting.network import MattingNetwork
 from bundled_weights.matting.samples import FramePair, draw_pair
@@ -31,6 +29,7 @@ from bundled_weights.stage import WEIGHTS
 from bundled_weights.things.network import ThingsHead
 from bundled_weights.things.stage import ThingsStage
 from bundled_weights.things.validation import EncodedPhotograph, encode_photograph
+from bundled_weights.training_data import TrainingData
 from bundled_weights.views import StoredViews, draw_views
 from gsanet import Segmenter
 from gsanet.model.mask_refiner import MaskRefiner
@@ -41,54 +40,53 @@ from gsanet.runtime.torch_refiner import load_refiner
 from gsanet.segment.networks.load import load_tracker
 from gsanet.segment.networks.tracker import Tracker
 from gsanet.segment.propagation.network import Encoder, PropagationNetwork
+from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import write_text
 
 STAGES = ("labels", "views", "head", "decoder", "propagation", "edges", "choice", "export")
-
-PROPAGATION_ENCODER = Path(__file__).parents[1] / "benchmarks" / "lite-fold1.safetensors"
-"""A GSA-Net whose RGB encoder gives the features. Unlike the bundled one, it has not seen the scored videos."""
 
 
 @dataclass
 class Run:
     """A run in the folder *out*, with a method for each of :data:`STAGES`."""
 
-    data: Path
+    data: TrainingData
     out: Path
     recipe: Recipe
-    labels_file: Path = COMMITTED
     pretrained: Path | None = None
     """A folder with exported weights. The decoder continues from them. They replace stages that do not run."""
 
     def __post_init__(self) -> None:
-        self.refiner = self.out / "weights" / "lite.refiner.onnx"
+        self.refiner = self.out / "weights" / f"{self.recipe.model}.refiner.onnx"
         self._head, self._propagation = part_file(self.refiner, "things"), part_file(self.refiner, "propagation")
         self._matting, self._choice = self.refiner.with_name("matting.onnx"), subject_weights_file(self.refiner)
         self._views = Samples(self.out / "views" / "clips", StoredViews, self.recipe.clips("views"))
         if self.pretrained and not self.refiner.parent.exists():
+            if not (self.pretrained / self.refiner.name).is_file():  # those of another model have another license
+                raise GsanetError(f"{self.pretrained} has no {self.refiner.name}: give weights of the same model")
             self.refiner.parent.mkdir(parents=True)
-            for file in (*self.pretrained.glob("lite.refiner.*"), self.pretrained / self._matting.name):
-                if file != part_file(self.pretrained / self.refiner.name, "encoder"):  # all runs share the bundled one
-                    shutil.copy(file, self.refiner.parent)
+            for file in (*self.pretrained.glob(f"{self.refiner.stem}.*"), self.pretrained / self._matting.name):
+                shutil.copy(file, self.refiner.parent)
 
     def labels(self) -> None:
         """Checks that the data has all labelled images."""
-        for record in self._records:
-            image_file(self.data, record.source, record.name)
+        for record in self.data.records:
+            image_file(self.data.folder, record.source, record.name)
 
     def views(self) -> None:
         """Renders and encodes the key frames for the head and the decoder."""
 
         def draw(number: int) -> StoredViews:
-            return draw_views(np.random.default_rng((*self._seed("views"), number)), self._library, number)
+            rng = np.random.default_rng((*self._seed("views"), number))
+            return draw_views(rng, self.data.library, number, with_gsanet=self.data.has_gsanet)
 
-        self._views.write(draw, [self.labels_file])
+        self._views.write(draw, [self.data.labels])
 
     def head(self) -> None:
         """Trains the head for whole things."""
-        records = [record for record in self._records if record.source == COCO_VALIDATION]
+        records = [record for record in self.data.records if record.source == COCO_VALIDATION]
         photographs = Samples(self.out / "head" / "clips", EncodedPhotograph, len(records))
-        photographs.write(lambda number: encode_photograph(self.data, records[number]), [self.labels_file])
+        photographs.write(lambda number: encode_photograph(self.data.folder, records[number]), [self.data.labels])
         stage = ThingsStage(self.recipe.training("head"), self._views, photographs)
         torch.manual_seed(stage.recipe.seed)
         stage.fit(ThingsHead(), self.out / "head", export.export_head, self._head)
@@ -101,7 +99,7 @@ class Run:
         segments = Samples(self.out / "decoder" / "segments", Segments, self.recipe.clips("segments"))
         segments.write(
             lambda number: find_segments(np.random.default_rng((*self._seed("decoder"), number)), self._views[number]),
-            [self.labels_file],
+            [self.data.labels],
         )
         torch.manual_seed(recipe.seed)
         if self.pretrained:  # the export has folded the batch norms
@@ -109,16 +107,17 @@ class Run:
         else:
             decoder = MaskRefiner(recipe.model)
         del decoder.backbone  # the views are encoded, so the checkpoints can be small
-        DecoderStage(recipe, self._views, proposals, segments).fit(
+        DecoderStage(recipe, self._views, proposals, segments, self.recipe.tables["segments"]["share"]).fit(
             decoder, self.out / "decoder", export.export_decoder, self.refiner
         )
 
     def propagation(self) -> None:
         """Trains the propagation network, on the key frames of the decoder."""
-        export.export_propagation_encoder(FrozenEncoder(PROPAGATION_ENCODER), part_file(self._propagation, "encoder"))
+        encoder = FrozenEncoder(self.data.propagation_backbone())
+        export.export_propagation_encoder(encoder, part_file(self._propagation, "encoder"))
         clips = Samples(self.out / "propagation" / "clips", ClipSample, self.recipe.clips("propagation"))
-        draw = partial(draw_sample, self._library, self._tracker, Encoder(self._propagation))
-        clips.draw(draw, self._seed("propagation"), [self.labels_file, self.refiner])
+        draw = partial(draw_sample, self.data.library, self._tracker, Encoder(self._propagation))
+        clips.draw(draw, self._seed("propagation"), [self.data.labels, self.refiner])
         stage = PropagationStage(self.recipe.training("propagation"), clips)
         torch.manual_seed(stage.recipe.seed)
         stage.fit(PropagationUNet(), self.out / "propagation", export.export_propagation, self._propagation)
@@ -126,26 +125,25 @@ class Run:
     def edges(self) -> None:
         """Trains the matting network, on the maps of the propagation network."""
         pairs = Samples(self.out / "edges" / "clips", FramePair, self.recipe.clips("edges"))
-        draw = partial(draw_pair, self._library, self._tracker, PropagationNetwork(self._propagation))
-        pairs.draw(draw, self._seed("edges"), [self.labels_file, self.refiner, self._propagation])
+        draw = partial(draw_pair, self.data.library, self._tracker, PropagationNetwork(self._propagation))
+        pairs.draw(draw, self._seed("edges"), [self.data.labels, self.refiner, self._propagation])
         stage = MattingStage(self.recipe.training("edges"), pairs)
         torch.manual_seed(stage.recipe.seed)
         stage.fit(MattingNetwork(), self.out / "edges", export.export_edges, self._matting)
 
     def choice(self) -> None:
         """Fits the weights that choose the subjects among the detections."""
-        clips: list[ClipWithBoxes | ClipWithMasks] = [*read_choices(), *davis_clips(self._library.videos)]
-        segmenter = Segmenter.from_pretrained(runtime="onnx", device="cpu", refine=str(self.refiner))
-        find = partial(find_examples, segmenter, data=self.data)
+        clips, library = self.data.for_choice()
+        segmenter = Segmenter.from_pretrained(self.recipe.model, runtime="onnx", device="cpu", refine=str(self.refiner))
+        find = partial(find_examples, segmenter, data=self.data.folder)
         real = Samples(self.out / "choice" / "clips", Examples, len(clips))
         real.write(lambda number: find(clips[number]), [self._head, CHOICES])
-        library = self._library.for_choice(self.data, self._records)
         rendered = Samples(self.out / "choice" / "rendered", Examples, self.recipe.clips("choice"))
         rendered.draw(lambda rng: find(RenderedClip(rng, library)), self._seed("choice"), [self._head])
         fitted = [real[number] for number, clip in enumerate(clips) if not clip.is_held_out]
         weights = fit_weights(Examples.join([*fitted, *(rendered[number] for number in range(len(rendered)))]))
-        held_out = Examples.join(real[number] for number, clip in enumerate(clips) if clip.is_held_out)
-        print(f"In the held-out clips, {describe_errors(held_out, weights)}")
+        if held_out := [real[number] for number, clip in enumerate(clips) if clip.is_held_out]:
+            print(f"In the held-out clips, {describe_errors(Examples.join(held_out), weights)}")
         write_text(self._choice, json.dumps(weights, indent=1) + "\n")
 
     def export(self) -> None:
@@ -153,17 +151,9 @@ class Run:
         trained = [self.out / name for name in ("head", "decoder", "propagation", "edges")]
         files = [self.refiner, self._head, self._propagation, part_file(self._propagation, "encoder")]
         files += [self._matting, self._choice, *(folder / WEIGHTS for folder in trained)]
-        inputs = [self.labels_file, CHOICES, find_encoder(self.refiner), PROPAGATION_ENCODER]
-        export.write_manifest(self.out, files, inputs, self.recipe.tables)
+        inputs = [self.data.labels, find_encoder(self.refiner), *self.data.files]
+        export.write_manifest(self.out, files, inputs, self.data.licenses(), self.recipe.tables)
         export.join_logs(trained, self.out / "metrics.csv")
-
-    @cached_property
-    def _records(self) -> list[Record]:
-        return read_records(self.labels_file)
-
-    @cached_property
-    def _library(self) -> Library:
-        return Library.open(self.data, self._records)
 
     @property
     def _tracker(self) -> Tracker:

@@ -121,9 +121,9 @@ def group_by_size(numbers: Sequence[int]) -> dict[Size, list[int]]:
     return {size: [number for number in numbers if size_of(number) == size] for size in SIZES}
 
 
-def draw_views(rng: Generator, library: Library, number: int) -> StoredViews:
-    """Renders and encodes two views of the clip with this *number*."""
-    size, style = size_of(number), STYLES[number % len(STYLES)]
+def draw_views(rng: Generator, library: Library, number: int, *, with_gsanet: bool = True) -> StoredViews:
+    """Renders and encodes two views of the clip with this *number*. Without GSA-Net, no clip needs to mislead it."""
+    size, style = size_of(number), STYLES[number % len(STYLES)] if with_gsanet else STYLE
     clip = draw_clip(rng, library, (round(FRAME_SCALE * size[0]), round(FRAME_SCALE * size[1])), style)
     times = (0, int(rng.choice([4, 8, 8, 16, 24])))
     frames = [clip.render(time) for time in times]
@@ -137,7 +137,7 @@ def draw_views(rng: Generator, library: Library, number: int) -> StoredViews:
     elif style.floor == "sunlit":
         shown |= object_mask(clip.shadows(times[1]))
     places = (np.s_[:, :], _crop_around(rng, shown))
-    has_found, views = is_misleading or rng.random() < WITH_FIRST_NETWORK, []
+    has_found, views = with_gsanet and (is_misleading or rng.random() < WITH_FIRST_NETWORK), []
     for time, (image, _), own_ids, place in zip(times, frames, ids, places, strict=True):
         rgb = brighten_shadows(resize(image[place], size), limit_size(image, max(size)))
         found = find_moving(clip, time, image) if has_found else np.zeros((2, 2), np.float32)

@@ -21,6 +21,7 @@ NAMES = {
     "CHANGELOG.md": "changelog.md",
     "CONTRIBUTING.md": "contributing.md",
     "src/gsanet/weights/README.md": "model-card.md",
+    "src/gsanet/free_weights/README.md": "model-card-free.md",
     "src/gsanet/assets/ATTRIBUTION.md": "attribution.md",
     "integrations/comfyui/README.md": "comfyui.md",
     "benchmarks/README.md": "benchmarks.md",

@@ -22,7 +22,7 @@ OutFile "..\dist\gsanet-${VERSION}-setup.exe"
 InstallDir "$LOCALAPPDATA\Programs\gsanet"
 InstallDirRegKey HKCU "${UNINSTALL_KEY}" "InstallLocation"
 
-!define MUI_LICENSEPAGE_TEXT_TOP "The bundled weights are for non-commercial use. Setup downloads PyAV, which has GPL code."
+!define MUI_LICENSEPAGE_TEXT_TOP "For paid work, switch on commercial use in the app. Setup downloads PyAV, which has GPL code."
 !define MUI_FINISHPAGE_RUN "${APP}\pythonw.exe"
 !define MUI_FINISHPAGE_RUN_PARAMETERS "${ARGUMENTS}"
 !insertmacro MUI_PAGE_LICENSE "..\LICENSE"

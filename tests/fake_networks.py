@@ -103,8 +103,8 @@ def _load_runtime(model="lite", runtime="auto", device="auto", precision="auto")
     return _fake_gsanet() if is_default else load_runtime(model, runtime, device, precision)
 
 
-def _load_tracker(refine=None, *arguments):
-    return FakeTracker() if refine in (None, REFINER) else load_tracker(refine, *arguments)
+def _load_tracker(refine=None, device="cpu", side=None, packaged=REFINER):
+    return FakeTracker() if (refine or packaged) == REFINER else load_tracker(refine, device, side, packaged)
 
 
 def _load_propagation(tracker, *arguments):

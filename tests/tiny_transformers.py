@@ -30,16 +30,3 @@ def save_sam2(path):
     )
     transformers.Sam2VideoModel(config).save_pretrained(path)
     return path
-
-
-def save_detr(path):
-    """It finds a person in the middle of every image."""
-    transformers = pytest.importorskip("transformers")
-    torch.manual_seed(0)
-    backbone = transformers.ResNetConfig(embedding_size=8, hidden_sizes=[8] * 4, depths=[1] * 4)
-    sizes = {"d_model": 32, "encoder_ffn_dim": 32, "decoder_ffn_dim": 32, "encoder_layers": 1, "decoder_layers": 1}
-    config = transformers.DetrConfig(backbone_config=backbone, num_queries=2, id2label={0: "person"}, **sizes)
-    model = transformers.DetrForObjectDetection(config)
-    model.class_labels_classifier.bias.data[0] = 9
-    model.save_pretrained(path)
-    return path

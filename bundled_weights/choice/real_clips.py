@@ -12,12 +12,12 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
+from bundled_weights.labels.detr import Box, box_iou
 from bundled_weights.labels.photographs import read_prominent
 from gsanet import Segmenter, open_clip
 from gsanet.segment.engine.open_pipeline import open_pipeline
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.networks.detector import Detection
-from gsanet.segment.networks.detr import Box, box_iou
 from gsanet.utils.masks import THRESHOLD, object_mask, weighted_mean
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import read_rgb

@@ -40,6 +40,8 @@ class Library:
     rooms: Sequence[Sequence[Reader]]
     """Data sets of images without people."""
     videos: Sequence[Sequence[Path]]
+    has_exact_outlines: bool = True
+    """Whether people have drawn the outlines in some photographs."""
 
     @classmethod
     def open(cls, data: Path, records: Sequence[Record]) -> "Library":
@@ -85,6 +87,7 @@ class Library:
         Args:
             is_exact: whether the thing needs an exact outline.
         """
+        is_exact = is_exact and self.has_exact_outlines
         for attempt in range(2 * _ATTEMPTS):
             photograph = self.photograph(rng)
             areas = np.bincount(photograph.ids.ravel(), minlength=256) / photograph.ids.size

@@ -66,7 +66,7 @@ def draw_clip(rng: Generator, library: Library, size: Size, style: Style) -> Cli
     """A random clip with frames of this *size*. It depends only on the state of *rng*."""
     shot, kind = _Shot(rng, library, size, style), rng.random()
     if kind < style.videos:
-        return shot.video()
+        return shot.video() if library.videos else shot.composite()
     if kind > 1 - style.titles:
         return shot.title()
     if kind > 1 - style.titles - style.pans:

@@ -28,9 +28,6 @@ from gsanet.utils.types import ImageArray
 HIDDEN = 0.12
 """Share of the pairs whose second view is of another clip."""
 
-SEGMENTS = 0.22
-"""Share of the samples in which a user shows a segment of the background."""
-
 OWNERS = 0.17
 """Share of the samples that are drawn among the subjects with belongings. Without them, the decoder drops half."""
 
@@ -53,7 +50,10 @@ class Source(IntEnum):
 
 
 class DecoderStage(ViewStage):
-    """Trains on the *views*, with the *proposals* of the trained head. The first clips have *segments*, too."""
+    """Trains on the *views*, with the *proposals* of the trained head.
+
+    The first clips have *segments* of the background, too. A user shows one in the *segment_share* of the samples.
+    """
 
     def __init__(
         self,
@@ -61,9 +61,10 @@ class DecoderStage(ViewStage):
         views: Samples[StoredViews],
         proposals: Samples[Proposals],
         segments: Samples[Segments],
+        segment_share: float,
     ) -> None:
         super().__init__(recipe, views)
-        self._proposals, self._segments = proposals, segments
+        self._proposals, self._segments, self._segment_share = proposals, segments, segment_share
         numbers = range(self.validation_parts, len(segments))
         self._with_segments = group_by_size([number for number in numbers for _ in segments[number].masks])
         """The number of the clip of each segment."""
@@ -80,7 +81,7 @@ class DecoderStage(ViewStage):
         """A segment, a subject with belongings or with a misleading map, or two clips with things."""
         spec, choice = super().draw(rng, step, index, size), rng.random()
         for share, source, numbers in (
-            (SEGMENTS, Source.SEGMENT, self._with_segments[spec.size]),
+            (self._segment_share, Source.SEGMENT, self._with_segments[spec.size]),
             (OWNERS, Source.SUBJECT, self._with_belongings[spec.size]),
             (MISLED, Source.SUBJECT, self._misled[spec.size]),
         ):

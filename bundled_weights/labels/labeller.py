@@ -4,6 +4,7 @@ from pathlib import Path
 
 import numpy as np
 
+from bundled_weights.labels.detr import SURE, Detector, box_area, box_iou, inside_box, mask_box
 from bundled_weights.labels.records import UNNAMED, Label, Record, decode_mask, encode_mask
 from bundled_weights.labels.sam import Sam
 from bundled_weights.labels.sources import (
@@ -20,13 +21,10 @@ from bundled_weights.labels.sources import (
     mask_file,
 )
 from gsanet.data.mask_rules import read_mask_annotation
-from gsanet.segment.networks.detector import Kind
-from gsanet.segment.networks.detr import SURE, Detector, box_area, box_iou, inside_box, mask_box
 from gsanet.utils.masks import distance_to
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask, read_rgb
 from gsanet.video.resize import resize, resize_mask
-from gsanet.weights.packaged import DETR_REPOSITORY
 
 MAX_SIDE = 640
 """Larger images are reduced."""
@@ -40,8 +38,6 @@ SURFACES = {"dining table", "bed"}
 TOUCH = 3
 """Pixels between two masks that touch."""
 
-_DETECTED = {Kind.PERSON: "person", Kind.ANIMAL: "animal", Kind.OTHER: UNNAMED}
-
 NamedMask = tuple[str, Mask]
 
 
@@ -49,7 +45,7 @@ class Labeller:
     """DETR and SAM 2.1."""
 
     def __init__(self) -> None:
-        self._detector = Detector(DETR_REPOSITORY)
+        self._detector = Detector()
         self._sam = Sam()
 
     def __call__(self, data: Path, job: Job) -> Record:
@@ -75,7 +71,7 @@ class Labeller:
         )
 
     def _detect(self, image: ImageArray) -> list[NamedBox]:
-        return [NamedBox(_DETECTED[own.kind], own.box, own.score >= SURE) for own in self._detector(image)]
+        return [NamedBox(own.category, own.box, own.score >= SURE) for own in self._detector(image)]
 
     def _outline(self, boxes: list[NamedBox], size: tuple[int, int]) -> tuple[list[NamedMask], Mask]:
         """The masks of the most important boxes, and a mask of the other boxes."""

@@ -5,7 +5,7 @@ import numpy as np
 import torch
 from transformers import Sam2Config, Sam2Model
 
-from gsanet.segment.networks.detr import Box, box_iou, mask_box
+from bundled_weights.labels.detr import Box, box_iou, mask_box
 from gsanet.segment.networks.image_network import normalized_input
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask

@@ -9,15 +9,17 @@ from typing import NamedTuple
 
 import numpy as np
 
+from bundled_weights.labels.detr import Box, box_area, box_iou
 from gsanet.data.layout import image_pairs, sequences
-from gsanet.segment.networks.detr import Box, box_area, box_iou
 from gsanet.utils.errors import GsanetError
 
-COCO, COCO_VALIDATION, DUTS, DAVIS, ROOMS = "coco", "coco-validation", "duts", "davis", "rooms"
+COCO, COCO_TRAIN, COCO_VALIDATION = "coco", "coco-train", "coco-validation"
+DUTS, DAVIS, ROOMS = "duts", "davis", "rooms"
 """The sources of labelled images."""
 
 FOLDERS = {
     COCO: "coco/val2017",
+    COCO_TRAIN: "coco/train2017",
     COCO_VALIDATION: "coco/val2017",
     DUTS: "DUTS_train/RGB",
     DAVIS: "DAVIS_train/RGB",
@@ -95,9 +97,9 @@ def list_jobs(data: Path) -> list[Job]:
     return mixed[:700] + _davis_jobs(data) + mixed[700:]
 
 
-def read_coco_boxes(data: Path) -> dict[str, tuple[int, list[NamedBox]]]:
-    """Area and boxes of each image of COCO val2017, by its name."""
-    content = json.loads((data / "coco/annotations/instances_val2017.json").read_text())
+def read_coco_boxes(data: Path, split: str = "val2017") -> dict[str, tuple[int, list[NamedBox]]]:
+    """Area and boxes of each image of a *split* of COCO, by its name."""
+    content = json.loads((data / f"coco/annotations/instances_{split}.json").read_text())
     categories = {category["id"]: category["name"] for category in content["categories"]}
     boxes = defaultdict(list)
     for annotation in content["annotations"]:

@@ -3,7 +3,6 @@
 from collections.abc import Sequence
 from contextlib import nullcontext
 from itertools import pairwise
-from pathlib import Path
 
 import timm
 import torch
@@ -11,9 +10,11 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from bundled_weights.precision import mixed_precision
+from gsanet.model.backbone import Backbone
 from gsanet.segment.propagation.inputs import CHANNELS, KEY_MASK
 from gsanet.segment.propagation.memory import CELLS, STRIDE
-from gsanet.weights.checkpoint import load_model
+
+BACKBONE = "tf_efficientnet_lite2"
 
 FEATURE_CHANNELS = (24, 48, 120)
 """Of the encoder at strides 4, 8 and 16."""
@@ -23,14 +24,14 @@ _MATCHES = 7
 
 
 class FrozenEncoder(nn.Module):
-    """The RGB encoder of a GSA-Net up to stride 16. The features of each cell have a root mean square of 1."""
+    """An EfficientNet-Lite2 *backbone* up to stride 16. The features of each cell have a root mean square of 1."""
 
-    def __init__(self, weights: Path) -> None:
+    def __init__(self, backbone: Backbone) -> None:
         super().__init__()
-        model = load_model(weights)
         # With symmetric padding, ONNX Runtime keeps its blocked layout from layer to layer.
-        self.stages = timm.create_model(model.config.backbone, features_only=True, out_indices=(1, 2, 3), pad_type="")
-        self.stages.load_state_dict(model.rgb.backbone.encoder.state_dict())
+        self.stages = timm.create_model(BACKBONE, features_only=True, out_indices=(1, 2, 3), pad_type="")
+        tensors = backbone.encoder.state_dict()
+        self.stages.load_state_dict({name: tensors[name] for name in self.stages.state_dict()})
 
     def forward(self, image: Tensor) -> list[Tensor]:
         """Features (N,C,h,w) of an *image* (N,H,W,3) from 0 to 255."""

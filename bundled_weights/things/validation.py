@@ -7,12 +7,12 @@ import numpy as np
 from numpy.typing import NDArray
 
 from bundled_weights.encoder import encode
+from bundled_weights.labels.detr import box_area, box_iou, mask_box
 from bundled_weights.labels.photographs import Ids, read_labelled
 from bundled_weights.labels.records import Record
 from gsanet.model.input_size import REFINER_MULTIPLE
 from gsanet.segment.networks.crops import crop_input_size
 from gsanet.segment.networks.detector import Detection, Kind
-from gsanet.segment.networks.detr import box_area, box_iou, mask_box
 from gsanet.segment.networks.tracker import FULL_FRAME
 from gsanet.utils.masks import object_mask
 from gsanet.video.color.brightness import brighten_shadows

@@ -38,7 +38,6 @@ NOT_RUN = {
     r"rtsp:|segment 0 |s3:|SLURM|segment - ": "needs a camera, a pipe, a network or a cluster",
     r"import ": "published checkpoint; tests/cli/test_import_command.py makes one",
     r"adapt|mine.safetensors": "trains for minutes; tests/training/test_adapt.py",
-    r"--model free": "needs downloaded networks; tests/segment/test_free_model.py",
     r"--refine": "needs a downloaded network; tests/segment/networks/test_image_network.py",
     r"--mask |--exclude |correct ": "tests/segment/prompts and tests/segment/results",
     r"average lite": "tests/cli/test_average_command.py",

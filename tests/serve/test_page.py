@@ -188,6 +188,23 @@ def test_a_clip_runs_again_with_the_best_quality(page, clip):
     wait_until(page, f"location.hash === '{first}' && {DONE}")
 
 
+def test_the_switch_for_commercial_use(page, clip):
+    drop(page, clip)
+    wait_until(page, DONE)
+    first = page.url
+    assert not page.is_visible("#again-commercial")
+    page.click("#home")
+    page.check("#commercial")
+    page.goto(first)
+    page.reload()
+    page.click("#again-commercial")
+    page.locator("#jobs li", has_text="Quality fast, for commercial use").wait_for()
+    page.wait_for_selector("#again-commercial", state="hidden")
+    with page.expect_response(lambda answer: answer.request.method == "POST" and answer.url.endswith("/jobs")) as sent:
+        drop(page, clip)
+    assert sent.value.json()["model"] == "free"
+
+
 def test_a_part_of_a_long_clip(page, tmp_path):
     with VideoWriter(tmp_path / "long.mp4", Fraction(1)) as writer:
         for i in range(30):  # seconds; this server takes 20

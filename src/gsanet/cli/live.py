@@ -14,6 +14,7 @@ from gsanet.utils.startup import stop_signal
 
 @command(
     "gsanet live 0",
+    "gsanet live 0 --model free",
     "gsanet live 0 --virtual-camera --object people --blur 20",
     "gsanet live holiday.mp4 --background green",
 )
@@ -28,14 +29,15 @@ def live(
     camera_size: Annotated[str | None, typer.Option(metavar="WxH", show_default="the camera's own")] = None,
     camera_fps: Annotated[float | None, typer.Option(metavar="N", show_default="the camera's own")] = None,
     backdrop: Annotated[str | None, typer.Option(metavar="COLOR", show_default="none")] = None,
-    matting: Annotated[str | None, typer.Option(metavar="lite|none|FILE", show_default="none")] = None,
+    matting: Annotated[str | None, typer.Option(metavar="lite|free|none|FILE", show_default="none")] = None,
+    model: opt.Model = "lite",
     *,
     arguments: dict[str, Any],
 ) -> None:
     """Cut out a camera, for OBS and for calls.
 
     Prints an address on this machine. A Media Source of OBS shows it with transparency. Ctrl-C stops it.
-    Its networks are for non-commercial use only.
+    For calls at work and paid streams, add --model free.
 
     Args:
         source: The number of a camera, from 0. A video file plays as a camera, again and again.
@@ -83,7 +85,7 @@ def live(
             if show_in_calls:
                 show_in_calls(frame.image)
 
-        segmenter = Segmenter.from_pretrained(options=options, **arguments)
+        segmenter = Segmenter.from_pretrained(model, options=options, **arguments)
         typer.echo(address)
         cut_out_live(clip, segmenter, behind, send, lambda: virtual_camera or demand.exists())
         if len(clip.warnings) > warnings_at_start and not stop_signal:  # the warning has said why the camera ended

@@ -18,10 +18,7 @@ from gsanet.segment.options import QUALITY as PRESETS
 from gsanet.utils.errors import GsanetError
 
 _WEIGHTS = "Weights: lite (inside the package), a file"
-_MODEL = (
-    f"{_WEIGHTS}, free (for commercial use; needs gsanet[sam2]), owner/name on the Hugging Face hub, or what "
-    "`gsanet export` wrote."
-)
+_MODEL = f"{_WEIGHTS}, free (for commercial use), owner/name on the Hugging Face hub, or what `gsanet export` wrote."
 
 Model = Annotated[str, typer.Option(help=_MODEL, metavar="MODEL", rich_help_panel=QUALITY)]
 ModelArgument = Annotated[str, typer.Argument(help=_MODEL, metavar="MODEL")]
@@ -171,7 +168,7 @@ _METAVARS = {
 }  # fmt: skip
 _NONE = {
     "flow_weights": "for RAFT: downloaded when needed", "mask_start": "0 for names of digits only",
-    "matting": "the variable GSANET_MATTING, else lite; none with --quality fast or --model free",
+    "matting": "the variable GSANET_MATTING, else that of the model; none with --quality fast",
     "object": "all objects, as one", "refine": "none",
     "refine_size": "as for GSA-Net", "size": "what the model was made for",
 }  # fmt: skip

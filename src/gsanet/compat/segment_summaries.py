@@ -12,7 +12,7 @@ from typing import Any
 from gsanet.flow.methods import parse_methods
 from gsanet.segment.options import DEFAULT_QUALITY, QUALITY, Options, preset
 from gsanet.utils.version import __version__
-from gsanet.weights.packaged import packaged_weights
+from gsanet.weights.packaged import FREE, packaged_weights
 
 Presets = Mapping[str, Mapping[str, Any]]
 """Name of a preset -> all its options. The first one is the default."""
@@ -145,3 +145,8 @@ def may_lack_shots(summary: Mapping[str, Any]) -> bool:
     """Whether the clip may have cuts that its summary omits. Up to 0.4, a run with prompts listed only one shot."""
     has_prompts = not {"masks", "exclude", "hint"}.isdisjoint(summary.get("options") or ())
     return "shots" not in summary or (has_prompts and release_of(summary).startswith(("0.1.", "0.2.", "0.3.", "0.4.")))
+
+
+def predates_free_matting(summary: Mapping[str, Any]) -> bool:
+    """Whether the cut-outs are of the model ``free`` up to ec5dfeec. It ran in PyTorch, and had no matting network."""
+    return (summary.get("weights"), summary.get("runtime"), summary.get("matting")) == (FREE, "torch", "none")

@@ -26,7 +26,7 @@ from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip
 from gsanet.video.inputs.image_sequence import shorten_list
 from gsanet.video.trim import parse_time
-from gsanet.weights.packaged import REFINER, find_sam2
+from gsanet.weights.packaged import FREE, REFINER, is_tracker_file
 
 log = logging.getLogger("gsanet")
 
@@ -171,12 +171,14 @@ def _follow_shots(stored: StoredResults, edited: Set[int], corrected: Set[int]) 
 
 def _networks(stored: StoredResults) -> Networks:
     """Those of the first run."""
-    refine = stored.options.get("refine") or REFINER
-    if refine != REFINER and not (find_sam2(refine) or Path(refine).is_file()):
+    packaged = FREE if stored.free_weights else REFINER
+    refine = stored.options.get("refine") or packaged
+    if is_tracker_file(refine) and not Path(refine).is_file():
         stored.clip.add_warning(f"{refine}, the tracker of the first run, is not there: the packaged one replaces it")
-        refine = REFINER
+        refine = packaged
     following = {name: value for name, value in stored.options.items() if name in _FOLLOWING}
-    return Networks(Options(**following, refine=refine, matting=stored.matting), stored.device)
+    options = Options(**following, refine=refine, matting=stored.matting)
+    return Networks(options, stored.device, free_weights=stored.free_weights)
 
 
 def _given_masks(stored: StoredResults, shot: range, edited: Set[int], corrected: Set[int]) -> Masks:

@@ -15,7 +15,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, get_args
 
-from gsanet.compat.segment_summaries import release_of, settings_in_this_release
+from gsanet.compat.segment_summaries import predates_free_matting, release_of, settings_in_this_release
 from gsanet.results.background import DEFAULT_BACKGROUND, background_hash
 from gsanet.results.edits import NO_EDITS, Edits
 from gsanet.results.folders import journal_path, unique_folder_names
@@ -26,7 +26,7 @@ from gsanet.results.stored_masks import missing_sources
 from gsanet.results.summary_file import matting_hash, read_summary, source_mismatch
 from gsanet.results.writer import CUTOUTS
 from gsanet.runtime.onnx.metadata import part_file, subject_weights_file
-from gsanet.segment.matting.network import PACKAGED
+from gsanet.segment.matting.network import NONE, PACKAGED
 from gsanet.segment.motion.flow_source import flow_files
 from gsanet.segment.prompts.mask_sources import hash_masks
 from gsanet.utils.config import diff_settings
@@ -38,7 +38,7 @@ from gsanet.video.inputs.fingerprint import hash_files, source_fingerprint
 from gsanet.video.inputs.image_sequence import shorten_list
 from gsanet.video.inputs.input_files import input_files
 from gsanet.video.trim import TimeRange
-from gsanet.weights.packaged import REFINER, find_sam2
+from gsanet.weights.packaged import FREE, is_tracker_file
 
 if TYPE_CHECKING:
     from gsanet.segment.segmenter import Segmenter
@@ -157,6 +157,8 @@ def skip_finished(
         stored.setdefault("matting", PACKAGED if CUTOUTS & {*stored.get("saved", ())} else settings.get("matting"))
         if stored["matting"] == PACKAGED and segmenter.options.chosen_matting != segmenter.options.matting:
             settings["matting"] = PACKAGED  # only the preset leaves the network out, so these cut-outs stay
+        if predates_free_matting(stored) and settings.get("matting") == FREE and not segmenter.options.matting:
+            settings["matting"] = NONE
         stored.setdefault("edits", {} if CUTOUTS & {*stored.get("saved", ())} else settings.get("edits"))
         missing = set(save) - set(stored.get("saved", ()))
         has_moved = stored["background_hash"] and stored["background_hash"] == settings.get("background_hash")
@@ -229,7 +231,7 @@ def result_settings(
     if "composite" in save:
         settings |= background_hash(background)
     if not CUTOUTS.isdisjoint(save):
-        settings["matting"] = matting_hash(segmenter.options.chosen_matting, segmenter.options.free_weights)
+        settings["matting"] = matting_hash(segmenter.options.chosen_matting, segmenter.networks.free_weights)
         settings["edits"] = job.edits.given()
     if not PANELS.isdisjoint(save):
         files = [] if truth is None else [*find_ground_truth(Path(truth), job.source.name).values()]
@@ -253,7 +255,7 @@ def mask_settings(segmenter: Segmenter, clip: ClipSpec) -> dict[str, Any]:
     elif not options.methods and options.flow != "none":
         with suppress(GsanetError):  # segmentation reports missing files
             settings["flow_hash"] = hash_files([*flow_files(Path(options.flow), clip.name)[0].values()])
-    if options.refine not in (None, REFINER) and not find_sam2(options.refine):
+    if options.refine and is_tracker_file(options.refine):
         file = Path(options.refine)
         files = [file, part_file(file, "clicks"), part_file(file, "things"), part_file(file, "subjects")]
         files.append(subject_weights_file(file))

@@ -111,10 +111,13 @@ class StoredResults:
 
     @cached_property
     def _stored_matting(self) -> str | None:
-        """``none``, or the file with the stored hash. Releases up to ec5dfeec stored no path, and files may move."""
+        """``none``, ``free``, or the file with the stored hash.
+
+        Releases up to ec5dfeec stored no path, and files may move.
+        """
         stored = self.summary.get("matting", PACKAGED)
-        if stored in (PACKAGED, NONE):
-            return NONE if stored == NONE else None
+        if stored in (PACKAGED, FREE, NONE):
+            return None if stored == PACKAGED else stored
         files = [Path(self.summary.get("matting_file", ""))]
         for folder in self._nearby_folders:
             with suppress(OSError):
@@ -138,13 +141,18 @@ class StoredResults:
             raise GsanetError(f"the cut-outs of {self.folder} were made with another --matting: give it again")
 
     @property
+    def free_weights(self) -> bool:
+        """Whether the results are of the model ``free``. Their corrections and cut-outs keep it."""
+        return FREE in (self.summary.get("weights"), self.options.get("refine"))
+
+    @property
     def cutout_fields(self) -> dict[str, Any]:
         """The fields of a :class:`FrameResult` that give its cut-out the edges of these results."""
         may_have_backdrop = "backdrop" in self.summary or self._has_prompts or "hint" in self.options
         return {
             "matting": self.matting,
             "device": self.device,
-            "free_weights": self.options.get("refine") == FREE,
+            "free_weights": self.free_weights,
             "backdrop_choice": self.options.get("backdrop", NO_BACKDROP) if may_have_backdrop else NO_BACKDROP,
         }
 
@@ -254,7 +262,7 @@ class StoredResults:
         if not CUTOUTS.isdisjoint(kinds):
             self.require_matting()
             summary.pop("crop_box", None)
-            summary["matting"] = matting_hash(self.matting, self.cutout_fields["free_weights"])
+            summary["matting"] = matting_hash(self.matting, self.free_weights)
             summary |= matting_file(self.chosen_matting)
             if edits.given() != summary.get("edits", {} if CUTOUTS & self.saved else None):
                 summary["edits"] = edits.given()

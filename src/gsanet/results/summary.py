@@ -8,9 +8,10 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.segment.matting.network import NONE, PACKAGED
+from gsanet.segment.matting.network import NONE
 from gsanet.segment.result import FrameResult
 from gsanet.video.inputs.image_sequence import shorten_list
+from gsanet.weights.packaged import MATTING_FILES
 
 
 def hash_mask(mask: NDArray[np.bool_]) -> str:
@@ -25,7 +26,7 @@ def name_pattern(name: str) -> str:
 
 def matting_file(matting: str | None) -> dict[str, str]:
     """The entry of a summary for the option *matting*, if it names a file."""
-    return {} if not matting or matting in (PACKAGED, NONE) else {"matting_file": str(Path(matting).absolute())}
+    return {} if not matting or matting in (*MATTING_FILES, NONE) else {"matting_file": str(Path(matting).absolute())}
 
 
 class UnsureTimes:

@@ -5,13 +5,14 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from gsanet.segment.matting.network import NONE, PACKAGED, matting_name, open_matting
+from gsanet.segment.matting.network import NONE, matting_name, open_matting
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import write_text
 from gsanet.utils.text_files import FileFormatError, parse_json
 from gsanet.video.inputs.clip_spec import ClipSpec
 from gsanet.video.inputs.file_kinds import SUMMARY
 from gsanet.video.inputs.fingerprint import hash_files, same_source, source_fingerprint
+from gsanet.weights.packaged import MATTING_FILES
 
 
 def read_summary(folder: Path) -> dict[str, Any] | None:
@@ -44,7 +45,7 @@ def write_summary(folder: Path, summary: Mapping[str, Any]) -> None:
 
 def matting_hash(chosen: str | None, free_weights: bool) -> str | None:
     """Name or hash of the matting network. A wrong file raises a GsanetError, before the clip is segmented."""
-    if (name := matting_name(chosen, free_weights)) in (PACKAGED, NONE):
+    if (name := matting_name(chosen, free_weights)) in (*MATTING_FILES, NONE):
         return name
     open_matting(name, "cpu")
     return hash_files([Path(name)])

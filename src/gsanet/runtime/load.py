@@ -121,7 +121,7 @@ def load_runtime(
     """
     _checked(runtime)
     if name_or_path == FREE:
-        return _open_free(runtime, device, precision)
+        return _open_free(device, precision)
     on_gpu = device not in _INT8_DEVICES or (device == "auto" and runtime != "onnx" and has_gpu())
     if precision == "int8" and on_gpu:
         raise GsanetError("int8 only speeds up CPUs: use precision auto on a GPU, or the device cpu")
@@ -146,14 +146,13 @@ def load_runtime(
     return loaded
 
 
-def _open_free(runtime: RuntimeName, device: str, precision: str) -> ModelInfo:
-    if runtime == "onnx" or precision not in ("auto", "float32"):
-        raise GsanetError(f"the model {FREE} runs in PyTorch and in float32: leave out runtime and precision")
-    if not (has_torch() and _find_module("transformers")):
-        raise GsanetError(f"the model {FREE} needs more packages: {install_hint('sam2')}")
-    from gsanet.utils.device import choose_device
-
-    return ModelInfo("torch", str(choose_device(device)), FREE)
+def _open_free(device: str, precision: str) -> ModelInfo:
+    """Runtime and precision concern GSA-Net. The check of a GPU for ``auto`` would open it, too."""
+    if precision not in ("auto", "float32"):
+        raise GsanetError(f"the model {FREE} has no GSA-Net to run in {precision}: leave out precision")
+    share_freed_memory()
+    device = resolve_device(device)
+    return ModelInfo("onnx", "cpu" if device == "auto" else device, FREE)
 
 
 def _require_onnx_can(device: str, precision: str) -> None:

@@ -20,7 +20,7 @@ from gsanet.utils.config import config_dataclass
 from gsanet.utils.deprecation import renamed_attributes
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.limits import MAX_FLOW_SIDE, MAX_INPUT_SIDE, MAX_REFINE_SIDE, MAX_SCALE, THRESHOLD
-from gsanet.weights.packaged import FREE, MATTING_VARIABLE, REFINER, find_refiner, find_sam2
+from gsanet.weights.packaged import FREE, MATTING_VARIABLE, REFINER, find_refiner, find_sam2, is_tracker_file
 
 if TYPE_CHECKING:
     from gsanet.flow.sequence import Direction
@@ -192,7 +192,7 @@ class Options:
     mask_start: Annotated[int | None, Field(ge=0)] = None
     """Number of the first frame in the names of masks: 1 for those of FFmpeg and Blender, which begin at 0001.png."""
     matting: Annotated[str | None, BeforeValidator(_as_text)] = None
-    """Network for the edges of cut-outs: lite (inside the package, non-commercial), none, or an ONNX file.
+    """Network for the edges of cut-outs: lite (non-commercial) or free, both inside the package; none, or an ONNX file.
 
     None: ``none`` with ``fast``, and otherwise as for :func:`gsanet.segment.matting.network.matting_name`."""
 
@@ -210,12 +210,10 @@ class Options:
             raise GsanetError(f"masks and exclude show the object: leave out object {self.object}")
         if self.kind is not None and self.refine is None:
             raise GsanetError(f"object {self.object} needs the tracker: add refine {REFINER}")
-        if self.refine is not None and find_sam2(self.refine) is None:
+        if self.refine is not None and is_tracker_file(self.refine):
             find_refiner(self.refine)
         from gsanet.flow.methods import METHODS, check_methods
 
-        if self.free_weights and any("weights" in METHODS[name].settings for name in self.methods):
-            raise GsanetError(f"flow {self.flow} has weights of its own, which the model {FREE} avoids: leave out flow")
         if self.methods:
             check_methods(self.methods, weights=self.flow_weights)
         elif self.flow != "none" and not Path(self.flow).is_dir():
@@ -292,7 +290,7 @@ class Options:
             "mask_start": (isinstance(self.masks, Mapping) or not self.masks) and "without mask files",
         }
         if self.free_weights:
-            reasons |= dict.fromkeys(("size", "flip", "scales", "flow_directions"), f"with the model {FREE}")
+            reasons |= dict.fromkeys(("flip", "flow_directions"), f"with the model {FREE}")
         for name in self._given[1]:
             if (reason := reasons.get(name)) and (value := getattr(self, name)) is not None:
                 warn_no_effect(f"--{'no-' * (value is False)}{name.replace('_', '-')}", str(reason))
@@ -309,20 +307,24 @@ class Options:
 
     @property
     def free_weights(self) -> bool:
-        """Whether only weights that allow commercial use may be opened. This excludes all files in the package."""
+        """Whether the tracker is that of the model ``free``."""
         return self.refine == FREE
 
     def with_free_weights(self) -> Options:
-        """A copy in which the networks of the model ``free`` replace the tracker of the preset.
+        """A copy in which the tracker of the model ``free`` replaces that of the preset. One of the user stays.
 
         Raises:
-            GsanetError: the user has chosen another tracker, or flow with weights.
+            GsanetError: the user has chosen the tracker ``lite`` or none, or flow with weights.
         """
-        if self.free_weights:
+        from gsanet.flow.methods import METHODS
+
+        if any("weights" in METHODS[name].settings for name in self.methods):
+            raise GsanetError(f"flow {self.flow} has weights of its own, which the model {FREE} avoids: leave out flow")
+        if self.refine not in (None, REFINER):
             return self
         if "refine" in self.given:
             raise GsanetError(f"the model {FREE} has its own tracker: leave out refine")
-        changed = replace(self, refine=FREE, refine_size=self.given.get("refine_size"))
+        changed = replace(self, refine=FREE)
         vars(changed)["_given"] = self._given
         return changed
 

@@ -125,7 +125,7 @@ class FrameResult:
     predicted_iou: float | None = None
     """Estimate of the mask's intersection over union with the true one. None without the tracker."""
     free_weights: bool = False
-    """Whether the cut-out avoids the packaged matting network, which is for non-commercial use."""
+    """Whether the cut-out avoids the matting network ``lite``, which is for non-commercial use."""
     backdrop: Backdrop | None = None
     """The plain backdrop from which the mask was separated. Its ``name`` is its color, such as ``#00b140``."""
     backdrop_choice: str = AUTO

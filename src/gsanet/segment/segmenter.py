@@ -20,7 +20,6 @@ from gsanet.segment.engine.live import keyframe_threads
 from gsanet.segment.engine.open_pipeline import open_pipeline
 from gsanet.segment.engine.pipeline import Pipeline
 from gsanet.segment.engine.private_pipeline import PrivatePipeline, check_private
-from gsanet.segment.free_model import warn_of_duration
 from gsanet.segment.gpu_check import start_check, uses_verdicts
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.options import OptionChanges, Options, Quality, preset
@@ -129,7 +128,7 @@ class Segmenter:
 
         Args:
             name_or_path: a name inside the package, a file, a repository on the hub (``owner/name``), or an exported
-                model (ONNX). ``free`` is the model for commercial use (``gsanet[sam2]``).
+                model (ONNX). ``free`` is the model for commercial use.
             runtime: ``onnx`` (ONNX Runtime), ``torch`` (PyTorch; ``gsanet[torch]``), or
                 ``auto`` (:func:`gsanet.runtime.load.load_runtime`).
             precision: also ``int8``: ONNX Runtime, with the weights in the package.
@@ -187,7 +186,6 @@ class Segmenter:
         networks = self.with_options(**changes).networks
         options = networks.options
         options.warn_without_effect()
-        warn_of_duration(clip, options, self.runtime.device)
         arguments: dict[str, Any] = {"batch": batch_size, "slots": slots, "images": images}
         if resume is not None and _can_continue(options, resume):
             arguments["resume"] = resume

@@ -114,12 +114,6 @@ class EngineSettings:
     whole_object: float = 0.8
     """A thing with a larger share of an object is this object."""
 
-    # Subjects of the model "free"
-    other_weight: float = 0.1
-    """Weight of a thing's pixels, relative to those of a person or an animal."""
-    min_detection: float = 0.1
-    """Of the best detection in an image without a sure one. Things of unknown classes have low scores."""
-
     # Hints, clicks and masks of users
     hint_time: float = 1.0
     """Time after a hint within which an object must appear there."""

@@ -4,6 +4,7 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from multiprocessing.connection import Connection
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -27,7 +28,6 @@ from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip, Frame
 from gsanet.video.images.io import Mask
 from gsanet.video.open_clip import open_clip
-from gsanet.weights.packaged import FREE
 
 _TIMEOUT = 60.0
 """Time limit for one answer, in seconds."""
@@ -69,45 +69,51 @@ class ClickedMasks(AnsweringProcess):
         Raises:
             RequestError: 422, the frame cannot be read, or the network finds no object at the clicks.
         """
-        return bytes(self._answer((job.folder, job.clip, frame, correction)))
+        return bytes(self._answer((job.folder, job.clip, frame, correction, job.free_weights)))
+
+    def things(self, job: ServedJob, frame: PreviewFrame) -> Any:
+        """The things in a frame (:func:`gsanet.serve.things.list_things`)."""
+        return self.ask((job.folder, job.clip, frame, None, job.free_weights))
 
 
 def answer_clicks(pipe: Connection, device: str, free_weights: bool = False) -> None:
-    """Main function of the process for clicks."""
+    """Main function of the process for clicks. With *free_weights*, all jobs get the model ``free``."""
 
     @lru_cache(1)
     def open_upload(file: Path, file_id: tuple[int, ...]) -> Clip:
         return open_clip(file)  # reads all packets for its index
 
     @lru_cache(1)
-    def open_frame(source: _UploadFrame) -> tuple[Frame, FrameFeatures]:
+    def open_frame(source: _UploadFrame, is_free: bool) -> tuple[Frame, FrameFeatures]:
         (frame,) = open_clip(open_upload(source.clip, source.file_id), start=source.time).frames_at([0])
-        return frame, features_for_clicks(network, frame.image)
+        return frame, features_for_clicks(models[is_free].tracker, frame.image)
 
     @lru_cache(_SEARCHED_FRAMES)
-    def search(source: _UploadFrame) -> tuple[list[tuple[Kind, Mask]], tuple[int, int]]:
-        _, features = open_frame(source)
+    def search(source: _UploadFrame, is_free: bool) -> tuple[list[tuple[Kind, Mask]], tuple[int, int]]:
+        _, features = open_frame(source, is_free)
         return [*segment_things(features)], features.size
 
-    networks = Networks(Options(refine=FREE if free_weights else None), resolve_device(device))
-    network = networks.tracker
+    device = resolve_device(device)
+    models = {is_free: Networks(Options(), device, free_weights=is_free) for is_free in (False, True)}
+    _ = models[free_weights].tracker  # before the first click needs it
     pipe.send("ready")
     while True:
-        folder, clip, view, correction = pipe.recv()
+        folder, clip, view, correction, is_free = pipe.recv()
+        is_free |= free_weights
         try:
             source, png = _UploadFrame.at(folder / clip, view.time), read_mask(folder, view)
             if correction is None:
-                found, size = search(source)
+                found, size = search(source, is_free)
                 pipe.send(list_things(found, decode_ids(png, size)))
                 continue
-            frame, features = open_frame(source)
+            frame, features = open_frame(source, is_free)
             ids = decode_ids(png, features.size)
             corrected = corrected_ids(features, ids, correction)
             if correction.replace and not corrected.any():
                 pipe.send("no object was found there: choose a point in its middle")
                 continue
             result = result_from_masks(frame, (corrected > 0).astype(np.float32), corrected)
-            pipe.send(encode_mask(result.copy_with(from_user=True, **networks.matting_fields)))
+            pipe.send(encode_mask(result.copy_with(from_user=True, **models[is_free].matting_fields)))
             features.crop(box_around([(ids > 0).astype(np.float32)], [], features.size))  # for the next click
         except (GsanetError, OSError):
             pipe.send("this frame cannot be read any more: open the file again")

@@ -41,6 +41,7 @@ from gsanet.video.readers.source_colors import SourceColors
 from gsanet.video.resize import limited_size, resize
 from gsanet.video.trim import TimeRange, TrimmedClip
 from gsanet.video.writers.output_file import OutputFile
+from gsanet.weights.packaged import FREE
 
 _MIN_SIDE = 64
 """Long side in pixels below which an image gets no smaller to save bytes."""
@@ -63,6 +64,8 @@ def run_exports(pipe: Connection, arguments: Mapping[str, Any]) -> None:
         folder = Path(RESULTS)
         folder.mkdir()
         if job.export.format == "maps":
+            if job.free_weights:
+                raise GsanetError(f"the model {FREE} has no GSA-Net, and so no slot maps")
             _write_maps(job, load_segmenter().runtime, folder)
             return [], []
         span = job.request.span

@@ -78,7 +78,9 @@ class ServedJob:
     drafts: list[PreviewFrame] = field(default_factory=list)
     """Frames in :data:`DRAFTS` until a correction is over. At first, they are those of its source."""
     free_weights: bool = False
-    """Whether the server has the model for commercial use."""
+    """Whether the job may only open the weights of the model ``free``."""
+    model: str | None = None
+    """Name of the model that has segmented the clip. Releases up to ec5dfeec stored none."""
     device: str = "cpu"
     """Of the matting network. The process that runs the job sets it."""
     state: State = "waiting"

@@ -23,7 +23,7 @@ from gsanet.serve.probe import MediaProbe
 from gsanet.serve.worker import run_worker
 from gsanet.serve.worker_group import WorkerGroup
 from gsanet.utils.errors import GsanetError
-from gsanet.weights.packaged import FREE
+from gsanet.weights.packaged import FREE, REFINER
 
 _EXPIRY_INTERVAL = 2.0
 """Seconds between two checks for expired jobs."""
@@ -45,7 +45,7 @@ class JobQueue:
 
     Attributes:
         probe: reads the metadata of uploads.
-        free_weights: whether the model is that for commercial use.
+        free_weights: whether all jobs get the model ``free``. Otherwise, only those with the option ``commercial`` do.
         clicked_masks: corrects masks of single frames. Its process starts with the first click.
     """
 
@@ -61,6 +61,7 @@ class JobQueue:
         self.root, self.limits, arguments = root, limits or Limits(), arguments or {}
         self.probe = MediaProbe(self.limits)
         self.free_weights = arguments.get("name_or_path") == FREE
+        self._model = Path(arguments.get("name_or_path", REFINER)).name  # clients see no folders of the server
         self.clicked_masks = ClickedMasks(arguments.get("device", "auto"), self.free_weights)
         self._jobs = {job.id: job for job in _stored_jobs(root, keeps_work)}
         self._closed = threading.Event()
@@ -82,7 +83,7 @@ class JobQueue:
         """
         self.probe.start()
         threading.Thread(target=self._expire_jobs, daemon=True).start()
-        self._groups["segmentation"].start(may_download=self.free_weights)
+        self._groups["segmentation"].start()
         for job in [job for job in self._jobs.copy().values() if not job.over]:
             shutil.rmtree(job.folder / RESULTS, ignore_errors=True)
             self.submit(job)
@@ -120,7 +121,9 @@ class JobQueue:
         """Add a job from :meth:`reserve`, whose files are complete, or a finished one that never expires."""
         with self._lock:
             if not job.over:
-                job.free_weights = self.free_weights
+                job.free_weights |= self.free_weights or job.options.get("commercial", False)
+                if job.kind == "segmentation":
+                    job.model = FREE if job.free_weights else self._model
                 job.save()
                 self._groups[job.kind].submit(job)
             self._jobs[job.id] = job
@@ -146,6 +149,7 @@ class JobQueue:
                 starts_in=None if position is None else round(self._groups[job.kind].seconds_to_start(position)),
                 progress=Progress(frames=job.frames, total=job.total, frames_per_second=speed, seconds_left=left),
                 options=job.request.values,
+                model=self._model_of(job),
                 width=job.media.width,
                 height=job.media.height,
                 results=[ResultFile(name=name, bytes=size, url=f"{url}/{name}") for name, size in job.results.items()],
@@ -179,10 +183,14 @@ class JobQueue:
         self.probe.close()
         self.clicked_masks.close()
 
+    def _model_of(self, job: ServedJob) -> str | None:
+        first = self.find(job.origin) or job
+        return job.model or (FREE if first.free_weights and job.free_weights else None)
+
     def _license_warnings(self, job: ServedJob) -> list[str]:
         """An earlier server may have made the masks of a clip with other weights than the free ones of this server."""
         first = self.find(job.origin) or job
-        if self.free_weights and not first.free_weights and first.ended is not None:
+        if self.free_weights and self._model_of(job) != FREE and first.ended is not None:
             return [f"{job.name} was not cut out with the model {FREE}: for commercial use, upload it again"]
         return []
 

@@ -33,10 +33,11 @@ _RESTRICTED_TYPES: dict[str, Any] = {
 """Types that are stricter than in the library. They exclude server files, downloads and excessive memory use."""
 
 _FIRST_LINES = {
+    "commercial": "Use the model free, whose weights allow commercial use. Corrections and downloads keep it.",
     "save": 'Results to write, as a list: ["overlay", "masks"].',
     "scales": "Run the network at several sizes and average the results: a list of multiples of `size`.",
 }
-"""First lines of the descriptions that differ from the command line, where lists are separated by commas."""
+"""First lines of the descriptions that differ from those of the command line."""
 
 
 @config_dataclass
@@ -55,6 +56,7 @@ class ClipOptions(RenderOptions):
     start: float | str = 0.0
     end: float | str | None = None
     every: int = 1
+    commercial: bool = False
 
 
 _ALLOWED = {option.name: option.default for option in fields(Options) if option.name not in OF_THE_SERVER}

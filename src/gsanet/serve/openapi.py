@@ -70,6 +70,7 @@ class JobStatus(BaseModel):
     starts_in: int | None = Field(description="Estimated seconds until a waiting job starts.")
     progress: Progress
     options: dict[str, Any] = Field(description="All options with their values.")
+    model: str | None = Field(description="The model that has segmented the clip, if it is known.")
     warnings: list[str] = Field(description="Problems, such as that no object was found.")
     notes: list[str] = Field(description="Facts that need no action, such as a conversion of the frames.")
     error: str | None

@@ -3,6 +3,7 @@
 import json
 import time
 from dataclasses import fields, replace
+from functools import partial
 from math import inf
 from pathlib import Path
 from typing import Any, TypeVar
@@ -69,7 +70,7 @@ def submit_export(queue: JobQueue, source: ServedJob, job: ServedJob, form: Uplo
         job.export = _with_parts(job.export, source)
     job.options, job.views = source.options, _exported_frames(source, job.export)
     job.corrections = source.corrections
-    _take_clip(job, source)
+    _take_clip_and_model(job, source)
     link_or_copy(source.folder / PREVIEW, job.folder / PREVIEW)
     _take_background(queue, job, form)
     queue.submit(job)
@@ -91,7 +92,7 @@ def submit_render(queue: JobQueue, source: ServedJob, job: ServedJob, form: Uplo
     parse_config(RenderOptions, options := _options(form))
     replaced = {field.name for field in fields(RenderOptions)}
     job.options = {name: value for name, value in source.options.items() if name not in replaced} | options
-    _take_clip(job, source)
+    _take_clip_and_model(job, source)
     _take_background(queue, job, form)
     (job.folder / STORED).mkdir()
     for name in names:
@@ -128,7 +129,7 @@ def submit_correction(queue: JobQueue, source: ServedJob, job: ServedJob, form: 
     job.corrections = source.corrections[: job.applied] + new
     job.options = source.options | ({"quality": options.quality} if options.quality else {})
     job.watch, job.total = True, source.total
-    _take_clip(job, source)
+    _take_clip_and_model(job, source)
     if source.ended is not None:
         source.ended = time.time()  # the client may return to it
         source.save()
@@ -148,7 +149,7 @@ def correct_frame(queue: JobQueue, source: ServedJob, form: UploadForm) -> bytes
 def frame_things(queue: JobQueue, source: ServedJob, form: UploadForm) -> Any:
     """The things in one frame of *source* (:func:`gsanet.serve.things.list_things`)."""
     frame = source.views[_frame_index(source, parse_config(Correction, _options(form)))]
-    return queue.clicked_masks.ask((source.folder, source.clip, frame, None))
+    return queue.clicked_masks.things(source, frame)
 
 
 def things_of_shot(queue: JobQueue, source: ServedJob, time: float) -> Any:
@@ -157,9 +158,7 @@ def things_of_shot(queue: JobQueue, source: ServedJob, time: float) -> Any:
         raise RequestError("the things of a shot need a finished job", 409)
     shot = source.views[_frame_index(source, Correction(time=time))].shot
     if shot not in source.things:  # clicks are answered between the frames
-        found = shot_things(
-            source, shot, lambda view: queue.clicked_masks.ask((source.folder, source.clip, view, None))
-        )
+        found = shot_things(source, shot, partial(queue.clicked_masks.things, source))
         source.things = source.things | {shot: found}
     return source.things[shot]
 
@@ -235,6 +234,12 @@ def _options(form: UploadForm) -> dict[str, Any]:
 def _take_clip(job: ServedJob, source: ServedJob) -> None:
     job.name, job.media, job.origin = source.name, source.media, source.origin or source.id
     link_or_copy(source.folder / source.clip, job.folder / job.clip)  # *source* may expire before the job runs
+
+
+def _take_clip_and_model(job: ServedJob, source: ServedJob) -> None:
+    """For a job that continues from the masks of *source*."""
+    _take_clip(job, source)
+    job.model, job.free_weights = source.model, source.free_weights
 
 
 def _take_background(queue: JobQueue, job: ServedJob, form: UploadForm) -> None:

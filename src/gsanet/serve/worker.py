@@ -7,7 +7,6 @@ import shutil
 import zipfile
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing
-from functools import partial
 from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Any, BinaryIO
@@ -31,6 +30,7 @@ from gsanet.video.clip import Clip
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.inputs.file_kinds import SUMMARY
 from gsanet.video.open_clip import open_clip
+from gsanet.weights.packaged import FREE
 
 _NICENESS = 5
 """Niceness of worker processes. The server still responds while they use all CPU cores."""
@@ -50,11 +50,11 @@ def run_worker(pipe: Connection, arguments: Mapping[str, Any], max_frames: int) 
         max_frames: maximum number of frames of a clip. It does not depend on the length in the file header.
     """
     segmenter = Segmenter.from_pretrained(**arguments)
-    if segmenter.options.free_weights:
-        _ = segmenter.networks.tracker  # a failed download stops the server at its start
     pipe.send("ready")
     _ = segmenter.networks.tracker  # before the first job needs it
-    run_jobs(pipe, partial(_segment, pipe, segmenter, max_frames))
+    is_free = segmenter.networks.free_weights
+    free = segmenter if is_free else Segmenter.from_pretrained(FREE, device=arguments.get("device", "auto"))
+    run_jobs(pipe, lambda job: _segment(pipe, free if job.free_weights else segmenter, max_frames, job))
 
 
 def run_jobs(pipe: Connection, run: Callable[[ServedJob], Messages]) -> None:

@@ -108,11 +108,8 @@ class WorkerGroup:
             worker.close()  # a killed process may still count as alive for a moment
             remove_job_folder(job.folder)  # the process may have written another file
 
-    def start(self, worker: WorkerProcess | None = None, *, may_download: bool = False) -> None:
+    def start(self, worker: WorkerProcess | None = None) -> None:
         """Start a process, by default that of the next job, if it does not run. Wait until it is ready.
-
-        Args:
-            may_download: whether it may have to download its weights. It then has no time limit.
 
         Raises:
             GsanetError: the model cannot be loaded.
@@ -122,4 +119,4 @@ class WorkerGroup:
             return
         if self._closed.is_set():  # since the line before
             worker.kill()
-        worker.receive(None if may_download else self._timeout)
+        worker.receive(self._timeout)

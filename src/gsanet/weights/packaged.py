@@ -19,20 +19,28 @@ BEST = "best.safetensors"
 REFINER = "lite"
 """Name of the packaged network that corrects masks."""
 
-PACKAGED_REFINER = Path(str(resources.files("gsanet") / "weights" / f"{REFINER}.refiner.onnx"))
+FREE = "free"
+"""Name of the model whose weights all allow commercial use, of its tracker, and of its matting network."""
+
+_FOLDERS = {
+    REFINER: Path(str(resources.files("gsanet") / "weights")),
+    FREE: Path(str(resources.files("gsanet") / "free_weights")),  # commercial products delete the files of the other
+}
+
+TRACKER_FILES = {name: folder / f"{name}.refiner.onnx" for name, folder in _FOLDERS.items()}
+MATTING_FILES = {name: folder / "matting.onnx" for name, folder in _FOLDERS.items()}
+"""The packaged networks, by the name of their model."""
+
+PACKAGED_REFINER, PACKAGED_MATTING = TRACKER_FILES[REFINER], MATTING_FILES[REFINER]
+
+PACKAGED_ENCODER = _FOLDERS[FREE] / "dinov2.onnx"
+"""Of both trackers."""
+
 MATTING_VARIABLE = "GSANET_MATTING"
 """Names the matting network of runs without the option."""
 
-PACKAGED_MATTING = PACKAGED_REFINER.with_name("matting.onnx")
-
-SAM2 = "sam2"
-"""Name of SAM 2.1 in its smallest version."""
-
-FREE = "free"
-"""Name of the model whose weights all allow commercial use, and of its tracker."""
-
-DETR_REPOSITORY, SAM2_REPOSITORY = "facebook/detr-resnet-50", "facebook/sam2.1-hiera-tiny"
-"""Its networks on the hub. Both are under Apache-2.0."""
+SAM2, SAM2_REPOSITORY = "sam2", "facebook/sam2.1-hiera-tiny"
+"""SAM 2.1 in its smallest version: its name in options, and on the hub."""
 
 _REPOSITORY = re.compile(r"\w[\w.-]*/\w[\w.-]*")
 
@@ -54,8 +62,10 @@ def find_weights(name_or_path: str | os.PathLike[str]) -> Iterator[Path]:
     elif "/" not in name and "\\" not in name and packaged_file.is_file():
         with resources.as_file(packaged_file) as file:
             yield file
+    elif name == REFINER:
+        raise GsanetError(f"this installation lacks the non-commercial weights {REFINER}: choose the model {FREE}")
     elif name == FREE:
-        raise GsanetError(f"the model {FREE} only segments: it has no weights file to train or to export")
+        raise GsanetError(f"the model {FREE} only segments: it has no GSA-Net to train or to export")
     elif Path(name).is_dir():  # a run's folder such as runs/mine, not a repository
         raise GsanetError(f"{name} is a folder: give a weights file. For a training run, this is {Path(name, BEST)}")
     elif _REPOSITORY.fullmatch(name) and not name.endswith((".safetensors", ".pth", ".pt")):
@@ -69,25 +79,30 @@ def find_sam2(name_or_path: str | os.PathLike[str]) -> str | None:
     """Name or folder of a SAM 2 model for ``transformers``. None if *name_or_path* is no such model.
 
     Args:
-        name_or_path: ``sam2``, ``free``, a repository on the hub (``owner/name``), or a folder.
+        name_or_path: ``sam2``, a repository on the hub (``owner/name``), or a folder.
     """
     name, path = os.fspath(name_or_path), Path(name_or_path)
-    if name in (SAM2, FREE):
+    if name == SAM2:
         return SAM2_REPOSITORY
     is_repository = _REPOSITORY.fullmatch(name) and not path.exists() and path.suffix not in (".onnx", ".safetensors")
     return name if is_repository or (path / "config.json").is_file() else None
+
+
+def is_tracker_file(refine: str) -> bool:
+    """Whether this value of the option ``refine`` is an ONNX file of the user."""
+    return refine not in TRACKER_FILES and find_sam2(refine) is None
 
 
 def find_refiner(name_or_path: str | os.PathLike[str]) -> Path:
     """ONNX file of a network that refines masks.
 
     Args:
-        name_or_path: ``lite`` for the packaged network, or a file.
+        name_or_path: ``lite`` or ``free`` for a packaged network, or a file.
 
     Raises:
         GsanetError: there is no such file.
     """
-    file = PACKAGED_REFINER if os.fspath(name_or_path) == REFINER else Path(name_or_path)
+    file = TRACKER_FILES.get(os.fspath(name_or_path), Path(name_or_path))
     if file.suffix == ".safetensors":
         raise GsanetError(f"refine takes an ONNX file: write one with `gsanet export {file} -o FOLDER`")
     if not file.is_file():

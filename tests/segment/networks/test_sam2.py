@@ -6,17 +6,20 @@ import json
 import sys
 
 import cv2
+import httpx
 import numpy as np
 import pytest
 
 from gsanet.results.correct import correct_results
 from gsanet.segment import Segmenter, segment_to_folder
 from gsanet.segment.networks import load as refinement
+from gsanet.segment.networks.hub_models import REVISIONS
 from gsanet.segment.networks.tracker import FULL_FRAME, Click, FrameFeatures
 from gsanet.segment.options import preset
 from gsanet.segment.prompts.clicks import correct_mask
 from gsanet.utils.errors import GsanetError
 from gsanet.video.resize import resize
+from gsanet.weights.packaged import SAM2_REPOSITORY
 from tiny_transformers import save_sam2
 
 SIDE = 128
@@ -109,3 +112,21 @@ def test_missing_packages_and_models(monkeypatch, folder, tmp_path):
 def test_size_of_presets_is_that_of_the_packaged_network():
     assert preset("best", {"refine": "sam2"}).refine_size is None
     assert preset("best", {"refine": "facebook/sam2.1-hiera-large", "refine_size": 512}).refine_size == 512
+
+
+def test_the_cached_model_loads_without_a_request_or_a_message(tmp_path, monkeypatch, capfd):
+    save_sam2(tmp_path / f"models--{SAM2_REPOSITORY.replace('/', '--')}" / "snapshots" / REVISIONS[SAM2_REPOSITORY])
+    capfd.readouterr()
+    requests = []
+    monkeypatch.setattr("huggingface_hub.constants.HF_HUB_CACHE", str(tmp_path))
+    monkeypatch.setattr("huggingface_hub.constants.HF_HUB_OFFLINE", False)
+    monkeypatch.setattr(httpx.Client, "send", lambda self, request, **options: requests.append(request) or 1 / 0)
+    assert refinement._open_sam2.__wrapped__(SAM2_REPOSITORY, "cpu", SIDE, "lite").device == "cpu" and not requests
+    assert capfd.readouterr() == ("", "")
+
+
+def test_a_failed_download_names_the_offline_mode(tmp_path, monkeypatch):
+    monkeypatch.setattr("huggingface_hub.constants.HF_HUB_CACHE", str(tmp_path))
+    monkeypatch.setattr("huggingface_hub.constants.HF_HUB_OFFLINE", True)
+    with pytest.raises(GsanetError, match=r"cannot load SAM 2 .* HF_HUB_OFFLINE=1"):
+        refinement._open_sam2.__wrapped__(SAM2_REPOSITORY, "cpu", SIDE, "lite")

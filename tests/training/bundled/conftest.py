@@ -1,13 +1,17 @@
 """A tiny data folder for the recipe of the bundled weights."""
 
+import shutil
+
 import cv2
 import numpy as np
 import pytest
 from scipy.io import savemat
 
 from bundled_weights.clips.library import Library
+from bundled_weights.labels.free_images import read_credits
 from bundled_weights.labels.records import Label, Record, encode_mask, read_records, write_records
 from bundled_weights.labels.sources import COCO, COCO_VALIDATION, FOLDERS, ROOMS, STREETS
+from bundled_weights.training_data import FreeData
 from worlds import make_world
 
 SIZE = (120, 160)
@@ -44,3 +48,15 @@ def data(tmp_path_factory):
 @pytest.fixture(scope="module")
 def library(data):
     return Library.open(data, read_records(data / "labels.jsonl"))
+
+
+@pytest.fixture
+def free_data(data, tmp_path):
+    """Only two photographs with credited names: the person, and a room."""
+    person, folder = read_records(data / "labels.jsonl")[0], tmp_path / FOLDERS[COCO]
+    first, second = (credit.name for credit in read_credits()[:2])
+    folder.mkdir(parents=True)
+    shutil.copy(data / FOLDERS[COCO] / "1.jpg", folder / f"{first}.jpg")
+    shutil.copy(data / FOLDERS[ROOMS] / "1_kitchen.jpg", folder / f"{second}.jpg")
+    write_records(tmp_path / "free.jsonl", [person._replace(name=first), person._replace(name=second, things=[])])
+    return FreeData(tmp_path, tmp_path / "free.jsonl")

@@ -6,11 +6,11 @@ import numpy as np
 import pytest
 
 from bundled_weights.labels import sources
+from bundled_weights.labels.detr import mask_box
 from bundled_weights.labels.labeller import assign_owners, ignore_lost_people
 from bundled_weights.labels.photographs import Instance, Photograph, read_street, with_drawn_outline
 from bundled_weights.labels.records import COMMITTED, Record, decode_mask, encode_mask, read_records, write_records
 from gsanet.segment.networks.detector import Kind
-from gsanet.segment.networks.detr import mask_box
 from gsanet.utils.errors import GsanetError
 
 SIZE = (60, 100)

@@ -4,8 +4,10 @@ import json
 from pathlib import Path
 
 import bundled_weights
+from bundled_weights.labels.free_images import CREDITS
 from bundled_weights.samples import sha256
-from gsanet.weights.packaged import PACKAGED_REFINER
+from bundled_weights.training_data import FreeData
+from gsanet.weights.packaged import PACKAGED_ENCODER, PACKAGED_REFINER, TRACKER_FILES
 
 
 def test_all_bundled_networks_after_the_first_are_of_the_logged_run():
@@ -14,3 +16,15 @@ def test_all_bundled_networks_after_the_first_are_of_the_logged_run():
     folder = PACKAGED_REFINER.parent
     for file in (*folder.glob("lite.refiner.*"), folder / "matting.onnx"):
         assert sha256(file) == logged.get(file.name), file.name
+    assert sha256(PACKAGED_ENCODER) in manifest["inputs"].values()
+
+
+def test_every_input_of_the_model_free_allows_commercial_use():
+    manifest = json.loads((Path(bundled_weights.__file__).parent / "log" / "free" / "manifest.json").read_text())
+    data, folder = FreeData(Path()), TRACKER_FILES["free"].parent
+    assert manifest["inputs"] == {file.name: sha256(file) for file in (data.labels, CREDITS, PACKAGED_ENCODER)}
+    assert manifest["licenses"] == data.licenses()
+    assert {*manifest["licenses"].values()} <= {"Apache-2.0", "MIT", "CC BY 2.0", "CC BY 4.0", "no known restrictions"}
+    trained = {*folder.glob("*.onnx"), *folder.glob("*.json")} - {PACKAGED_ENCODER}
+    logged = {name: digest for name, digest in manifest["files"].items() if name.startswith("weights/")}
+    assert {f"weights/{file.name}": sha256(file) for file in trained} == logged

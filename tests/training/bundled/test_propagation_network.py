@@ -1,5 +1,7 @@
 """The propagation network in training and as an exported file."""
 
+from pathlib import Path
+
 import numpy as np
 import pytest
 import torch
@@ -7,7 +9,7 @@ import torch
 from bundled_weights.export import export_propagation, export_propagation_encoder
 from bundled_weights.propagation.network import FrozenEncoder, Matcher, PropagationUNet
 from bundled_weights.propagation.stage import pixel_importance
-from bundled_weights.run import PROPAGATION_ENCODER
+from bundled_weights.training_data import ResearchData
 from gsanet.runtime.onnx.metadata import part_file
 from gsanet.segment.motion.camera import CameraTracker
 from gsanet.segment.propagation.background import MaskedImage
@@ -20,7 +22,7 @@ from gsanet.segment.propagation.network import PropagationNetwork
 def test_the_exported_network_computes_what_was_trained(tiny_frames, tmp_path):
     torch.manual_seed(0)
     network, file = PropagationUNet().eval(), tmp_path / "propagation.onnx"
-    export_propagation_encoder(FrozenEncoder(PROPAGATION_ENCODER), part_file(file, "encoder"))
+    export_propagation_encoder(FrozenEncoder(ResearchData(Path()).propagation_backbone()), part_file(file, "encoder"))
     export_propagation(network, file)
     exported = PropagationNetwork(file)
 

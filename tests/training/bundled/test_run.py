@@ -3,6 +3,7 @@
 import json
 import math
 from dataclasses import replace
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
@@ -14,9 +15,10 @@ from bundled_weights import views
 from bundled_weights.choice.real_clips import ClipWithBoxes
 from bundled_weights.decoder.segments import Segments
 from bundled_weights.matting import samples as edges
-from bundled_weights.recipe import Recipe
+from bundled_weights.recipe import RECIPE, Recipe
 from bundled_weights.run import STAGES, Run
 from bundled_weights.samples import sha256
+from bundled_weights.training_data import ResearchData
 from gsanet import Segmenter
 from gsanet.model.mask_refiner import MaskRefiner
 from gsanet.model.refiner_task import DETECTED_INPUT, TASK_INPUT, Task
@@ -45,8 +47,8 @@ def make_run(data, monkeypatch):
     monkeypatch.setattr("bundled_weights.keyframes.INPUT_SIDES", (84,))
     monkeypatch.setattr(edges, "STYLE", edges.Style(0.2, 0, (0.5, 1), edges=["fur"]))  # natural ones need pymatting
     monkeypatch.setattr(stages, "find_segments", lambda _, stored: Segments(stored.ids[:1] == 0))  # instead of SAM
-    monkeypatch.setattr("bundled_weights.decoder.stage.SEGMENTS", 0.5)
-    return lambda out, *changes: Run(data, out, Recipe(changes=[*SHORT, *changes]), data / "labels.jsonl")
+    labelled = ResearchData(data, data / "labels.jsonl")
+    return lambda out, *changes: Run(labelled, out, Recipe(changes=[*SHORT, "segments.share=0.5", *changes]))
 
 
 def assert_trained(folder):
@@ -94,12 +96,23 @@ def test_a_stage_learns_from_the_files_before_it(make_run, tmp_path, monkeypatch
     assert stage != "decoder" or "val/segment" in (tmp_path / stage / "metrics.csv").read_text()
 
 
+def test_the_model_free_learns_without_gsanet_and_other_data_sets(make_run, free_data, tmp_path, monkeypatch):
+    monkeypatch.setattr(views, "find_moving", Mock(side_effect=AssertionError("GSA-Net has run")))
+    recipe = Recipe(RECIPE.with_name("free.toml"), [*SHORT, f"views.clips={len(views.STYLES)}"])
+    run = Run(free_data, tmp_path / "run", recipe)
+    run.views()
+    assert run.refiner.name == "free.refiner.onnx"
+    assert not any(run._views[number].found.any() for number in range(len(views.STYLES)))
+    with pytest.raises(GsanetError, match="weights of the same model"):
+        replace(run, pretrained=PACKAGED_MATTING.parent)
+
+
 @pytest.mark.slow
 def test_the_files_of_a_whole_run_work_in_the_engine(make_run, tmp_path, tiny_frames, tiny_clip, monkeypatch):
     monkeypatch.setattr("bundled_weights.decoder.prompts.TASKS", {Task.SUBJECT: 1})  # four samples may lack this task
     boxes = {"0": [[444, 444, 556, 556]]}, {"0": [[0, 0, 111, 111]]}
     clips = [ClipWithBoxes("owner/name", str(tiny_clip), 0, is_held_out, *boxes) for is_held_out in (False, True)]
-    monkeypatch.setattr(stages, "read_choices", lambda: clips)
+    monkeypatch.setattr("bundled_weights.training_data.read_choices", lambda: clips)
     run = make_run(tmp_path, "choice.clips=6")
     maps = np.zeros((2, 9, 9), np.float32)
     maps[0, 4, 4] = maps[1, 0, 0] = 1

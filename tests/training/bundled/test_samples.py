@@ -141,7 +141,7 @@ def test_the_decoder_draws_more_subjects_with_belongings(view, clip, monkeypatch
     monkeypatch.setattr("bundled_weights.views.SIZES", (view.ids.shape,))
     held_out, animal, person = clip[0], StoredViews.pack([view, view], THINGS, 3), clip[0]
     recipe = Recipe(changes=["decoder.validate_frames=1"]).training("decoder")
-    stage = DecoderStage(recipe, [held_out, animal, person], [clip[1]] * 3, [])
+    stage = DecoderStage(recipe, [held_out, animal, person], [clip[1]] * 3, [], 0.22)
     specs = [stage.draw(np.random.default_rng(step), step, 0, (0, 0)) for step in range(400)]
     owners = [spec for spec in specs if spec.items[0] == Source.SUBJECT]
     assert len(owners) / len(specs) == pytest.approx(OWNERS, abs=0.05)
@@ -153,7 +153,9 @@ def test_the_decoder_draws_more_subjects_to_which_gsanet_adds_background(view, c
     monkeypatch.setattr("bundled_weights.views.SIZES", (view.ids.shape,))
     right, wrong = (view._replace(found=np.isin(view.ids[::2, ::2], ids).astype(np.float32)) for ids in ([3], [0, 3]))
     clips = [StoredViews.pack([own, own], THINGS, 3) for own in (wrong, right, wrong)]
-    stage = DecoderStage(Recipe(changes=["decoder.validate_frames=1"]).training("decoder"), clips, [clip[1]] * 3, [])
+    stage = DecoderStage(
+        Recipe(changes=["decoder.validate_frames=1"]).training("decoder"), clips, [clip[1]] * 3, [], 0.22
+    )
     specs = [stage.draw(np.random.default_rng(step), step, 0, (0, 0)) for step in range(400)]
     misled = [spec.items[1] for spec in specs if spec.items[0] == Source.SUBJECT]
     assert set(misled) == {2} and len(misled) / len(specs) == pytest.approx(MISLED, abs=0.05)

@@ -16,12 +16,12 @@ from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import cache_folder, make_folder, write_text
 from gsanet.utils.text_files import read_json
 from gsanet.utils.version import __version__
-from gsanet.weights.packaged import PACKAGED_MATTING, PACKAGED_REFINER
+from gsanet.weights.packaged import PACKAGED_ENCODER, PACKAGED_MATTING, PACKAGED_REFINER
 
 GSANET = "GSA-Net"
 
 GRAPH_FILES = {
-    part_file(PACKAGED_REFINER, "encoder"): "tracker encoder",
+    PACKAGED_ENCODER: "tracker encoder",
     PACKAGED_REFINER: "tracker decoder",
     part_file(PACKAGED_REFINER, "things"): "detector",
     part_file(part_file(PACKAGED_REFINER, "propagation"), "encoder"): "propagation encoder",

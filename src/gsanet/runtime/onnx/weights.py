@@ -30,7 +30,7 @@ from gsanet.runtime.onnx.protobuf import FLOAT, INT8, parse_model, read_metadata
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.text_files import parse_json
 from gsanet.weights.header import current_name, not_finite, read_config
-from gsanet.weights.packaged import REFINER, find_refiner
+from gsanet.weights.packaged import PACKAGED_ENCODER, find_refiner
 
 Array = NDArray[np.float32]
 
@@ -106,7 +106,7 @@ def match_weights(weights: Mapping[str, Array], constants: Mapping[str, Array]) 
 def find_encoder(refiner: Path) -> Path:
     """The encoder beside the network in *refiner*, or the packaged one. All networks of the recipe have the same."""
     file = part_file(refiner, "encoder")
-    return file if file.is_file() else part_file(find_refiner(REFINER), "encoder")
+    return file if file.is_file() else PACKAGED_ENCODER
 
 
 def read_refiner(refiner: Path) -> tuple[GSANetConfig, dict[str, Array]]:

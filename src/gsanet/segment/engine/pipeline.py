@@ -8,6 +8,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Container, Generator, Iterable, Iterator
 from contextlib import closing, nullcontext
 from dataclasses import replace
+from functools import partial
 from typing import Literal, TypeAlias
 
 import numpy as np
@@ -120,7 +121,7 @@ class Pipeline(ABC):
         if (runtime := self.networks.gsanet) is None:
             if self._has_all_slots:
                 raise GsanetError("this model has no GSA-Net, and so no slot maps: use the model lite for them")
-            return SaliencyFunction(self.networks.find_prominent)
+            return SaliencyFunction(partial(self.networks.find_saliency, view=self.views[0]))
         return SaliencyPredictor(
             runtime,
             self.views,

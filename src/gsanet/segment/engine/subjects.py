@@ -96,7 +96,10 @@ class _KeyFrame(NamedTuple):
 class _Shot:
     """Links the things of a shot from key frame to key frame. Arguments: see :func:`choose_subjects`."""
 
-    def __init__(self, network: Tracker, lookahead: float, kind: int | None, sample: Sampler) -> None:
+    def __init__(
+        self, network: Tracker, lookahead: float, kind: int | None, sample: Sampler, only_things: bool
+    ) -> None:
+        self._only_things = only_things
         self._network, self._kind, self._sample = network, kind, sample
         self._keeps_decisions = kind is None and lookahead > 0  # online, the first ones have too little evidence
         self._recent: deque[_KeyFrame] = deque(maxlen=2)
@@ -174,6 +177,9 @@ class _Shot:
         belongings, detections = _belongings_and_subjects(confirmed, evidence.time, subjects)
         subjects = np.minimum(sum(belongings, subjects), 1)  # their maximum would have seams
         subjects = np.max([subjects, *(own.probability for own in detections)], axis=0)
+        if self._only_things and subjects.any():
+            rejected = (own.probability for own, votes in things if votes.score <= 0)
+            found = np.min([found, *(1 - own for own in rejected if own.sum() > subjects.sum())], axis=0)
         difference = None if neighbor is None else evidence.difference(neighbor)
         background = np.zeros_like(found)
         if self._kind is not None:
@@ -252,6 +258,7 @@ def choose_subjects(
     lookahead: float,
     kind: int | None = None,
     sample: Sampler = lambda *_: (),
+    only_things: bool = False,
 ) -> Iterator[FrameState]:
     """Adds the whole subjects to what GSA-Net has found in each key frame.
 
@@ -259,15 +266,17 @@ def choose_subjects(
         lookahead: seconds for which a new thing is watched, while its frames wait. Online, it is 0.
         kind: all things of this :class:`Kind` are the subjects, and nothing else is.
         sample: reads later frames of the clip. Without it, the frames that wait decide alone.
+        only_things: whether the saliency consists of the detections. A rejected one then leaves it, if it is larger
+            than the subjects. A smaller one may be held, which the decoder decides.
     """
     waiting: deque[tuple[FrameState, _KeyFrame | None]] = deque()
-    shot = _Shot(network, lookahead, kind, sample)
+    shot = _Shot(network, lookahead, kind, sample, only_things)
     source = DeferredErrors(frames)
     for frame in source:
         if frame.link is None:
             while waiting:
                 yield shot.with_subjects(*waiting.popleft())
-            shot = _Shot(network, lookahead, kind, sample)
+            shot = _Shot(network, lookahead, kind, sample, only_things)
         waiting.append((frame, shot.add(frame)))
         while waiting and _has_waited(waiting, lookahead):
             yield shot.with_subjects(*waiting.popleft())

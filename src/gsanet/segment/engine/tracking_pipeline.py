@@ -156,7 +156,9 @@ class TrackingPipeline(Pipeline):
         if self.clip.length == 1 and self.options.kind is None:
             frames = (with_mask_of(frame, self.networks.find_prominent) for frame in frames)
         lookahead = 0 if self.options.online else SETTINGS.lookahead
-        return choose_subjects(frames, self._tracker, lookahead, self.options.kind, self._sample)
+        return choose_subjects(
+            frames, self._tracker, lookahead, self.options.kind, self._sample, only_things=self.networks.free_weights
+        )
 
     def _sample(self, after: FrameInfo, times: Sequence[float]) -> Iterator[FrameState]:
         """The frames at these *times* in seconds *after* one, with what GSA-Net finds. Online, none."""

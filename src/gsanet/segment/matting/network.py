@@ -16,7 +16,7 @@ from gsanet.runtime.onnx.graph import Graph
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.processes import thread_count
 from gsanet.utils.types import ImageArray, ProbMap
-from gsanet.weights.packaged import MATTING_VARIABLE, PACKAGED_MATTING
+from gsanet.weights.packaged import FREE, MATTING_FILES, MATTING_VARIABLE
 
 CELL = 4
 """Pixels along a side of a cell in the input."""
@@ -34,12 +34,12 @@ PACKAGED, NONE = "lite", "none"
 
 
 def matting_name(chosen: str | None = None, free_weights: bool = False) -> str:
-    """The matting network: ``lite``, ``none`` or an ONNX file.
+    """The matting network: ``lite``, ``free``, ``none`` or an ONNX file.
 
     It is the *chosen* one, else that of the variable ``GSANET_MATTING``, else ``lite``. With *free_weights*, the
-    default is ``none``, and ``lite`` raises a GsanetError.
+    default is ``free``, and ``lite`` raises a GsanetError.
     """
-    name = chosen or os.environ.get(MATTING_VARIABLE) or (NONE if free_weights else PACKAGED)
+    name = chosen or os.environ.get(MATTING_VARIABLE) or (FREE if free_weights else PACKAGED)
     if free_weights and name == PACKAGED:
         raise GsanetError(f"matting {PACKAGED} is for non-commercial use: leave it out with the model free")
     return name
@@ -72,9 +72,9 @@ def open_matting(name: str, device: str) -> Graph | None:
     """The network with a :func:`matting_name`; None for ``none``. Other files raise a GsanetError."""
     if name == NONE:
         return None
-    file = PACKAGED_MATTING if name == PACKAGED else Path(name)
+    file = MATTING_FILES.get(name, Path(name))
     threads = max(1, thread_count() // 2)  # the other networks run beside it
     graph = Graph.open(file, threads, graph_device(device)) if file.is_file() else None
     if graph is None or tuple(value.name for value in graph.outputs) != OUTPUTS:
-        raise GsanetError(f"matting takes {PACKAGED}, {NONE} or the ONNX file of a matting network, not {name}")
+        raise GsanetError(f"matting takes {PACKAGED}, {FREE}, {NONE} or the ONNX file of a matting network, not {name}")
     return graph

@@ -39,7 +39,7 @@ from gsanet.utils.timing import timed
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.color.brightness import brighten_shadows
 from gsanet.video.resize import limit_size, resize
-from gsanet.weights.packaged import PACKAGED_REFINER
+from gsanet.weights.packaged import PACKAGED_ENCODER
 
 _DETECTOR_SIDE = 280
 """Size of the input for the detector, as in its training."""
@@ -172,7 +172,7 @@ class QuantizedDinoTracker(DinoTracker):
     @cached_property
     def _in_float32(self) -> DinoTracker:
         """Only prompts need it, so other runs save its memory."""
-        encoder = Graph.open(part_file(PACKAGED_REFINER, "encoder"), thread_count())
+        encoder = Graph.open(PACKAGED_ENCODER, thread_count())
         return DinoTracker(self._decoder, encoder, has_tasks=self._has_tasks, file=self.file)
 
 

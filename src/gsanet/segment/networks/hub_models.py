@@ -3,12 +3,9 @@
 from contextlib import suppress
 from typing import Any
 
-from gsanet.weights.packaged import DETR_REPOSITORY, SAM2_REPOSITORY
+from gsanet.weights.packaged import SAM2_REPOSITORY
 
-REVISIONS = {
-    DETR_REPOSITORY: "1d5f47bd3bdd2c4bbfa585418ffe6da5028b4c0b",
-    SAM2_REPOSITORY: "de431c4043854a71d8101e17995dfe596bf101a5",
-}
+REVISIONS = {SAM2_REPOSITORY: "de431c4043854a71d8101e17995dfe596bf101a5"}
 """Commit of each repository on the Hugging Face hub."""
 
 OFFLINE_ADVICE = "HF_HUB_OFFLINE=1 uses only the cache"

@@ -2,10 +2,10 @@
 
 import logging
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
-from functools import cache, cached_property, lru_cache
+from dataclasses import dataclass, replace
+from functools import cache, cached_property
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any
 
 from gsanet.compat.segment_refiner import CorrectionNetwork
 from gsanet.model.config import VARIANTS, GSANetConfig
@@ -20,46 +20,30 @@ from gsanet.runtime.onnx.verdicts import GRAPH_FILES
 from gsanet.runtime.onnx.weights import find_encoder
 from gsanet.segment.matting.network import PACKAGED, matting_name
 from gsanet.segment.motion.frames import FrameState
+from gsanet.segment.networks.detector import prominence_map
 from gsanet.segment.networks.dino_tracker import DinoTracker, QuantizedDinoTracker
 from gsanet.segment.networks.image_network import ImageNetwork
-from gsanet.segment.networks.prominence import with_prominent_subjects
 from gsanet.segment.networks.saliency import with_mask_of
 from gsanet.segment.networks.tracker import FrameFeatures, Tracker
-from gsanet.segment.options import Options
+from gsanet.segment.options import InputView, Options
 from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.extras import install_hint
 from gsanet.utils.processes import thread_count
 from gsanet.utils.types import ProbMap
+from gsanet.video.resize import resize
 from gsanet.weights.packaged import (
-    DETR_REPOSITORY,
     FREE,
-    PACKAGED_REFINER,
     REFINER,
-    SAM2_REPOSITORY,
+    TRACKER_FILES,
     find_refiner,
     find_sam2,
 )
-
-if TYPE_CHECKING:
-    from gsanet.segment.networks.free import FreeNetwork
 
 log = logging.getLogger("gsanet")
 
 ImageRefiner = ImageNetwork | CorrectionNetwork
 """Corrects the map of one image, and cannot follow objects."""
-
-
-class _Parts(NamedTuple):
-    """The parts of a model, beside its GSA-Net and the tracker that its options name."""
-
-    choice: Callable[[Iterable[FrameState], Tracker], Iterator[FrameState]] | None
-    """Chooses the subjects of each key frame by itself. None: the key frames of a shot vote."""
-    has_propagation: bool
-
-
-_BUNDLED_PARTS = _Parts(choice=None, has_propagation=True)
-_FREE_PARTS = _Parts(choice=with_prominent_subjects, has_propagation=False)
 
 
 @dataclass(frozen=True)
@@ -74,7 +58,9 @@ class Networks:
     device: str = "cpu"
     """From :func:`gsanet.runtime.load.resolve_device`."""
     gsanet: Runtime | None = None
-    """Says what moves or stands out. Without it, :meth:`find_prominent` does, or stored masks."""
+    """Says what moves or stands out. Without it, :meth:`find_saliency` does, or stored masks."""
+    free_weights: bool = False
+    """Whether the packaged networks are those of the model ``free``. The others must not be opened then."""
 
     @classmethod
     def of(cls, model: Runtime | ModelInfo, options: Options) -> "Networks":
@@ -84,18 +70,18 @@ class Networks:
             GsanetError: the *options* mix the model ``free`` with other weights.
         """
         if isinstance(model, ModelInfo):
-            return cls(options.with_free_weights(), model.device)
+            return cls(options.with_free_weights(), model.device, free_weights=True)
         if options.free_weights:
             raise GsanetError(f"refine {FREE} is a part of the model {FREE}: choose this model, and leave out refine")
         return cls(options, getattr(model, "chosen_device", model.device), model)
 
     def with_options(self, **changes: Any) -> "Networks":
         """The same model with other options."""
-        return Networks(self.options.change(changes), self.device, self.gsanet)
+        return replace(self, options=self.options.change(changes))
 
     @property
-    def _parts(self) -> _Parts:
-        return _FREE_PARTS if self.options.free_weights else _BUNDLED_PARTS
+    def _packaged(self) -> str:
+        return FREE if self.free_weights else REFINER
 
     @property
     def config(self) -> GSANetConfig:
@@ -106,41 +92,47 @@ class Networks:
         """Map (h,w) of what stands out in a *frame*, without GSA-Net and without motion."""
         return self.tracker.find_prominent(FrameFeatures.of(frame, self.tracker))
 
+    def find_saliency(self, frame: FrameState, view: InputView) -> ProbMap:
+        """The map that takes the place of GSA-Net's for a *view*. With the model ``free``, it is the detector's."""
+        if not self.free_weights:
+            return self.find_prominent(frame)
+        _ = frame.get_inputs().flows[view.flow_key]  # the choice of subjects reads only flow that is computed
+        things = FrameFeatures.of(frame, self.tracker).things
+        return resize(prominence_map(things) if things else self.find_prominent(frame), view.size)
+
     @property
     def choice(self) -> Callable[[Iterable[FrameState]], Iterator[FrameState]] | None:
         """Adds the subjects to key frames. None if they are chosen by votes (:mod:`gsanet.segment.engine.subjects`)."""
         if isinstance(refiner := self.image_refiner, ImageNetwork):
             return lambda frames: (with_mask_of(frame, lambda own: refiner(own.image)) for frame in frames)
-        if (choose := self._parts.choice) is None or self.options.kind is not None:
-            return None
-        return lambda frames: choose(frames, self.tracker)
+        return None
 
     @cached_property
     def tracker(self) -> Tracker:
         """Segments objects in key frames, from its memory or from clicks. :meth:`Tracker.detect` is the detector."""
-        return load_tracker(self.options.refine, self.device, self.options.refine_size)
+        return load_tracker(self.options.refine, self.device, self.options.refine_size, self._packaged)
 
     @cached_property
     def image_refiner(self) -> ImageRefiner | None:
         """The network of the option ``refine``, if it is one for single images."""
-        if self.options.refine in (None, REFINER):
+        if self.options.refine in (None, *TRACKER_FILES):
             return None
-        network = load_refinement_network(str(self.options.refine), self.device, self.options.refine_size)
+        network = load_refinement_network(
+            str(self.options.refine), self.device, self.options.refine_size, self._packaged
+        )
         return network if isinstance(network, ImageRefiner) else None
 
     @cached_property
     def propagation(self) -> PropagationNetwork | None:
         """Segments every frame. Without it, maps are warped along the flow."""
-        if not self._parts.has_propagation:
-            return None
-        return load_propagation_network(self.tracker, self.options.matting, self.device)
+        return load_propagation_network(self.tracker, self.options.matting, self.device, self._packaged)
 
     @property
     def matting_fields(self) -> dict[str, Any]:
         """The fields of a result that choose its matting network. Results can be pickled, so they hold only names."""
         return {
             "matting": self.options.chosen_matting,
-            "free_weights": self.options.free_weights,
+            "free_weights": self.free_weights,
             "device": self.device,
         }
 
@@ -152,35 +144,38 @@ class Networks:
         return (self.image_refiner or self.tracker).device if self.options.refine else None
 
 
-def load_refinement_network(name_or_file: str, device: str = "cpu", side: int | None = None) -> Tracker | ImageRefiner:
+def load_refinement_network(
+    name_or_file: str, device: str = "cpu", side: int | None = None, packaged: str = REFINER
+) -> Tracker | ImageRefiner:
     """The network of ``--refine``. All clips of a process share it, because opening it takes a second.
 
     Args:
         device: :attr:`Networks.device`.
         side: of the input of SAM 2. Other networks get theirs with each image.
+        packaged: the tracker that starts the masks of SAM 2.
 
     Raises:
         GsanetError: there is no such network, or a library that it needs is missing.
     """
-    if name_or_file == FREE:
-        return load_free_network(_torch_device(device), side)
     if (name := find_sam2(name_or_file)) is not None:
-        return _open_sam2(name, device, side)
+        return _open_sam2(name, device, side, packaged)
     return _open_network(name_or_file, device)
 
 
-def load_tracker(refine: str | None = None, device: str = "cpu", side: int | None = None) -> Tracker:
-    """The network *refine* if it can follow objects, otherwise the packaged one."""
-    network = load_refinement_network(refine or REFINER, device, side)
-    return load_tracker(REFINER, device) if isinstance(network, ImageRefiner) else network
+def load_tracker(
+    refine: str | None = None, device: str = "cpu", side: int | None = None, packaged: str = REFINER
+) -> Tracker:
+    """The network *refine* if it can follow objects, otherwise the *packaged* one."""
+    network = load_refinement_network(refine or packaged, device, side, packaged)
+    return load_tracker(packaged, device) if isinstance(network, ImageRefiner) else network
 
 
 def load_propagation_network(
-    tracker: Tracker, matting: str | None = None, device: str = "cpu"
+    tracker: Tracker, matting: str | None = None, device: str = "cpu", packaged: str = REFINER
 ) -> PropagationNetwork | None:
-    """The network that segments the frames between the key frames of a *tracker*: its own or the packaged one.
+    """The network that segments the frames between the key frames of a *tracker*: its own or the *packaged* one.
 
-    None where a run must not open packaged weights, which are for non-commercial use (docs/licenses.md).
+    None where a run must not open the weights of ``lite``, which are for non-commercial use (docs/licenses.md).
 
     Args:
         matting: the option of this name.
@@ -188,32 +183,22 @@ def load_propagation_network(
     if isinstance(tracker, DinoTracker) and tracker.file is not None:
         if (own := part_file(tracker.file, "propagation")).is_file():
             return _open_propagation(own, graph_device(device))
-        if matting_name(matting) != PACKAGED:  # the user has replaced the other packaged networks
+        if packaged != FREE and matting_name(matting) != PACKAGED:  # the user has replaced the other packaged networks
             return None
-    packaged = part_file(PACKAGED_REFINER, "propagation")
-    return _open_propagation(packaged, graph_device(device)) if packaged.is_file() else None
+    file = part_file(TRACKER_FILES[packaged], "propagation")
+    return _open_propagation(file, graph_device(device)) if file.is_file() else None
 
 
 _open_propagation = cache(PropagationNetwork)
 
 
-@lru_cache(2)  # clients of a server may ask for any side, and each takes 300 MB
-def load_free_network(device: str, side: int | None) -> "FreeNetwork":
-    """The networks of the model ``free``. Arguments and errors as for :func:`load_refinement_network`."""
-    try:
-        from gsanet.segment.networks.free import FreeNetwork
-    except ImportError as error:
-        raise GsanetError(f"the model {FREE} needs more packages ({error}): {install_hint('sam2')}") from None
-    return FreeNetwork(DETR_REPOSITORY, SAM2_REPOSITORY, device, side)
-
-
 @cache
-def _open_sam2(name: str, device: str, side: int | None) -> Tracker:
+def _open_sam2(name: str, device: str, side: int | None, packaged: str) -> Tracker:
     try:
         from gsanet.segment.networks.sam2 import Sam2Tracker
     except ImportError as error:
         raise GsanetError(f"SAM 2 needs more packages ({error}): {install_hint('sam2')}") from None
-    return Sam2Tracker(name, _torch_device(device), side, load_tracker(REFINER, device))
+    return Sam2Tracker(name, _torch_device(device), side, load_tracker(packaged, device))
 
 
 @cache

@@ -43,20 +43,23 @@ _MEMORY = ("maskmem_features", "maskmem_pos_enc", "object_pointer")
 """What SAM 2 reads of an earlier frame."""
 
 
-class Sam2Follower(Tracker):
-    """The model and its memory. Subclasses segment an object that no earlier frame shows.
+class Sam2Tracker(Tracker):
+    """Segments the object that earlier frames show.
 
     Args:
         name: model on the Hugging Face hub, or its folder.
         side: of the input, in pixels. None: :data:`_SIDE`.
+        dino: segments the object if no earlier frame shows it, and applies clicks.
 
     Raises:
         GsanetError: there is no such model, or it cannot be downloaded.
     """
 
     @quiet_loading()
-    def __init__(self, name: str, device: str, side: int | None) -> None:
-        self._device = device
+    def __init__(self, name: str, device: str, side: int | None, dino: Tracker) -> None:
+        if device == "cpu" and side is None:
+            log.warning("SAM 2 is slow on a CPU: --refine-size 512 makes it ten times as fast")
+        self._device, self._dino, self.subject_weights = device, dino, dino.subject_weights
         self._side = max(1, round((side or _SIDE) / _MULTIPLE)) * _MULTIPLE
         # It warns about a setting in the published models.
         logging.getLogger("transformers.models.sam2_video.configuration_sam2_video").setLevel(logging.ERROR)
@@ -96,6 +99,23 @@ class Sam2Follower(Tracker):
         session.add_new_frame(torch.from_numpy(normalized_input(rgb, (self._side, self._side))))
         return EncodedCrop(box, frame_size, rgb, session)
 
+    def describe(self, image: ImageArray, box: CropBox, side: int) -> Features:
+        return self._dino.describe(image, box, side)
+
+    def detect(self, frame: FrameFeatures) -> list[Detection]:
+        return FrameFeatures(self._dino, frame.image).things
+
+    @locks_device
+    def segment(
+        self, crop: EncodedCrop, mask: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[Any] = ()
+    ) -> ProbMap:
+        """Arguments as for :meth:`Tracker.segment`. The *mask* and *clicks* only count without *memory*."""
+        if memory:
+            output, _ = self._run(crop, memory)
+            return resize(output.pred_masks[0, 0].float().sigmoid().cpu().numpy(), mask.shape)
+        own = self._dino.encode(crop.rgb, FULL_FRAME, self._side)
+        return resize(self._dino.segment(own, own.take(mask), [crop.move(click) for click in clicks]), mask.shape)
+
     @locks_device
     def remember(self, crop: EncodedCrop, mask: ProbMap) -> Any:
         """The crop as an earlier frame of others, with the *mask* (h,w) of the object."""
@@ -120,34 +140,3 @@ class Sam2Follower(Tracker):
             session.obj_with_new_inputs = [1]
         output = self._model(session, frame=session.get_frame(0), frame_idx=0, run_mem_encoder=mask is not None)
         return output, frames.get(0)
-
-
-class Sam2Tracker(Sam2Follower):
-    """Segments the object that earlier frames show.
-
-    Args:
-        dino: segments the object if no earlier frame shows it, and applies clicks.
-    """
-
-    def __init__(self, name: str, device: str, side: int | None, dino: Tracker) -> None:
-        if device == "cpu" and side is None:
-            log.warning("SAM 2 is slow on a CPU: --refine-size 512 makes it ten times as fast")
-        super().__init__(name, device, side)
-        self._dino, self.subject_weights = dino, dino.subject_weights
-
-    def describe(self, image: ImageArray, box: CropBox, side: int) -> Features:
-        return self._dino.describe(image, box, side)
-
-    def detect(self, frame: FrameFeatures) -> list[Detection]:
-        return FrameFeatures(self._dino, frame.image).things
-
-    @locks_device
-    def segment(
-        self, crop: EncodedCrop, mask: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[Any] = ()
-    ) -> ProbMap:
-        """Arguments as for :meth:`Tracker.segment`. The *mask* and *clicks* only count without *memory*."""
-        if memory:
-            output, _ = self._run(crop, memory)
-            return resize(output.pred_masks[0, 0].float().sigmoid().cpu().numpy(), mask.shape)
-        own = self._dino.encode(crop.rgb, FULL_FRAME, self._side)
-        return resize(self._dino.segment(own, own.take(mask), [crop.move(click) for click in clicks]), mask.shape)

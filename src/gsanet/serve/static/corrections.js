@@ -32,15 +32,20 @@ export class Corrections {
     };
     $('separate').onclick = () => this.#submit(id => submitCorrection(id, this.#keptObjects()));
     $('again').onclick = () => {
-      const { job: { options: { start, end, backdrop }, corrections }, objects: { kept } } = editor, quality = 'best';
+      const { job: { corrections }, objects: { kept } } = editor, quality = 'best';
       if (kept || corrections.length) this.#submit(id => submitCorrection(id, { ...this.#keptObjects(), quality }));
-      else this.#submit(id => submitAgain(id, { quality, start, end, backdrop }));
+      else this.#runAgain({ quality });
     };
+    $('again-commercial').onclick = () => this.#runAgain({ commercial: true });
     $('backdrop').onchange = $('backdrop-color').onchange = () => {
-      const { quality, start, end } = editor.job.options;
-      const backdrop = $('backdrop').value === 'named' ? $('backdrop-color').value : $('backdrop').value;
-      this.#submit(id => submitAgain(id, { quality, start, end, backdrop }));
+      this.#runAgain({ backdrop: $('backdrop').value === 'named' ? $('backdrop-color').value : $('backdrop').value });
     };
+  }
+
+  /** Segments the clip again with some changed options, and without its corrections. */
+  #runAgain(changes) {
+    const { model, options: { quality, start, end, backdrop } } = this.editor.job;
+    this.#submit(id => submitAgain(id, { quality, start, end, backdrop, commercial: model === 'free', ...changes }));
   }
 
   /** Adds a whole thing to the clip, or removes it. Its point is in the frame at its time. */

@@ -19,7 +19,10 @@ export async function connectDesktop(files) {
   }
   files.onDelete = key => deleteClip(key).then(getApp).then(showSpace).catch(() => {});
   $('place').textContent = 'computer';
-  $('license').textContent = status.free_weights ? 'The weights are under Apache-2.0.' : 'The bundled weights are for non-commercial use (CC BY-NC 4.0).';
+  if (status.free_weights) {
+    Object.assign($('commercial'), { checked: true, disabled: true });
+    $('license').textContent = 'gsanet was started with the model free, which allows commercial use.';
+  }
   $('quit').hidden = false;
   $('quit').onclick = () => quit().catch(error => notice('server', error.message));
   showSpace(status);

@@ -129,6 +129,8 @@ export class Editor {
     $('corrections').inert = $('backdrop-choice').inert = job?.state !== 'done' || Boolean(sending);
     for (const part of ['timeline', 'previous', 'play', 'next', 'clock']) $(part).hidden = isImage;
     $('again').hidden = job?.options.quality === 'best' || (isImage && job?.corrections.length > 0); // its only mask would stay
+    $('again-commercial').hidden = !job || job.model === 'free' || !$('commercial').checked;
+    $('maps').hidden = job?.model === 'free'; // it has no GSA-Net
     const backdrop = job?.options.backdrop ?? 'auto', isColor = backdrop.startsWith('#');
     if (!sending) $('backdrop').value = isColor ? 'named' : backdrop;
     if (isColor && !sending) $('backdrop-color').value = backdrop;

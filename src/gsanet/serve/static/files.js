@@ -43,7 +43,7 @@ export class Files {
       const { max_size: size, max_seconds: seconds } = await getLimits();
       if (file.size > size * 1e6) throw new Error(`it is larger than ${size} MB, which this server takes.`);
       const range = await chooseRange(file, seconds);
-      const job = range && await this.#submit(upload, { quality: $('quality').value, ...range });
+      const job = range && await this.#submit(upload, { quality: $('quality').value, commercial: $('commercial').checked, ...range });
       if (job) remember(job);
       if (job && (open || $('editor').hidden)) this.open(job.id, file);
     } catch (error) {
@@ -214,6 +214,7 @@ const listed = () => clips().filter(({ steps }) => steps.some(({ id }) => id !==
 function describe(job) {
   if (!job) return '';
   if (!isOver(job)) return progressText(job);
-  const state = { done: `Quality ${job.options.quality}`, failed: 'Failed', cancelled: 'Cancelled' }[job.state];
+  const model = job.model === 'free' ? ', for commercial use' : '';
+  const state = { done: `Quality ${job.options.quality}${model}`, failed: 'Failed', cancelled: 'Cancelled' }[job.state];
   return job.expires_in === null ? state : `${state}, deleted in ${duration(job.expires_in)}`;
 }

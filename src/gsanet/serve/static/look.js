@@ -3,7 +3,7 @@
 import { $, element, notice } from './page.js';
 import { settings, store } from './store.js';
 
-const KEPT = ['color', 'tint', 'tint-color', 'quality']; // settings that the next visit begins with, with the background
+const KEPT = ['color', 'tint', 'tint-color', 'quality', 'commercial']; // settings that the next visit begins with, with the background
 
 export class Look {
   /** `onChange()` is called after each change. */
@@ -12,7 +12,7 @@ export class Look {
     this.onChange = onChange;
     this.own = null; // background that the person has chosen: {source, file}
     this.#restore();
-    for (const input of document.querySelectorAll('[name=background], #color, #edge, #tint, #tint-color, #compare, #compare-slider, #quality')) {
+    for (const input of document.querySelectorAll('[name=background], #color, #edge, #tint, #tint-color, #compare, #compare-slider, #quality, #commercial')) {
       input.addEventListener('input', () => this.#update());
     }
     $('background-choose').onclick = () => $('background-file').click();
