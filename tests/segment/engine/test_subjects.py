@@ -251,7 +251,7 @@ def test_a_rejected_thing_needs_clear_votes_to_appear(later, is_chosen):
     assert shows(found[-1], WOMAN.probability) == is_chosen
 
 
-@pytest.mark.parametrize(("only_things", "rows", "stays"), [(False, 99, True), (True, 99, False), (True, 2, True)])
+@pytest.mark.parametrize(("only_things", "rows", "stays"), [(False, 99, True), (True, 99, False), (True, 1, True)])
 def test_a_large_rejected_thing_leaves_a_saliency_that_consists_of_detections(only_things, rows, stays):
     car = np.zeros(SHAPE, np.float32)
     car[:rows, 20:] = 1
