@@ -259,7 +259,7 @@ def test_a_file_replaces_the_network(tmp_path, monkeypatch):
     expected, weights = result_of(image, probability).matte, resources.files("gsanet") / "weights"
     (tmp_path / "own.onnx").write_bytes((weights / "matting.onnx").read_bytes())
     (tmp_path / "text.onnx").write_text("no network")
-    monkeypatch.delattr(network, "PACKAGED_MATTING")
+    monkeypatch.delitem(network.MATTING_FILES, "lite")
     monkeypatch.setenv("GSANET_MATTING", str(tmp_path / "own.onnx"))
     np.testing.assert_array_equal(result_of(image, probability).matte, expected)
     for wrong in (tmp_path / "missing.onnx", tmp_path / "text.onnx", weights / "lite.refiner.onnx"):
