@@ -67,14 +67,14 @@ class SecondPass(ObjectFollower):
                 links.clear()
                 frame.maps = self._first.step(frame) if frame.link else self._first.start_shot(frame)
                 remembered[frame.info.index] = self._remember(frame)
-            while waiting and not self._waits(waiting[0], passed + len(waiting)):
+            while waiting and not self._needs_later_keyframes(waiting[0], passed + len(waiting)):
                 passed = 0 if waiting[0].is_keyframe else passed + 1
                 yield self._release(waiting, remembered)
         while waiting:
             yield self._release(waiting, remembered)
         source.raise_deferred()
 
-    def _waits(self, frame: FrameState, count: int) -> bool:
+    def _needs_later_keyframes(self, frame: FrameState, count: int) -> bool:
         """Whether the oldest of *count* frames waits for later key frames."""
         return frame.is_keyframe and not frame.is_confirmed and count <= window_length(frame, self._long_start)
 

@@ -80,7 +80,7 @@ class Networks:
         return replace(self, options=self.options.change(changes))
 
     @property
-    def _packaged(self) -> str:
+    def _packaged_model(self) -> str:
         return FREE if self.free_weights else REFINER
 
     @property
@@ -110,7 +110,7 @@ class Networks:
     @cached_property
     def tracker(self) -> Tracker:
         """Segments objects in key frames, from its memory or from clicks. :meth:`Tracker.detect` is the detector."""
-        return load_tracker(self.options.refine, self.device, self.options.refine_size, self._packaged)
+        return load_tracker(self.options.refine, self.device, self.options.refine_size, self._packaged_model)
 
     @cached_property
     def image_refiner(self) -> ImageRefiner | None:
@@ -118,14 +118,14 @@ class Networks:
         if self.options.refine in (None, *TRACKER_FILES):
             return None
         network = load_refinement_network(
-            str(self.options.refine), self.device, self.options.refine_size, self._packaged
+            str(self.options.refine), self.device, self.options.refine_size, self._packaged_model
         )
         return network if isinstance(network, ImageRefiner) else None
 
     @cached_property
     def propagation(self) -> PropagationNetwork | None:
         """Segments every frame. Without it, maps are warped along the flow."""
-        return load_propagation_network(self.tracker, self.options.matting, self.device, self._packaged)
+        return load_propagation_network(self.tracker, self.options.matting, self.device, self._packaged_model)
 
     @property
     def matting_fields(self) -> dict[str, Any]:
