@@ -19,10 +19,10 @@ from gsanet.segment.networks.tracker import FrameFeatures
 from gsanet.segment.prompts.follow import follow_objects
 from gsanet.segment.result import result_from_masks
 from gsanet.serve.clicks import ClickedMasks, answer_clicks, corrected_ids
+from gsanet.serve.correction_options import Correction
 from gsanet.serve.job import ServedJob
 from gsanet.serve.job_queue import JobQueue
 from gsanet.serve.limits import RequestError
-from gsanet.serve.preview_options import Correction
 from gsanet.serve.previews import PREVIEW, decode_ids, read_mask, write_frame
 from gsanet.serve.probe import MediaInfo
 from gsanet.serve.submissions import correct_frame, frame_things, submit_correction, submit_export

@@ -18,8 +18,8 @@ from gsanet.segment.prompts.clicks import apply_clicks
 from gsanet.segment.result import result_from_masks
 from gsanet.segment.settings import SETTINGS
 from gsanet.serve.answers import AnsweringProcess
+from gsanet.serve.correction_options import Correction
 from gsanet.serve.job import ServedJob
-from gsanet.serve.preview_options import Correction
 from gsanet.serve.previews import PreviewFrame, decode_ids, encode_mask, read_mask
 from gsanet.serve.things import list_things, segment_things, thing_at
 from gsanet.utils.errors import GsanetError

@@ -21,9 +21,9 @@ from gsanet.segment.prompts.user_prompts import OTHER, with_removed
 from gsanet.segment.result import result_from_masks
 from gsanet.serve.changes import ClickedChanges
 from gsanet.serve.clicks import corrected_ids, features_for_clicks
+from gsanet.serve.correction_options import Correction
 from gsanet.serve.drafts import Drafts
 from gsanet.serve.job import AFTER, BEFORE, EARLIER_MASKS, MASKS, ServedJob
-from gsanet.serve.preview_options import Correction
 from gsanet.serve.previews import decode_ids, decode_mask, mask_size
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import object_mask

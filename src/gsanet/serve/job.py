@@ -11,8 +11,9 @@ from typing import Any, Literal
 from pydantic import TypeAdapter
 
 from gsanet.segment.options import NO_BACKDROP
+from gsanet.serve.correction_options import Correction
 from gsanet.serve.job_request import JobRequest, validate_request
-from gsanet.serve.preview_options import Correction, ExportOptions
+from gsanet.serve.preview_options import ExportOptions
 from gsanet.serve.previews import PreviewFrame
 from gsanet.serve.probe import MediaInfo
 from gsanet.utils.errors import GsanetError

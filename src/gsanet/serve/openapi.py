@@ -6,9 +6,9 @@ from typing import Any, Literal
 from pydantic import BaseModel, Field, TypeAdapter
 
 from gsanet.results.edits import Box
+from gsanet.serve.correction_options import Correction
 from gsanet.serve.job_request import schema
 from gsanet.serve.limits import Limits
-from gsanet.serve.preview_options import Correction
 from gsanet.utils.config import config_dataclass
 
 FILE = {"type": "string", "contentMediaType": "application/octet-stream", "format": "binary"}

@@ -1,4 +1,4 @@
-"""Options of requests that use the masks of a preview: exports and corrections."""
+"""Options of the exports of a preview."""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -7,7 +7,6 @@ from typing import Annotated, Any, Literal
 from pydantic import Field
 
 from gsanet.results.edits import BLUR, Edits
-from gsanet.segment.options import Quality
 from gsanet.utils.colors import parse_color
 from gsanet.utils.config import NonNegativeFloat, NonNegativeInt, PositiveFloat, config_dataclass, parse_config
 from gsanet.utils.errors import GsanetError
@@ -20,7 +19,6 @@ ONE_FRAME = ("png", "jpg", "maps")
 NO_CUTOUT = ("masks", "coco", "maps")
 """Formats that show no cut-out."""
 
-Points = Annotated[tuple[tuple[NonNegativeFloat, NonNegativeFloat], ...], Field(max_length=100)]
 Shift = Annotated[float, Field(ge=-2, le=2)]
 ObjectIds = Annotated[tuple[NonNegativeInt, ...], Field(max_length=65_536)]
 
@@ -63,39 +61,6 @@ class ExportOptions(Edits, _Format):
     """Moves the subject to the right and down, as fractions of the width and the height of the result."""
     per_object: bool = False
     """Write one file for each object, into `objects.zip`."""
-
-
-@config_dataclass
-class Correction:
-    """Options of ``POST /v1/jobs/{id}/masks``: a correction of one frame."""
-
-    time: NonNegativeFloat = 0.0
-    """Time of the frame, in seconds."""
-    hint: Points = ()
-    """Points `[x, y]` that belong to the object, in pixels of the frame."""
-    exclude: Points = ()
-    """Points that do not belong to it."""
-    objects: ObjectIds | None = None
-    """IDs of the objects to keep; all if missing."""
-    replace: bool = False
-    """Whether `hint` shows another object, which replaces the objects and their corrections."""
-    whole: bool = False
-    """Whether each point adds or removes the whole thing at it (`POST /v1/jobs/{id}/things`)."""
-    object: Annotated[int, Field(ge=0, lt=65_535)] | None = None
-    """ID of the object that gains what `hint` adds. With 0, a separate region is a new object. If missing, such a
-    region gets a new ID, and stays wherever `objects` keeps the nearest object."""
-
-
-@config_dataclass
-class Corrections(Correction):
-    """Options of ``POST /v1/jobs/{id}/corrections``."""
-
-    more: Annotated[tuple[Correction, ...], Field(max_length=100)] = ()
-    """Points in other frames, which are applied after these. Their `objects` and `replace` have no effect."""
-    quality: Quality | None = None
-    """Preset of the new job; that of the corrected job if missing."""
-    keep_earlier: bool = False
-    """Whether the points hold only from their frame on. Earlier frames then keep their masks."""
 
 
 def export_options(values: Mapping[str, Any], *, background_file: bool = False) -> ExportOptions:

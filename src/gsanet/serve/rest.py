@@ -11,12 +11,13 @@ from fastapi.responses import FileResponse
 
 from gsanet.results.edits import Box
 from gsanet.serve import submissions
+from gsanet.serve.correction_options import Correction, Corrections
 from gsanet.serve.job import DRAFTS, RESULTS, Kind, ServedJob
 from gsanet.serve.job_queue import JobQueue
 from gsanet.serve.job_request import RenderOptions
 from gsanet.serve.limits import RequestError
 from gsanet.serve.openapi import ERRORS, FILE, Health, JobStatus, PreviewIndex, ServerLimits, job_form, options_form
-from gsanet.serve.preview_options import Correction, Corrections, ExportOptions
+from gsanet.serve.preview_options import ExportOptions
 from gsanet.serve.previews import PREVIEW, SOUND
 from gsanet.serve.submissions import find_job
 from gsanet.serve.uploads import RequestBody, UploadForm, receive_form

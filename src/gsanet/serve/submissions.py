@@ -10,12 +10,13 @@ from typing import Any, TypeVar
 
 from gsanet.results.edits import Box, Edits
 from gsanet.results.hard_links import link_or_copy
+from gsanet.serve.correction_options import Correction, Corrections
 from gsanet.serve.framing import crops_around, placed
 from gsanet.serve.job import AFTER, BEFORE, EARLIER_MASKS, EARLIER_PREVIEW, MASKS, RESULTS, STORED, ServedJob
 from gsanet.serve.job_queue import JobQueue
 from gsanet.serve.job_request import RenderOptions
 from gsanet.serve.limits import RequestError
-from gsanet.serve.preview_options import ONE_FRAME, Correction, Corrections, ExportOptions, export_options
+from gsanet.serve.preview_options import ONE_FRAME, ExportOptions, export_options
 from gsanet.serve.previews import PREVIEW, PreviewFrame, read_mask
 from gsanet.serve.shot_things import shot_things
 from gsanet.serve.uploads import EXAMPLE, UploadForm
@@ -109,7 +110,7 @@ def submit_correction(queue: JobQueue, source: ServedJob, job: ServedJob, form: 
     """
     options = _with_parts(parse_config(Corrections, _options(form)), source)
     first = Correction(**{field.name: getattr(options, field.name) for field in fields(Correction)})
-    is_new = bool(first.hint or first.exclude) or first.objects is not None
+    is_new = bool(first.points) or first.objects is not None
     if not is_new and (options.more or not options.quality):
         raise RequestError("hint or exclude must have a point", 422)
     if options.keep_earlier and options.quality:
@@ -194,7 +195,7 @@ def _frame_index(source: ServedJob, correction: Correction) -> int:
     if correction.time > max(source.media.seconds, source.views[count - 1].time + _TOLERANCE):
         raise RequestError(f"the clip ends before {correction.time:g} s", 422)
     width, height = source.media.width, source.media.height
-    for x, y in (*correction.hint, *correction.exclude):
+    for x, y in correction.points:
         if x > width or y > height:
             raise RequestError(f"{x:g},{y:g} is outside the frame, which has {width}x{height} pixels", 422)
     if correction.object and not any(correction.object in dict(frame.boxes) for frame in source.views):
