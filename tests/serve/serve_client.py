@@ -5,10 +5,15 @@ import os
 import subprocess
 import sys
 import time
+from fractions import Fraction
 from types import SimpleNamespace
+
+import numpy as np
 
 from fake_networks import WITH_FAKE_NETWORKS, use_fake_networks
 from gsanet.serve.worker import run_worker
+from gsanet.video import VideoWriter
+from tiny import moving_square
 
 SMALL = {"size": 64, "flow": "none", "save": ["overlay", "masks"]}
 """Options of a quick job."""
@@ -56,3 +61,12 @@ def wait_for_job(client, id, seconds=120):
             return job
         time.sleep(0.05)
     raise AssertionError(f"still {job['state']}")
+
+
+def write_square_clip(path, frames, fps=12):
+    """A bright square that moves slowly to and fro, on a dark ground."""
+    with VideoWriter(path, Fraction(fps)) as writer:
+        (first,) = moving_square(1, 64, 96)
+        for index in range(frames):
+            writer.write(np.roll(first, 20 + abs(index % 60 - 30), axis=1))
+    return path

@@ -1,4 +1,4 @@
-"""The next server continues an unfinished job inside its clip."""
+"""A stopped job keeps its frames. The next server continues an unfinished job inside its clip."""
 
 import json
 import re
@@ -7,11 +7,16 @@ import zipfile
 from contextlib import closing
 from functools import partial
 
+import numpy as np
 import pytest
 from serve_client import SMALL, run_fake_worker
 
+from gsanet import open_clip
+from gsanet.segment.result import result_from_masks
+from gsanet.serve.finished_frames import FINISHED, read_finished, write_finished
 from gsanet.serve.job_queue import JobQueue
-from gsanet.serve.submissions import submit_clip
+from gsanet.serve.previews import PREVIEW, write_frame
+from gsanet.serve.submissions import submit_clip, submit_part
 from gsanet.serve.uploads import UploadForm
 from gsanet.serve.worker import JOURNAL
 from waiting import wait_until
@@ -21,15 +26,20 @@ pytestmark = pytest.mark.process
 FRAMES = 12
 
 
+def add_clip(queue, clip, preview=True):
+    with queue.reserve() as job:
+        file = shutil.copy(clip, job.folder / "file.part")
+        fields = {"options": json.dumps(SMALL), "preview": str(preview)}
+        submit_clip(queue, job, UploadForm({"file": file}, {"file": "a.mp4"}, fields))
+    return job
+
+
 @pytest.mark.parametrize("preview", [False, True])
 def test_job_continues_after_a_restart(tiny_clip, tmp_path, monkeypatch, preview):
     monkeypatch.setattr("gsanet.serve.job_queue.run_worker", partial(run_fake_worker, hold_at=3))
     with closing(JobQueue(tmp_path)) as queue:
         queue.start()
-        with queue.reserve() as stopped:
-            file = shutil.copy(tiny_clip, stopped.folder / "file.part")
-            fields = {"options": json.dumps(SMALL), "preview": str(preview)}
-            submit_clip(queue, stopped, UploadForm({"file": file}, {"file": "a.mp4"}, fields))
+        stopped = add_clip(queue, tiny_clip, preview)
         wait_until(lambda: stopped.frames == 3)
     monkeypatch.setattr("gsanet.serve.job_queue.run_worker", run_fake_worker)
     with closing(JobQueue(tmp_path)) as queue:
@@ -40,7 +50,38 @@ def test_job_continues_after_a_restart(tiny_clip, tmp_path, monkeypatch, preview
     (count,) = re.findall(r"continues a stopped run after (\d+)", " ".join(job.notes))
     assert int(count) >= stopped.frames
     if preview:
-        assert len(job.views) == FRAMES and job.views[0].boxes == stopped.views[0].boxes
+        assert len(job.views) == FRAMES and job.views[:3] == stopped.views
     else:
         with zipfile.ZipFile(job.folder / "results" / "masks.zip") as archive:
             assert len(archive.namelist()) == FRAMES
+
+
+def test_stop_keeps_the_finished_frames_for_the_next_server(tiny_clip, tmp_path, monkeypatch):
+    monkeypatch.setattr("gsanet.serve.job_queue.run_worker", partial(run_fake_worker, hold_at=3))
+    with closing(JobQueue(tmp_path)) as queue:
+        running, waiting = add_clip(queue, tiny_clip), add_clip(queue, tiny_clip)
+        wait_until(lambda: running.frames == 3)
+        queue.stop(waiting)
+        queue.stop(running)
+    monkeypatch.setattr("gsanet.serve.job_queue.run_worker", run_fake_worker)
+    with closing(JobQueue(tmp_path)) as queue:
+        for id, state, count in ((running.id, "done", 3), (waiting.id, "stopped", 0)):
+            stopped = queue.find(id)
+            assert (stopped.state, len(stopped.views)) == (state, count)
+            with queue.reserve() as job:
+                submit_part(queue, stopped, job, UploadForm())
+            wait_until(lambda job=job: job.over)
+            assert len(job.views) == FRAMES and job.views[:count] == stopped.views
+    assert open_clip(tiny_clip, **running.request.span.to_dict()).length == 3
+
+
+@pytest.mark.parametrize("damaged", [FINISHED, PREVIEW])
+def test_an_incomplete_frame_is_not_finished(tiny_clip, tmp_path, damaged):
+    with (tmp_path / PREVIEW).open("wb") as file:
+        mask = np.ones((8, 8), np.float32)
+        views = [
+            write_frame(file, result_from_masks(frame, mask), 3) for frame in open_clip(tiny_clip).frames_at([0, 1])
+        ]
+    write_finished(tmp_path, views)
+    (tmp_path / damaged).write_bytes((tmp_path / damaged).read_bytes()[:-5])
+    assert read_finished(tmp_path) == views[:1]

@@ -16,9 +16,8 @@ from typing import Any, BinaryIO
 from gsanet.results.journal_records import encode_record, read_records
 from gsanet.results.two_passes import Results
 from gsanet.segment.motion.large_frames import clip_changed_error
-from gsanet.segment.resume_point import ResumePoint
+from gsanet.segment.resume_point import ResumePoint, largest_views
 from gsanet.segment.segmenter import Segmenter
-from gsanet.segment.settings import SETTINGS
 from gsanet.utils.errors import GsanetError, RetryableError
 from gsanet.utils.files import atomic_write
 from gsanet.utils.version import __version__
@@ -90,8 +89,7 @@ class Journal:
 
     def _resume_point(self, clip: Clip) -> tuple[ResumePoint | None, int]:
         """The state after the last valid record, and the position of its end. The *clip* gets the stored warnings."""
-        largest: dict[int, tuple[int, int]] = {}  # ID -> area and start of the record; the latest object is last
-        record, highest_id = None, 0
+        record, highest_id, sightings = None, 0, []
         with self._path.open("rb") as file:
             for record in read_records(file, len(self._header)):
                 for warning in record.values["warnings"]:
@@ -99,10 +97,10 @@ class Journal:
                 for item in record.objects:
                     highest_id = max(highest_id, item.id)
                     if item.picked:
-                        largest[item.id] = max(largest.pop(item.id, (0, 0)), (item.area, record.start))
+                        sightings.append((item.id, item.area, record.start))
             if record is None:
                 return None, 0
-            starts = {id: start for id, (_, start) in [*largest.items()][-SETTINGS.recognized :]}
+            starts = largest_views(sightings)
             results = {start: next(read_records(file, start)).result() for start in {*starts.values()}}
         if not (frames := [*clip.frames_at([record.values["index"]])]):
             raise clip_changed_error(clip, record.values["index"])

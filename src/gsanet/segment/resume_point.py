@@ -1,9 +1,10 @@
 """The state from which a stopped run continues."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
 from gsanet.segment.result import FrameResult
+from gsanet.segment.settings import SETTINGS
 
 
 @dataclass(frozen=True)
@@ -18,3 +19,15 @@ class ResumePoint:
     It has the ``SETTINGS.recognized`` objects that were visible most recently, the latest one last."""
     highest_id: int
     """Of all objects so far, picked or not. 0 without IDs."""
+
+
+def largest_views(sightings: Iterable[tuple[int, int, int]]) -> dict[int, int]:
+    """Chooses the frames of :attr:`ResumePoint.views`. Returns ID -> position of its frame.
+
+    Args:
+        sightings: ID, area and position of the frame, for each picked object in each frame, in their order.
+    """
+    largest: dict[int, tuple[int, int]] = {}
+    for id, area, position in sightings:
+        largest[id] = max(largest.pop(id, (0, 0)), (area, position))
+    return {id: position for id, (_, position) in [*largest.items()][-SETTINGS.recognized :]}

@@ -1,6 +1,7 @@
 """State of one job, from its upload to its end."""
 
 import time
+from bisect import bisect_right
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -10,8 +11,10 @@ from typing import Any, Literal
 
 from pydantic import TypeAdapter
 
+from gsanet.segment.object_choice import ALL
 from gsanet.segment.options import NO_BACKDROP
 from gsanet.serve.correction_options import Correction
+from gsanet.serve.finished_frames import FINISHED, read_finished
 from gsanet.serve.job_request import JobRequest, validate_request
 from gsanet.serve.preview_options import ExportOptions
 from gsanet.serve.previews import PreviewFrame
@@ -19,7 +22,9 @@ from gsanet.serve.probe import MediaInfo
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import write_text
 
-State = Literal["waiting", "running", "done", "failed", "cancelled"]
+State = Literal["waiting", "running", "done", "failed", "cancelled", "stopped"]
+"""A job is ``stopped`` only before its first frame. Later, Stop makes it a ``done`` job of a shorter part."""
+
 Kind = Literal["segmentation", "export", "correction"]
 """Each kind has its own worker processes."""
 
@@ -37,6 +42,9 @@ MASKS, EARLIER_MASKS, BEFORE, AFTER = "masks.npz", "earlier.npz", "before.png", 
 
 EARLIER_PREVIEW, DRAFTS = "earlier.bin", "drafts.bin"
 """Files of a running correction: the preview of its source, and a copy to which it appends the changed frames."""
+
+TOLERANCE = 0.001
+"""Seconds by which the time in a request may differ from the time of a frame."""
 
 _MEASURED_FRAMES = 8
 _MEASURED_SECONDS = 2.0
@@ -70,6 +78,8 @@ class ServedJob:
     """All corrections of the clip, the oldest first, each with the index of its frame."""
     applied: int = 0
     """Number of corrections that come from earlier jobs."""
+    masks_start: float | None = None
+    """Time of the frame that has the index 0 in :data:`MASKS`, if this file comes from a job of a shorter part."""
     parts: dict[int, int] = field(default_factory=dict)
     """ID of each separate region that a click without ``object`` has added -> ID of the nearest object."""
     keep_earlier: bool = False
@@ -100,7 +110,7 @@ class ServedJob:
     began: float = 0.0
     """Start time (monotonic clock)."""
     first_frames: tuple[int, float] = (0, 0.0)
-    """Number of finished frames and the time, at the first message with a finished frame."""
+    """Number of finished frames and the time, at the first message with a newly finished frame."""
     updated: float = 0.0
     """Time of the last message with a number of frames."""
     ended: float | None = None
@@ -130,17 +140,30 @@ class ServedJob:
         return validate_request(self.options, background_file=bool(self.background) and not self.export)
 
     @property
+    def applies_corrections(self) -> bool:
+        """Whether the job changes masks. Other jobs with corrections only add frames, or render them."""
+        return self.kind == "correction" and bool(self.corrections)
+
+    @property
+    def has_chosen_objects(self) -> bool:
+        """Whether the user has said which objects the clip keeps. New shots then get no subjects of their own."""
+        options = self.request.options
+        chooses = any(step.replace or step.objects is not None for _, step in self.corrections)
+        return chooses or bool(options.hint) or options.object not in (None, ALL)
+
+    @property
     def over(self) -> bool:
-        """Whether the job is done, failed or cancelled."""
+        """Whether the job has a final state."""
         return self.state not in ("waiting", "running")
 
     def update(self, kind: str, *payload: Any) -> None:
         """Handle a message of the worker process (:func:`gsanet.serve.worker.run_jobs`)."""
         if kind == "frames":
-            self.frames, self.total = payload
+            frames, self.total = payload
             self.updated = time.monotonic()
-            if self.frames and not self.first_frames[0]:
-                self.first_frames = (self.frames, self.updated)
+            if frames > self.frames and not self.first_frames[0]:
+                self.first_frames = (frames, self.updated)
+            self.frames = frames
         elif kind == "clip":
             self.clip_info.update(*payload)
         elif kind == "view":
@@ -156,11 +179,31 @@ class ServedJob:
         else:
             self.end("failed", *payload)
         if self.over:
-            self.drafts = []
-            self.save()
-            for name in (EARLIER_PREVIEW, DRAFTS):
-                with suppress(OSError):  # only corrections have them
-                    (self.folder / name).unlink()
+            self._store_end()
+
+    def set_part(self, start: float, end: float | None) -> None:
+        """Changes the options ``start`` and ``end``."""
+        self.options = self.options | {"start": start, "end": end}
+        vars(self).pop("request", None)
+
+    def stop(self, times: Sequence[float]) -> None:
+        """Ends a preview with its finished frames. *times* are those of all frames of its clip."""
+        self.views = read_finished(self.folder)
+        if self.views:
+            following = bisect_right(times, self.views[-1].time + TOLERANCE)
+            end = times[following] if following < len(times) else self.request.span.end
+            self.set_part(self.views[0].time, end)
+            self.frames = self.total = len(self.views)
+        self.clip_info.pop("draft", None)
+        self.end("done" if self.views else "stopped")
+        self._store_end()
+
+    def _store_end(self) -> None:
+        self.drafts = []
+        self.save()
+        for name in (EARLIER_PREVIEW, DRAFTS, FINISHED):
+            with suppress(OSError):  # only some kinds of jobs have them
+                (self.folder / name).unlink()
 
     def save(self) -> None:
         """Store the job for the next server: when it is submitted, and when its process reports its end."""
@@ -175,6 +218,8 @@ class ServedJob:
     @property
     def speed(self) -> float | None:
         """Frames per second after the first one. None until it is known."""
+        if not self.first_frames[0]:
+            return None
         frames, seconds = self.frames - self.first_frames[0], self.updated - self.first_frames[1]
         return frames / seconds if frames >= _MEASURED_FRAMES and seconds >= _MEASURED_SECONDS else None
 

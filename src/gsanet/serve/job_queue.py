@@ -15,11 +15,13 @@ from typing import Any
 
 from gsanet.serve.clicks import ClickedMasks
 from gsanet.serve.exports import run_exports
+from gsanet.serve.finished_frames import read_finished
 from gsanet.serve.job import JOB_JSON, RESULTS, STATE, Kind, ServedJob
 from gsanet.serve.jobs_folder import job_folders, make_job_folder, remove_expired_jobs, remove_job_folder
 from gsanet.serve.limits import Limits, RequestError
 from gsanet.serve.openapi import JobStatus, Progress, ResultFile
 from gsanet.serve.probe import MediaProbe
+from gsanet.serve.source import SourceReader
 from gsanet.serve.worker import run_worker
 from gsanet.serve.worker_group import WorkerGroup
 from gsanet.utils.errors import GsanetError
@@ -45,6 +47,7 @@ class JobQueue:
 
     Attributes:
         probe: reads the metadata of uploads.
+        source: reads the frames of uploads.
         free_weights: whether all jobs get the model ``free``. Otherwise, only those with the option ``commercial`` do.
         clicked_masks: corrects masks of single frames. Its process starts with the first click.
     """
@@ -60,6 +63,7 @@ class JobQueue:
         self.keeps_work = keeps_work
         self.root, self.limits, arguments = root, limits or Limits(), arguments or {}
         self.probe = MediaProbe(self.limits)
+        self.source = SourceReader()
         self.free_weights = arguments.get("name_or_path") == FREE
         self._model = Path(arguments.get("name_or_path", REFINER)).name  # clients see no folders of the server
         self.clicked_masks = ClickedMasks(arguments.get("device", "auto"), self.free_weights)
@@ -76,7 +80,7 @@ class JobQueue:
         }
 
     def start(self) -> None:
-        """Load the model in the first worker process, and start unfinished jobs again.
+        """Load the model in the first worker process, and continue unfinished jobs.
 
         Raises:
             GsanetError: the model cannot be loaded.
@@ -86,6 +90,7 @@ class JobQueue:
         self._groups["segmentation"].start()
         for job in [job for job in self._jobs.copy().values() if not job.over]:
             shutil.rmtree(job.folder / RESULTS, ignore_errors=True)
+            job.frames = len(read_finished(job.folder))
             self.submit(job)
 
     @contextmanager
@@ -122,7 +127,7 @@ class JobQueue:
         with self._lock:
             if not job.over:
                 job.free_weights |= self.free_weights or job.options.get("commercial", False)
-                if job.kind == "segmentation":
+                if job.kind == "segmentation" and not job.frames:  # finished frames keep the license of their model
                     job.model = FREE if job.free_weights else self._model
                 job.save()
                 self._groups[job.kind].submit(job)
@@ -155,13 +160,34 @@ class JobQueue:
                 results=[ResultFile(name=name, bytes=size, url=f"{url}/{name}") for name, size in job.results.items()],
                 expires_in=round(self._seconds_kept(job)) if self._expires(job) else None,
                 media=job.media.kind,
+                part=(job.request.span.start, job.request.span.end),
+                can_stop=job.watch and not job.over and not job.applies_corrections,
                 corrections=[correction for _, correction in job.corrections],
             )
+
+    def stop(self, job: ServedJob) -> None:
+        """End a job with a preview now. It keeps its finished frames.
+
+        Raises:
+            RequestError: 409, the job applies corrections.
+        """
+        if job.applies_corrections and not job.over:
+            raise RequestError("a correction cannot end halfway: wait for it, or delete it", 409)
+        times = self.source.times(job)
+        with self._lock:
+            if job.over:
+                return
+            self._groups[job.kind].kill(job)
+            job.stop(times)
+        if job.views:
+            job.clip_info |= self.source.finish(job)
+            job.save()
 
     def remove(self, job: ServedJob) -> None:
         """Stop a job and delete its files."""
         with self._lock:
-            self._groups[job.kind].cancel(job)
+            self._groups[job.kind].kill(job)
+            job.end("cancelled")
             self._jobs.pop(job.id, None)
         remove_job_folder(job.folder)
 
@@ -181,6 +207,7 @@ class JobQueue:
         for group in self._groups.values():
             group.close()
         self.probe.close()
+        self.source.close()
         self.clicked_masks.close()
 
     def _model_of(self, job: ServedJob) -> str | None:

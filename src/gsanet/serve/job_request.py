@@ -15,7 +15,7 @@ from gsanet.results.edits import Edits
 from gsanet.results.writer import DEFAULT, KINDS, parse_outputs
 from gsanet.segment.options import DEFAULT_QUALITY, Options, Quality, preset
 from gsanet.serve.preview_options import check_color
-from gsanet.utils.config import PositiveFloat, config_dataclass, parse_config
+from gsanet.utils.config import NonNegativeFloat, PositiveFloat, config_dataclass, parse_config
 from gsanet.video.trim import TimeRange, parse_time
 
 OF_THE_SERVER = ("flow_weights", "refine", "masks", "mask_start", "matting")
@@ -57,6 +57,18 @@ class ClipOptions(RenderOptions):
     end: float | str | None = None
     every: int = 1
     commercial: bool = False
+
+
+@config_dataclass
+class PartOptions:
+    """Options of ``POST /v1/jobs/{id}/part``."""
+
+    start: NonNegativeFloat = 0.0
+    """Time of the first frame, in seconds."""
+    end: PositiveFloat | None = None
+    """Time at which the part ends; the end of the clip if missing."""
+    quality: Quality | None = None
+    """Preset for the missing frames; that of the job if missing."""
 
 
 _ALLOWED = {option.name: option.default for option in fields(Options) if option.name not in OF_THE_SERVER}

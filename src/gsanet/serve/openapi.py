@@ -7,6 +7,7 @@ from pydantic import BaseModel, Field, TypeAdapter
 
 from gsanet.results.edits import Box
 from gsanet.serve.correction_options import Correction
+from gsanet.serve.job import State
 from gsanet.serve.job_request import schema
 from gsanet.serve.limits import Limits
 from gsanet.utils.config import config_dataclass
@@ -65,7 +66,7 @@ class JobStatus(BaseModel):
 
     id: str
     name: str = Field(description="Name of the uploaded file.")
-    state: Literal["waiting", "running", "done", "failed", "cancelled"]
+    state: State
     waiting_before: int | None = Field(description="Jobs that run before this one.")
     starts_in: int | None = Field(description="Estimated seconds until a waiting job starts.")
     progress: Progress
@@ -79,7 +80,16 @@ class JobStatus(BaseModel):
     results: list[ResultFile]
     expires_in: int | None = Field(description="Seconds until the job and its files are deleted.")
     media: Literal["image", "animation", "video"] = Field(description="Kind of the upload.")
+    part: tuple[float, float | None] = Field(description="The options `start` and `end`, in seconds.")
+    can_stop: bool = Field(description="Whether `stop` would end the job with its finished frames.")
     corrections: list[Correction] = Field(description="All corrections that the masks follow, the oldest first.")
+
+
+class SourceTimes(BaseModel):
+    """The frames of a whole clip."""
+
+    times: list[float] = Field(description="Time of each frame, in seconds.")
+    end: float | None = Field(description="The option `end` that includes the last of them.")
 
 
 PreviewPosition = tuple[float, int, int, int, list[int]]

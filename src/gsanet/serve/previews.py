@@ -81,15 +81,16 @@ def write_frame(file: BinaryIO, result: FrameResult, frames: int | None) -> Prev
     )
 
 
-def write_sound(clip: str, start: float, end: float) -> bool:
+def write_sound(clip: str | Path, start: float, end: float) -> bool:
     """Write the sound between two times of a clip for browsers and social media. Returns whether it has any."""
-    with suppress(*WRONG_SOUND), av.open(SOUND, "w") as output:
+    file = Path(clip).with_name(SOUND)
+    with suppress(*WRONG_SOUND), av.open(str(file), "w") as output:
         tracks = attach_sound(AudioSource(Path(clip), start, lambda warning: None, stereo=True), output, _STEREO_AAC)
         for track in tracks:
             track.finish(end - start)
         if tracks:
             return True
-    Path(SOUND).unlink(missing_ok=True)
+    file.unlink(missing_ok=True)
     return False
 
 

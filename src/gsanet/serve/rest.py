@@ -10,13 +10,23 @@ from fastapi import APIRouter, Query, Request, Response
 from fastapi.responses import FileResponse
 
 from gsanet.results.edits import Box
-from gsanet.serve import submissions
+from gsanet.serve import sample, submissions
 from gsanet.serve.correction_options import Correction, Corrections
 from gsanet.serve.job import DRAFTS, RESULTS, Kind, ServedJob
 from gsanet.serve.job_queue import JobQueue
-from gsanet.serve.job_request import RenderOptions
+from gsanet.serve.job_request import PartOptions, RenderOptions
 from gsanet.serve.limits import RequestError
-from gsanet.serve.openapi import ERRORS, FILE, Health, JobStatus, PreviewIndex, ServerLimits, job_form, options_form
+from gsanet.serve.openapi import (
+    ERRORS,
+    FILE,
+    Health,
+    JobStatus,
+    PreviewIndex,
+    ServerLimits,
+    SourceTimes,
+    job_form,
+    options_form,
+)
 from gsanet.serve.preview_options import ExportOptions
 from gsanet.serve.previews import PREVIEW, SOUND
 from gsanet.serve.submissions import find_job
@@ -146,6 +156,36 @@ def create_routes(queue: JobQueue, option_help: Mapping[str, str]) -> APIRouter:
         if not job.clip_info.get("sound"):
             raise RequestError("the clip has no sound, or the job is not done yet", 404)
         return FileResponse(job.folder / SOUND, media_type="audio/mp4")
+
+    @router.get("/jobs/{id}/source", tags=["preview"])
+    def get_source(id: str) -> SourceTimes:
+        """The times of all frames of the clip, also outside the part of this job."""
+        job = _found_preview(queue, id)
+        if sample.ID in (job.id, job.origin):
+            return SourceTimes(times=sample.frame_times(), end=sample.TIMES["end"])
+        return SourceTimes(times=queue.source.times(job), end=None)
+
+    @router.get("/jobs/{id}/source/frame", tags=["preview"], response_class=Response)
+    def get_source_frame(id: str, time: Annotated[float, Query(ge=0, allow_inf_nan=False)] = 0) -> Response:
+        """The frame of the clip at one of these times, as a small JPEG image."""
+        return Response(queue.source.image(_found_preview(queue, id), time), media_type="image/jpeg")
+
+    @router.post("/jobs/{id}/stop", tags=["preview"])
+    def stop_job(id: str) -> JobStatus:
+        """End a job now. It is `done`, and its `part` has only the finished frames. Without any, it is `stopped`."""
+        job = _found_preview(queue, id)
+        queue.stop(job)
+        return queue.status(job)
+
+    @post_job("/jobs/{id}/part", tags=["preview"], openapi_extra=options_form(PartOptions, {"start": 60, "end": 70}))
+    async def submit_part(id: str, request: Request, response: Response) -> JobStatus:
+        """Stop a job, and segment another part of its clip. This also continues a stopped job.
+
+        The answer is a new job. If the part touches the finished frames, the new job has them and their corrections,
+        and segments only the missing frames.
+        """
+        submit = partial(submissions.submit_part, queue, _found_preview(queue, id))
+        return await _receive(queue, request, response, "segmentation", submit)
 
     @post_job("/jobs/{id}/exports", tags=["preview"], openapi_extra=export_form)
     async def submit_export(id: str, request: Request, response: Response) -> JobStatus:

@@ -37,6 +37,12 @@ def sample_results() -> Iterator[FrameResult]:
         yield result_from_masks(frame, probability, np.ones(probability.shape, np.uint16))
 
 
+def frame_times() -> list[float]:
+    """Times of the frames of the sample. For the page, they are the whole clip."""
+    times = (round(time, 4) for time in open_clip(sample_clip()).times or ())
+    return [time for time in times if TIMES["start"] <= time < TIMES["end"]]
+
+
 def add_sample(queue: JobQueue) -> None:
     """Add a finished job for the sample clip. Its preview is written from the stored masks.
 

@@ -152,6 +152,7 @@ def start_queue(queue: JobQueue, page: bool) -> None:
     if sample is not None:
         sample.result()
         queue.clicked_masks.start()  # the first click then takes no longer than others
+        queue.source.start()
 
 
 def http_server(app: ASGIApp) -> uvicorn.Server:

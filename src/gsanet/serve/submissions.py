@@ -8,13 +8,17 @@ from math import inf
 from pathlib import Path
 from typing import Any, TypeVar
 
+import numpy as np
+
 from gsanet.results.edits import Box, Edits
 from gsanet.results.hard_links import link_or_copy
+from gsanet.serve import sample
 from gsanet.serve.correction_options import Correction, Corrections
+from gsanet.serve.finished_frames import write_finished
 from gsanet.serve.framing import crops_around, placed
-from gsanet.serve.job import AFTER, BEFORE, EARLIER_MASKS, EARLIER_PREVIEW, MASKS, RESULTS, STORED, ServedJob
+from gsanet.serve.job import AFTER, BEFORE, EARLIER_MASKS, EARLIER_PREVIEW, MASKS, RESULTS, STORED, TOLERANCE, ServedJob
 from gsanet.serve.job_queue import JobQueue
-from gsanet.serve.job_request import RenderOptions
+from gsanet.serve.job_request import PartOptions, RenderOptions
 from gsanet.serve.limits import RequestError
 from gsanet.serve.preview_options import ONE_FRAME, ExportOptions, export_options
 from gsanet.serve.previews import PREVIEW, PreviewFrame, read_mask
@@ -26,9 +30,6 @@ from gsanet.video.inputs.file_kinds import SUMMARY, check_not_raw
 
 _MAX_NAME_LENGTH = 120
 """Maximum length of the display name of an upload."""
-
-_TOLERANCE = 0.001
-"""Seconds by which the time in a request may differ from the time of a frame."""
 
 _Options = TypeVar("_Options", ExportOptions, Correction, Corrections)
 
@@ -58,6 +59,48 @@ def submit_clip(queue: JobQueue, job: ServedJob, form: UploadForm) -> None:
         raise RequestError(f"{names[0]} does not change a preview: give it to its export", 422)
     _check_length(job, queue.limits.max_seconds)  # it validates the options, too
     queue.submit(job)
+
+
+def submit_part(queue: JobQueue, source: ServedJob, job: ServedJob, form: UploadForm) -> None:
+    """Stop *source*, a job with a preview, and submit another part of its clip.
+
+    If the part touches the frames of *source*, the new job has these and their corrections, too.
+
+    Raises:
+        GsanetError: an option is wrong, the part is too long, or *source* is an unfinished correction or the sample.
+    """
+    part = parse_config(PartOptions, _options(form))
+    if source.id == sample.ID:
+        raise RequestError("the sample has no other part", 403)
+    options = source.options | ({"quality": part.quality} if part.quality else {})
+    job.options, job.watch = options | {"start": part.start, "end": part.end}, True
+    _take_clip_and_model(job, source)
+    _check_length(job, queue.limits.max_seconds)  # a wrong request stops nothing
+    queue.stop(source)
+    if joined := _joined_part(source, part, queue.limits.max_seconds):
+        job.set_part(*joined)
+        job.frames, job.clip_info = len(source.views), source.clip_info | {"draft": None, "sound": False}
+        link_or_copy(source.folder / PREVIEW, job.folder / PREVIEW)
+        write_finished(job.folder, source.views)
+        if source.corrections:
+            job.corrections, job.parts = source.corrections, source.parts
+            job.masks_start = source.views[0].time if source.masks_start is None else source.masks_start
+            link_or_copy(source.folder / MASKS, job.folder / MASKS)
+    queue.submit(job)
+
+
+def _joined_part(source: ServedJob, part: PartOptions, max_seconds: float) -> tuple[float, float | None] | None:
+    """Start and end of a *part* together with the frames of *source*. None if they cannot be one job."""
+    if not source.views or (source.applies_corrections and source.state != "done"):
+        return None
+    span, first = source.request.span, source.views[0].time
+    old_end, new_end = (span.end or inf) if source.state == "done" else source.views[-1].time, part.end or inf
+    start, end = min(first, part.start), max(span.end or inf, new_end)
+    touches = part.start <= old_end + TOLERANCE and new_end >= first - TOLERANCE
+    keeps_step = span.every == 1 or start == first
+    if touches and keeps_step and min(end, source.media.seconds) - start <= max_seconds:
+        return start, None if end == inf else end
+    return None
 
 
 def submit_export(queue: JobQueue, source: ServedJob, job: ServedJob, form: UploadForm) -> None:
@@ -125,7 +168,7 @@ def submit_correction(queue: JobQueue, source: ServedJob, job: ServedJob, form: 
     if source.corrections and not (first.replace and first.hint):
         if not source.views:
             raise RequestError("the job has no masks yet: try again later", 409)
-        link_or_copy(source.folder / MASKS, job.folder / EARLIER_MASKS)
+        _take_corrected_masks(job, source)
         job.applied, job.parts = len(source.corrections), source.parts.copy()
     job.corrections = source.corrections[: job.applied] + new
     job.options = source.options | ({"quality": options.quality} if options.quality else {})
@@ -182,17 +225,17 @@ def _exported_frames(source: ServedJob, options: ExportOptions) -> list[PreviewF
     needs_one_frame = options.format in ONE_FRAME
     if source.state != "done" and not (needs_one_frame and source.views):
         raise RequestError("an export needs a finished job", 409)
-    frames = [frame for frame in source.views if options.start - _TOLERANCE <= frame.time < (options.end or inf)]
+    frames = [frame for frame in source.views if options.start - TOLERANCE <= frame.time < (options.end or inf)]
     if not frames:
         raise RequestError("there is no frame between start and end", 422)
     return frames[:1] if needs_one_frame else frames
 
 
 def _frame_index(source: ServedJob, correction: Correction) -> int:
-    count = sum(frame.time <= correction.time + _TOLERANCE for frame in source.views)
+    count = sum(frame.time <= correction.time + TOLERANCE for frame in source.views)
     if not count or (source.state != "done" and count == len(source.views)):
         raise RequestError("this frame has no mask yet: try again later", 409)
-    if correction.time > max(source.media.seconds, source.views[count - 1].time + _TOLERANCE):
+    if correction.time > max(source.media.seconds, source.views[count - 1].time + TOLERANCE):
         raise RequestError(f"the clip ends before {correction.time:g} s", 422)
     width, height = source.media.width, source.media.height
     for x, y in correction.points:
@@ -241,6 +284,16 @@ def _take_clip_and_model(job: ServedJob, source: ServedJob) -> None:
     """For a job that continues from the masks of *source*."""
     _take_clip(job, source)
     job.model, job.free_weights = source.model, source.free_weights
+
+
+def _take_corrected_masks(job: ServedJob, source: ServedJob) -> None:
+    """For a further correction. Frames that *source* has added before the corrected ones shift their indices."""
+    if shift := sum(frame.time < (source.masks_start or 0) for frame in source.views):
+        with np.load(source.folder / MASKS) as stored:
+            indices, *masks = stored.values()
+        np.savez_compressed(job.folder / EARLIER_MASKS, indices + shift, *masks)
+    else:
+        link_or_copy(source.folder / MASKS, job.folder / EARLIER_MASKS)
 
 
 def _take_background(queue: JobQueue, job: ServedJob, form: UploadForm) -> None:

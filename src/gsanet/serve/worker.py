@@ -14,16 +14,15 @@ from typing import Any, BinaryIO
 from gsanet.results.annotations import CocoWriter, CvatWriter
 from gsanet.results.background import check_background
 from gsanet.results.clip_folder import segment_clip
-from gsanet.results.clip_warnings import warn_of_unsure_times, with_warnings
-from gsanet.results.jobs import ClipJob, open_journal
-from gsanet.results.journal import Journal
-from gsanet.results.summary import UnsureTimes
+from gsanet.results.clip_warnings import with_warnings
+from gsanet.results.jobs import ClipJob
 from gsanet.results.two_passes import Progress, Results
 from gsanet.results.writer import parse_outputs
 from gsanet.segment import Segmenter
 from gsanet.serve.corrections import JobCorrections
 from gsanet.serve.drafts import Drafts
 from gsanet.serve.job import RESULTS, ServedJob
+from gsanet.serve.missing_frames import MissingFrames, warn_of_frames
 from gsanet.serve.previews import PREVIEW, PreviewFrame, write_frame, write_sound
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip
@@ -36,7 +35,7 @@ _NICENESS = 5
 """Niceness of worker processes. The server still responds while they use all CPU cores."""
 
 JOURNAL = "journal.bin"
-"""File with the finished frames of an unfinished job. It is outside the results, which a stopped server deletes."""
+"""File with the finished frames of a job with result files. It is outside these, which a stopped server deletes."""
 
 Messages = tuple[list[str], list[str]]
 """Warnings and notes of a job."""
@@ -134,18 +133,13 @@ def _write_preview(pipe: Connection, segmenter: Segmenter, job: ServedJob, progr
     """Segment the clip, or follow its corrected objects, and write its preview; no result files."""
     clip, times = open_clip(job.clip, **job.request.span.to_dict()), []
     pipe.send(("clip", {"fps": float(clip.fps), "pixel_aspect": float(clip.pixel_aspect)}))
-    progress(0, clip.length)
-    journal = open_journal(segmenter, _clip_job(job), path=Path(JOURNAL))
-    if job.corrections:
-        views = _corrected_frames(pipe, segmenter, clip, job, progress)
-    else:
-        views = _segmented_frames(pipe, segmenter, clip, progress, journal)
+    progress(job.frames, clip.length)
+    views = (_corrected_frames if job.applies_corrections else _segmented_frames)(pipe, segmenter, clip, job, progress)
     for view in views:
         pipe.send(("view", view))
         times.append(view.time)
     if len(times) > 1:
         pipe.send(("clip", {"sound": write_sound(job.clip, times[0], times[-1] + float(1 / clip.fps))}))
-    journal.remove()
     return clip.warnings, clip.notes
 
 
@@ -162,24 +156,27 @@ def _corrected_frames(
             yield from _write_frames(file, with_warnings(corrections.segment_again(), clip), clip, progress)
         return
     progress(len(drafts.views), clip.length)
-    unsure = UnsureTimes()
-    for time in sorted(view.time for view in drafts.views.values() if view.is_unsure):
-        unsure.add_time(time)
-    warn_of_unsure_times(clip, unsure)
+    warn_of_frames(clip, [*drafts.views.values()])
     yield from drafts.write_preview()
 
 
 def _segmented_frames(
-    pipe: Connection, segmenter: Segmenter, clip: Clip, progress: Progress, journal: Journal
+    pipe: Connection, segmenter: Segmenter, clip: Clip, job: ServedJob, progress: Progress
 ) -> Iterator[PreviewFrame]:
-    with Path(PREVIEW).open("wb") as file:
-        if not (segmenter.options.choice or segmenter.options.has_prompts):
-            segmenter = segmenter.with_options(object="all")
-            for frame in clip.frames_at([0]) if clip.length != 1 else ():  # as a photo, until the clip has frames
-                for result in Segmenter(segmenter.runtime, quality="fast", object="all").stream(frame.image):
-                    position = write_frame(file, result, clip.length)[1:4]
-                    pipe.send(("clip", {"draft": (frame.time, *position, [item.id for item in result.objects])}))
-        yield from _write_frames(file, with_warnings(journal.stream(segmenter, clip), clip, segmenter), clip, progress)
+    if not (segmenter.options.choice or segmenter.options.has_prompts):
+        segmenter = segmenter.with_options(object="all")
+        if clip.length != 1 and not job.frames:
+            _send_first_frame(pipe, segmenter, clip)
+    return MissingFrames(segmenter, clip, job, progress).complete()
+
+
+def _send_first_frame(pipe: Connection, segmenter: Segmenter, clip: Clip) -> None:
+    """Segments the first frame as a photo. The page shows it until the clip has frames."""
+    with Path(PREVIEW).open("ab") as file:
+        for frame in clip.frames_at([0]):
+            for result in Segmenter(segmenter.runtime, quality="fast", object="all").stream(frame.image):
+                position = write_frame(file, result, clip.length)[1:4]
+                pipe.send(("clip", {"draft": (frame.time, *position, [item.id for item in result.objects])}))
 
 
 def _write_frames(file: BinaryIO, results: Results, clip: Clip, progress: Progress) -> Iterator[PreviewFrame]:

@@ -43,12 +43,10 @@ class WorkerGroup:
         with suppress(RuntimeError):
             self._threads.submit(self._run, job)
 
-    def cancel(self, job: ServedJob) -> None:
-        """Stop a job immediately."""
-        with self._lock:
-            if job.state == "running":
-                self._running[job].kill()
-            job.end("cancelled")
+    def kill(self, job: ServedJob) -> None:
+        """Kill the process of a job, if it runs. The caller holds the lock, and ends the job."""
+        if job.state == "running":
+            self._running[job].kill()
 
     def seconds_to_start(self, position: int) -> float:
         """Estimated time until the waiting job at *position* starts."""
@@ -70,7 +68,7 @@ class WorkerGroup:
         return usual if job.seconds_left is None else job.seconds_left
 
     def _run(self, job: ServedJob) -> None:
-        """Run a job in an idle process, unless it was cancelled."""
+        """Run a job in an idle process, unless it has ended."""
         with self._lock:
             if job.over:
                 return
@@ -84,28 +82,31 @@ class WorkerGroup:
 
     def _follow(self, worker: WorkerProcess, job: ServedJob) -> None:
         """Send a job to a process, and handle its messages until the job is over."""
+        has_reported_end = False
         try:
             self.start(worker)
             worker.send(job)
             # Objects that are followed backwards give no result for a long time: a second for each frame is added.
-            kind, timeout = "", self._timeout + len(job.corrections) * (job.total or 0)
-            while kind not in ("done", "failed"):
+            timeout = self._timeout + len(job.corrections) * (job.total or 0)
+            while not job.over:
                 kind, *payload = worker.receive(timeout)
                 with self._lock:
                     if not job.over:
                         job.update(kind, *payload)
+                        has_reported_end = job.over
         except GsanetError as error:
             message = f"the job crashed: {error}" if isinstance(error, WorkerDiedError) else str(error)
             with self._lock:
                 if not job.over and not self._closed.is_set():
                     log.warning("job %s: %s", job.id, message)
                 job.end("failed", message)
-        if job.state == "done":
+        if not has_reported_end:
+            worker.close()  # a killed process may still count as alive for a moment
+        elif job.state == "done":
             self._mean_seconds = 0.7 * self._mean_seconds + 0.3 * (time.monotonic() - job.began)
         if job.state == "failed":
             shutil.rmtree(job.folder / RESULTS, ignore_errors=True)
         if job.state == "cancelled":
-            worker.close()  # a killed process may still count as alive for a moment
             remove_job_folder(job.folder)  # the process may have written another file
 
     def start(self, worker: WorkerProcess | None = None) -> None:

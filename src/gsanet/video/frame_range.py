@@ -28,3 +28,19 @@ class FrameRange(Clip):
         count = max(8, _CHUNK_BYTES // (3 * self.width * self.height))
         for start in range(0, len(indices), count):
             yield from reversed([*self._clip.frames_at(indices[start : start + count])])
+
+
+class ReversedClip(FrameRange):
+    """A *clip* that plays backwards from the frame with this *index* and *time*. Its own times increase from 0."""
+
+    def __init__(self, clip: Clip, index: int, time: float) -> None:
+        super().__init__(clip, range(index, -1, -1))
+        self._time = time
+
+    def mirror(self, time: float) -> float:
+        """Converts a time of the original clip to one of this clip, or back."""
+        return max(0.0, self._time - time)
+
+    def frames_at(self, indices: Iterable[int]) -> Iterator[Frame]:
+        for frame in super().frames_at(indices):
+            yield Frame(frame.index, self.mirror(frame.time), frame.name, frame.pixels, frame.alpha)

@@ -1,0 +1,130 @@
+"""Segments the frames that a preview lacks: backwards from its first frame, and forwards from its last one."""
+
+from collections.abc import Iterator, Sequence
+from contextlib import closing
+from itertools import islice, zip_longest
+from pathlib import Path
+
+from gsanet.results.clip_warnings import NOTHING_FOUND, warn_of_unsure_times, with_warnings
+from gsanet.results.summary import UnsureTimes
+from gsanet.results.two_passes import Progress, Results
+from gsanet.segment import FrameResult, Segmenter
+from gsanet.segment.motion.large_frames import clip_changed_error
+from gsanet.segment.object_choice import ALL
+from gsanet.segment.prompts.follow import follow_objects
+from gsanet.segment.prompts.guidance import shots_with
+from gsanet.segment.result import result_from_masks
+from gsanet.segment.resume_point import ResumePoint, largest_views
+from gsanet.serve.finished_frames import append_finished, read_finished, write_finished
+from gsanet.serve.job import ServedJob
+from gsanet.serve.previews import PREVIEW, PreviewFrame, decode_mask, read_mask, write_frame
+from gsanet.video.clip import Clip
+from gsanet.video.frame_range import ReversedClip
+from gsanet.video.trim import index_at
+
+
+class MissingFrames:
+    """Completes the preview of a *job* in the current folder. Objects keep their IDs, and corrections hold."""
+
+    def __init__(self, segmenter: Segmenter, clip: Clip, job: ServedJob, progress: Progress) -> None:
+        self._segmenter, self._clip, self._job, self._progress = segmenter, clip, job, progress
+        self._frames = _tidy_finished()
+
+    def complete(self) -> Iterator[PreviewFrame]:
+        """Yields all frames of the clip in their order."""
+        clip = self._clip
+        if not self._frames:
+            yield from self._store(with_warnings(self._segmenter.stream(clip), clip, self._segmenter))
+            return
+        clip.add_note(f"continues a stopped run after {len(self._frames)} of {clip.length} frames")
+        if count := index_at(clip, clip.length or 0, self._frames[0].time):
+            for _ in self._store(self._earlier(count)):
+                pass
+            self._frames = _tidy_finished()
+        yield from self._frames
+        if len(self._frames) != clip.length:
+            yield from self._store(self._later())
+        self._progress(len(self._frames), clip.length)
+        warn_of_frames(clip, self._frames)
+
+    def _store(self, results: Results) -> Iterator[PreviewFrame]:
+        with closing(results), Path(PREVIEW).open("ab") as file:  # earlier jobs of the clip share its start
+            for result in results:
+                frame = write_frame(file, result, self._clip.length)
+                append_finished(Path(), frame)
+                self._frames.append(frame)
+                yield frame
+                self._progress(len(self._frames), self._clip.length)
+
+    def _earlier(self, count: int) -> Results:
+        """Results of the *count* frames before the finished ones, the last one first."""
+        frames = self._frames[::-1]
+        reverse = ReversedClip(self._clip, count + len(frames) - 1, frames[0].time)
+        for result in self._continue(reverse, frames):
+            yield result.copy_with(time=reverse.mirror(result.time), shot=-result.shot)
+
+    def _later(self) -> Results:
+        """Results of the frames after the finished ones."""
+        frames, options = self._frames.copy(), self._segmenter.options
+        if self._job.corrections:
+            return self._continue(self._clip, frames)
+        point = _resume_point(self._clip, frames, from_user=options.has_prompts)
+        return self._segmenter.stream(self._clip, resume=point)  # the options may have hints for later frames
+
+    def _continue(self, clip: Clip, frames: Sequence[PreviewFrame]) -> Results:
+        """Results of a *clip* after its first *frames*. The last of them takes the place of hints and corrections."""
+        segmenter = self._segmenter.with_options(object=ALL, hint=None, exclude=None)
+        is_chosen = self._job.has_chosen_objects
+        from_user = is_chosen or bool(frames[-1].boxes and self._is_corrected(frames[-1].shot))
+        point = _resume_point(clip, frames, from_user=from_user)
+        if not from_user:
+            yield from segmenter.stream(clip, resume=point)
+            return
+        assert point.last.ids is not None
+        masks = {point.last.index: point.last.ids}
+        parts = None if is_chosen else shots_with(masks, clip, segmenter.options)
+        with closing(follow_objects(clip, masks, segmenter.networks, parts=parts, resume=point)) as results:
+            yield from islice(results, 1, None)
+
+    def _is_corrected(self, shot: int) -> bool:
+        times = [frame.time for frame in self._frames if frame.shot == shot]
+        end = max(times) + 0.99 / self._clip.fps
+        is_clicked = any(min(times) <= step.time < end for _, step in self._job.corrections)
+        return is_clicked or self._segmenter.options.has_prompts
+
+
+def warn_of_frames(clip: Clip, frames: Sequence[PreviewFrame]) -> None:
+    """Gives a *clip* the warnings about its stored *frames*."""
+    unsure = UnsureTimes()
+    for time in sorted(frame.time for frame in frames if frame.is_unsure):
+        unsure.add_time(time)
+    if any(frame.boxes for frame in frames):
+        warn_of_unsure_times(clip, unsure)
+    else:
+        clip.add_warning(NOTHING_FOUND)
+
+
+def _tidy_finished() -> list[PreviewFrame]:
+    """The finished frames. Their list is written again, so that new lines follow complete ones with the same shots."""
+    frames = read_finished(Path())
+    write_finished(Path(), frames)
+    return frames
+
+
+def _resume_point(clip: Clip, frames: Sequence[PreviewFrame], *, from_user: bool) -> ResumePoint:
+    """The state after the first *frames* of a *clip*."""
+
+    def stored(index: int) -> FrameResult:
+        frame = next(clip.frames_at([index]), None)
+        if frame is None:
+            raise clip_changed_error(clip, index)
+        return result_from_masks(frame, *decode_mask(read_mask(Path(), frames[index])))
+
+    sightings = [
+        (id, area or 0, index)  # jobs of early releases have no areas
+        for index, frame in enumerate(frames)
+        for (id, _), area in zip_longest(frame.boxes, frame.areas)
+    ]
+    views = {id: stored(index) for id, index in largest_views(sightings).items()}
+    last = stored(len(frames) - 1).copy_with(shot=frames[-1].shot, from_user=from_user)
+    return ResumePoint(last, views, max((id for id, _, _ in sightings), default=0))
