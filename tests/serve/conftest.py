@@ -1,12 +1,16 @@
 """A server in its own process, as `gsanet serve` starts it. It has fake networks."""
 
+import os
 import shutil
+import subprocess
+from contextlib import ExitStack
 from fractions import Fraction
 
 import httpx
 import pytest
 from serve_client import LIMITS, post, start_server, wait_for_job
 
+from fake_networks import WITH_FAKE_NETWORKS
 from gsanet import sample_clip
 from gsanet.video import VideoWriter
 from gsanet.video.open_clip import open_clip
@@ -107,3 +111,18 @@ def write_rabbit(path, end):
         for frame in open_clip(sample_clip(), start=1.6, end=end):
             writer.write(frame.image)
     return path
+
+
+@pytest.fixture
+def start_app(tmp_path):
+    """Starts ``gsanet app`` with some arguments. Returns its process and its address."""
+
+    def start(*arguments):
+        environment = os.environ | {"GSANET_DATA": str(tmp_path / "data"), "BROWSER": "true"}
+        command = [*WITH_FAKE_NETWORKS, "app", *arguments]
+        process = stack.enter_context(subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, text=True))
+        stack.callback(process.kill)
+        return process, process.stdout.readline().strip()
+
+    with ExitStack() as stack:
+        yield start

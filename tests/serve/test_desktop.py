@@ -1,17 +1,15 @@
 """``gsanet app``."""
 
-import os
 import socket
-import subprocess
-from contextlib import ExitStack, closing
+import time
+from contextlib import closing
 from unittest.mock import Mock
 
 import httpx
 import pytest
 from desktop_helpers import download_and_quit, open_result
-from page_helpers import wait_until
+from page_helpers import DONE, wait_until
 
-from fake_networks import WITH_FAKE_NETWORKS
 from gsanet import GsanetError
 from gsanet.serve import desktop
 from gsanet.serve.desktop_routes import IDLE_SECONDS, Desktop
@@ -21,24 +19,11 @@ from gsanet.serve.jobs_folder import make_job_folder
 from gsanet.serve.limits import Limits
 
 
-@pytest.fixture
-def start(tmp_path):
-    def start(*arguments):
-        environment = os.environ | {"GSANET_DATA": str(tmp_path / "data"), "BROWSER": "true"}
-        command = [*WITH_FAKE_NETWORKS, "app", *arguments]
-        process = stack.enter_context(subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, text=True))
-        stack.callback(process.kill)
-        return process, process.stdout.readline().strip()
-
-    with ExitStack() as stack:
-        yield start
-
-
 @pytest.mark.process
-def test_work_stays_until_it_is_deleted_on_the_page(start, browser, tiny_clip, tmp_path):
+def test_work_stays_until_it_is_deleted_on_the_page(start_app, browser, tiny_clip, tmp_path):
     (file := tmp_path / 'Fähre "1".mp4').write_bytes(tiny_clip.read_bytes())
-    first, address = start()
-    second, with_clip = start(file)
+    first, address = start_app()
+    second, with_clip = start_app(file)
     assert second.wait(60) == 0 and with_clip.startswith(f"{address}/#")
     assert httpx.post(f"{address}/v1/app/quit", headers={"Origin": "http://other.example"}).status_code == 403
     assert download_and_quit(open_result(browser, with_clip)).startswith(b"\x1aE") and first.wait(60) == 0
@@ -46,12 +31,16 @@ def test_work_stays_until_it_is_deleted_on_the_page(start, browser, tiny_clip, t
     written = preview.stat().st_mtime_ns
 
     with socket.create_server(("127.0.0.1", httpx.URL(address).port)):  # another program has taken its port
-        page = open_result(browser, start()[1])
+        page = open_result(browser, start_app()[1])
     sample = page.evaluate("fetch('/v1/jobs/sample').then(answer => answer.json())")
     assert (sample["state"], preview.stat().st_mtime_ns) == ("done", written)
     assert file.name in page.inner_text("#jobs") and "deleted in" not in page.inner_text("#jobs")
     assert "1 MB" in page.inner_text("#space") and "CC BY-NC" in page.text_content("#license")
     page.click("#jobs li button:last-child")
+    page.click("#jobs .undo")
+    wait_until(page, DONE)
+    page.click("#jobs li button:last-child")
+    page.clock.set_system_time(time.time() + 61)
     wait_until(page, "fetch('/v1/health').then(answer => answer.json()).then(counts => !counts.kept)")
     assert file.read_bytes() == tiny_clip.read_bytes()
 

@@ -210,11 +210,11 @@ def test_a_part_of_a_long_clip(page, tmp_path):
         for i in range(30):  # seconds; this server takes 20
             writer.write(np.full((32, 32, 3), 8 * i, np.uint8))
     drop(page, tmp_path / "long.mp4")
-    page.wait_for_selector("#trim[open]")
-    page.locator("#trim-end").evaluate("input => { input.value = 4; input.dispatchEvent(new Event('input')); }")
-    page.click("#trim .primary")
     wait_until(page, DONE)
-    assert page.get_attribute("#scrubber", "max") == "3"
+    assert (page.get_attribute("#scrubber", "max"), page.input_value("#part-end")) == ("29", "19")
+    with page.expect_response("**/part") as answer:
+        page.locator("#part-end").fill("24")
+    assert page.input_value("#part-start") == "5" and answer.value.json()["part"] == [5, 25]
 
 
 def test_accessible_in_both_color_schemes_and_at_all_widths(browser, address, clip):

@@ -60,6 +60,8 @@ def test_the_tile_for_an_own_background_asks_for_a_file(page, tmp_path):
     chooser.value.set_files(tmp_path / "red.png")
     wait_until(page, "document.querySelector('#background-file').files.length === 1")
     wait_for_colors(page, [[255, 0, 0]], (0.02, 0.02))
+    page.reload()
+    wait_for_colors(page, [[255, 0, 0]], (0.02, 0.02))
 
 
 def test_an_error_ends_with_the_next_clip(page, tmp_path):

@@ -20,6 +20,7 @@ from platformdirs import user_data_path
 from gsanet.serve.desktop_routes import Desktop
 from gsanet.serve.job_queue import JobQueue
 from gsanet.serve.limits import Limits
+from gsanet.serve.projects import PageSettings, read_settings
 from gsanet.serve.server import address_of, application, http_server, listen, start_queue
 from gsanet.serve.submissions import shown_name
 from gsanet.utils.errors import GsanetError, error_reason
@@ -66,7 +67,7 @@ def run_app(clip: Path | None, arguments: Mapping[str, Any], show: Callable[[str
     root.mkdir(mode=0o700, parents=True, exist_ok=True)
 
     def show_page(port: int) -> None:
-        show(address_of(HOST, port) + ("" if clip is None else f"/#{_upload(port, clip)}"))
+        show(address_of(HOST, port) + ("" if clip is None else f"/#{_upload(port, clip, read_settings(root))}"))
 
     with (root / "lock").open("ab") as lock:
         while try_lock(lock) is False:  # the other process may be starting or ending
@@ -134,7 +135,7 @@ def _last_port(root: Path) -> int:
 
 
 def _listen(root: Path) -> socket.socket:
-    """The last port if it is free, because the browser keeps settings and Undo for each address. Otherwise any."""
+    """The last port if it is free, so that open pages find the app again. Otherwise any."""
     try:
         server_socket = listen(HOST, _last_port(root))
     except GsanetError:
@@ -151,11 +152,12 @@ def _status(port: int) -> dict[str, Any] | None:
     return None
 
 
-def _upload(port: int, clip: Path) -> str:
+def _upload(port: int, clip: Path, settings: PageSettings | None) -> str:
     """Sends a file as the page does, and returns the ID of its job. So no route needs to read the user's files."""
     boundary, name = secrets.token_hex(), shown_name(clip.name).replace('"', "%22")
     part = f"--{boundary}\r\nContent-Disposition: form-data; name="
-    head = f'{part}"preview"\r\n\r\ntrue\r\n{part}"file"; filename="{name}"\r\n\r\n'
+    options = settings.model_dump_json() if settings else "{}"
+    head = f'{part}"options"\r\n\r\n{options}\r\n{part}"preview"\r\n\r\ntrue\r\n{part}"file"; filename="{name}"\r\n\r\n'
     with clip.open("rb") as file, closing(HTTPConnection(HOST, port)) as connection:
         body = chain([head.encode()], iter(partial(file.read, 1 << 20), b""), [f"\r\n--{boundary}--\r\n".encode()])
         try:

@@ -35,6 +35,7 @@ export async function getJobs(ids) {
 }
 export const getCrops = (id, options) => json(`/v1/jobs/${id}/crops`, form(options, {}));
 export const getPreview = (id, after) => json(`/v1/jobs/${id}/preview?after=${after}`);
+export const getSource = id => json(`/v1/jobs/${id}/source`);
 export const getThings = (id, time) => json(`/v1/jobs/${id}/things`, form({ time }, {}));
 export const getShotThings = (id, time) => json(`/v1/jobs/${id}/things?time=${time}`);
 export const getMask = async (id, options) => (await call(`/v1/jobs/${id}/masks`, form(options, {}))).blob();
@@ -55,6 +56,8 @@ export const submitClip = (file, options, onProgress, signal) => new Promise((do
 export const submitAgain = (job, options) => json('/v1/jobs', form(options, { preview: 'true', job }));
 export const submitExport = (id, options, background) => json(`/v1/jobs/${id}/exports`, form(options, { background }));
 export const submitCorrection = (id, options) => json(`/v1/jobs/${id}/corrections`, form(options, {}));
+export const submitPart = (id, options) => json(`/v1/jobs/${id}/part`, form(options, {}));
+export const stopJob = id => json(`/v1/jobs/${id}/stop`, { method: 'POST' });
 export const deleteJob = id => call(`/v1/jobs/${id}`, { method: 'DELETE' });
 
 export async function getBytes(url, first, last, signal) {
@@ -77,6 +80,13 @@ export async function finished(job, onStatus = () => {}) {
   return job;
 }
 
+const put = (url, value) => call(url, { method: 'PUT', headers: { 'content-type': 'application/json' }, body: JSON.stringify(value) });
+
 export const getApp = () => json('/v1/app');
+export const getProject = key => json(`/v1/app/clips/${key}`);
+export const putProject = project => put(`/v1/app/clips/${project.key}`, project);
+export const getBackground = async key => (await call(`/v1/app/clips/${key}/background`)).blob();
+export const putBackground = (key, file) => call(`/v1/app/clips/${key}/background`, { ...form({}, { file }), method: 'PUT' });
+export const putSettings = settings => put('/v1/app/settings', settings);
 export const deleteClip = key => call(`/v1/app/clips/${key}`, { method: 'DELETE' });
 export const quitApp = () => call('/v1/app/quit', { method: 'POST' });

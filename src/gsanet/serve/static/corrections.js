@@ -25,7 +25,7 @@ export class Corrections {
     $('replace').onclick = () => this.#begin('replace');
     $('clicks').onclick = event => this.#click(...placeOf(event));
     $('discard').onclick = () => this.#discard();
-    addEventListener('keydown', event => { if (event.key === 'Escape' && !$('trim').open) this.#discard(); });
+    addEventListener('keydown', event => { if (event.key === 'Escape') this.#discard(); });
     $('apply').onclick = () => {
       const [first, ...more] = [...new Set(this.#clicks.map(({ time }) => time))].map(time => this.#options(time));
       this.#submit(id => submitCorrection(id, { ...first, more }));
@@ -44,8 +44,8 @@ export class Corrections {
 
   /** Segments the clip again with some changed options, and without its corrections. */
   #runAgain(changes) {
-    const { model, options: { quality, start, end, backdrop } } = this.editor.job;
-    this.#submit(id => submitAgain(id, { quality, start, end, backdrop, commercial: model === 'free', ...changes }));
+    const { job: { model, options: { quality, backdrop } }, trim } = this.editor;
+    this.#submit(id => submitAgain(id, { quality, ...trim.options, backdrop, commercial: model === 'free', ...changes }));
   }
 
   /** Adds a whole thing to the clip, or removes it. Its point is in the frame at its time. */
@@ -175,12 +175,12 @@ export class Corrections {
     $('pointing-hint').textContent = HINTS[this.failed ? 'nothing' : clicks.length ? 'more' : this.mode ?? 'correct'];
     const applied = (job?.corrections ?? []).filter(({ hint, exclude }) => hint.length || exclude.length);
     const frames = [...new Set([...applied, ...clicks].map(({ time }) => preview.indexAt(time)))].sort((a, b) => a - b);
-    const shown = job?.state === 'done' ? frames : [], last = Math.max(1, preview.length - 1);
-    if (this.marks !== `${shown}/${last}`) { // new buttons would lose the keyboard focus
-      this.marks = `${shown}/${last}`;
+    const shown = job?.state === 'done' ? frames : [], places = `${shown} ${shown.map(index => player.percent(index))}`;
+    if (this.marks !== places) { // new buttons would lose the keyboard focus
+      this.marks = places;
       $('marks').replaceChildren(...shown.map(index => {
-        const label = `Clicks at ${clock(preview.time(index) - preview.time(0))}`;
-        return element('button', { ariaLabel: label, title: label, style: `left: ${100 * index / last}%`, onclick: () => player.seek(index) });
+        const label = `Clicks at ${clock(player.source.seconds(player.offset + index))}`;
+        return element('button', { ariaLabel: label, title: label, style: `left: ${player.percent(index)}%`, onclick: () => player.seek(index) });
       }));
     }
     this.drawFrame();

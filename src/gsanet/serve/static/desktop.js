@@ -1,8 +1,13 @@
-// What the page has only in `gsanet app`: Quit, the space of the stored work, and the clips of other browsers.
+// What the page has only in `gsanet app`: Quit, the projects on disk, and the space that they take.
 
-import { deleteClip, getApp, quitApp, wait } from './api.js';
+import { deleteClip, getApp, getBackground, putBackground, putSettings, quitApp, wait } from './api.js';
+import { backgroundFiles } from './background_files.js';
 import { $, element, notice } from './page.js';
-import { change, clip, clipOfJob, remember, stepOf } from './store.js';
+import { addUnknownJobs, save, synchronize } from './projects.js';
+import { newClipOptions, showSettings } from './settings.js';
+import { changes, settings } from './store.js';
+
+const ENDED = 'gsanet has ended, and your work is kept. Start it again from its icon, or with the command "gsanet app". This page then continues.';
 
 const POLL = 5; // seconds between two requests. They tell the app that a page is open.
 
@@ -10,13 +15,15 @@ const POLL = 5; // seconds between two requests. They tell the app that a page i
 export async function connectDesktop(files) {
   const status = await getApp().catch(() => null);
   if (!status) return;
-  for (const { key, name, jobs } of status.clips) {
-    const unknown = jobs.filter(id => !clipOfJob(id));
-    if (!unknown.length) continue;
-    const steps = [...clip(key)?.steps ?? [], ...unknown.map(stepOf)];
-    if (!clip(key)) remember({ id: key, name });
-    change(key, { steps, at: steps.length - 1 });
-  }
+  const saveSettings = () => putSettings(newClipOptions()).catch(() => {});
+  if (status.page_settings) showSettings(status.page_settings);
+  else if (settings().quality) saveSettings(); // releases up to ec5dfeec kept them in the browser
+  for (const id of ['quality', 'commercial']) $(id).addEventListener('input', saveSettings);
+  changes.addEventListener('clip', ({ detail: key }) => save(key));
+  Object.assign(backgroundFiles, { get: getBackground, put: putBackground });
+  await synchronize(status.changed);
+  addUnknownJobs(status.clips);
+  files.noAnswer = ENDED; // a browser may stop the timers of a hidden tab, and the app then ends
   files.onDelete = key => deleteClip(key).then(getApp).then(showSpace).catch(() => {});
   $('place').textContent = 'computer';
   if (status.free_weights) {
@@ -24,15 +31,22 @@ export async function connectDesktop(files) {
     $('license').textContent = 'gsanet was started with the model free, which allows commercial use.';
   }
   $('quit').hidden = false;
-  $('quit').onclick = () => quit().catch(error => notice('server', error.message));
+  $('quit').onclick = () => quit(files).catch(error => notice('server', error.message));
   showSpace(status);
-  poll();
+  poll(files.editor);
 }
 
-async function poll() {
+async function poll(editor) {
   for (;;) {
     await wait(POLL);
-    await getApp().then(showSpace, () => {});
+    try {
+      const status = await getApp();
+      showSpace(status);
+      notice('server');
+      if ((await synchronize(status.changed)).includes(editor.history.key)) editor.showClip();
+    } catch (error) {
+      if (error.status === 0) notice('server', ENDED);
+    }
   }
 }
 
@@ -41,8 +55,11 @@ function showSpace({ bytes, folder }) {
   Object.assign($('space'), { textContent: `They take ${size}, and stay until you delete them.`, title: folder, hidden: false });
 }
 
-async function quit() {
-  if ((await getApp()).busy && !confirm('A clip is not finished. It starts again when you open gsanet. Quit now?')) return;
+async function quit(files) {
+  const { busy, changed } = await getApp();
+  if (busy && !confirm('A clip is not finished. It continues when you open gsanet again. Quit now?')) return;
+  await synchronize(changed);
+  await files.removeDeleted(0);
   await quitApp();
   $('home').click(); // stops the player
   document.body.classList.add('ended');

@@ -1,5 +1,6 @@
 // The editor: shows one job, and connects its playback, its look, its objects and its downloads.
 
+import { getSource } from './api.js';
 import { Compositor } from './compositor.js';
 import { Corrections } from './corrections.js';
 import { Downloads } from './downloads.js';
@@ -12,7 +13,9 @@ import { $, element, mayAutoplay, notice, progressText } from './page.js';
 import { Placement } from './placement.js';
 import { Player } from './player.js';
 import { Preview } from './preview.js';
+import { Source } from './source.js';
 import { Things } from './things.js';
+import { Trim } from './trim.js';
 
 export const isOver = job => !['waiting', 'running'].includes(job.state);
 
@@ -23,22 +26,19 @@ export class Editor {
     this.id = null; // of the open job; a file that is uploaded has none yet
     this.job = null; // its last status
     this.compositor = new Compositor($('canvas'));
-    this.history = new History(() => this.showStep());
-    this.player = new Player(frame => this.#showFrame(frame), part => {
-      this.history.keep({ part });
-      this.downloads.draw();
-    });
+    this.history = new History(() => this.showStep(), () => this.showClip());
+    this.player = new Player(frame => this.#showFrame(frame));
+    this.trim = new Trim(this);
     this.things = new Things(this);
     this.objects = new Objects(this);
     this.edits = new Edits(this);
     this.placement = new Placement(this);
     this.downloads = new Downloads(this);
-    this.look = new Look(this.compositor, () => {
+    this.look = new Look(this.compositor, this.history, () => {
       this.downloads.draw();
       this.placement.draw();
     });
     this.corrections = new Corrections(this);
-    $('edge').addEventListener('input', () => this.history.keep({ edge: $('edge').value }));
     $('maps-update').onclick = () => showMaps(this.id, this.preview.time(this.player.index));
     $('maps').ontoggle = () => {
       if ($('maps').open && !$('maps-images').children.length) $('maps-update').click();
@@ -57,11 +57,15 @@ export class Editor {
   /** Opens the clip with a key, or a file that is uploaded, without one. `file` is the clip, if it comes from this page. */
   open(key, file) {
     this.history.key = key;
-    const { part, edge = $('edge').defaultValue } = this.history.clip;
-    this.#load();
-    this.player.setPart(part);
-    this.look.setEdge(edge);
+    this.source = null;
+    this.#load(false);
     this.#showOriginal(file);
+    this.showClip();
+  }
+
+  /** Shows the look and the current step of the open clip. */
+  showClip() {
+    this.look.show();
     this.showStep();
   }
 
@@ -75,14 +79,14 @@ export class Editor {
   }
 
   /** Loads the job of the current step. The image stays until its frame is ready. */
-  reload() { this.#load(this.player.index); }
+  reload() { this.#load(true); }
 
-  #load(index) {
+  #load(replaces) {
     const { id } = this.history.step;
     this.preview?.pause();
-    Object.assign(this, { id, preview: new Preview(id), job: null, replaces: index !== undefined });
+    Object.assign(this, { id, preview: new Preview(id), job: null, replaces });
     this.corrections.open();
-    this.player.open(this.preview, index);
+    this.player.open(this.preview, replaces && Boolean(this.source));
     this.objects.update(this.preview);
     $('maps').open = false;
     $('maps-images').replaceChildren();
@@ -95,15 +99,17 @@ export class Editor {
 
   /** Shows the new status of the open job, and the frames that are ready. */
   async update(job) {
-    const { preview } = this;
+    const { preview } = this, source = this.source ?? new Source(await getSource(job.id));
     if (job.state !== 'waiting' && await preview.update()) this.player.redraw();
     if (this.preview !== preview || !this.id) return;
-    this.job = job;
+    if (this.job?.can_stop && isOver(job)) this.trim.measure(job);
+    Object.assign(this, { job, source });
     this.compositor.frameHeight = job.height;
-    this.player.update(job.progress.total, isOver(job));
+    this.trim.draw();
+    this.player.update(source, job, isOver(job));
     this.objects.update(preview);
     const click = this.history.step.clicks.at(-1);
-    if (click) this.player.seek(preview.indexAt(click.time));
+    if (click && preview.length) this.player.seek(preview.indexAt(click.time));
     if (!preview.length && !this.replaces) $('editor').style.setProperty('--aspect', job.width / job.height);
     if (job.state === 'failed') notice('job', `${job.name}: ${job.error}`);
     if (job.state === 'done') notice('job', this.objects.ids.length ? job.warnings.map(line => `${line}.`).join(' ') : 'No object was found. Choose "Cut out something else", and click what you want.');
@@ -115,7 +121,7 @@ export class Editor {
     const { job, original, corrections: { active, sending }, files: { shownUpload } } = this;
     const isImage = job ? job.media === 'image' : Boolean(original?.type.startsWith('image/'));
     const over = Boolean(job) && isOver(job), hasImage = this.preview.length > 0 || this.replaces;
-    if ($('editor').hidden) $('tools').append($('results'));
+    if ($('editor').hidden) $('first-column').append($('results'));
     $('welcome').hidden = true;
     $('editor').hidden = false;
     $('editor').dataset.state = job?.state ?? 'waiting';
@@ -124,10 +130,14 @@ export class Editor {
     $('progress').hidden = active || over;
     $('pointing').hidden = !active;
     $('downloads').hidden = active || !over;
-    $('settings').inert = active || !hasImage;
-    $('timeline').inert = $('transport').inert = !hasImage;
+    $('downloads').inert = over && !this.trim.covered;
+    $('cancel').textContent = job?.can_stop ? 'Stop' : 'Cancel';
+    $('cancel').disabled = !job && !shownUpload;
+    $('cut-out').inert = $('look').inert = active || !hasImage;
+    $('timeline').inert = $('transport').inert = !this.source;
+    $('work').style.visibility = this.source ? '' : 'hidden';
     $('corrections').inert = $('backdrop-choice').inert = job?.state !== 'done' || Boolean(sending);
-    for (const part of ['timeline', 'previous', 'play', 'next', 'clock']) $(part).hidden = isImage;
+    for (const part of ['timeline', 'work', 'previous', 'play', 'next', 'clock']) $(part).hidden = isImage;
     $('again').hidden = job?.options.quality === 'best' || (isImage && job?.corrections.length > 0); // its only mask would stay
     $('again-commercial').hidden = !job || job.model === 'free' || !$('commercial').checked;
     $('maps').hidden = job?.model === 'free'; // it has no GSA-Net
@@ -140,6 +150,7 @@ export class Editor {
     const uploading = done < 1 ? `Uploading ${original?.name}, ${Math.round(100 * done)} %` : `Checking ${original?.name}`;
     $('progress-text').textContent = job ? progressText(job) : shownUpload ? uploading : 'Reading the file';
     this.history.draw();
+    this.trim.draw();
     this.corrections.draw();
     this.things.draw();
     this.placement.draw();

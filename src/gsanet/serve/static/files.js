@@ -1,20 +1,23 @@
 // The files of this browser: uploads one after the other, and the list of results until they expire.
 
-import { deleteJob, getJobs, getLimits, submitClip, wait } from './api.js';
+import { deleteJob, getJobs, getLimits, stopJob, submitClip, wait } from './api.js';
+import { backgroundFiles } from './background_files.js';
 import { isOver } from './editor.js';
 import { $, clearNotices, duration, element, notice, progressText } from './page.js';
+import { newClipOptions } from './settings.js';
 import { change, clip, clipOfJob, clips, forget, remember } from './store.js';
-import { chooseRange } from './trim.js';
 
 export const SAMPLE = 'sample'; // ID of its result on the server
 
 const POLL = [0.3, 2]; // seconds between two requests while the open job runs, and after
+const UNDO_SECONDS = 60; // for which a deleted clip can be brought back
 
 export class Files {
   constructor() {
     this.uploads = []; // {file, sent, abort}, newest first
     this.lastUpload = Promise.resolve();
     this.statuses = new Map(); // of jobs, by ID
+    this.noAnswer = 'The server does not answer. Trying again.';
     this.rows = new Map(); // of the list, by upload or key of a clip
     addEventListener('beforeunload', event => { if (this.uploads.length) event.preventDefault(); });
     addEventListener('popstate', () => this.#openAddress());
@@ -42,17 +45,16 @@ export class Files {
       signal.throwIfAborted();
       const { max_size: size, max_seconds: seconds } = await getLimits();
       if (file.size > size * 1e6) throw new Error(`it is larger than ${size} MB, which this server takes.`);
-      const range = await chooseRange(file, seconds);
-      const job = range && await this.#submit(upload, { quality: $('quality').value, commercial: $('commercial').checked, ...range });
-      if (job) remember(job);
-      if (job && (open || $('editor').hidden)) this.open(job.id, file);
+      const job = await this.#submit(upload, { ...newClipOptions(), end: seconds }); // the handles choose another part
+      remember(job);
+      if (open || $('editor').hidden) this.open(job.id, file);
     } catch (error) {
       if (!signal.aborted) notice('files', `${file.name}: ${error.message}`);
     }
     this.#end(upload);
   }
 
-  /** Sends a file until the server has room. Returns null if the person cancels. */
+  /** Sends a file until the server has room. */
   async #submit(upload, options) {
     const { file, abort: { signal } } = upload;
     for (;;) {
@@ -64,16 +66,10 @@ export class Files {
           this.#draw();
         }, signal);
       } catch (error) {
-        const { seconds, max_seconds: most } = error.details ?? {};
-        if (error.status === 429 || error.status === 0) { // too many jobs wait, or the connection is lost
-          notice('busy', `${error.status ? 'The server is busy.' : error.message} The file is sent again in a moment.`);
-          await wait(5);
-          notice('busy');
-        } else if (seconds) { // too long, and the browser could not tell
-          const range = await chooseRange(file, most, seconds);
-          if (range === null) return null;
-          Object.assign(options, range);
-        } else throw error;
+        if (error.status !== 429 && error.status !== 0) throw error; // too many jobs wait, or the connection is lost
+        notice('busy', `${error.status ? 'The server is busy.' : error.message} The file is sent again in a moment.`);
+        await wait(5);
+        notice('busy');
       }
     }
   }
@@ -96,7 +92,7 @@ export class Files {
     const linked = location.hash.slice(1);
     if (linked && linked !== SAMPLE && !clipOfJob(linked)) remember({ id: linked, name: 'The linked file' });
     await this.#update();
-    const last = linked === SAMPLE || clipOfJob(linked) ? linked : listed()[0]?.key;
+    const last = linked === SAMPLE || clipOfJob(linked) ? linked : listed().find(({ deleted }) => !deleted)?.key;
     if (last && $('editor').hidden) this.open(last);
     for (;;) {
       await Promise.race([wait(POLL[this.editor.follows ? 0 : 1]), new Promise(done => { this.poll = done; })]);
@@ -106,7 +102,8 @@ export class Files {
 
   /** Opens the clip of a job, at its current step. The button Back returns to the page before it. */
   open(id, file) {
-    const { key, steps } = clipOfJob(id) ?? remember({ id, name: 'The sample' });
+    const { key, steps, deleted } = clipOfJob(id) ?? remember({ id, name: 'The sample' });
+    if (deleted) change(key, { deleted: undefined });
     if (!steps.some(step => location.hash === `#${step.id}`)) history.pushState(null, '', `#${id}`);
     this.editor.open(key, file);
   }
@@ -118,11 +115,12 @@ export class Files {
     this.poll?.();
   }
 
-  /** Stops what the person waits for: an upload, or a job. Earlier results and the clicks stay. */
+  /** Stops what the person waits for: an upload, or a job. Finished frames, earlier results and the clicks stay. */
   cancel() {
-    const { id, history } = this.editor;
+    const { id, job, history, trim } = this.editor;
     if (this.shownUpload) this.shownUpload.abort.abort();
-    else if (!history.drop(step => step.id === id)) this.#remove(history.key);
+    else if (job?.can_stop) trim.stop();
+    else if (job && !history.drop(step => step.id === id)) this.#delete(history.key);
   }
 
   /** Returns to the welcome page. */
@@ -138,16 +136,17 @@ export class Files {
     if (!ids.length) return;
     try {
       this.statuses = new Map((await getJobs(ids)).map(job => [job.id, job]));
-      if (this.wasAway && editor.follows) { // a new server runs the job from its start
+      if (this.wasAway && editor.follows) { // a new server may have other frames
         editor.reload();
         editor.showStep(); // its clicks stay in view
       }
       this.wasAway = false;
       if (editor.follows && this.statuses.has(editor.id)) await editor.update(this.statuses.get(editor.id));
       notice('server');
+      await this.removeDeleted(UNDO_SECONDS);
     } catch (error) {
       this.wasAway = true;
-      return notice('server', `${error.message} Trying again.`);
+      return notice('server', error.status === 0 ? this.noAnswer : `${error.message} Trying again.`);
     }
     const exists = ({ id }) => this.statuses.has(id) || !ids.includes(id), lost = [];
     for (const { key, name, steps, at } of clips().filter(({ steps }) => !steps.every(exists))) {
@@ -162,24 +161,39 @@ export class Files {
 
   #forget(key) {
     forget(key);
+    backgroundFiles.delete(key).catch(() => {});
     if (key === this.editor.history.key) this.close();
   }
 
-  /** Stops the jobs of a clip and deletes their files. */
-  #remove(key) {
-    for (const id of new Set(clip(key)?.steps.map(step => step.id))) if (id !== SAMPLE) deleteJob(id).catch(() => {});
-    this.onDelete?.(key);
+  /** Marks a clip as deleted, and stops its job. Its files stay for a while, so that Undo can bring it back. */
+  #delete(key) {
+    const { steps, at } = clip(key), { id } = steps[at], { editor } = this;
+    if (this.statuses.get(id)?.can_stop) (editor.job?.id === id ? editor.trim.stop() : stopJob(id)).catch(() => {});
+    change(key, { deleted: Date.now() });
+    if (key === editor.history.key) this.close();
+    this.#draw();
+  }
+
+  /** Deletes the files of the clips that were deleted at least some seconds ago. */
+  removeDeleted(seconds) {
+    return Promise.all(clips().filter(({ deleted }) => Date.now() - deleted >= 1000 * seconds).map(({ key }) => this.#remove(key)));
+  }
+
+  /** Deletes the jobs of a clip with their files. */
+  async #remove(key) {
+    const ids = [...new Set(clip(key)?.steps.map(step => step.id))].filter(id => id !== SAMPLE);
     this.#forget(key);
     this.#draw();
+    await Promise.allSettled([...ids.map(deleteJob), this.onDelete?.(key)]);
   }
 
   /** Shows uploads and clips. */
   #draw() {
     const rows = [
       ...this.uploads.map(upload => this.#row(upload, upload.file.name, upload.sent ? `Uploading, ${Math.round(100 * upload.sent)} %` : 'Waiting')),
-      ...listed().map(({ key, name, steps, at }) => {
+      ...listed().map(({ key, name, steps, at, deleted }) => {
         const job = this.statuses.get(steps[at].id);
-        return this.#row(key, job?.name ?? name, describe(job));
+        return this.#row(key, job?.name ?? name, deleted ? 'Deleted' : describe(job), Boolean(deleted));
       }),
     ];
     $('results').hidden = !rows.length;
@@ -189,21 +203,28 @@ export class Files {
   }
 
   /** The row of an upload or of the clip with a key, up to date. */
-  #row(key, name, text) {
+  #row(key, name, text, isDeleted = false) {
     if (!this.rows.has(key)) {
-      const open = element('button', { className: 'open', disabled: Boolean(key.file) }), remove = element('button', { textContent: '×' });
-      open.onclick = () => {
+      const open = element('button', { className: 'open' }), undo = element('button', { className: 'undo', textContent: 'Undo' });
+      const remove = element('button', { textContent: '×' });
+      open.onclick = undo.onclick = () => {
         clearNotices();
         this.open(key);
       };
-      remove.onclick = () => (key.file ? key.abort.abort() : this.#remove(key));
-      this.rows.set(key, element('li', {}, open, element('span'), remove));
+      remove.onclick = () => {
+        if (key.file) key.abort.abort();
+        else if (clip(key)?.deleted) this.#remove(key);
+        else this.#delete(key);
+      };
+      this.rows.set(key, element('li', {}, open, element('span'), undo, remove));
     }
-    const row = this.rows.get(key), [open, status, remove] = row.children;
+    const row = this.rows.get(key), [open, status, undo, remove] = row.children;
+    open.disabled = Boolean(key.file) || isDeleted;
+    undo.hidden = !isDeleted;
     open.textContent = open.title = name;
     open.ariaCurrent = key === this.editor.history.key ? 'true' : null;
     status.textContent = text;
-    remove.ariaLabel = remove.title = `Delete ${name}`;
+    remove.ariaLabel = remove.title = isDeleted ? `Delete ${name} for good` : `Delete ${name}`;
     return row;
   }
 }
@@ -215,6 +236,6 @@ function describe(job) {
   if (!job) return '';
   if (!isOver(job)) return progressText(job);
   const model = job.model === 'free' ? ', for commercial use' : '';
-  const state = { done: `Quality ${job.options.quality}${model}`, failed: 'Failed', cancelled: 'Cancelled' }[job.state];
+  const state = { done: `Quality ${job.options.quality}${model}`, failed: 'Failed', cancelled: 'Cancelled', stopped: 'Stopped' }[job.state];
   return job.expires_in === null ? state : `${state}, deleted in ${duration(job.expires_in)}`;
 }

@@ -1,23 +1,23 @@
-// History of the open clip. Each click, removed object, edit and run is a step. Undo and Redo delete nothing.
+// History of the open clip. Each trim, click, removed object, edit and run is a step. Undo and Redo delete nothing.
 
 import { deleteJob } from './api.js';
 import { $ } from './page.js';
 import { change, clip, stepOf } from './store.js';
 
 export class History {
-  /** `onStep()` shows the current step. */
-  constructor(onStep) {
+  /** `onStep()` shows the current step. `onClip()` shows all of the clip, after another tab has changed it. */
+  constructor(onStep, onClip) {
     this.onStep = onStep;
     this.key = null; // of the open clip
     $('undo').onclick = () => this.#move(-1);
     $('redo').onclick = () => this.#move(1);
     addEventListener('keydown', event => {
       const key = event.key?.toLowerCase();
-      if (!(event.ctrlKey || event.metaKey) || !['z', 'y'].includes(key) || !this.key || event.target.closest('dialog')) return;
+      if (!(event.ctrlKey || event.metaKey) || !['z', 'y'].includes(key) || !this.key || event.target.type === 'text') return;
       event.preventDefault();
       this.#move(key === 'y' || event.shiftKey ? 1 : -1);
     });
-    addEventListener('storage', () => { if (clip(this.key)) onStep(); }); // another tab shows the same clip
+    addEventListener('storage', () => { if (clip(this.key)) onClip(); });
   }
 
   /** The open clip, as in store.js. */
@@ -29,9 +29,10 @@ export class History {
   keep(values) { change(this.key, values); }
 
   /** Adds a step that differs from the current one by `changes`. It replaces the steps that were undone. */
-  add(changes) {
-    const { steps, at } = this.clip;
-    this.#end([...steps.slice(0, at + 1), { ...steps[at], ...changes }]);
+  add(changes, key = this.key) {
+    if (!clip(key)) return;
+    const { steps, at } = clip(key);
+    this.#end([...steps.slice(0, at + 1), { ...steps[at], ...changes }], key);
   }
 
   /** Deletes the first step that `isWrong`, and all after it. Returns false, and deletes nothing, if none would remain. */
@@ -55,10 +56,10 @@ export class History {
   }
 
   /** Stores the steps and shows the last one. Jobs without a step are deleted. */
-  #end(steps) {
-    const unused = this.clip.steps.map(({ id }) => id).filter(id => !steps.some(step => step.id === id));
-    this.keep({ steps, at: steps.length - 1 });
-    this.onStep();
+  #end(steps, key = this.key) {
+    const unused = clip(key).steps.map(({ id }) => id).filter(id => !steps.some(step => step.id === id));
+    change(key, { steps, at: steps.length - 1 });
+    if (key === this.key) this.onStep();
     for (const id of new Set(unused)) deleteJob(id).catch(() => {});
   }
 }

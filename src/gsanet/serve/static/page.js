@@ -11,6 +11,9 @@ export function element(tag, properties = {}, ...children) {
 /** Place of an event in its element, from 0 to 1 in both directions. */
 export const placeOf = ({ offsetX, offsetY, target }) => [offsetX / target.clientWidth, offsetY / target.clientHeight];
 
+/** Whether a key goes to a field or a list, and is no shortcut. */
+export const isTyping = ({ target }) => Boolean(target.closest('input[type=text], select'));
+
 /** Whether videos may start by themselves. The system has a setting for people whom motion disturbs. */
 export const mayAutoplay = () => !matchMedia('(prefers-reduced-motion: reduce)').matches;
 
@@ -44,13 +47,13 @@ export function clock(seconds) {
   return `${minutes}:${(seconds - 60 * minutes).toFixed(2).padStart(5, '0')}`;
 }
 
-export function progressText({ state, waiting_before: before, starts_in: startsIn, progress, corrections }) {
+export function progressText({ state, waiting_before: before, starts_in: startsIn, progress, can_stop: canStop }) {
   if (state === 'waiting') {
     const jobs = before ? `Waiting for ${before} other job${before > 1 ? 's' : ''}` : 'Next in the queue';
     return startsIn ? `${jobs}, starts in about ${duration(startsIn)}` : jobs;
   }
   const { frames, total, seconds_left: left } = progress;
-  if (!frames) return corrections.length ? 'Following your clicks through the clip' : 'Cutting out the object';
+  if (!frames) return canStop ? 'Cutting out the object' : 'Following your corrections through the clip';
   const rest = left === null ? '' : `, ${duration(left)} left`;
   return total ? `Frame ${frames} of ${total}${rest}` : `Frame ${frames}`;
 }

@@ -1,22 +1,26 @@
 // Playback: decides which frame is shown, and when. Its buttons, keys, sliders and sound.
 
 import { $, clock, element, mayAutoplay } from './page.js';
+import { Source, hideSourceFrame, showSourceFrame } from './source.js';
 
 const PREFETCH = 12; // frames
 const TOLERANCE = 0.12; // seconds between the sound and the image
 
 export class Player {
-  /** `onFrame(frame)` draws a frame. `onPart(part)` is called when the person trims the clip. */
-  constructor(onFrame, onPart) {
+  /** `onFrame(frame)` draws a frame of the preview. */
+  constructor(onFrame) {
     this.onFrame = onFrame;
-    this.onPart = onPart;
+    this.source = new Source();
+    this.position = 0; // of the frame that is shown, in the source
+    this.offset = 0; // position of the first frame of the preview
+    this.chosen = [0, 0]; // first and last position that are played
     this.preview = null;
     this.playing = false;
     this.audio = new Audio();
     const actions = {
       ' ': () => this.play(!this.playing),
-      ArrowLeft: () => this.seek(this.index - 1),
-      ArrowRight: () => this.seek(this.index + 1),
+      ArrowLeft: () => this.goTo(this.position - 1),
+      ArrowRight: () => this.goTo(this.position + 1),
       u: () => this.#seekUnsure(),
       U: () => this.#seekUnsure(),
     };
@@ -25,11 +29,10 @@ export class Player {
     $('previous').onclick = actions.ArrowLeft;
     $('next').onclick = actions.ArrowRight;
     $('sound').onclick = () => this.#turnSound($('sound').ariaPressed === 'false');
-    $('scrubber').oninput = () => this.seek(Number($('scrubber').value));
-    for (const id of ['part-start', 'part-end']) $(id).oninput = () => this.#trim($(id));
+    $('scrubber').oninput = () => this.goTo(Number($('scrubber').value));
     addEventListener('keydown', event => {
       // Space presses the focused button. Arrows do nothing there, and move the focused slider.
-      const other = event.key === ' ' ? 'input, select, button, summary, a, dialog' : /^u$/i.test(event.key) ? 'input:not([type=range]), select, dialog' : 'input, select, dialog';
+      const other = event.key === ' ' ? 'input, select, button, summary, a' : /^u$/i.test(event.key) ? 'input:not([type=range]), select' : 'input, select';
       if (event.ctrlKey || event.metaKey) return;
       if ($('editor').hidden || $('transport').inert || !actions[event.key] || event.target.closest(other)) return;
       event.preventDefault();
@@ -37,35 +40,38 @@ export class Player {
     });
   }
 
-  /** Shows a preview from its start and plays it, or shows the frame `index` in the same part of the clip. */
-  open(preview, index) {
-    this.preview = preview;
-    this.index = index ?? 0;
-    this.shown = -1;
-    this.clock = 0;
-    this.play(index === undefined && mayAutoplay());
+  /** Plays the preview of another clip from its start. With `keepsPosition`, it is the same clip, and the image stays. */
+  open(preview, keepsPosition) {
+    Object.assign(this, { preview, shown: -1, waits: true });
+    if (!keepsPosition) {
+      Object.assign(this, { source: new Source(), position: undefined, drawn: undefined, clock: 0 });
+      hideSourceFrame();
+    }
+    this.play(!keepsPosition && mayAutoplay());
   }
 
-  /** Chooses the first and the last frame, also before the length is known. Null is the end of the clip. */
-  setPart(part = [0, null]) {
-    this.chosen = part;
-    [$('part-start').value, $('part-end').value] = [part[0], part[1] ?? $('part-end').max];
-  }
+  /** Index in the preview of the frame that is shown, or of the nearest one. */
+  get index() { return this.#indexOf(this.position ?? 0); }
 
-  /** First and last frame that are played and downloaded. */
-  get part() { return [Number($('part-start').value), Number($('part-end').value)]; }
+  /** First and last index of the frames that are played and downloaded. */
+  get part() { return this.chosen.map(position => this.#indexOf(position)); }
 
-  /** Shows how much of the clip is ready. `total` is its number of frames, or null. */
-  update(total, complete) {
-    const { preview, audio } = this, ready = preview.draft ? 0 : preview.length;
-    this.complete = complete;
-    // The slider has the length of the whole clip from the start, so it does not move under the pointer.
-    const last = Math.max(total, ready, 1) - 1;
-    for (const id of ['scrubber', 'part-start', 'part-end']) $(id).max = last;
-    this.setPart(this.chosen);
-    $('scrubber').style.setProperty('--ready', `${100 * ready / (last + 1)}%`);
-    const runs = last ? preview.unsureRuns : [], place = index => `${100 * index / last}%`;
-    $('unsure').replaceChildren(...runs.map(([from, to]) => element('span', { style: `left: ${place(from)}; width: ${place(to - from)}` })));
+  /** First and last position that are cut out. */
+  get ready() { return [this.offset, this.offset + (this.preview.draft ? 0 : this.preview.length) - 1]; }
+
+  /** Place of a frame of the preview on the time line, in percent. */
+  percent(index) { return 100 * (this.offset + index) / Math.max(1, this.source.length - 1); }
+
+  /** Shows which frames of the source a job has cut out. */
+  update(source, job, complete) {
+    const { preview, audio } = this, [offset] = source.partOf(job.part);
+    Object.assign(this, { source, offset, complete, waits: false, corrects: !complete && !job.can_stop });
+    this.position ??= this.chosen[0];
+    $('scrubber').max = source.length - 1;
+    $('scrubber').style.setProperty('--from', `${100 * offset / source.length}%`);
+    $('scrubber').style.setProperty('--to', `${100 * (this.ready[1] + 1) / source.length}%`);
+    const runs = source.length > 1 ? preview.unsureRuns.map(run => run.map(index => this.percent(index))) : [];
+    $('unsure').replaceChildren(...runs.map(([from, to]) => element('span', { style: `left: ${from}%; width: ${to - from}%` })));
     $('next-unsure').hidden = !runs.length;
     $('sound').hidden = !preview.sound;
     if (preview.sound && !audio.src.endsWith(preview.sound)) audio.src = preview.sound;
@@ -78,11 +84,19 @@ export class Player {
     this.#draw();
   }
 
-  /** Shows a frame; numbers outside the clip mean its first or last frame. */
-  seek(index) {
-    if (this.preview?.length) this.index = Math.max(0, Math.min(this.preview.length - 1, index));
+  /** Shows a frame of the preview. */
+  seek(index) { this.goTo(this.offset + index); }
+
+  /** Shows a frame of the source; positions outside it mean its first or last frame. */
+  goTo(position) {
+    if (this.source.length) this.position = Math.max(0, Math.min(this.source.length - 1, position));
     this.play(false);
   }
+
+  #indexOf(position) { return Math.max(0, Math.min((this.preview?.length ?? 0) - 1, position - this.offset)); }
+
+  /** Whether the preview has a frame from the first to the last position. */
+  #has(first, last = first) { return Math.max(first, this.offset) <= Math.min(last, this.offset + this.preview.length - 1); }
 
   /** Shows the middle of the next run of unsure frames; after the last one, that of the first. */
   #seekUnsure() {
@@ -103,7 +117,8 @@ export class Player {
     const elapsed = Math.min(0.1, (now - (this.last ?? now)) / 1000);
     this.last = this.playing ? now : undefined;
     const { preview } = this;
-    if (!(preview?.length > this.index)) return this.#follow(0, false);
+    if (!preview || this.waits) return this.#follow(0, false);
+    if (!(this.playing ? this.#has(...this.chosen) : this.#has(this.position))) return this.#showSource();
     const time = this.playing ? this.#next(elapsed) : preview.time(this.index);
     const index = this.playing ? preview.indexAt(time) : this.index;
     const frame = preview.ready(index);
@@ -111,27 +126,42 @@ export class Player {
     if (this.playing || !frame) this.#requestTick();
     if (!frame) return; // the clock stands still until the frame is loaded
     this.clock = time;
-    this.index = index;
+    this.position = this.offset + index;
     if (this.playing) this.#prefetch();
     if (this.shown !== index) {
       this.shown = index;
-      const text = clock(preview.time(index) - preview.time(0));
-      $('scrubber').value = index;
-      $('scrubber').ariaValueText = `Frame ${index + 1}, ${text}`;
-      $('clock').textContent = text;
+      this.drawn = this.position;
+      hideSourceFrame();
+      this.#showPosition('Frame');
       this.onFrame(frame);
     }
   }
 
+  /** Shows a frame that the preview lacks. The cut-out stays while a correction of it starts. */
+  #showSource() {
+    this.#follow(0, false);
+    if (this.corrects && this.drawn === this.position) return;
+    Object.assign(this, { shown: -1, drawn: undefined });
+    showSourceFrame(this.preview.id, this.source.times[this.position]);
+    this.#showPosition('Original frame');
+  }
+
+  #showPosition(name) {
+    const text = clock(this.source.seconds(this.position));
+    $('scrubber').value = this.position;
+    $('scrubber').ariaValueText = `${name} ${this.position + 1}, ${text}`;
+    $('clock').textContent = text;
+  }
+
   #next(elapsed) {
-    const { preview, part: [first, last] } = this, end = Math.min(last, preview.length - 1);
+    const { preview, part: [first, last] } = this;
     const time = Math.max(preview.time(first), this.clock + elapsed);
-    if (time <= preview.time(end) + 1 / preview.fps) return time;
-    return preview.time(this.complete || end === last ? first : end); // start again, or wait for the next frame
+    if (time <= preview.time(last) + 1 / preview.fps) return time;
+    return preview.time(this.complete || this.#has(this.chosen[1]) ? first : last); // start again, or wait for the next frame
   }
 
   #prefetch() {
-    const { length } = this.preview, [first, last] = this.part, end = Math.min(last + 1, length);
+    const [first, last] = this.part, end = last + 1;
     for (let i = 1; i <= PREFETCH; i++) {
       const index = this.index + i;
       if (index < end) this.preview.ready(index);
@@ -139,22 +169,9 @@ export class Player {
     }
   }
 
-  /** Moves one end of the part. The other end stays, and stops it. */
-  #trim(moved) {
-    const [start, end] = this.part;
-    if (start > end) moved.value = moved.id === 'part-start' ? end : start;
-    this.seek(Number(moved.value));
-    const [first, last] = this.part;
-    this.setPart([first, last < Number(moved.max) ? last : null]);
-    this.onPart(this.chosen);
-  }
-
   #draw() {
-    const { playing, part: [first, last] } = this, length = Number($('scrubber').max) + 1;
-    document.body.classList.toggle('playing', playing);
-    $('play').ariaLabel = playing ? 'Pause' : 'Play';
-    $('part').style.setProperty('--from', `${100 * first / length}%`);
-    $('part').style.setProperty('--to', `${100 * (last + 1) / length}%`);
+    document.body.classList.toggle('playing', this.playing);
+    $('play').ariaLabel = this.playing ? 'Pause' : 'Play';
     this.#requestTick();
   }
 

@@ -1,9 +1,13 @@
-// What the browser keeps: the clips of this person with their history, and the settings of the page. All tabs share them.
+// The clips of this person with their history, and the settings of the page. All tabs of a browser share them.
+// In the app, they are the working copy of the projects on disk (projects.js).
 
 const CLIP = 'gsanet.clip.'; // and the ID of its first job. A common list would lose clips of tabs that write at the same time.
 const SETTINGS = 'gsanet.settings';
 
-const parsed = new Map(); // key -> [text, value]. The history is read for each frame that is drawn.
+const parsed = new Map(); // key -> [stored text, value]. The history is read for each frame that is drawn.
+
+/** Sends "clip" with the key as its `detail` after each change by the person. */
+export const changes = new EventTarget();
 
 function read(key, otherwise) {
   const text = localStorage[key];
@@ -15,34 +19,58 @@ function read(key, otherwise) {
   }
 }
 
+function write(key, value) {
+  try {
+    localStorage[key] = JSON.stringify(value);
+  } catch { // the storage is full: this tab keeps the value
+    parsed.set(key, [localStorage[key], value]);
+  }
+}
+
 /**
- * A clip is {key, name, steps, at, part, edge}. `steps[at]` is what the editor shows; Undo and Redo change `at`.
- * A step is {id, removed, clicks, replaces, edits}: a job, the IDs of its removed objects, the clicks that are not applied yet,
- * whether these show another object, and the values of edits.js. A click is {time, x, y, adds}, with x and y from 0 to 1.
+ * A clip is {key, name, order, changed, steps, at, edge, look, deleted}. `steps[at]` is what the editor shows; Undo and Redo
+ * change `at`. `order`, `changed` and `deleted` are times in milliseconds.
+ * A step is {id, part, removed, clicks, replaces, edits}: a job, the first and the last chosen frame of the source, the IDs of
+ * the removed objects, the clicks and strokes that are not applied yet, whether these show another object, and the values of edits.js.
  */
 export const clip = key => read(CLIP + key);
 
 /** All clips, newest first. */
-export const clips = () => Object.keys(localStorage).filter(key => key.startsWith(CLIP)).map(key => read(key)).filter(Boolean)
-  .sort((a, b) => b.order - a.order);
+export const clips = () => [...new Set([...Object.keys(localStorage), ...parsed.keys()])]
+  .filter(key => key.startsWith(CLIP)).map(key => read(key)).filter(Boolean).sort((a, b) => b.order - a.order);
 
 export const clipOfJob = id => clips().find(({ key, steps }) => key === id || steps.some(step => step.id === id));
 
 /** The step that shows a job as it is. */
 export const stepOf = id => ({ id, removed: [], clicks: [], replaces: false });
 
+/** Stores a whole clip. It counts as no change. */
+export const setClip = value => write(CLIP + value.key, value);
+
 /** Adds a clip with its first job. */
 export function remember({ id, name }) {
-  localStorage[CLIP + id] = JSON.stringify({ key: id, name, order: Date.now(), steps: [stepOf(id)], at: 0 });
+  setClip({ key: id, name, order: Date.now(), changed: 0, steps: [stepOf(id)], at: 0 });
   return clip(id);
 }
 
-export const forget = key => localStorage.removeItem(CLIP + key);
+export function forget(key) {
+  localStorage.removeItem(CLIP + key);
+  parsed.delete(CLIP + key);
+}
 
 /** Changes a clip, unless it was deleted. */
 export function change(key, values) {
-  if (clip(key)) localStorage[CLIP + key] = JSON.stringify({ ...clip(key), ...values });
+  if (!clip(key)) return;
+  setClip({ ...clip(key), ...values, changed: Math.max(Date.now(), clip(key).changed + 1) });
+  changes.dispatchEvent(new CustomEvent('clip', { detail: key }));
 }
 
 export const settings = () => read(SETTINGS, {});
-export const store = values => { localStorage[SETTINGS] = JSON.stringify(values); };
+
+export const changeSettings = values => write(SETTINGS, { ...settings(), ...values });
+
+// Releases up to ec5dfeec had one look for all clips, in the settings. Their clips count as older than any change.
+for (const old of clips().filter(({ changed }) => changed === undefined)) {
+  const { background, color, tint, 'tint-color': tintColor } = settings();
+  setClip({ ...old, look: { background, color, tint, 'tint-color': tintColor }, changed: 1 });
+}

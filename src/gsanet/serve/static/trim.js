@@ -1,49 +1,153 @@
-// Dialog that chooses a part of a clip that is too long for the server, before it is uploaded.
+// The two handles choose the part of a clip that is cut out, played and downloaded. Stop and Continue end and resume that work.
 
-import { $, clock } from './page.js';
+import { getLimits, stopJob, submitPart } from './api.js';
+import { $, clock, duration, isTyping, notice } from './page.js';
+import { changeSettings, clip, settings } from './store.js';
 
-const SHORTEST = 0.5; // seconds
+const SETTLE = 1000; // milliseconds for which the handles must rest before the job changes
+const LONG = 60; // seconds of work from which the page offers Fast
+const FIRST_GUESS = { fast: 8, balanced: 5, best: 3 }; // frames per second, until this machine has cut out a clip
+const MEASURED = 100; // frames of a job from which its speed counts
 
-/**
- * Options `start` and `end`; an empty object for the whole clip; null if the person cancels.
- * `seconds` is the length of the clip, if the server knows it. Browsers cannot read all files.
- */
-export async function chooseRange(file, maxSeconds, seconds) {
-  const video = $('trim-video');
-  video.src = URL.createObjectURL(file);
-  if (file.type.startsWith('video/')) {
-    await new Promise(done => {
-      video.onloadedmetadata = video.onerror = done;
-      setTimeout(done, 3000);
+const count = ([first, last]) => Math.max(0, last - first + 1);
+const overlap = (a, b) => [Math.max(a[0], b[0]), Math.min(a[1], b[1])];
+
+export class Trim {
+  constructor(editor) {
+    this.editor = editor;
+    this.maxSeconds = Infinity;
+    this.timers = new Map(); // key of a clip -> its timer for the next job
+    this.requests = Promise.resolve();
+    getLimits().then(limits => { this.maxSeconds = limits.max_seconds; }, () => {});
+    for (const [side, input] of [$('part-start'), $('part-end')].entries()) {
+      input.oninput = () => this.#move(side, Number(input.value));
+      input.onchange = input.onpointerup = () => this.#commit();
+    }
+    addEventListener('keydown', event => {
+      const side = ['i', 'o'].indexOf(event.key?.toLowerCase());
+      if (side < 0 || event.ctrlKey || event.metaKey || isTyping(event) || !editor.job || $('timeline').hidden) return;
+      this.#move(side, editor.player.position);
+      this.#commit();
     });
-    seconds ??= video.duration;
+    $('continue').onclick = () => this.#submit(editor.history.key, this.options);
+    $('faster').onclick = () => this.#submit(editor.history.key, { ...this.options, quality: 'fast' });
   }
-  const range = seconds > maxSeconds ? await ask(file.name, seconds, maxSeconds) : {};
-  URL.revokeObjectURL(video.src);
-  video.removeAttribute('src');
-  return range;
+
+  /** First and last position of the part. Releases up to ec5dfeec stored indices of the preview with the clip. */
+  get part() {
+    const { step, clip: { part: [first, last] = [0, null] } } = this.editor.history, [start, end] = this.#ofJob;
+    return this.dragged ?? step.part ?? [start + first, last === null ? end : start + last];
+  }
+
+  /** The part as options of a job. */
+  get options() { return this.editor.source.optionsOf(this.part); }
+
+  /** Number of frames of the part that the job has, or will have at its end. */
+  get covered() { return ['stopped', 'failed'].includes(this.editor.job.state) ? 0 : count(overlap(this.part, this.#ofJob)); }
+
+  get #ofJob() { return this.editor.source.partOf(this.editor.job.part); }
+
+  /** Ends the open job. Its finished frames stay, and so do the handles. */
+  async stop() {
+    const { editor, editor: { history, id }, part } = this;
+    this.#cancelTimer(history.key);
+    history.keep({ steps: history.clip.steps.map(step => (step.id === id ? { part, ...step } : step)) });
+    await stopJob(id).catch(error => notice('files', error.message));
+    if (editor.id === id) editor.reload(); // with its sound
+  }
+
+  /** Remembers the speed of a finished job for later estimates. */
+  measure({ options: { quality }, progress: { frames, frames_per_second: speed } }) {
+    if (speed && frames >= MEASURED) changeSettings({ speeds: { ...settings().speeds, [quality]: speed } });
+  }
+
+  /** Draws the handles, the expected time and the buttons. */
+  draw() {
+    const { job, source, player, follows, history } = this.editor;
+    if (!job) return;
+    const { part, part: [first, last] } = this, missing = count(part) - this.covered;
+    for (const [side, input] of [$('part-start'), $('part-end')].entries()) {
+      input.max = source.length - 1;
+      input.value = part[side];
+      input.ariaValueText = clock(source.seconds(part[side]));
+    }
+    $('part').style.setProperty('--from', `${100 * first / source.length}%`);
+    $('part').style.setProperty('--to', `${100 * (last + 1) / source.length}%`);
+    player.chosen = part;
+    const left = job.can_stop ? this.#unfinished : missing, seconds = left / this.#speed;
+    const work = left ? `. ${left} to go, about ${duration(seconds)}` : '';
+    $('part-text').textContent = `${clock(source.seconds(first))} to ${clock(source.seconds(last + 1))}, ${count(part)} frames${work}`;
+    const isBusy = this.sending || this.dragged || this.timers.has(history.key);
+    $('continue').hidden = !missing || follows || isBusy;
+    $('faster').hidden = seconds < LONG || job.options.quality === 'fast' || (follows && !job.can_stop) || isBusy;
+  }
+
+  /** Frames of the part that the running job lacks. Frames before its first finished one reach the preview all at once. */
+  get #unfinished() {
+    const { job, player, preview } = this.editor;
+    if (preview.length) return count(this.part) - count(overlap(this.part, player.ready));
+    return Math.max(0, count(this.part) - job.progress.frames);
+  }
+
+  /** Frames per second. */
+  get #speed() {
+    const { can_stop: isRunning, options: { quality }, progress } = this.editor.job;
+    return (isRunning && progress.frames_per_second) || settings().speeds?.[quality] || FIRST_GUESS[quality ?? 'balanced'];
+  }
+
+  /** Moves the start (side 0) or the end (1). It pushes the other handle, and pulls it at the limit of the server. */
+  #move(side, position) {
+    const { history, player, source, job } = this.editor;
+    if (!job) return;
+    if (!this.dragged) { // after Stop, only Continue starts the work again
+      this.startsJob = this.#cancelTimer(history.key) || this.sending || job.can_stop || (job.state === 'done' && this.covered === count(this.part));
+    }
+    let [first, last] = side ? [Math.min(this.part[0], position), position] : [position, Math.max(this.part[1], position)];
+    while (first < last && source.seconds(last + 1) - source.seconds(first) > this.maxSeconds) {
+      if (side) first++; else last--;
+    }
+    this.dragged = [first, last];
+    player.goTo(position);
+    this.draw();
+  }
+
+  /** Makes the moved handles a step. The job follows when they rest. */
+  #commit() {
+    const { history, history: { key }, job } = this.editor, part = this.dragged;
+    this.dragged = undefined;
+    if (!part || !job) return;
+    history.add({ part });
+    const differs = this.sending || (job.can_stop ? `${part}` !== `${this.#ofJob}` : this.covered < count(part)), { options } = this;
+    if (!this.startsJob || !differs) return;
+    this.timers.set(key, setTimeout(() => {
+      this.timers.delete(key);
+      if (`${currentStep(key)?.part}` === `${part}`) this.#submit(key, options); // unless it was undone
+    }, SETTLE));
+    this.draw();
+  }
+
+  /** Returns whether the clip had one. */
+  #cancelTimer(key) {
+    clearTimeout(this.timers.get(key));
+    return this.timers.delete(key);
+  }
+
+  /** Replaces the job of a clip by one with these options, after earlier requests. The person may open another clip meanwhile. */
+  async #submit(key, options) {
+    this.sending = true;
+    this.draw();
+    const request = this.requests = this.requests.then(() => this.#send(key, options)).catch(error => notice('files', error.message));
+    await request;
+    this.sending = request !== this.requests;
+    this.draw();
+  }
+
+  async #send(key, options) {
+    const { id, removed } = currentStep(key), hadWork = removed.length || this.editor.files.statuses.get(id)?.corrections.length;
+    const job = await submitPart(id, options), keepsFrames = job.progress.frames > 0;
+    this.editor.history.add(keepsFrames ? { id: job.id } : { id: job.id, removed: [], clicks: [] }, key);
+    if (hadWork && !keepsFrames) notice('files', 'This part is cut out afresh, without your corrections. Undo returns to them.');
+  }
 }
 
-function ask(name, seconds, maxSeconds) {
-  const dialog = $('trim'), start = $('trim-start'), end = $('trim-end');
-  $('trim-text').textContent = `${name} is ${clock(seconds)} long. This server takes up to ${clock(maxSeconds)} at once.`;
-  start.max = end.max = seconds;
-  start.value = 0;
-  let length = maxSeconds;
-  const update = moved => { // the start moves the whole part, the end makes it shorter or longer
-    if (moved === end) length = Math.max(SHORTEST, Math.min(maxSeconds, end.value - start.value));
-    start.value = Math.min(moved === end ? end.value - length : start.value, seconds - length);
-    end.value = Number(start.value) + length;
-    $('trim-start-time').textContent = clock(Number(start.value));
-    $('trim-end-time').textContent = clock(Number(end.value));
-    $('trim-video').currentTime = Number(moved.value);
-  };
-  start.oninput = () => update(start);
-  end.oninput = () => update(end);
-  update(start);
-  dialog.returnValue = '';
-  dialog.showModal();
-  return new Promise(done => {
-    dialog.onclose = () => done(dialog.returnValue === 'run' ? { start: Number(start.value), end: Number(end.value) } : null);
-  });
-}
+const currentStep = key => clip(key)?.steps[clip(key).at];

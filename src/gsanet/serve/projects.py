@@ -1,0 +1,72 @@
+"""What the app stores for its page: a project for each clip, and the settings for new clips.
+
+A project has the trim, the look and the history of a clip (``static/store.js``). Its files are in the folder of the
+clip's first job.
+"""
+
+import threading
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from pydantic import BaseModel, ConfigDict, Field
+
+from gsanet.segment.options import DEFAULT_QUALITY, Quality
+from gsanet.utils.files import write_text
+
+PROJECT, BACKGROUND = "project.json", "project-background"
+
+_SETTINGS = ".gsanet-settings.json"
+
+_lock = threading.RLock()
+
+
+class Project(BaseModel):
+    """The fields that every project has. The page owns the others."""
+
+    model_config = ConfigDict(extra="allow")
+
+    changed: int
+    """Time of the last change in milliseconds. The later one of two copies wins."""
+    steps: list[dict[str, Any]] = Field(min_length=1)
+    at: int
+
+
+class PageSettings(BaseModel):
+    """Options of the job of each new clip."""
+
+    quality: Quality = DEFAULT_QUALITY
+    commercial: bool = False
+
+
+def read_project(folder: Path) -> Project | None:
+    """None if it is missing or damaged. The page then makes one from the jobs of the clip."""
+    with _lock, suppress(OSError, ValueError):
+        return Project.model_validate_json((folder / PROJECT).read_bytes())
+    return None
+
+
+def write_project(folder: Path, project: Project) -> None:
+    """Stores a project, unless a later version is there. Requests may arrive in any order."""
+    with _lock:
+        stored = read_project(folder)
+        if stored is None or stored.changed < project.changed:
+            write_text(folder / PROJECT, project.model_dump_json())
+
+
+def remove_project(folder: Path) -> None:
+    """Deletes a project and its background."""
+    for name in (PROJECT, BACKGROUND):
+        (folder / name).unlink(missing_ok=True)
+
+
+def read_settings(root: Path) -> PageSettings | None:
+    """The settings in the folder of all jobs. None if no page has stored any."""
+    with suppress(OSError, ValueError):
+        return PageSettings.model_validate_json((root / _SETTINGS).read_bytes())
+    return None
+
+
+def write_settings(root: Path, settings: PageSettings) -> None:
+    """Stores the settings in the folder of all jobs."""
+    write_text(root / _SETTINGS, settings.model_dump_json())

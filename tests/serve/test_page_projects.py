@@ -1,0 +1,118 @@
+"""A long clip in the app: its part, Stop and Continue, and its project on disk."""
+
+import json
+import zipfile
+
+import httpx
+import pytest
+from desktop_helpers import open_result
+from page_helpers import DONE, download, drop, run, wait_for_colors, wait_until
+from PIL import Image
+from serve_client import write_square_clip
+
+from waiting import wait_until as wait_for
+
+pytestmark = pytest.mark.process
+
+CORNER = 0.02, 0.02
+
+
+def mask_numbers(page):
+    with zipfile.ZipFile(download(page, "masks").path()) as archive:
+        return [int(name[-9:-4]) for name in archive.namelist()]
+
+
+def wait_for_saved(page, address):
+    """Waits until the app has the last change of each clip."""
+    clips = page.evaluate("Object.values(localStorage).map(text => JSON.parse(text)).filter(clip => clip.key)")
+    changed = {clip["key"]: clip["changed"] for clip in clips}
+    wait_for(lambda: changed.items() <= httpx.get(f"{address}/v1/app").json()["changed"].items())
+
+
+def test_trim_during_a_run_then_stop_download_and_continue(start_app, browser, tmp_path):
+    _, address = start_app(write_square_clip(tmp_path / "long.mp4", 9000, fps=25))
+    page = browser.new_page(reduced_motion="reduce", viewport={"width": 1366, "height": 768})
+    page.set_default_timeout(120_000)
+    page.goto(address)
+    page.locator("#part-text", has_text="to go, about").wait_for()
+    page.locator("#scrubber").fill("5000")
+    wait_until(page, "document.querySelector('#source-image[src$=\"=200\"]')?.naturalWidth === 96")
+    with page.expect_response("**/part") as answer:
+        page.keyboard.press("i")
+    wait_until(page, f"location.hash === '#{answer.value.json()['id']}'")
+    page.locator("#progress-text", has_text="of 4000").wait_for()
+    page.click("#cancel")
+    wait_until(page, DONE)
+    kept = mask_numbers(page)
+    assert kept == [*range(5000, kept[-1] + 1)] and page.input_value("#part-end") == "8999"
+
+    page.locator("#part-end").fill(str(kept[-1] + 3))
+    run(page, "#continue")
+    assert mask_numbers(page) == [*range(5000, kept[-1] + 4)] and not page.is_visible("#continue")
+    row = page.locator("#jobs li").bounding_box()
+    assert row["y"] + row["height"] < 768
+    page.close()
+
+
+def test_a_fresh_browser_opens_the_project_after_a_kill(start_app, browser, tiny_clip, clip, tmp_path):
+    Image.new("RGB", (64, 36), "#ff0000").save(tmp_path / "red.png")
+    app, link = start_app(tiny_clip)
+    address, page = link.partition("/#")[0], open_result(browser, link)
+    page.locator("#part-start").fill("2")
+    page.set_input_files("#background-file", tmp_path / "red.png")
+    wait_for_colors(page, [[255, 0, 0]], CORNER)
+    with page.expect_response("**/settings"):
+        page.select_option("#quality", "fast")
+    drop(page, clip)
+    wait_until(page, f"location.href !== '{link}' && {DONE}")
+    assert page.is_checked("[value=transparent]")
+    page.check("[value=sunset]", force=True)
+    run(page, "#jobs li:last-child .open")
+
+    app.kill()
+    app.wait()
+    page.locator(".notice", has_text="Start it again").wait_for()
+    page.check("#outline")
+    _, new_link = start_app(clip)
+    assert httpx.get(new_link.replace("#", "v1/jobs/")).json()["options"]["quality"] == "fast"
+    wait_for_saved(page, address)
+    page.close()
+
+    page = open_result(browser, link)
+    wait_for_colors(page, [[255, 0, 0]], CORNER)
+    assert Image.open(download(page, "png").path()).getpixel((1, 1))[:3] == (255, 0, 0)
+    assert page.is_checked("#outline") and page.input_value("#part-start") == "2"
+    page.click("#undo")
+    page.click("#undo")
+    assert not page.is_checked("#outline") and page.input_value("#part-start") == "0"
+    page.close()
+
+
+def test_the_work_in_a_browser_of_revision_ec5dfeec_becomes_a_project(start_app, browser, tiny_clip):
+    _, link = start_app(tiny_clip)
+    address, _, key = link.partition("/#")
+    step = {"id": key, "removed": [], "clicks": [], "replaces": False}
+    steps = [step, step | {"edits": {"grow": "3"}}]
+    stored = {
+        f"gsanet.clip.{key}": {
+            "key": key,
+            "name": "a",
+            "order": 1,
+            "steps": steps,
+            "at": 1,
+            "part": [1, 4],
+            "edge": "60",
+        },
+        "gsanet.settings": {"color": "#00ff00", "tint": False, "quality": "best", "background": "color"},
+    }
+    items = [{"name": name, "value": json.dumps(value)} for name, value in stored.items()]
+    open_result(browser, link).close()  # another browser comes first
+    old = browser.new_page(storage_state={"origins": [{"origin": address, "localStorage": items}]})
+    with old.expect_response(f"**/clips/{key}"):
+        old.goto(link)
+    old.close()
+    page = open_result(browser, link)
+    wait_for_colors(page, [[0, 255, 0]], CORNER)
+    values = [page.input_value(f"#{name}") for name in ("part-start", "part-end", "grow", "edge", "quality")]
+    assert values == ["1", "4", "3", "60", "best"] and page.is_enabled("#undo")
+    page.close()
