@@ -41,14 +41,17 @@ def test_trim_during_a_run_then_stop_download_and_continue(start_app, browser, t
         page.keyboard.press("i")
     wait_until(page, f"location.hash === '#{answer.value.json()['id']}'")
     page.locator("#progress-text", has_text="of 4000").wait_for()
+    page.locator("#scrubber").fill("8999")
     page.click("#cancel")
-    wait_until(page, DONE)
+    wait_until(page, f"{DONE} && document.querySelector('#source').hidden")
     kept = mask_numbers(page)
     assert kept == [*range(5000, kept[-1] + 1)] and page.input_value("#part-end") == "8999"
 
     page.locator("#part-end").fill(str(kept[-1] + 3))
     run(page, "#continue")
     assert mask_numbers(page) == [*range(5000, kept[-1] + 4)] and not page.is_visible("#continue")
+    page.check("#part-only")
+    assert [int(page.get_attribute("#scrubber", end)) for end in ("min", "max")] == [5000, kept[-1] + 3]
     row = page.locator("#jobs li").bounding_box()
     assert row["y"] + row["height"] < 768
     page.close()

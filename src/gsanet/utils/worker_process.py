@@ -126,7 +126,7 @@ def _run(pipe: Connection, target: Callable[..., None], arguments: tuple[Any, ..
     exit_with_parent()
     with suppress(OSError):  # Linux only: if memory runs out, the system kills this process and not its parent
         Path("/proc/self/oom_score_adj").write_text("1000", encoding="utf-8")
-    with suppress(EOFError, BrokenPipeError, KeyboardInterrupt):
+    with suppress(EOFError, ConnectionError, KeyboardInterrupt):
         try:
             target(pipe, *arguments)
         except GsanetError as error:

@@ -104,6 +104,7 @@ export class Editor {
     if (this.preview !== preview || !this.id) return;
     if (this.job?.can_stop && isOver(job)) this.trim.measure(job);
     Object.assign(this, { job, source });
+    this.#showOriginal(null);
     this.compositor.frameHeight = job.height;
     this.trim.draw();
     this.player.update(source, job, isOver(job));
@@ -151,13 +152,14 @@ export class Editor {
     $('progress-text').textContent = job ? progressText(job) : shownUpload ? uploading : 'Reading the file';
     this.history.draw();
     this.trim.draw();
+    if (job) this.player.drawTimeline();
     this.corrections.draw();
     this.things.draw();
     this.placement.draw();
     this.downloads.draw();
   }
 
-  /** Shows a file itself until its first frame is cut out; nothing if the browser cannot read it. */
+  /** Shows a file itself until the server has it; nothing if the browser cannot read it. */
   #showOriginal(file) {
     if (file && file === this.original) return; // it plays on
     this.original = file;
@@ -168,7 +170,6 @@ export class Editor {
 
   #showFrame(frame) {
     $('canvas').hidden = false;
-    this.#showOriginal(null);
     this.corrections.drawFrame();
     this.things.draw();
     const crop = this.corrections.active ? undefined : this.downloads.cropAt(this.player.index);

@@ -46,6 +46,7 @@ export class Player {
     if (!keepsPosition) {
       Object.assign(this, { source: new Source(), position: undefined, drawn: undefined, clock: 0 });
       hideSourceFrame();
+      $('part-only').checked = false;
     }
     this.play(!keepsPosition && mayAutoplay());
   }
@@ -60,22 +61,34 @@ export class Player {
   get ready() { return [this.offset, this.offset + (this.preview.draft ? 0 : this.preview.length) - 1]; }
 
   /** Place of a frame of the preview on the time line, in percent. */
-  percent(index) { return 100 * (this.offset + index) / Math.max(1, this.source.length - 1); }
+  percent(index) {
+    const [first, last] = this.#range;
+    return 100 * (this.offset + index - first) / Math.max(1, last - first);
+  }
 
-  /** Shows which frames of the source a job has cut out. */
+  /** First and last position of the time line. */
+  get #range() { return $('part-only').checked ? this.chosen : [0, this.source.length - 1]; }
+
+  /** Takes the new status of the job of the preview. */
   update(source, job, complete) {
     const { preview, audio } = this, [offset] = source.partOf(job.part);
     Object.assign(this, { source, offset, complete, waits: false, corrects: !complete && !job.can_stop });
     this.position ??= this.chosen[0];
-    $('scrubber').max = source.length - 1;
-    $('scrubber').style.setProperty('--from', `${100 * offset / source.length}%`);
-    $('scrubber').style.setProperty('--to', `${100 * (this.ready[1] + 1) / source.length}%`);
-    const runs = source.length > 1 ? preview.unsureRuns.map(run => run.map(index => this.percent(index))) : [];
-    $('unsure').replaceChildren(...runs.map(([from, to]) => element('span', { style: `left: ${from}%; width: ${to - from}%` })));
-    $('next-unsure').hidden = !runs.length;
     $('sound').hidden = !preview.sound;
     if (preview.sound && !audio.src.endsWith(preview.sound)) audio.src = preview.sound;
     this.#draw();
+  }
+
+  /** Draws the finished and the unsure frames. */
+  drawTimeline() {
+    const { preview } = this, scrubber = $('scrubber');
+    [scrubber.min, scrubber.max] = this.#range;
+    scrubber.value = this.position;
+    scrubber.style.setProperty('--from', `${this.percent(0)}%`);
+    scrubber.style.setProperty('--to', `${this.percent(preview.draft ? 0 : preview.length)}%`);
+    const runs = this.source.length > 1 ? preview.unsureRuns.map(run => run.map(index => this.percent(index))) : [];
+    $('unsure').replaceChildren(...runs.map(([from, to]) => element('span', { style: `left: ${from}%; width: ${to - from}%` })));
+    $('next-unsure').hidden = !runs.length;
   }
 
   play(playing) {

@@ -29,6 +29,7 @@ export class Trim {
       this.#move(side, editor.player.position);
       this.#commit();
     });
+    $('part-only').oninput = () => editor.draw();
     $('continue').onclick = () => this.#submit(editor.history.key, this.options);
     $('faster').onclick = () => this.#submit(editor.history.key, { ...this.options, quality: 'fast' });
   }
@@ -52,8 +53,11 @@ export class Trim {
     const { editor, editor: { history, id }, part } = this;
     this.#cancelTimer(history.key);
     history.keep({ steps: history.clip.steps.map(step => (step.id === id ? { part, ...step } : step)) });
-    await stopJob(id).catch(error => notice('files', error.message));
-    if (editor.id === id) editor.reload(); // with its sound
+    const job = await stopJob(id).catch(error => notice('files', error.message));
+    if (!job || editor.id !== id) return;
+    const [first, last] = editor.source.partOf(job.part);
+    editor.reload(); // with its sound
+    editor.player.goTo(Math.max(first, Math.min(last, editor.player.position)));
   }
 
   /** Remembers the speed of a finished job for later estimates. */
@@ -73,6 +77,7 @@ export class Trim {
     }
     $('part').style.setProperty('--from', `${100 * first / source.length}%`);
     $('part').style.setProperty('--to', `${100 * (last + 1) / source.length}%`);
+    $('part-only').parentElement.hidden = count(part) === source.length;
     player.chosen = part;
     const left = job.can_stop ? this.#unfinished : missing, seconds = left / this.#speed;
     const work = left ? `. ${left} to go, about ${duration(seconds)}` : '';
