@@ -17,6 +17,8 @@ from gsanet.segment.resume_point import ResumePoint
 from gsanet.serve.job import ServedJob
 from gsanet.serve.previews import PREVIEW, decode_ids, read_mask, write_frame
 from gsanet.serve.probe import MediaInfo
+from gsanet.serve.submissions import submit_part
+from gsanet.serve.uploads import UploadForm
 from gsanet.video import VideoWriter
 
 pytestmark = pytest.mark.fake_networks
@@ -128,6 +130,22 @@ def test_a_click_on_the_page_changes_only_its_shot(clip, queue, correct, finishe
     assert [view.shot for view in job.views] == [index // SHOT for index in range(3 * SHOT)]
     assert by_shot(masks, CENTER) == SUBJECTS
     assert not masks[3][CORNER[::-1]] and masks[SHOT:, CORNER[1], CORNER[0]].all()
+
+
+@pytest.mark.parametrize("is_corrected", [False, True])
+def test_a_wider_part_on_the_page_finds_the_shots_on_both_sides(clip, queue, correct, is_corrected):  # noqa: F811
+    media, options = MediaInfo(".mp4", *SIZE[::-1], 1.5), {"start": 0.6, "end": 0.8, "backdrop": "none"}
+    source = ServedJob("a", queue.root / "a", name="a.mp4", media=media, watch=True, options=options)
+    source.folder.mkdir()
+    clip.rename(source.folder / "clip.mp4")
+    correct(None, source)
+    if is_corrected:
+        source = correct(source, time=0.75, exclude=[CORNER])
+    with queue.reserve() as job:
+        submit_part(queue, source, job, UploadForm())
+    masks = np.stack([decode_ids(read_mask(job.folder, view), SIZE) > 0 for view in correct(source, job).views])
+    assert [view.shot for view in job.views] == [index // SHOT for index in range(3 * SHOT)]
+    assert (by_shot(masks, CENTER), by_shot(masks, CORNER)) == (SUBJECTS, [True, not is_corrected, True])
 
 
 @pytest.mark.parametrize("stop", [3, 9])
