@@ -14,9 +14,14 @@ from numpy.typing import NDArray
 
 from gsanet.results.edits import Box
 from gsanet.segment import FrameResult
+from gsanet.segment.backdrop.surface import fill_in
 from gsanet.segment.label_images import nearest_label
+from gsanet.segment.matting.alpha import KeyedRegion, matte
+from gsanet.segment.matting.colors import cut_out
 from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ImageArray
+from gsanet.video.color.layer import Layer
+from gsanet.video.color.yuv import as_rgb
 from gsanet.video.resize import limit_size, limited_size, resize
 from gsanet.video.writers.audio import WRONG_SOUND, AudioSource, attach_sound
 from gsanet.video.writers.formats import AudioFormat
@@ -35,8 +40,11 @@ _MASK_SIZE = 960
 
 _STEREO_AAC = AudioFormat(frozenset(), "aac", rate=48_000, bits_per_channel=64_000)
 
-_MATTE_CHUNK = b"maTE"
-"""Type of the private PNG chunk with the matte. Decoders skip it."""
+_MATTE_CHUNK, _COLOR_CHUNK = b"maTE", b"coLR"
+"""Types of the private PNG chunks with the matte and the colors of the cut-out. Decoders skip them."""
+
+_FILL_SIZE = 160
+"""Long side at which the colors of a cut-out are extended into its transparent pixels."""
 
 _END_BYTES = 12
 """Size of the last chunk of a PNG file."""
@@ -70,8 +78,8 @@ class PreviewFrame(NamedTuple):
 def write_frame(file: BinaryIO, result: FrameResult, frames: int | None) -> PreviewFrame:
     """Append a frame to the preview of a clip with this number of *frames*, and return its position."""
     size = next(size for count, size in _SIZES if (frames or inf) <= count)
-    image, mask = cv2.imencode(".jpg", limit_size(result.image, size)[..., ::-1], _JPEG)[1], encode_mask(result)
-    file.write(bytes(image) + mask)
+    image, mask = _encode_jpeg(limit_size(result.image, size)), encode_mask(result, size)
+    file.write(image + mask)
     file.flush()  # the page may read it immediately
     objects = [tracked for tracked in result.objects if tracked.picked]
     boxes, areas = tuple((item.id, item.box) for item in objects), tuple(item.area for item in objects)
@@ -98,15 +106,19 @@ def mask_size(size: tuple[int, int]) -> tuple[int, int]:
     return limited_size(size, _MASK_SIZE)
 
 
-def encode_mask(result: FrameResult) -> bytes:
+def encode_mask(result: FrameResult, image_size: int = _MASK_SIZE) -> bytes:
     """Probability, object IDs and opacity as one PNG file, as the page reads it.
 
     Red is the probability. Green and blue are the low and the high byte of the ID of the nearest object, so that the
     threshold can be lowered later. The opacity of the cut-out is a gray PNG file in a chunk of this one.
 
-    Both images are opaque, because Safari multiplies colors by alpha, which destroys the values.
+    A key changes colors deep inside the object, which the page cannot estimate. Before a plain backdrop, a second
+    chunk therefore has the colors of the cut-out, as a JPEG file with a long side of at most *image_size*.
+
+    All images are opaque, because Safari multiplies colors by alpha, which destroys the values.
     """
-    alpha = cv2.convertScaleAbs(limit_size(result.matte.astype(np.float32), _MASK_SIZE), alpha=1 / 257)
+    region = result.estimate_alpha()
+    alpha = cv2.convertScaleAbs(limit_size(matte(result.pixels, region).astype(np.float32), _MASK_SIZE), alpha=1 / 257)
     size = (alpha.shape[0], alpha.shape[1])
     probability = resize(result.low_res_probability, size)
     red = np.clip(probability * 255 + 0.5, 0, 255).astype(np.uint8)
@@ -117,8 +129,31 @@ def encode_mask(result: FrameResult) -> bytes:
         small = cv2.resize(result.ids, size[::-1], interpolation=cv2.INTER_NEAREST_EXACT)
         ids = nearest_label(small) if small.any() else np.full(size, result.ids.max(), np.uint16)
     image = np.dstack(((ids >> 8).astype(np.uint8), (ids & 255).astype(np.uint8), red))
-    png, matte = (bytes(cv2.imencode(".png", pixels, _PNG)[1]) for pixels in (image, alpha))
-    chunk = struct.pack(">I", len(matte)) + _MATTE_CHUNK + matte + struct.pack(">I", zlib.crc32(_MATTE_CHUNK + matte))
+    png = _with_chunk(_encode_png(image), _MATTE_CHUNK, _encode_png(alpha))
+    if isinstance(region, KeyedRegion):
+        colors = _extended_colors(cut_out(result.image, region))
+        png = _with_chunk(png, _COLOR_CHUNK, _encode_jpeg(limit_size(colors, image_size)))
+    return png
+
+
+def _extended_colors(cutout: Layer) -> ImageArray:
+    """RGB of a *cutout* whose transparent pixels have the nearest visible colors. Scaling and JPEG mix neighbors."""
+    colors, visible = as_rgb(cutout.colors), (cutout.alpha > 0) * np.uint8(255)
+    weighted = limit_size(cv2.copyTo(colors, visible), _FILL_SIZE).astype(np.float32)
+    fill = fill_in(weighted, limit_size(visible, _FILL_SIZE) / np.float32(255))
+    return cv2.copyTo(colors, visible, resize(cv2.convertScaleAbs(fill), visible.shape[:2]))
+
+
+def _encode_jpeg(rgb: ImageArray) -> bytes:
+    return bytes(cv2.imencode(".jpg", cv2.cvtColor(rgb, cv2.COLOR_RGB2BGR), _JPEG)[1])
+
+
+def _encode_png(gray_or_bgr: ImageArray) -> bytes:
+    return bytes(cv2.imencode(".png", gray_or_bgr, _PNG)[1])
+
+
+def _with_chunk(png: bytes, kind: bytes, data: bytes) -> bytes:
+    chunk = struct.pack(">I", len(data)) + kind + data + struct.pack(">I", zlib.crc32(kind + data))
     return png[:-_END_BYTES] + chunk + png[-_END_BYTES:]
 
 

@@ -5,7 +5,7 @@ import { COMPOSITE, FILL_HOLES, GAUSSIAN, GROW, MATTE, WITHOUT_OBJECT } from './
 const BACKGROUNDS = ['transparent', 'original', 'blur', 'color', 'file', 'grayscale'];
 const TARGETS = ['matte', 'ping', 'pong', 'spare']; // textures with an opacity. Each pass of an edit reads one, and writes another.
 const SMALL = ['holed', 'filled', 'blurred']; // textures with the reduced frame
-const UNITS = ['frame', 'mask', 'kept', 'backdrop', 'stored', ...TARGETS, ...SMALL];
+const UNITS = ['frame', 'mask', 'kept', 'backdrop', 'stored', 'colors', ...TARGETS, ...SMALL];
 const GROW_STEP = 5; // most pixels in one pass
 
 // The server uses the same values.
@@ -71,6 +71,7 @@ export class Compositor {
     this.#upload('frame', image);
     this.#upload('mask', mask);
     if (mask.matte) this.#upload('stored', mask.matte);
+    if (mask.colors) this.#upload('colors', mask.colors);
     this.maskSize = [mask.width, mask.height];
     this.drawn = null;
     this.draw();
@@ -227,6 +228,7 @@ export class Compositor {
     UNITS.forEach((name, unit) => gl.uniform1i(at(name), unit));
     gl.uniform2f(at('size'), ...this.size);
     gl.uniform1f(at('threshold'), this.look.threshold);
+    gl.uniform1i(at('isKeyed'), this.shown[0].mask.colors ? 1 : 0);
     setUniforms(at);
     gl.drawArrays(gl.TRIANGLES, 0, 3);
   }

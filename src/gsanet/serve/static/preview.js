@@ -6,14 +6,17 @@ const GROUP = 24; // frames in one request
 const DECODED = 40; // frames in memory as pixels, the last ones
 const EXACT = { colorSpaceConversion: 'none', premultiplyAlpha: 'none' };
 
-const MATTE_CHUNK = 0x6d615445; // "maTE"
+const CHUNKS = { maTE: ['matte', 'image/png'], coLR: ['colors', 'image/jpeg'] }; // private PNG chunk -> property and file type
 
-/** The pixels of a mask file, exactly as stored. Its property `matte` is the opacity; earlier releases have it as alpha. */
+/**
+ * The pixels of a mask file, exactly as stored. Its property `matte` is the opacity; earlier releases have it as alpha.
+ * Before a plain backdrop, its property `colors` has the colors of the cut-out.
+ */
 export async function decodeMask(blob) {
   const mask = await createImageBitmap(blob, EXACT), bytes = new DataView(await blob.arrayBuffer());
   for (let at = 8; at < bytes.byteLength; at += 12 + bytes.getUint32(at)) { // a PNG chunk has a length, a type, data and a CRC
-    if (bytes.getUint32(at + 4) !== MATTE_CHUNK) continue;
-    mask.matte = await createImageBitmap(blob.slice(at + 8, at + 8 + bytes.getUint32(at), 'image/png'), EXACT);
+    const [name, type] = CHUNKS[String.fromCharCode(...new Uint8Array(bytes.buffer, at + 4, 4))] ?? [];
+    if (name) mask[name] = await createImageBitmap(blob.slice(at + 8, at + 8 + bytes.getUint32(at), type), EXACT);
   }
   return mask;
 }
@@ -116,6 +119,7 @@ export class Preview {
         decoded.delete(oldest);
         image?.close(); // undefined while it is loaded
         mask?.matte?.close();
+        mask?.colors?.close();
         mask?.close();
       }
     }

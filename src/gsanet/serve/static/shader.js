@@ -19,6 +19,7 @@ uniform sampler2D frame, mask, kept, backdrop, blurred;
 uniform sampler2D stored, matte, edited; // the opacity: from the server, of the kept objects, and after the edits
 uniform vec2 size;         // of the image, in pixels
 uniform float threshold;
+uniform bool isKeyed;      // whether the server has keyed a plain backdrop
 
 // Half the width of the band around the border in which the color of the object is estimated, in pixels.
 float band() { return max(3.0, max(size.x, size.y) / 107.0); }
@@ -114,6 +115,7 @@ uniform vec2 backdropSize; // part of the backdrop that is shown
 uniform int background;    // 0 transparent, 1 original, 2 blur, 3 color, 4 image or video, 5 grayscale
 uniform vec4 steady;       // part of the blurred frame that fills the result
 uniform sampler2D grown;   // the opacity, grown by the width of the outline
+uniform sampler2D colors;  // of a keyed object, without the tint of its backdrop
 uniform vec3 color, tint, outline;
 uniform float lineWidth;   // of the outline in pixels; 0 without one
 uniform float tinted, dimmed, inverted, split;
@@ -125,10 +127,9 @@ float alphaAt(vec2 at) { return abs(inverted - texture(edited, at).r); }
 
 vec2 spiral(int i, float count) { return sqrt(float(i) / count) * vec2(cos(float(i) * 2.39996), sin(float(i) * 2.39996)); }
 
-// Color of the object itself. Pixels at its border also contain some of the old background.
-vec3 objectColor(vec3 original, float editedAlpha) {
-  float alpha = texture(matte, place).r;
-  if (background == 1 || inverted > 0.0 || editedAlpha <= 0.0 || alpha <= 0.0 || alpha >= 1.0) return original;
+// Color of the object in a pixel at its border, which also contains some of the old background.
+vec3 unmixed(vec3 original, float alpha) {
+  if (alpha >= 1.0) return original;
   vec4 object = vec4(0.0), behind = vec4(0.0);
   for (int i = 0; i < 40; i++) {
     vec2 near = place + spiral(i, 40.0) * 2.0 * band() / size;
@@ -138,8 +139,15 @@ vec3 objectColor(vec3 original, float editedAlpha) {
     behind += near4 * (1.0 - covered) * (1.0 - covered);
   }
   vec3 own = object.rgb / max(object.a, 1e-4), old = behind.rgb / max(behind.a, 1e-4);
-  own = clamp(own + alpha * (original - alpha * own - (1.0 - alpha) * old), 0.0, 1.0);
-  return mix(own, original, max(0.0, editedAlpha - alpha) / ((1.0 - alpha) * editedAlpha)); // added opacity shows the old background
+  return clamp(own + alpha * (original - alpha * own - (1.0 - alpha) * old), 0.0, 1.0);
+}
+
+vec3 objectColor(vec3 original, float editedAlpha) {
+  float alpha = texture(matte, place).r;
+  if (background == 1 || inverted > 0.0 || editedAlpha <= 0.0 || alpha <= 0.0) return original;
+  vec3 own = isKeyed ? texture(colors, place).rgb : unmixed(original, alpha);
+  if (editedAlpha <= alpha) return own;
+  return mix(own, original, (editedAlpha - alpha) / ((1.0 - alpha) * editedAlpha)); // added opacity shows the old background
 }
 
 vec3 behind(vec3 original) {
