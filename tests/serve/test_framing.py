@@ -5,7 +5,8 @@ from unittest.mock import patch
 import numpy as np
 import pytest
 
-from gsanet.serve.framing import crops_around, placed
+from gsanet.results.framing import placed
+from gsanet.serve.framing import crops_around
 from gsanet.serve.preview_options import ExportOptions
 from gsanet.serve.previews import PreviewFrame
 

@@ -53,6 +53,8 @@ def segment_to_file(
     aspect: str | None = None,
     outline: str | Sequence[int] | None = None,
     outline_width: float | None = None,
+    scale: float = 1,
+    move: Sequence[float] = (0, 0),
     blur: int | None = None,
     overwrite: bool = False,
     start: float | str = 0.0,
@@ -71,7 +73,8 @@ def segment_to_file(
         save: what the file shows: ``cutout``, ``overlay``, ``composite``, ``masks`` or ``matte``. If None, the
             composite if there is a *background*, else the cut-out, or the overlay in MP4, which has no transparency.
         background: of the composite (:func:`gsanet.results.background.open_background`).
-        grow, feather, invert, crop, aspect, outline, outline_width, blur: see :class:`gsanet.results.edits.Edits`.
+        grow, feather, invert, crop, aspect, outline, outline_width, scale, move, blur: see
+            :class:`gsanet.results.edits.Edits`.
         overwrite: whether to replace an existing file.
         start, end, every: the frames to segment, as in :func:`gsanet.open_clip`.
         progress: called with the number of finished frames and the number of all frames, if it is known.
@@ -86,7 +89,7 @@ def segment_to_file(
     """
     edits = Edits.from_python(
         grow=grow, feather=feather, invert=invert, crop=crop, aspect=aspect, outline=outline,
-        outline_width=outline_width, blur=blur,
+        outline_width=outline_width, scale=scale, move=move, blur=blur,
     )  # fmt: skip
     chosen = None if background is None else str(prompt_text(background))
     clip = open_clip(source, start=start, end=end, every=every)
@@ -116,6 +119,8 @@ def remove(
     aspect: str | None = None,
     outline: str | Sequence[int] | None = None,
     outline_width: float | None = None,
+    scale: float = 1,
+    move: Sequence[float] = (0, 0),
     **changes: Unpack[OptionChanges],
 ) -> Data:
     """Cuts out the most prominent object. The result has the type of *data*.
@@ -130,7 +135,8 @@ def remove(
     Args:
         segmenter: the default one if None. It is loaded once per process.
         overwrite: whether to replace an existing file, if *data* is a path.
-        grow, feather, invert, crop, aspect, outline, outline_width: see :class:`gsanet.results.edits.Edits`.
+        grow, feather, invert, crop, aspect, outline, outline_width, scale, move: see
+            :class:`gsanet.results.edits.Edits`.
         changes: options that replace those of the segmenter, such as ``masks`` or ``hint``.
 
     Raises:
@@ -146,6 +152,8 @@ def remove(
         aspect=aspect,
         outline=outline,
         outline_width=outline_width,
+        scale=scale,
+        move=move,
     )
     if isinstance(data, str | os.PathLike):
         source = Path(data)

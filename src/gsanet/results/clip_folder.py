@@ -165,6 +165,8 @@ def segment_to_folder(
     aspect: str | None = None,
     outline: str | Sequence[int] | None = None,
     outline_width: float | None = None,
+    scale: float = 1,
+    move: Sequence[float] = (0, 0),
     blur: int | None = None,
     existing: Existing = "error",
     start: float | str = 0.0,
@@ -181,7 +183,8 @@ def segment_to_folder(
         segmenter: the default one if None.
         save: outputs (:data:`gsanet.results.writer.KINDS`), as a list or as text with commas.
         background: of a ``composite`` (:func:`gsanet.results.background.open_background`). It adds this output.
-        grow, feather, invert, crop, aspect, outline, outline_width, blur: see :class:`gsanet.results.edits.Edits`.
+        grow, feather, invert, crop, aspect, outline, outline_width, scale, move, blur: see
+            :class:`gsanet.results.edits.Edits`.
         existing: how to handle existing results: ``error``, ``overwrite``, or ``resume``, which keeps them if source
             and settings are the same. It also continues a stopped run, except with *watch*, which needs slot maps.
         start, end: time range to segment, in seconds or as ``1:02.5``.
@@ -203,7 +206,7 @@ def segment_to_folder(
         )
     edits = Edits.from_python(
         grow=grow, feather=feather, invert=invert, crop=crop, aspect=aspect, outline=outline,
-        outline_width=outline_width, blur=blur,
+        outline_width=outline_width, scale=scale, move=move, blur=blur,
     )  # fmt: skip
     kinds = parse_outputs(save, background, edits)
     background = check_background(prompt_text(background))

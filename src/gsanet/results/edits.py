@@ -1,4 +1,4 @@
-"""Edits of a cut-out: its edge, an outline, its crop and the blur behind it. Masks and annotations stay as they are."""
+"""Edits of a cut-out: its edge, outline, crop and place, and what lies behind it. Masks and annotations stay."""
 
 import re
 from collections.abc import Iterable, Sequence
@@ -15,7 +15,7 @@ from pydantic import Field
 from gsanet.segment.matting.overlay import TINT_WEIGHT
 from gsanet.segment.object_choice import prompt_text
 from gsanet.utils.colors import parse_color
-from gsanet.utils.config import config_dataclass
+from gsanet.utils.config import config_dataclass, parse_config
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import bounding_box
 from gsanet.utils.types import ImageArray
@@ -24,6 +24,8 @@ from gsanet.video.color.yuv import Pixels, filled_like, planes_of, with_planes
 
 Box = tuple[int, int, int, int]
 """x, y, width and height in pixels of the frame."""
+
+Shift = Annotated[float, Field(ge=-2, le=2)]
 
 BLUR, DEFAULT_BLUR = "blur", 10
 """Name of the blurred background, and its usual strength."""
@@ -62,6 +64,10 @@ class Edits:
     """Width of this line in pixels; 1/300 of the long side of the frame if missing."""
     blur: Annotated[int, Field(ge=1, le=100)] | None = None
     """Strength of the background `blur`; 10 if missing. It looks the same at every resolution."""
+    scale: Annotated[float, Field(ge=0.1, le=4)] = 1
+    """Size of the subject on its background. It is scaled around the middle of the lower border of the result."""
+    move: tuple[Shift, Shift] = (0, 0)
+    """Moves the subject to the right and down, as fractions of the width and the height of the result."""
 
     def __post_init__(self) -> None:
         if self.aspect is not None and not 1 / _MAX_RATIO <= (self.ratio or 0) <= _MAX_RATIO:
@@ -77,11 +83,17 @@ class Edits:
     @classmethod
     def from_python(cls, outline: str | Sequence[int] | None = None, **edits: Any) -> "Edits":
         """Edits from the arguments of a function, which may have a color as (red, green, blue)."""
-        return Edits(outline=prompt_text(outline), **edits)
+        return parse_config(Edits, {"outline": prompt_text(outline), **edits})
 
     def given(self) -> dict[str, Any]:
-        """The edits that differ from their defaults, by name."""
-        return {field.name: value for field in fields(Edits) if (value := getattr(self, field.name))}
+        """The edits that differ from their defaults, by name, as JSON types."""
+        changed = {own.name: value for own in fields(Edits) if (value := getattr(self, own.name)) != own.default}
+        return {name: list(value) if isinstance(value, tuple) else value for name, value in changed.items()}
+
+    @property
+    def changes_place(self) -> bool:
+        """Whether the subject is scaled or moved."""
+        return self.scale != 1 or any(self.move)
 
     @property
     def changes_alpha(self) -> bool:

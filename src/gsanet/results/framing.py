@@ -142,6 +142,15 @@ def choose_crop(frames: Sequence[Sequence[Box]], shot_numbers: Iterable[int], cl
     return crops_by_shot(frames, shots, edits.ratio / pixel_aspect, float(clip.fps), edits.reach)
 
 
+def placed(crop: Box, edits: Edits) -> Box:
+    """The crop that shows the subject with the edits ``scale`` and ``move``. The page uses the same formula."""
+    x, y, width, height = crop
+    new_width, new_height = width / edits.scale, height / edits.scale
+    left = x + (width - new_width) / 2 - edits.move[0] * new_width
+    top = y + height - new_height - edits.move[1] * new_height
+    return round(left), round(top), max(1, round(new_width)), max(1, round(new_height))
+
+
 def fit_inside(box: Box, size: tuple[int, int]) -> Box:
     """A *box*, reduced around its center and moved until it lies in a frame of *size* (H,W)."""
     x, y, width, height = box

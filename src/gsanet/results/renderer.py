@@ -4,7 +4,6 @@ The order is: cut-out, edits of its edge, crop, tint, outline, background. Each 
 the decoder. A video whose encoder takes these planes never becomes RGB.
 """
 
-from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import cached_property
 
@@ -13,9 +12,9 @@ from av.video.reformatter import VideoReformatter
 from numpy.typing import NDArray
 
 from gsanet.results.background import Background
-from gsanet.results.edits import NO_EDITS, Box, Edits, draw_outline, edit_matte, tinted, with_alpha
+from gsanet.results.edits import NO_EDITS, Edits, draw_outline, edit_matte, tinted, with_alpha
 from gsanet.results.frame_background import FrameBackground
-from gsanet.results.framing import Crop, box_at, crop_size, cut, cut_layer
+from gsanet.results.framing import Crop, box_at, crop_size, cut, cut_layer, placed
 from gsanet.results.ground_truth import Truth
 from gsanet.results.panel import panel
 from gsanet.segment.matting.alpha import AnyRegion, matte
@@ -42,8 +41,6 @@ class Renderer:
     crop: Crop | None = None
     size: tuple[int, int] | None = None
     """(h,w) to which the crop is scaled; that of its largest box if None."""
-    place: Callable[[Box], Box] | None = None
-    """Changes the box of each frame, to scale and move the subject on its background."""
     tint: str | None = None
     truth: Truth | None = None
     """Ground truth for the panel."""
@@ -56,6 +53,8 @@ class Renderer:
     _converted: tuple[ImageArray, YuvImage] | None = field(default=None, init=False)
 
     def __post_init__(self) -> None:
+        if self.crop is None and self.edits.changes_place:
+            self.crop = (0, 0, self.clip.width, self.clip.height)
         self.size = self.size or (crop_size(self.crop) if self.crop else None)
 
     def __call__(self, result: FrameResult) -> "RenderedFrame":
@@ -81,7 +80,7 @@ class RenderedFrame:
         self.result, self._renderer, self._edits, self._tiles = result, renderer, renderer.edits, tiles
         self._unconverted = result.copy_with()  # reading the image of a result drops its planes
         self._unplaced = box_at(renderer.crop, result.index)
-        self._box = renderer.place(self._unplaced) if renderer.place and self._unplaced else self._unplaced
+        self._box = placed(self._unplaced, self._edits) if self._unplaced else None
         height, width = renderer.clip.height, renderer.clip.width
         if self._box == (0, 0, width, height) and renderer.size == (height, width):
             self._box = None

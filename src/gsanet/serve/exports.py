@@ -29,7 +29,7 @@ from gsanet.runtime.load import resolve_device
 from gsanet.segment import FrameResult, Segmenter
 from gsanet.segment.result import result_from_masks
 from gsanet.serve import social
-from gsanet.serve.framing import crops_around, placed
+from gsanet.serve.framing import crops_around
 from gsanet.serve.job import RESULTS, STORED, ServedJob
 from gsanet.serve.preview_options import NO_CUTOUT, ExportOptions
 from gsanet.serve.previews import SOUND, decode_mask, read_mask, write_sound
@@ -154,8 +154,8 @@ def _write_cutout(
         pixel_aspect = Fraction(1) if export.social else clip.pixel_aspect
         background = FrameBackground() if text == "original" else open_background(text, pixel_aspect, export.blur)
         source = SourceColors.of(clip) if export.format == "prores" else None
-        scaled, place = limited_size(size, int(long_side)), partial(placed, export=export)
-        renderer = Renderer(clip, export, background, crops, scaled, place, export.tint, source=source)
+        scaled = limited_size(size, int(long_side))
+        renderer = Renderer(clip, export, background, crops, scaled, export.tint, source=source)
         with open_file(long_side) as file:
             results = _results(job, export, clip, on_frame)
             write_targets(results, clip, [Target(file, None, renderer)], "composite", None, start=start)

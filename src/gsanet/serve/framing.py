@@ -38,15 +38,6 @@ def crops_around(
     return crops_by_shot(boxes, shots, ratio, fps, export.reach, stands)
 
 
-def placed(crop: Box, export: ExportOptions) -> Box:
-    """The crop that shows the subject with the options ``scale`` and ``move``. The page uses the same formula."""
-    x, y, width, height = crop
-    new_width, new_height = width / export.scale, height / export.scale
-    left = x + (width - new_width) / 2 - export.move[0] * new_width
-    top = y + height - new_height - export.move[1] * new_height
-    return round(left), round(top), max(1, round(new_width)), max(1, round(new_height))
-
-
 def _ratio(export: ExportOptions, own: float, pixel_aspect: float) -> float:
     """Columns per row of the crop, for content that has the ratio *own*."""
     shown, widest = export.ratio or own * pixel_aspect, SIDES[1] / SIDES[0]

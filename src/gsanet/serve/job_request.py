@@ -34,6 +34,7 @@ _RESTRICTED_TYPES: dict[str, Any] = {
 
 _FIRST_LINES = {
     "commercial": "Use the model free, whose weights allow commercial use. Corrections and downloads keep it.",
+    "move": "Move the subject right and down, by fractions of the width and height of the result: [0.3, 0].",
     "save": 'Results to write, as a list: ["overlay", "masks"].',
     "scales": "Run the network at several sizes and average the results: a list of multiples of `size`.",
 }
@@ -99,7 +100,12 @@ def validate_request(values: Mapping[str, Any], *, background_file: bool = False
     options = preset(checked.quality, {name: getattr(checked, name) for name in values if name in _ALLOWED})
     resolved = vars(checked) | {name: value for name, value in options.to_dict().items() if name in _ALLOWED}
     resolved |= {"save": list(save), "background": "file" if background_file else background or BLUR}
-    return JobRequest(options, span, save, background, resolved, Edits(**checked.given()))
+    return JobRequest(options, span, save, background, resolved, requested_edits(values))
+
+
+def requested_edits(values: Mapping[str, Any]) -> Edits:
+    """The edits among the options of a request. Raises a GsanetError if one has a wrong value."""
+    return parse_config(Edits, {edit.name: values[edit.name] for edit in fields(Edits) if edit.name in values})
 
 
 def schema(option_help: Mapping[str, str]) -> dict[str, Any]:

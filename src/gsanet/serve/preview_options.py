@@ -19,7 +19,6 @@ ONE_FRAME = ("png", "jpg", "maps")
 NO_CUTOUT = ("masks", "coco", "maps")
 """Formats that show no cut-out."""
 
-Shift = Annotated[float, Field(ge=-2, le=2)]
 ObjectIds = Annotated[tuple[NonNegativeInt, ...], Field(max_length=65_536)]
 
 
@@ -55,10 +54,6 @@ class ExportOptions(Edits, _Format):
     """First time of the clip to include, in seconds."""
     end: PositiveFloat | None = None
     """Time at which the export ends, in seconds."""
-    scale: Annotated[float, Field(ge=0.1, le=4)] = 1
-    """Size of the subject on its background. It is scaled around the middle of the lower border of the result."""
-    move: tuple[Shift, Shift] = (0, 0)
-    """Moves the subject to the right and down, as fractions of the width and the height of the result."""
     per_object: bool = False
     """Write one file for each object, into `objects.zip`."""
 
@@ -76,12 +71,12 @@ def export_options(values: Mapping[str, Any], *, background_file: bool = False) 
         check_color("background", options.background, "transparent", "original", "blur", "grayscale")
     check_color("tint", options.tint)
     advice = f"choose another format than {options.format}"
+    if options.format in NO_CUTOUT and (options.per_object or options.changes_place):
+        raise GsanetError(f"per_object, scale and move need a cut-out: {advice}")
     # Clients send the look of their cut-out with every format.
     replace(options, aspect=None, outline=None, outline_width=None).require_cutout(
         options.format not in NO_CUTOUT, advice
     )
-    if options.format in NO_CUTOUT and (options.per_object or options.scale != 1 or any(options.move)):
-        raise GsanetError(f"per_object, scale and move need a cut-out: {advice}")
     if options.social and options.format != "mp4":
         raise GsanetError(f"social needs the format mp4, got {options.format}")
     if options.format in ("jpg", "mp4") and options.background == "transparent":

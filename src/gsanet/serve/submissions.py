@@ -8,13 +8,14 @@ from math import inf
 from pathlib import Path
 from typing import Any, TypeVar
 
-from gsanet.results.edits import Box, Edits
+from gsanet.results.edits import Box
+from gsanet.results.framing import placed
 from gsanet.results.hard_links import link_or_copy
 from gsanet.serve.correction_options import Correction, Corrections
-from gsanet.serve.framing import crops_around, placed
+from gsanet.serve.framing import crops_around
 from gsanet.serve.job import AFTER, BEFORE, EARLIER_MASKS, EARLIER_PREVIEW, MASKS, RESULTS, STORED, ServedJob
 from gsanet.serve.job_queue import JobQueue
-from gsanet.serve.job_request import RenderOptions
+from gsanet.serve.job_request import RenderOptions, requested_edits
 from gsanet.serve.limits import RequestError
 from gsanet.serve.preview_options import ONE_FRAME, ExportOptions, export_options
 from gsanet.serve.previews import PREVIEW, PreviewFrame, read_mask
@@ -54,7 +55,7 @@ def submit_clip(queue: JobQueue, job: ServedJob, form: UploadForm) -> None:
     else:
         raise RequestError(f"the form has no clip: send it as the part file, such as {EXAMPLE}", 422)
     _take_background(queue, job, form)
-    if job.watch and (names := [field.name for field in fields(Edits) if job.options.get(field.name)]):
+    if job.watch and (names := [*requested_edits(job.options).given()]):
         raise RequestError(f"{names[0]} does not change a preview: give it to its export", 422)
     _check_length(job, queue.limits.max_seconds)  # it validates the options, too
     queue.submit(job)
