@@ -131,6 +131,7 @@ def template(tiny_frames, short_clip, tiny_weights, tmp_path_factory):
         shutil.copytree(folder / "out/cow", folder / copy / "cow")
     shutil.copytree(folder / "DATA/DAVIS_test", folder / "GT")
     shutil.copy(folder / "frames/00000.png", folder / "beach.jpg")
+    shutil.copy(folder / "frames/00000.png", folder / "title.png")
     for subfolder in ("clips", "runs/a", "runs/b", "runs/images", "runs/mine", "experiments"):
         (folder / subfolder).mkdir(parents=True)
     for clip in ("holiday.mp4", "shot.mp4", "clip.mp4", "clips/a.mp4"):

@@ -26,3 +26,13 @@ def test_results_are_written_again(gsanet, short_clip, tiny_weights, tmp_path):
 def test_a_shape_after_crop_names_its_option(gsanet, short_clip, tmp_path):
     message = "gsanet: --crop takes no value: write --crop --aspect 1:1\n"
     assert gsanet("segment", short_clip, "-o", tmp_path / "a.webp", "--crop", "1:1") == (1, "", message)
+
+
+def test_place_and_layer_reach_the_results(gsanet, short_clip, tiny_weights, tmp_path):
+    segment = ("segment", short_clip, "-o", tmp_path, "--model", tiny_weights, "--end", 0.5)
+    code, _, err = gsanet(*segment, "--behind", short_clip, "--scale", 0.5, "--move", "-0.25,0")
+    assert code == 0, err
+    edits = json.loads((tmp_path / "short" / "summary.json").read_text())["edits"]
+    assert edits == {"scale": 0.5, "move": [-0.25, 0], "behind": str(short_clip)}
+    assert "has the new layer" in gsanet("correct", tmp_path, "--behind", short_clip)[1]
+    assert "--move takes two fractions" in gsanet(*segment, "--move", "left")[2]

@@ -64,7 +64,7 @@ def live(
     from gsanet.utils.latest import LatestValue
     from gsanet.video.open_clip import open_camera, open_clip
 
-    text = Edits(blur=blur).background_or_blur(background) or (BLUR if virtual_camera else TRANSPARENT)
+    text = Edits(blur=blur).choose_background(background) or (BLUR if virtual_camera else TRANSPARENT)
     if virtual_camera and text == TRANSPARENT:
         raise GsanetError("a virtual camera has no transparency: choose another --background")
     size = None if camera_size is None else _parse_size(camera_size)
@@ -72,7 +72,7 @@ def live(
     check_private(options)
     clip = open_camera(source, size=size, fps=camera_fps) if size or camera_fps is not None else open_clip(source)
     frames, demand, warnings_at_start = LatestValue[LiveImage](), Demand(), len(clip.warnings)
-    behind = open_background(text, clip.pixel_aspect, blur)
+    behind = open_background(text, clip.pixel_aspect, blur, clip.add_note)
     with (
         handle_stop("stopped"),
         serve_frames(frames, clip.fps, port, on_demand=demand.request) as address,

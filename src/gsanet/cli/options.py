@@ -76,9 +76,10 @@ def edits(
     outline_width: Annotated[
         float | None, typer.Option(metavar="PIXELS", show_default="1/300 of the long side")
     ] = None,
-    scale: Annotated[float, typer.Option(metavar="FACTOR")] = 1,
+    scale: Annotated[float, typer.Option(metavar="X")] = 1,
     move: Annotated[str, typer.Option(metavar="RIGHT,DOWN")] = "0,0",
     blur: Annotated[int | None, typer.Option(metavar="1..100", show_default="10")] = None,
+    behind: Annotated[str | None, typer.Option(metavar="FILE", show_default="none")] = None,
 ) -> Any:
     """Edits of cut-outs, as :class:`~gsanet.results.edits.Edits`.
 
@@ -90,9 +91,11 @@ def edits(
         aspect: Shape of the result, such as 1:1 or 9:16. Without --crop, the largest such box follows the subject.
         outline: Draw a line in this color around the subject, such as white or #ffcc00.
         outline_width: Width of this line. At most 200.
-        scale: Size of the subject, from 0.1 to 4. It is scaled around the middle of the lower border.
+        scale: Size of the subject, as a factor from 0.1 to 4. It is scaled around the middle of the lower border.
         move: Move the subject by fractions of the width and height of the result: 0.25,0 is a quarter to the right.
         blur: Strength of `--background blur`, which it also chooses. 30 hides a face in a close-up.
+        behind: An image or video with transparency, such as a title, between the subject and its background. The
+            default background is then the clip itself.
     """
     from gsanet.results.edits import Edits
 
@@ -102,7 +105,7 @@ def edits(
         raise GsanetError(f"--move takes two fractions of the result, such as 0.25,-0.1, got {move!r}") from None
     return Edits(
         grow=grow, feather=feather, invert=invert, crop=crop, aspect=aspect, outline=outline,
-        outline_width=outline_width, scale=scale, move=(right, down), blur=blur,
+        outline_width=outline_width, scale=scale, move=(right, down), blur=blur, behind=behind,
     )  # fmt: skip
 
 

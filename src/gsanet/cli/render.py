@@ -50,7 +50,7 @@ def render(
         folder: Results of gsanet segment, with masks.
         out: A file or a folder, as for gsanet segment. Without it, the results themselves change, and other edits
             change all their cut-outs.
-        background: New background: a color, an image, a video, blur, grayscale, or transparent.
+        background: New background: a color, an image, a video, original, blur, grayscale, or transparent.
         save: What to write, separated by commas.
         overwrite: Replace existing files and cut-outs.
         clip: The clip, if it has moved.

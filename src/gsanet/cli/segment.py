@@ -89,7 +89,7 @@ def segment(
         resume: Skip clips that are finished, and continue the others where they stopped.
         overwrite: Replace existing results.
         background: New background, in a folder for `--save composite`: a color (#00ff00; green is that of green
-            screens, 0,177,64), an image, a video, blur, grayscale, or transparent.
+            screens, 0,177,64), an image, a video, original, blur, grayscale, or transparent.
         keep_location: Keep the place of the recording in videos and photos. Dates, titles and chapters are always kept.
         preview: Show small frames in the terminal, with the object tinted. Clips are then segmented one at a time.
         truth: Ground truth to show in `--save panel`: FOLDER/holiday/00000.png or FOLDER/holiday/GT/00000.png, named
@@ -123,7 +123,7 @@ def segment(
         raise GsanetError(
             f"--mask shows an object of one clip, and there are {len(clip_specs)}: segment them one by one"
         )
-    inputs = input_files(clip_specs, background, truth, arguments.get("flow"), *mask_files(masks))
+    inputs = input_files(clip_specs, background, edits.behind, truth, arguments.get("flow"), *mask_files(masks))
     with protect_inputs(inputs), printed_notes():
         if is_output_file(out) and not is_url(out):
             if used := [name for name in _FOLDER_OPTIONS if context.params[name]]:
@@ -137,7 +137,7 @@ def segment(
                 model=model,
                 arguments=arguments,
                 save=parse_outputs(save, background, edits),
-                background=check_background(background),
+                background=check_background(background, edits),
                 existing="overwrite" if overwrite else "resume" if resume else "error",
                 working_directory=str(Path.cwd()),
                 truth=None if truth is None else str(truth),
@@ -220,6 +220,7 @@ def correct(
     folder: Annotated[str, typer.Argument(metavar="FOLDER")],
     clip: Annotated[str | None, typer.Option(metavar="CLIP", show_default="where it was")] = None,
     background: Annotated[str | None, typer.Option(metavar="WHAT", show_default="where it was")] = None,
+    behind: Annotated[str | None, typer.Option(metavar="FILE", show_default="where it was")] = None,
     frames: Annotated[str | None, typer.Option(metavar="NAME,...", show_default="all edited masks")] = None,
     *,
     arguments: dict[str, Any],
@@ -233,6 +234,7 @@ def correct(
         folder: Results of gsanet segment, with masks.
         clip: The clip, if it has moved.
         background: The background of `--save composite`, if it has moved, or a new one.
+        behind: Its image or video behind the subject, if it has moved, or a new one.
         frames: Frames whose masks you edited, separated by commas. Only changed IDs and results of earlier
             releases need it.
     """
@@ -243,10 +245,13 @@ def correct(
 
     names = split_commas(frames or "")
     with handle_stop(f"stopped; {folder} is as it was"), frame_progress(Path(folder).resolve().name) as progress:
-        edited = correct_results(folder, clip=clip, frames=names, background=background, progress=progress, **arguments)
+        edited = correct_results(
+            folder, clip=clip, frames=names, background=background, behind=behind, progress=progress, **arguments
+        )
     files = find_masks(find_results(Path(folder)))
     done = "followed from" if any(read_stored_mask(files[name]).any() for name in edited) else "emptied only"
-    typer.echo(f"{folder}: {done} {shorten_list(edited)}" if edited else f"{folder}: has the new background")
+    changed = "background" if behind is None else "layer behind the subject"
+    typer.echo(f"{folder}: {done} {shorten_list(edited)}" if edited else f"{folder}: has the new {changed}")
 
 
 @command("gsanet demo", "gsanet demo --quality fast -o out")

@@ -7,13 +7,13 @@ _SEGMENT = """
 
   -o FILE             Transparent: .webm, .mov (ProRes), .webp, .gif, .png.
                       With a background: .mp4, .jpg. A FOLDER gets masks.
-  --background WHAT   A color, an image, a video, blur or grayscale.
-  --blur 1..100       Strength of the blurred background.
+  --background WHAT   A color, image, video, grayscale or blur (--blur 1..100).
+  --behind FILE       A transparent image or video behind the subject: a title.
   --grow PIXELS       Move the edge out, or in if negative; --feather softens.
   --outline COLOR     Draw a line around the subject; see --outline-width.
   --crop              Crop to one steady box around the subject.
   --aspect W:H        Shape of the result, such as 1:1 or 9:16.
-  --scale FACTOR      Size of the subject; --move 0.25,0 moves it to the right.
+  --scale X           Size of the subject; --move 0.25,0 moves it to the right.
   --invert            Keep the background, and drop the subject.
   --hint X,Y          Cut out the object at this pixel.
   --object WHICH      Cut out: largest, all, people or animals.

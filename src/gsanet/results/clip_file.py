@@ -56,6 +56,7 @@ def segment_to_file(
     scale: float = 1,
     move: Sequence[float] = (0, 0),
     blur: int | None = None,
+    behind: str | os.PathLike[str] | None = None,
     overwrite: bool = False,
     start: float | str = 0.0,
     end: float | str | None = None,
@@ -73,7 +74,7 @@ def segment_to_file(
         save: what the file shows: ``cutout``, ``overlay``, ``composite``, ``masks`` or ``matte``. If None, the
             composite if there is a *background*, else the cut-out, or the overlay in MP4, which has no transparency.
         background: of the composite (:func:`gsanet.results.background.open_background`).
-        grow, feather, invert, crop, aspect, outline, outline_width, scale, move, blur: see
+        grow, feather, invert, crop, aspect, outline, outline_width, scale, move, blur, behind: see
             :class:`gsanet.results.edits.Edits`.
         overwrite: whether to replace an existing file.
         start, end, every: the frames to segment, as in :func:`gsanet.open_clip`.
@@ -89,7 +90,7 @@ def segment_to_file(
     """
     edits = Edits.from_python(
         grow=grow, feather=feather, invert=invert, crop=crop, aspect=aspect, outline=outline,
-        outline_width=outline_width, scale=scale, move=move, blur=blur,
+        outline_width=outline_width, scale=scale, move=move, blur=blur, behind=behind,
     )  # fmt: skip
     chosen = None if background is None else str(prompt_text(background))
     clip = open_clip(source, start=start, end=end, every=every)
@@ -99,7 +100,7 @@ def segment_to_file(
     segmenter = (segmenter or Segmenter.from_pretrained()).with_options(**changes)
     if writer.name.has_id and not (segmenter.options.choice or segmenter.options.has_prompts):
         segmenter = segmenter.with_options(object=ALL)
-    with protect_inputs(input_files([source], chosen, *mask_files(segmenter.options.masks))):
+    with protect_inputs(input_files([source], chosen, behind, *mask_files(segmenter.options.masks))):
         written = writer.write(lambda images: segmenter.stream(clip, images=images), progress, segmenter)
     if on_file is not None:
         for path in written:

@@ -87,7 +87,7 @@ def segment_clip(
     settings = result_settings(segmenter, job, save, background, truth)
     settings["source_facts"] = source_fingerprint(job.source)
     clip = open_clip(job.source, **job.time_range.to_dict())
-    inputs = input_files([job.source], background, truth, options.flow, *mask_files(options.masks))
+    inputs = input_files([job.source], background, job.edits.behind, truth, options.flow, *mask_files(options.masks))
     with protect_inputs(inputs), nullcontext() if already_locked else lock_folders([job.folder]):
         if progress is not None:
             progress(0, clip.length)
@@ -168,6 +168,7 @@ def segment_to_folder(
     scale: float = 1,
     move: Sequence[float] = (0, 0),
     blur: int | None = None,
+    behind: str | os.PathLike[str] | None = None,
     existing: Existing = "error",
     start: float | str = 0.0,
     end: float | str | None = None,
@@ -183,7 +184,7 @@ def segment_to_folder(
         segmenter: the default one if None.
         save: outputs (:data:`gsanet.results.writer.KINDS`), as a list or as text with commas.
         background: of a ``composite`` (:func:`gsanet.results.background.open_background`). It adds this output.
-        grow, feather, invert, crop, aspect, outline, outline_width, scale, move, blur: see
+        grow, feather, invert, crop, aspect, outline, outline_width, scale, move, blur, behind: see
             :class:`gsanet.results.edits.Edits`.
         existing: how to handle existing results: ``error``, ``overwrite``, or ``resume``, which keeps them if source
             and settings are the same. It also continues a stopped run, except with *watch*, which needs slot maps.
@@ -206,10 +207,10 @@ def segment_to_folder(
         )
     edits = Edits.from_python(
         grow=grow, feather=feather, invert=invert, crop=crop, aspect=aspect, outline=outline,
-        outline_width=outline_width, scale=scale, move=move, blur=blur,
+        outline_width=outline_width, scale=scale, move=move, blur=blur, behind=behind,
     )  # fmt: skip
     kinds = parse_outputs(save, background, edits)
-    background = check_background(prompt_text(background))
+    background = check_background(prompt_text(background), edits)
     clip = parse_clip(source)
     if message := clip.missing_message:
         raise GsanetError(message)

@@ -10,7 +10,6 @@ from typing import Any
 import numpy as np
 
 from gsanet.results.corrector import Corrector
-from gsanet.results.edits import Edits
 from gsanet.results.folders import lock_folders
 from gsanet.results.ground_truth import PANELS
 from gsanet.results.stored_masks import FROM_OBJECTS, find_masks, read_stored_mask
@@ -21,7 +20,6 @@ from gsanet.segment.networks.load import Networks
 from gsanet.segment.options import Options
 from gsanet.segment.prompts.mask_frames import frame_index
 from gsanet.segment.prompts.user_prompts import Masks, with_removed
-from gsanet.utils.config import parse_config
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip
 from gsanet.video.inputs.image_sequence import shorten_list
@@ -50,6 +48,7 @@ def correct_results(
     clip: str | os.PathLike[str] | None = None,
     frames: Sequence[str] = (),
     background: str | os.PathLike[str] | None = None,
+    behind: str | os.PathLike[str] | None = None,
     device: str = "auto",
     matting: str | os.PathLike[str] | None = None,
     progress: Callable[[int, int | None], None] | None = None,
@@ -64,6 +63,7 @@ def correct_results(
         frames: names of the frames whose masks were edited; None to find them.
         background: where the background of a ``composite`` is now, or another one; None if it has not moved. Another
             one needs no edited mask.
+        behind: the same for its layer behind the subject.
         device: as for :class:`gsanet.Segmenter`.
         matting: likewise. Cut-outs of another network than the packaged one need it again.
         progress: called with the number of finished frames and the number of all frames.
@@ -81,16 +81,17 @@ def correct_results(
     if unknown := [file.name for name, file in files.items() if name not in indices]:
         log.warning("not used, because no frame has this name: %s in %s", shorten_list(unknown, 3), masks)
     edited = _named_masks(opened, out, frames, indices) or _edited_masks(summary, out, files, indices)
-    if not edited and background is None:
+    changes_composite = background is not None or behind is not None
+    if not edited and not changes_composite:
         raise GsanetError(f"no mask in {masks} was edited: paint over one. Changed IDs need --frames 42,57")
     given = _given_frames(opened, summary)
     corrected = sorted({*edited, *summary.get("corrected", ()), *(n for n, index in indices.items() if index in given)})
     if missing := {*corrected} - indices.keys():
         raise GsanetError(f"{out} has no mask {min(missing)}.png, which was corrected before: restore it")
     outputs = _correctable_outputs(stored)
-    if background is not None and "composite" not in outputs:
+    if changes_composite and "composite" not in outputs:
         raise GsanetError(f"{out} has no composite: `gsanet segment --resume --save composite` adds it")
-    text, edits = None if background is None else str(background), parse_config(Edits, summary.get("edits") or {})
+    text, edits = None if background is None else str(background), stored.find_edits(behind)
     results = _follow_shots(stored, {indices[name] for name in edited}, {indices[name] for name in corrected})
     protected = [files[name] for name in corrected]
     with (

@@ -11,11 +11,12 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 from pydantic import Field
+from pydantic.json_schema import SkipJsonSchema
 
 from gsanet.segment.matting.overlay import TINT_WEIGHT
 from gsanet.segment.object_choice import prompt_text
 from gsanet.utils.colors import parse_color
-from gsanet.utils.config import config_dataclass, parse_config
+from gsanet.utils.config import Name, config_dataclass, parse_config
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import bounding_box
 from gsanet.utils.types import ImageArray
@@ -29,6 +30,9 @@ Shift = Annotated[float, Field(ge=-2, le=2)]
 
 BLUR, DEFAULT_BLUR = "blur", 10
 """Name of the blurred background, and its usual strength."""
+
+ORIGINAL = "original"
+"""Name of the background that is the clip itself."""
 
 _OUTLINE = 1 / 300
 """Default width of the outline, relative to the long side. The page uses the same value."""
@@ -68,6 +72,9 @@ class Edits:
     """Size of the subject on its background. It is scaled around the middle of the lower border of the result."""
     move: tuple[Shift, Shift] = (0, 0)
     """Moves the subject to the right and down, as fractions of the width and the height of the result."""
+    behind: SkipJsonSchema[Name | None] = None
+    """Path of an image or video with alpha. A composite shows it between the subject and the background.
+    The REST service takes it only as an upload."""
 
     def __post_init__(self) -> None:
         if self.aspect is not None and not 1 / _MAX_RATIO <= (self.ratio or 0) <= _MAX_RATIO:
@@ -122,15 +129,17 @@ class Edits:
         """Width of the outline in pixels, in frames of this *shape*."""
         return self.outline_width or max(shape[:2]) * _OUTLINE
 
-    def background_or_blur(self, background: str | None) -> str | None:
-        """The chosen *background*. A strength of the blur chooses that one.
+    def choose_background(self, background: str | None) -> str | None:
+        """The chosen *background*. A strength of the blur chooses that one. :attr:`behind` makes the clip the default.
 
         Raises:
             GsanetError: there is a strength, and another background.
         """
         if self.blur is not None and background not in (None, BLUR):
             raise GsanetError(f"blur is the strength of the background {BLUR}: leave it out, or the other background")
-        return background if self.blur is None else BLUR
+        if self.blur is not None:
+            return BLUR
+        return ORIGINAL if background is None and self.behind is not None else background
 
     def require_cutout(self, has_cutout: bool, advice: str) -> None:
         """Raises a GsanetError with this *advice* if there are edits, and no output shows them."""

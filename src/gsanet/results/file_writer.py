@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from gsanet.results.background import TRANSPARENT, check_background, open_background
+from gsanet.results.behind import open_behind
 from gsanet.results.edits import NO_EDITS, Edits
 from gsanet.results.file_names import FileName, warn_of_typos
 from gsanet.results.framing import Crop
@@ -65,7 +66,7 @@ class FileWriter:
         overwrite: bool,
         fps: Fraction | None,
     ) -> None:
-        path, background = Path(file), edits.background_or_blur(background)
+        path, background = Path(file), edits.choose_background(background)
         self._clip, self._edits, self._fps = clip, edits, fps
         self.content = content = choose_content(path, save, background, edits)
         self.name = FileName.parse(file, clip.name)
@@ -75,7 +76,7 @@ class FileWriter:
             names, exist = shorten_list([*map(str, existing)]), "exists" if len(existing) == 1 else "exist"
             raise GsanetError(f"{names} {exist} already: --overwrite replaces files (from Python overwrite=True)")
         _check_length(clip, path)
-        self._background = check_background(background) if content == "composite" else TRANSPARENT
+        self._background = check_background(background, edits) if content == "composite" else TRANSPARENT
         if background and content != "composite":
             warn_no_effect("--background" if edits.blur is None else "--blur", f"with --save {save}")
         size = H264.encoded_size(clip.width, clip.height)
@@ -117,8 +118,9 @@ class FileWriter:
             for id, crop in crops.items():
                 make_folder(name.path(id).parent)
                 output = OutputFile(name.path(id), clip, fps=self._fps, is_matte=self.content in _MATTES)
-                background = open_background(self._background, clip.pixel_aspect, edits.blur)
-                renderer = Renderer(clip, edits, background, crop, source=source)
+                background = open_background(self._background, clip.pixel_aspect, edits.blur, clip.add_note)
+                behind = open_behind(edits, clip.pixel_aspect, clip.add_note)
+                renderer = Renderer(clip, edits, background, crop, behind=behind, source=source)
                 targets.append(Target(stack.enter_context(output), id, renderer))
             write_targets(results, clip, targets, self.content, progress, segmenter)
         written = [target.output.path for target in targets]
@@ -160,7 +162,7 @@ def choose_content(file: Path, save: str | None, background: str | None = None, 
         raise GsanetError(
             f"cannot write {file}: end its name with {', '.join(CLIP_FORMATS)}; for a photo with {images}"
         )
-    transparent, background = is_transparent(suffix), edits.background_or_blur(background)
+    transparent, background = is_transparent(suffix), edits.choose_background(background)
     if save is not None:
         content = VIDEOS[save].content if save in VIDEOS else save
     elif background is not None:
@@ -171,6 +173,8 @@ def choose_content(file: Path, save: str | None, background: str | None = None, 
         raise GsanetError(f"{file} can show one of {', '.join(CONTENTS)}, not {save}: save the rest into a folder")
     if not transparent and (content == "cutout" or (content == "composite" and background == "transparent")):
         raise GsanetError(f"{file.suffix} has no transparency: choose .webm, .webp or .mov, or a background")
+    if edits.behind is not None and content != "composite":
+        raise GsanetError(f"behind changes only a composite: leave out --save {save}")
     edits.require_cutout(content in CUTOUTS, f"{file} shows the {content}; give a --background, or --save matte")
     return content
 

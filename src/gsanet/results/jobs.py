@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any, Literal, get_args
 
 from gsanet.compat.segment_summaries import predates_free_matting, release_of, settings_in_this_release
 from gsanet.results.background import DEFAULT_BACKGROUND, background_hash
+from gsanet.results.behind import behind_hash
 from gsanet.results.edits import NO_EDITS, Edits
 from gsanet.results.folders import journal_path, unique_folder_names
 from gsanet.results.ground_truth import PANELS, find_ground_truth
@@ -152,7 +153,7 @@ def skip_finished(
             continue
         settings = result_settings(segmenter, job, save, background, truth)
         # Early summaries describe whole clips and have no hashes.
-        default_hashes = {key: settings.get(key) for key in ("weights", "flow_hash", "background_hash")}
+        default_hashes = {key: settings.get(key) for key in ("weights", "flow_hash", "background_hash", "behind_hash")}
         stored = {"part": TimeRange().to_dict(), **default_hashes, **job.previous_summary}
         stored.setdefault("matting", PACKAGED if CUTOUTS & {*stored.get("saved", ())} else settings.get("matting"))
         if stored["matting"] == PACKAGED and segmenter.options.chosen_matting != segmenter.options.matting:
@@ -164,13 +165,17 @@ def skip_finished(
         has_moved = stored["background_hash"] and stored["background_hash"] == settings.get("background_hash")
         if "composite" in missing or has_moved:  # existing results have no other background
             stored.update({key: settings.get(key) for key in ("background", "background_hash")})
+        if (layer_hash := settings.get("behind_hash")) and layer_hash == job.previous_summary.get("behind_hash"):
+            stored["edits"] = {**stored["edits"], "behind": job.edits.behind}  # the file may have moved
         stored, settings = _without_folders(stored), _without_folders(settings)
         impossible = missing_sources(missing, job.folder, stored)
         if differences := _other_settings(settings_in_this_release(stored, settings), settings, impossible):
             message = f"{job.folder} was made with other settings ({differences}): --overwrite replaces it"
             if stored.get("corrected"):
                 message += f" and your corrections; --mask {job.folder / 'masks'} with another --out uses them"
-            if any(stored.get(key) != settings[key] for key in settings.keys() & {"edits", "background"}):
+            if any(
+                stored.get(key) != settings[key] for key in settings.keys() & {"edits", "background", "behind_hash"}
+            ):
                 message += f". `gsanet render {job.folder}` changes edits and backgrounds without segmenting"
             if len(jobs) == 1:
                 raise GsanetError(message)
@@ -212,8 +217,8 @@ def _other_settings(stored: Mapping[str, Any], settings: Mapping[str, Any], impo
         names[-1]: ["none" if value is None else value for value in values]
         for names, *values in diff_settings(stored, {**settings, "given": stored["given"]})
     }
-    if "background" in differences:
-        differences.pop("background_hash", None)
+    for name in differences.keys() & {"background", "behind"}:
+        differences.pop(f"{name}_hash", None)
     changed = [f"{name} {there} there, {here} now" for name, (there, here) in differences.items()]
     changed += [f"without {output}, which {reason}" for output, reason in sorted(impossible.items())]
     return "; ".join(changed)
@@ -229,7 +234,7 @@ def result_settings(
     """
     settings = {**mask_settings(segmenter, job.source), "part": job.time_range.to_dict()}
     if "composite" in save:
-        settings |= background_hash(background)
+        settings |= background_hash(background) | behind_hash(job.edits)
     if not CUTOUTS.isdisjoint(save):
         settings["matting"] = matting_hash(segmenter.options.chosen_matting, segmenter.networks.free_weights)
         settings["edits"] = job.edits.given()

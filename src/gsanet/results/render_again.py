@@ -29,7 +29,7 @@ log = logging.getLogger("gsanet")
 _MASKS = ("masks", "ids", "probability")
 """Outputs from which all others are made."""
 
-_OF_CUTOUTS = ("background", "background_hash", "matting", "matting_file", "edits", "crop_box")
+_OF_CUTOUTS = ("background", "background_hash", "behind_hash", "matting", "matting_file", "edits", "crop_box")
 """Keys of a summary that describe its cut-outs."""
 
 
@@ -71,7 +71,7 @@ def render(
         GsanetError: the results have no masks, their clip is missing, an output needs the network, or it exists.
     """
     chosen, stored = Edits.from_python(**edits), StoredResults.open(Path(folder), clip, matting, device)
-    text = chosen.background_or_blur(None if background is None else str(prompt_text(background)))
+    text = None if background is None else str(prompt_text(background))
     if out is not None and is_output_file(out):
         content = save if save is None or isinstance(save, str) else ",".join(save)
         writer = FileWriter(stored.clip, out, content, text, chosen, overwrite, stored.source.fps)
@@ -79,7 +79,7 @@ def render(
             raise GsanetError(f"{stored.folder} has no objects for {ID}: segment the clip with `--save masks,ids`")
         if writer.content in CUTOUTS:
             stored = _with_matting(stored)
-        with protect_inputs(input_files([stored.source], text, *find_masks(stored.folder).values())):
+        with protect_inputs(input_files([stored.source], text, chosen.behind, *find_masks(stored.folder).values())):
             written = writer.write(lambda images: stored.read(stored.clip), progress)
     elif ID in str(out):
         raise GsanetError(f"{ID} needs a file as --out, such as 'person{ID}.mov', and {out} is not one")
@@ -120,6 +120,9 @@ def _write_folder(
     is_other_clip = not in_place and bool(existing) and not _is_same_clip(stored, folder, existing)
     if is_other_clip:  # its outputs stay like files of the user
         existing = {OF_OTHER_CLIP: _MASKS}
+    if background is None and edits.behind and edits.blur is None and "composite" in stored.saved:
+        background = stored.find_background()  # the clip is the default only for results without a background
+    background = edits.choose_background(background)
     kinds = _choose_outputs(stored, existing, save, background, edits, in_place)
     if not overwrite and (replaced := sorted({*kinds} & {*existing.get("saved", ())})):
         raise GsanetError(f"{folder} has {', '.join(replaced)} already: --overwrite replaces them, or give an --out")

@@ -1,7 +1,7 @@
 """The one renderer: for files and folders of ``segment``, ``render`` and ``correct``, and for the server's downloads.
 
-The order is: cut-out, edits of its edge, crop, tint, outline, background. Each step works on RGB or on the planes of
-the decoder. A video whose encoder takes these planes never becomes RGB.
+The order is: cut-out, edits of its edge, crop and place, tint, outline, the layer behind it, background. All steps but
+that layer work on RGB or on the planes of the decoder. A video whose encoder takes these planes never becomes RGB.
 """
 
 from dataclasses import dataclass, field
@@ -12,6 +12,7 @@ from av.video.reformatter import VideoReformatter
 from numpy.typing import NDArray
 
 from gsanet.results.background import Background
+from gsanet.results.behind import BehindLayer
 from gsanet.results.edits import NO_EDITS, Edits, draw_outline, edit_matte, tinted, with_alpha
 from gsanet.results.frame_background import FrameBackground
 from gsanet.results.framing import Crop, box_at, crop_size, cut, cut_layer, placed
@@ -42,6 +43,8 @@ class Renderer:
     size: tuple[int, int] | None = None
     """(h,w) to which the crop is scaled; that of its largest box if None."""
     tint: str | None = None
+    behind: BehindLayer | None = None
+    """Between the subject and the background of the composite."""
     truth: Truth | None = None
     """Ground truth for the panel."""
     source: SourceColors | None = None
@@ -62,6 +65,11 @@ class Renderer:
         if self.reuses_tiles and self.clip.length != 1 and result.shot not in self._tiles:
             self._tiles = {result.shot: TileCache()}  # so a correction leaves the images of other shots as they are
         return RenderedFrame(self, result, self._tiles.get(result.shot))
+
+    @property
+    def keeps_frame(self) -> bool:
+        """Whether the composite is the frame itself, except where :attr:`behind` shows."""
+        return self.background == FrameBackground() and self.tint is None and self.edits.outline is None
 
     def background_like(self, colors: Pixels, background: ImageArray) -> Pixels:
         """A *background* in the kind of some *colors*. A color or a photograph is converted once."""
@@ -90,7 +98,7 @@ class RenderedFrame:
         if content not in ("cutout", "composite"):
             return getattr(self, content)
         renderer, pixels = self._renderer, self._unconverted.pixels
-        in_planes = isinstance(pixels, YuvImage) and file.takes(pixels, renderer.size)
+        in_planes = isinstance(pixels, YuvImage) and file.takes(pixels, renderer.size) and not renderer.behind
         whole_alpha, layer = self._layer_of(pixels) if in_planes else self._rgb_layer
         image = layer.packed() if content == "cutout" else self._on_background(whole_alpha, layer)
         if renderer.source is None or file.path.suffix.lower() != ".mov":
@@ -166,11 +174,26 @@ class RenderedFrame:
         return whole_alpha, layer
 
     def _on_background(self, whole_alpha: ImageArray, layer: Layer) -> Pixels:
+        renderer, background = self._renderer, self._background(whole_alpha, layer)
+        behind = renderer.behind.at(self.result.time, layer.alpha.shape[:2]) if renderer.behind else None
+        if background is None:
+            return (layer if behind is None else layer.over_layer(behind)).packed()
+        if behind is None:
+            return background if renderer.keeps_frame else layer.over(background)
+        composite = layer.over(behind.over(background))
+        if not renderer.keeps_frame:
+            return composite
+        # The estimated colors of the subject would draw a seam on its own background.
+        is_changed = (behind.alpha > 0) & (layer.alpha < 255)
+        return Layer(composite, is_changed * np.uint8(255)).over(background)
+
+    def _background(self, whole_alpha: ImageArray, layer: Layer) -> Pixels | None:
+        """The background in the kind and size of a *layer*; None if it is transparent."""
         result, box, size, background = self._unconverted, self._box, self._renderer.size, self._renderer.background
         if background is None:
-            return layer.packed()
+            return None
         if box and size and isinstance(background, FrameBackground):
-            behind = background.cropped(result, whole_alpha, box, size, self._unplaced or box, self._edits.invert)
+            image = background.cropped(result, whole_alpha, box, size, self._unplaced or box, self._edits.invert)
         else:  # it fills the crop
-            behind = background(result, layer.alpha)
-        return layer.over(self._renderer.background_like(layer.colors, behind))
+            image = background(result, layer.alpha)
+        return self._renderer.background_like(layer.colors, image)

@@ -14,8 +14,10 @@ import numpy as np
 
 from gsanet.compat.segment_summaries import may_lack_shots
 from gsanet.results.background import DEFAULT_BACKGROUND, background_hash, check_background
-from gsanet.results.edits import Edits
+from gsanet.results.behind import behind_hash
+from gsanet.results.edits import ORIGINAL, Edits
 from gsanet.results.folders import atomic_folder, copy_tree
+from gsanet.results.looped_clip import source_hash
 from gsanet.results.output_paths import is_output_of, may_be_output_of
 from gsanet.results.stored_masks import find_masks, read_results, read_stored_mask
 from gsanet.results.summary import hash_mask, matting_file
@@ -28,6 +30,7 @@ from gsanet.segment.matting.network import NONE, PACKAGED
 from gsanet.segment.motion.flow_source import find_shots
 from gsanet.segment.options import NO_BACKDROP, Options
 from gsanet.segment.result import FrameResult
+from gsanet.utils.config import parse_config
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.input_files import protect_inputs
 from gsanet.utils.masks import THRESHOLD
@@ -197,14 +200,23 @@ class StoredResults:
         Raises:
             GsanetError: it is not there or has changed.
         """
-        text, stored_hash = str(self.summary.get("background", DEFAULT_BACKGROUND)), self.summary.get("background_hash")
-        if not stored_hash:  # only files have a hash
+        return self._find_file("background", str(self.summary.get("background", DEFAULT_BACKGROUND)), "the background")
+
+    def find_edits(self, behind: str | os.PathLike[str] | None = None) -> Edits:
+        """The edits of the last run. Their file is found as in :meth:`find_background`, unless *behind* replaces it."""
+        values = self.summary.get("edits") or {}
+        if behind is None and "behind" in values:
+            behind = self._find_file("behind", values["behind"], "the layer behind the subject")
+        return parse_config(Edits, {**values, "behind": behind})
+
+    def _find_file(self, option: str, text: str, description: str) -> str:
+        if not (stored_hash := self.summary.get(f"{option}_hash")):  # only files have a hash
             return text
         for folder in self._nearby_folders:
-            if background_hash(str(folder / text))["background_hash"] == stored_hash:
-                return str(folder / text)
+            if source_hash(path := str(folder / text)) == stored_hash:
+                return f"./{path}" if path == ORIGINAL else path  # up to ec5dfeec, this word was a path
         raise GsanetError(
-            f"{text}, the background of {self.folder}, is not there or has changed: --background says where it is now, "
+            f"{text}, {description} of {self.folder}, is not there or has changed: --{option} says where it is now, "
             "or names another one"
         )
 
@@ -241,7 +253,7 @@ class StoredResults:
             background = self.find_background() if "composite" in kinds else DEFAULT_BACKGROUND
         clip, fps = self.clip, self.source.fps
         with (
-            protect_inputs(input_files([self.source], background)),
+            protect_inputs(input_files([self.source], background, edits.behind)),
             atomic_folder(self.folder) as new,
             find_crop(results, clip, edits, progress) as (results, box, progress),
         ):
@@ -259,6 +271,9 @@ class StoredResults:
         summary = {**self.summary, "saved": sorted({*self.saved, *kinds})}
         if "composite" in kinds and (background is not None or "background" not in summary):
             summary |= background_hash(check_background(background))
+        if "composite" in kinds:
+            summary.pop("behind_hash", None)
+            summary |= behind_hash(edits)
         if not CUTOUTS.isdisjoint(kinds):
             self.require_matting()
             summary.pop("crop_box", None)

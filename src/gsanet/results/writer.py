@@ -13,6 +13,7 @@ from numpy.typing import NDArray
 
 from gsanet.results.annotations import RECORDS, yolo_name
 from gsanet.results.background import DEFAULT_BACKGROUND, TRANSPARENT, open_background
+from gsanet.results.behind import open_behind
 from gsanet.results.edits import NO_EDITS, Edits
 from gsanet.results.framing import Crop
 from gsanet.results.ground_truth import PANELS, open_ground_truth
@@ -105,11 +106,11 @@ def parse_outputs(save: str | Iterable[str], background: object = None, edits: E
     unknown = [kind for kind in kinds if kind not in KINDS]
     if unknown or not kinds:
         raise GsanetError(f"cannot save {', '.join(unknown) or 'nothing'}: choose from {', '.join(sorted(KINDS))}")
-    background = edits.background_or_blur(None if background is None else str(background))
+    background = edits.choose_background(None if background is None else str(background))
     if background is not None and kinds == DEFAULT:
         kinds += ("composite",)
-    if edits.blur is not None and "composite" not in kinds:
-        raise GsanetError("blur changes only the output composite: save it, too")
+    if "composite" not in kinds and (unused := edits.given().keys() & {"blur", "behind"}):
+        raise GsanetError(f"{min(unused)} changes only the output composite: save it, too")
     if background is not None and background != DEFAULT_BACKGROUND and "composite" not in kinds:
         raise GsanetError("a background is only for the output composite: save it, too, or remove the background")
     edits.require_cutout(not CUTOUTS.isdisjoint(kinds), f"save one of {', '.join(sorted(CUTOUTS))}")
@@ -151,8 +152,9 @@ class ClipWriter(AbstractContextManager["ClipWriter"]):
         self._renderer = Renderer(
             clip,
             edits,
-            open_background(background, clip.pixel_aspect, edits.blur) if "composite" in kinds else None,
+            open_background(background, clip.pixel_aspect, edits.blur, clip.add_note) if "composite" in kinds else None,
             box,
+            behind=open_behind(edits, clip.pixel_aspect, clip.add_note) if "composite" in kinds else None,
             truth=None if truth is None else open_ground_truth(Path(truth), clip.name),
             source=SourceColors.of(clip) if "prores" in kinds else None,
             # With tiles, small frames get coarser edges. Only the encoder of a video hides that.

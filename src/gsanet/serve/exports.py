@@ -16,9 +16,9 @@ from PIL import Image
 
 from gsanet.results import render_again
 from gsanet.results.background import open_background
+from gsanet.results.behind import open_behind
 from gsanet.results.clip_warnings import with_warnings
 from gsanet.results.file_writer import Target, write_targets
-from gsanet.results.frame_background import FrameBackground
 from gsanet.results.framing import crop_size
 from gsanet.results.panel import colormap
 from gsanet.results.renderer import Renderer
@@ -152,10 +152,11 @@ def _write_cutout(
     def write(long_side: float) -> int:
         text = job.background or export.background
         pixel_aspect = Fraction(1) if export.social else clip.pixel_aspect
-        background = FrameBackground() if text == "original" else open_background(text, pixel_aspect, export.blur)
+        background = open_background(text, pixel_aspect, export.blur, clip.add_note)
+        behind = open_behind(export, pixel_aspect, clip.add_note)
         source = SourceColors.of(clip) if export.format == "prores" else None
         scaled = limited_size(size, int(long_side))
-        renderer = Renderer(clip, export, background, crops, scaled, export.tint, source=source)
+        renderer = Renderer(clip, export, background, crops, scaled, export.tint, behind, source=source)
         with open_file(long_side) as file:
             results = _results(job, export, clip, on_frame)
             write_targets(results, clip, [Target(file, None, renderer)], "composite", None, start=start)

@@ -60,6 +60,8 @@ class ServedJob:
     options: dict[str, Any] = field(default_factory=dict)
     background: str | None = None
     """Name of an uploaded background image or video in the folder."""
+    behind: str | None = None
+    """The same for the layer between subject and background."""
     watch: bool = False
     """Whether the job writes a preview for the page instead of result files."""
     export: ExportOptions | None = None
@@ -127,7 +129,9 @@ class ServedJob:
     @cached_property
     def request(self) -> JobRequest:
         """The options of the client, validated (:func:`validate_request`)."""
-        return validate_request(self.options, background_file=bool(self.background) and not self.export)
+        if self.export:  # the uploads belong to the export, and the options to its source
+            return validate_request(self.options)
+        return validate_request(self.options, background_file=bool(self.background), behind=self.behind)
 
     @property
     def over(self) -> bool:

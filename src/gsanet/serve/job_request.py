@@ -11,10 +11,10 @@ from pydantic import Field, TypeAdapter
 
 from gsanet.flow.methods import METHODS
 from gsanet.results.background import BLUR, GRAYSCALE, TRANSPARENT
-from gsanet.results.edits import Edits
+from gsanet.results.edits import ORIGINAL, Edits
 from gsanet.results.writer import DEFAULT, KINDS, parse_outputs
 from gsanet.segment.options import DEFAULT_QUALITY, Options, Quality, preset
-from gsanet.serve.preview_options import check_color
+from gsanet.serve.preview_options import check_color, with_behind
 from gsanet.utils.config import PositiveFloat, config_dataclass, parse_config
 from gsanet.video.trim import TimeRange, parse_time
 
@@ -87,24 +87,28 @@ class JobRequest:
     """Edits of the cut-outs."""
 
 
-def validate_request(values: Mapping[str, Any], *, background_file: bool = False) -> JobRequest:
-    """Validate the options of a request.
+def validate_request(
+    values: Mapping[str, Any], *, background_file: bool = False, behind: str | None = None
+) -> JobRequest:
+    """Validate the options of a request. *behind* is the name of that upload in the folder of the job.
 
     Raises:
         GsanetError: an option is unknown, has a wrong type or value, or contradicts another option.
     """
-    checked = parse_config(JobOptions, values)
-    background = check_color("background", checked.background, BLUR, GRAYSCALE, TRANSPARENT)
+    checked = parse_config(JobOptions, with_behind(values, behind))
+    background = check_color("background", checked.background, BLUR, GRAYSCALE, TRANSPARENT, ORIGINAL)
     save = parse_outputs(checked.save, "file" if background_file else background, checked)
     span = TimeRange(parse_time(checked.start), None if checked.end is None else parse_time(checked.end), checked.every)
     options = preset(checked.quality, {name: getattr(checked, name) for name in values if name in _ALLOWED})
     resolved = vars(checked) | {name: value for name, value in options.to_dict().items() if name in _ALLOWED}
-    resolved |= {"save": list(save), "background": "file" if background_file else background or BLUR}
-    return JobRequest(options, span, save, background, resolved, requested_edits(values))
+    shown_background = "file" if background_file else checked.choose_background(background) or BLUR
+    resolved |= {"save": list(save), "background": shown_background, "behind": behind and "file"}
+    return JobRequest(options, span, save, background, resolved, requested_edits(values, behind))
 
 
-def requested_edits(values: Mapping[str, Any]) -> Edits:
+def requested_edits(values: Mapping[str, Any], behind: str | None) -> Edits:
     """The edits among the options of a request. Raises a GsanetError if one has a wrong value."""
+    values = with_behind(values, behind)
     return parse_config(Edits, {edit.name: values[edit.name] for edit in fields(Edits) if edit.name in values})
 
 

@@ -115,7 +115,7 @@ def job_form(option_help: Mapping[str, str]) -> dict[str, Any]:
     """Request body of ``POST /v1/jobs``."""
     preview = {"type": "boolean", "default": False, "description": "Write a preview instead of result files."}
     job = {"type": "string", "description": "ID of a job whose clip is segmented again, instead of `file`."}
-    return _form([], file=FILE, job=job, options=schema(option_help), background=FILE, preview=preview)
+    return _form([], file=FILE, job=job, options=schema(option_help), background=FILE, behind=FILE, preview=preview)
 
 
 def options_form(kind: type, example: dict[str, Any], **parts: dict[str, Any]) -> dict[str, Any]:

@@ -6,7 +6,7 @@ from typing import Annotated, Any, Literal
 
 from pydantic import Field
 
-from gsanet.results.edits import BLUR, Edits
+from gsanet.results.edits import BLUR, ORIGINAL, Edits
 from gsanet.utils.colors import parse_color
 from gsanet.utils.config import NonNegativeFloat, NonNegativeInt, PositiveFloat, config_dataclass, parse_config
 from gsanet.utils.errors import GsanetError
@@ -35,7 +35,8 @@ class ExportOptions(Edits, _Format):
     """Options of ``POST /v1/jobs/{id}/exports``."""
 
     background: str = "transparent"
-    """`transparent`, `original`, `blur`, `grayscale` or a color. An uploaded `background` replaces it."""
+    """`transparent`, `original`, `blur`, `grayscale` or a color. An uploaded `background` replaces it.
+    With an uploaded `behind`, the default is `original`."""
     threshold: Annotated[float, Field(gt=0, lt=1)] = 0.5
     """A pixel belongs to the object if its probability is higher."""
     objects: ObjectIds | None = None
@@ -58,17 +59,22 @@ class ExportOptions(Edits, _Format):
     """Write one file for each object, into `objects.zip`."""
 
 
-def export_options(values: Mapping[str, Any], *, background_file: bool = False) -> ExportOptions:
-    """Check the options of a request.
+def export_options(
+    values: Mapping[str, Any], *, background_file: bool = False, behind: str | None = None
+) -> ExportOptions:
+    """Check the options of a request. *behind* as for :func:`with_behind`.
 
     Raises:
         GsanetError: an option is unknown or has a wrong value.
     """
-    implied = {} if values.get("blur") is None else {"background": BLUR}
+    values = with_behind(values, behind)
+    implied = {"background": ORIGINAL} if behind else {}
+    if values.get("blur") is not None:
+        implied = {"background": BLUR}
     options = parse_config(ExportOptions, {**implied, **values, **({"background": "file"} if background_file else {})})
-    options.background_or_blur(options.background)
+    options.choose_background(options.background)
     if not background_file:
-        check_color("background", options.background, "transparent", "original", "blur", "grayscale")
+        check_color("background", options.background, "transparent", ORIGINAL, "blur", "grayscale")
     check_color("tint", options.tint)
     advice = f"choose another format than {options.format}"
     if options.format in NO_CUTOUT and (options.per_object or options.changes_place):
@@ -83,6 +89,17 @@ def export_options(values: Mapping[str, Any], *, background_file: bool = False) 
         others = "png" if options.format == "jpg" else "webm or prores"
         raise GsanetError(f"{options.format} cannot be transparent: choose {others}, or another background")
     return options
+
+
+def with_behind(values: Mapping[str, Any], upload: str | None) -> dict[str, Any]:
+    """The options of a request with the edit ``behind``: the name of that *upload* in the folder of the job, if any.
+
+    Raises:
+        GsanetError: the request has this option. It could name a file of the server.
+    """
+    if values.get("behind") is not None:
+        raise GsanetError("behind must be an uploaded image or video: send it as a part, such as -F behind=@title.png")
+    return {**values, "behind": upload}
 
 
 def check_color(name: str, text: str | None, *others: str) -> str | None:

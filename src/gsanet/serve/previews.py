@@ -140,7 +140,7 @@ def _extended_colors(cutout: Layer) -> ImageArray:
     """RGB of a *cutout* whose transparent pixels have the nearest visible colors. Scaling and JPEG mix neighbors."""
     colors, visible = as_rgb(cutout.colors), (cutout.alpha > 0) * np.uint8(255)
     weighted = limit_size(cv2.copyTo(colors, visible), _FILL_SIZE).astype(np.float32)
-    fill = fill_in(weighted, limit_size(visible, _FILL_SIZE) / np.float32(255))
+    fill = fill_in(weighted, limit_size(visible, _FILL_SIZE).astype(np.float32) / np.float32(255))
     return cv2.copyTo(colors, visible, resize(cv2.convertScaleAbs(fill), visible.shape[:2]))
 
 

@@ -38,8 +38,8 @@ def create_routes(queue: JobQueue, option_help: Mapping[str, str]) -> APIRouter:
     router = APIRouter(prefix="/v1", responses=ERRORS)
     post_job = partial(router.post, status_code=202)
     click_form = partial(options_form, example={"time": 2.4, "hint": [[320, 180]]})
-    render_form = options_form(RenderOptions, {"save": ["alpha"], "feather": 3}, background=FILE)
-    export_form = options_form(ExportOptions, {"format": "webm"}, background=FILE)
+    render_form = options_form(RenderOptions, {"save": ["alpha"], "feather": 3}, background=FILE, behind=FILE)
+    export_form = options_form(ExportOptions, {"format": "webm"}, background=FILE, behind=FILE)
 
     @router.get("/health", tags=["service"], response_model=Health)
     async def health() -> dict[str, Any]:
@@ -59,6 +59,8 @@ def create_routes(queue: JobQueue, option_help: Mapping[str, str]) -> APIRouter:
         image or video for the result `composite`; and `preview`. With `preview=true` the job writes frames and masks
         for a page instead of result files. Exports then make the files. Instead of `file`, the part `job` may be the ID
         of a job whose clip is segmented again.
+
+        The part `behind` is an image or video with alpha. The composite shows it between subject and background.
         """
         return await _receive(queue, request, response, "segmentation", partial(submissions.submit_clip, queue))
 

@@ -55,7 +55,7 @@ def submit_clip(queue: JobQueue, job: ServedJob, form: UploadForm) -> None:
     else:
         raise RequestError(f"the form has no clip: send it as the part file, such as {EXAMPLE}", 422)
     _take_background(queue, job, form)
-    if job.watch and (names := [*requested_edits(job.options).given()]):
+    if job.watch and (names := [*requested_edits(job.options, job.behind).given()]):
         raise RequestError(f"{names[0]} does not change a preview: give it to its export", 422)
     _check_length(job, queue.limits.max_seconds)  # it validates the options, too
     queue.submit(job)
@@ -67,14 +67,14 @@ def submit_export(queue: JobQueue, source: ServedJob, job: ServedJob, form: Uplo
     Raises:
         GsanetError: *source* has no masks yet, no frame is in the time range, or an option is wrong.
     """
-    job.export = export_options(_options(form), background_file="background" in form.files)
+    _take_background(queue, job, form)
+    job.export = export_options(_options(form), background_file=bool(job.background), behind=job.behind)
     if not job.export.per_object:
         job.export = _with_parts(job.export, source)
     job.options, job.views = source.options, _exported_frames(source, job.export)
     job.corrections = source.corrections
     _take_clip_and_model(job, source)
     link_or_copy(source.folder / PREVIEW, job.folder / PREVIEW)
-    _take_background(queue, job, form)
     queue.submit(job)
 
 
@@ -248,6 +248,9 @@ def _take_background(queue: JobQueue, job: ServedJob, form: UploadForm) -> None:
     if (file := form.files.get("background")) is not None:
         job.background = f"background{queue.probe(file).suffix}"
         file.replace(job.folder / job.background)
+    if (file := form.files.get("behind")) is not None:
+        job.behind = f"behind{queue.probe(file).suffix}"
+        file.replace(job.folder / job.behind)
 
 
 def _check_length(job: ServedJob, max_seconds: float) -> None:

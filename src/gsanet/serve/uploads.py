@@ -18,7 +18,7 @@ from gsanet.serve.limits import RequestError
 
 EXAMPLE = "curl -F file=@holiday.mp4 http://127.0.0.1:7860/v1/jobs"
 
-_FILES = "file", "background"
+_FILES = "file", "background", "behind"
 
 _TEXTS = "options", "preview", "job"
 """Parts of a form that are text. Browsers may send JSON with a file name."""

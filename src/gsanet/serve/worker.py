@@ -107,7 +107,7 @@ def _segment(pipe: Connection, segmenter: Segmenter, max_frames: int, job: Serve
         segmenter,
         clip_job,
         save=parse_outputs(request.save, background, request.edits),
-        background=check_background(background),
+        background=check_background(background, request.edits),
         progress=progress,
         journal_file=Path(JOURNAL),
     )

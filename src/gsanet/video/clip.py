@@ -5,6 +5,8 @@ from __future__ import annotations
 import logging
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import dataclass
 from fractions import Fraction
 from functools import cached_property
@@ -28,6 +30,18 @@ DEFAULT_FPS = Fraction(24)
 """Frame rate of image folders and arrays, which have none of their own."""
 
 log = logging.getLogger("gsanet")
+
+_NOTE_LEVEL = ContextVar("note_level", default=logging.INFO)
+
+
+@contextmanager
+def quiet_notes() -> Iterator[None]:
+    """Clips that are opened in this block log their notes only for debugging."""
+    token = _NOTE_LEVEL.set(logging.DEBUG)
+    try:
+        yield
+    finally:
+        _NOTE_LEVEL.reset(token)
 
 
 def standard_rate(fps: Fraction) -> Fraction:
@@ -106,6 +120,7 @@ class Clip(ABC):
     """
 
     live = False
+    _note_level = logging.INFO
 
     separate_frames = False
     """Whether each frame can be read without decoding the others."""
@@ -130,6 +145,7 @@ class Clip(ABC):
         self.keep_location = False
         self.levels: Levels | None = None
         self._fitted: set[tuple[int, int]] = set()
+        self._note_level = _NOTE_LEVEL.get()
 
     def __iter__(self) -> Iterator[Frame]:
         """Yields all frames in order.
@@ -218,7 +234,7 @@ class Clip(ABC):
         """Stores and logs a note on a conversion of all frames, once."""
         if fact not in self.notes:
             self.notes.append(fact)
-            log.info("%s: %s", self.path or self.name, fact)
+            log.log(self._note_level, "%s: %s", self.path or self.name, fact)
 
     def add_warning(self, problem: str) -> None:
         """Stores and logs a warning, once."""

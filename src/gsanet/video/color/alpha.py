@@ -2,6 +2,7 @@
 
 from typing import Any
 
+import cv2
 import numpy as np
 from numpy.typing import NDArray
 
@@ -25,6 +26,11 @@ def composite_on_white(image: NDArray[np.uint8]) -> ImageArray:
     # The sum of both products is at most 255 * 255.
     mixed = image[..., :3] * wide + (255 - wide) * np.uint16(255) + np.uint16(127)
     return (mixed // np.uint16(255)).astype(np.uint8)
+
+
+def remove_white(image: ImageArray, alpha: ImageArray) -> ImageArray:
+    """Reverses :func:`composite_on_white`: the straight colors of an *image* (H,W,3) with this *alpha* (H,W)."""
+    return cv2.bitwise_not(cv2.divide(~image, cv2.merge([alpha] * 3), scale=255))
 
 
 def unpremultiply(image: NDArray[Any]) -> NDArray[Any]:

@@ -26,6 +26,12 @@ class Layer(NamedTuple):
         planes = zip(planes_of(self.colors), planes_of(background), self._for_each_plane(self.alpha), strict=True)
         return with_planes(background, (_blend(*own) for own in planes))
 
+    def over_layer(self, lower: "Layer") -> "Layer":
+        """This layer on a *lower* one of the same kind and size."""
+        alpha = cv2.add(self.alpha, cv2.multiply(~self.alpha, lower.alpha, scale=1 / 255))
+        share = cv2.divide(self.alpha, alpha, scale=255)
+        return Layer(Layer(self.colors, share).over(lower.colors), alpha)
+
     def packed(self) -> Pixels:
         """RGBA (H,W,4) or YUVA for a file. Transparent areas are black, because some players ignore alpha."""
         near = self._for_each_plane(dilated(self.alpha > 0, COLORED).view(np.uint8))

@@ -248,6 +248,13 @@ def attach_sound(
     return tracks
 
 
+def has_sound(path: Path) -> bool:
+    """Whether a file has an audio track."""
+    with suppress(GsanetError), open_container(path) as container:
+        return bool(container.streams.audio)
+    return False
+
+
 def first_frame_time(path: Path) -> float:
     """Timestamp of the first frame that the clip reader yields, in seconds; 0 if there is none."""
     with suppress(GsanetError), VideoDecoder(path) as decoder:
