@@ -53,7 +53,7 @@ export const submitClip = (file, options, onProgress, signal) => new Promise((do
   request.send(form(options, { preview: 'true', file }).body);
 });
 export const submitAgain = (job, options) => json('/v1/jobs', form(options, { preview: 'true', job }));
-export const submitExport = (id, options, background) => json(`/v1/jobs/${id}/exports`, form(options, { background }));
+export const submitExport = (id, options, background, behind) => json(`/v1/jobs/${id}/exports`, form(options, { background, behind }));
 export const submitCorrection = (id, options) => json(`/v1/jobs/${id}/corrections`, form(options, {}));
 export const deleteJob = id => call(`/v1/jobs/${id}`, { method: 'DELETE' });
 

@@ -1,18 +1,20 @@
 // Draws a frame with its mask, its background and its effects on a canvas, with WebGL.
 
 import { COMPOSITE, FILL_HOLES, GAUSSIAN, GROW, MATTE, WITHOUT_OBJECT } from './shader.js';
+import { drawTitle } from './title.js';
 
 const BACKGROUNDS = ['transparent', 'original', 'blur', 'color', 'file', 'grayscale'];
 const TARGETS = ['matte', 'ping', 'pong', 'spare']; // textures with an opacity. Each pass of an edit reads one, and writes another.
 const SMALL = ['holed', 'filled', 'blurred']; // textures with the reduced frame
-const UNITS = ['frame', 'mask', 'kept', 'backdrop', 'stored', 'colors', ...TARGETS, ...SMALL];
+const UNITS = ['frame', 'mask', 'kept', 'backdrop', 'title', 'stored', 'colors', ...TARGETS, ...SMALL];
+const PREMULTIPLIED = ['backdrop', 'title']; // textures whose colors are multiplied by their alpha
 const GROW_STEP = 5; // most pixels in one pass
 
 // The server uses the same values.
 const SIGMA_PER_STRENGTH = 1 / 400, DEFAULT_BLUR = 10, SMALL_SIGMA = 6, OUTLINE = 1 / 300;
 
-/** The subject as the server has cut it out. The names are those of an export. */
-export const UNEDITED = { grow: 0, feather: 0, invert: false, outline: undefined, outline_width: undefined, scale: 1, move: [0, 0] };
+/** The subject as the server has cut it out. The names are those of an export, which takes the title as a file. */
+export const UNEDITED = { grow: 0, feather: 0, invert: false, outline: undefined, outline_width: undefined, scale: 1, move: [0, 0], title: undefined };
 
 const rgb = hex => [1, 3, 5].map(i => parseInt(hex.slice(i, i + 2), 16) / 255);
 
@@ -48,7 +50,7 @@ export class Compositor {
     this.textures = UNITS.map((name, unit) => this.#texture(unit, name === 'kept' ? gl.NEAREST : gl.LINEAR));
     this.programs = new Map(); // each is compiled when it is first needed
     this.framebuffer = gl.createFramebuffer();
-    this.maskSize = this.smallSize = this.uploaded = null;
+    this.maskSize = this.smallSize = this.uploaded = this.uploadedTitle = null;
   }
 
   /**
@@ -92,6 +94,7 @@ export class Compositor {
     if (state === this.drawn?.state && this.backdrop === this.drawn.backdrop) return;
     this.drawn = { state, backdrop: this.backdrop };
     this.#uploadKept(removed);
+    this.#uploadTitle(look.title);
     gl.viewport(0, 0, ...this.size);
     this.#attach('matte');
     this.#run(MATTE, at => {
@@ -113,6 +116,9 @@ export class Compositor {
       const background = look.background === 'file' && !this.backdrop ? 'transparent' : look.background;
       if (background === 'file') gl.uniform2f(at('backdropSize'), ...this.#uploadBackdrop());
       gl.uniform1i(at('background'), BACKGROUNDS.indexOf(background));
+      gl.uniform1i(at('isKeyed'), this.shown[0].mask.colors ? 1 : 0);
+      const isDecorated = (look.tint || look.outline) && !this.override.background; // a correction marks the true frame
+      gl.uniform1i(at('keepsFrame'), background === 'original' && !isDecorated ? 1 : 0);
       gl.uniform3fv(at('color'), rgb(look.color));
       gl.uniform3fv(at('tint'), rgb(look.tintColor));
       gl.uniform1f(at('dimmed'), look.dim ? 1 : 0);
@@ -228,7 +234,6 @@ export class Compositor {
     UNITS.forEach((name, unit) => gl.uniform1i(at(name), unit));
     gl.uniform2f(at('size'), ...this.size);
     gl.uniform1f(at('threshold'), this.look.threshold);
-    gl.uniform1i(at('isKeyed'), this.shown[0].mask.colors ? 1 : 0);
     setUniforms(at);
     gl.drawArrays(gl.TRIANGLES, 0, 3);
   }
@@ -242,8 +247,17 @@ export class Compositor {
 
   #upload(name, source) {
     const { gl } = this;
+    gl.pixelStorei(gl.UNPACK_PREMULTIPLY_ALPHA_WEBGL, PREMULTIPLIED.includes(name));
     gl.activeTexture(gl.TEXTURE0 + UNITS.indexOf(name));
     gl.texImage2D(gl.TEXTURE_2D, 0, gl.RGBA, gl.RGBA, gl.UNSIGNED_BYTE, source);
+    gl.pixelStorei(gl.UNPACK_PREMULTIPLY_ALPHA_WEBGL, false);
+  }
+
+  /** Draws the title at the size of the canvas, if one of them has changed. Without a title, its texture is transparent. */
+  #uploadTitle(title) {
+    const { width, height } = this.canvas, state = JSON.stringify([title, width, height]);
+    if (state !== this.uploadedTitle) this.#upload('title', title ? drawTitle(title, width, height) : new ImageData(1, 1));
+    this.uploadedTitle = state;
   }
 
   /** A pixel for each object ID: a row for each high byte, a column for each low byte. */

@@ -2,6 +2,7 @@
 
 import { finished, getCrops, submitExport } from './api.js';
 import { $, element, notice } from './page.js';
+import { titleFile } from './title.js';
 
 const WHITE = '#ffffff';
 const SHORT = 15; // seconds; longer animations are huge
@@ -63,12 +64,17 @@ export class Downloads {
     return crops[Math.max(0, Math.min(crops.length - 1, index - first))].map((pixels, i) => pixels / (i % 2 ? job.height : job.width));
   }
 
-  /** Asks the server for the crops of the chosen kind of file, one request at a time. */
-  async #loadCrops() {
-    const { job, player, compositor: { look } } = this.editor, { format, aspect, social, crop, grow, feather, outline, outline_width, start, end, objects } = this.#options();
+  /** The options of the export that decide its crops; null if it shows whole frames. */
+  get #cropOptions() {
+    const { job, compositor: { look } } = this.editor, { format, aspect, social, crop, grow, feather, outline, outline_width, start, end, objects } = this.#options();
     const background = look.background === 'file' ? 'file' : undefined; // the subject stands at its bottom
     const isCropped = job.state === 'done' && (aspect || social || crop);
-    const options = isCropped ? { format, aspect, social, crop, grow, feather, outline, outline_width, background, start, end, objects } : null;
+    return isCropped ? { format, aspect, social, crop, grow, feather, outline, outline_width, background, start, end, objects } : null;
+  }
+
+  /** Asks the server for the crops of the chosen kind of file, one request at a time. */
+  async #loadCrops() {
+    const { job, player } = this.editor, options = this.#cropOptions;
     const request = JSON.stringify([job.id, options]);
     if (request === this.request || this.loading) return;
     this.loading = true;
@@ -99,6 +105,14 @@ export class Downloads {
     };
   }
 
+  /** The title as an image in the shape of the download, which the canvas may not have yet. Undefined without a title. */
+  async #titleFile() {
+    const { job, preview, edits } = this.editor, title = edits.title.value, options = this.#cropOptions;
+    if (!title || !this.#isCutout) return undefined;
+    const [width, height] = options ? (await getCrops(job.id, options))[0].slice(2) : [job.width, job.height];
+    return titleFile(title, preview.pixel_aspect * width / height, job.width * job.height); // the server has accepted so many pixels
+  }
+
   async #download() {
     const { editor } = this, { job } = editor;
     const show = text => {
@@ -107,7 +121,8 @@ export class Downloads {
     };
     show('Preparing');
     try {
-      const done = await finished(await submitExport(job.id, this.#options(), await editor.look.file()), ({ progress: { frames, total } }) => {
+      const options = this.#options(), files = await Promise.all([editor.look.file(), this.#titleFile()]);
+      const done = await finished(await submitExport(job.id, options, ...files), ({ progress: { frames, total } }) => {
         if (total) show(`Preparing, ${Math.round(100 * frames / total)} %`);
       });
       notice('download', done.warnings.filter(line => !job.warnings.includes(line)).map(line => `${line}.`).join(' '));

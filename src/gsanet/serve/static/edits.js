@@ -1,8 +1,10 @@
 // Edits of the open clip, with the names of an export. Each finished change is a step of the history.
 
 import { $ } from './page.js';
+import { TITLE_TOOLS, Title } from './title.js';
 
-const VALUES = ['grow', 'feather', 'scale', 'move-x', 'move-y', 'outline-width', 'outline-color', 'blur'];
+const OF_SUBJECT = ['grow', 'feather', 'scale', 'move-x', 'move-y', 'outline-width', 'outline-color']; // Reset clears these, and the boxes
+const VALUES = [...OF_SUBJECT, 'blur', ...TITLE_TOOLS];
 const BOXES = ['invert', 'crop', 'outline'];
 
 const aspects = () => [...document.querySelectorAll('[name=aspect]')];
@@ -11,13 +13,18 @@ const number = id => Number($(id).value);
 export class Edits {
   constructor(editor) {
     this.editor = editor;
+    this.title = new Title(() => this.#draw());
     for (const input of [...VALUES.map($), ...BOXES.map($), ...aspects()]) {
       input.addEventListener('input', () => this.#draw());
       input.addEventListener('change', () => this.commit());
     }
+    $('title-text').addEventListener('keydown', event => { // Undo then takes back the typing, and not the step before it
+      if (event.ctrlKey || event.metaKey) this.commit();
+    });
     $('reset').onclick = () => {
-      const { aspect, blur } = this.#values; // they belong to the background
-      this.show({ aspect, blur });
+      const values = this.#values;
+      for (const id of [...OF_SUBJECT, ...BOXES]) delete values[id];
+      this.show(values);
       this.commit();
     };
   }
@@ -79,8 +86,9 @@ export class Edits {
     const { compositor, downloads, placement, things } = this.editor;
     for (const id of ['grow', 'feather', 'scale', 'outline-width', 'blur']) $(`${id}-value`).textContent = $(id).value;
     $('outline-style').hidden = !$('outline').checked;
-    $('reset').disabled = VALUES.every(id => id === 'blur' || $(id).value === $(id).defaultValue) && !BOXES.some(id => $(id).checked);
-    compositor.edits = this.options;
+    $('reset').disabled = OF_SUBJECT.every(id => $(id).value === $(id).defaultValue) && !BOXES.some(id => $(id).checked);
+    $('title-style').hidden = !this.title.value;
+    compositor.edits = { ...this.options, title: this.title.value };
     things.point();
     compositor.draw();
     placement.draw();

@@ -1,4 +1,5 @@
-// Size and place of the subject: a drag moves it, and a pinch or a handle scales it. Places are fractions of the canvas.
+// Size and place of the subject: a drag moves it, and a pinch or a handle scales it. A drag also moves the title.
+// Places are fractions of the canvas.
 
 import { $ } from './page.js';
 
@@ -9,6 +10,12 @@ const WHEEL_END = 300; // milliseconds without an event that end a pinch on a to
 const distance = (a, b) => Math.hypot(a[0] - b[0], a[1] - b[1]);
 const middle = points => [0, 1].map(axis => points.reduce((sum, point) => sum + point[axis], 0) / points.length);
 const clamp = part => Math.max(0, Math.min(1, part));
+
+/** The place of a point in pixels of the window. */
+function canvasPlace([x, y]) {
+  const { left, top, width, height } = $('canvas').getBoundingClientRect();
+  return [(x - left) / width, (y - top) / height];
+}
 
 export class Placement {
   constructor(editor) {
@@ -52,6 +59,16 @@ export class Placement {
     const corner = [...$('handles').children].indexOf(target), { left, top, right, bottom } = $('handles').getBoundingClientRect();
     // A handle is a pinch whose other finger rests on the opposite corner.
     this.#begin(corner < 0 || this.pointers.size > 1 ? undefined : [corner % 2 ? left : right, corner > 1 ? top : bottom]);
+    const takesTitle = corner < 0 && this.pointers.size === 1 && this.#showsTitle(canvasPlace([clientX, clientY]));
+    if (takesTitle) this.gesture.titleCenter = this.editor.edits.title.value.center;
+  }
+
+  /** Whether the title is at a place, and the subject does not cover it there. */
+  #showsTitle(place) {
+    const { compositor, corrections, edits } = this.editor;
+    if (corrections.active || !edits.title.contains(place)) return false;
+    const id = compositor.objectAt(...place), isObject = id > 0 && !compositor.removed.has(id);
+    return edits.options.invert ? isObject : !isObject;
   }
 
   /** Begins a gesture with the pointers as they are now. `anchor` is a place that stays. */
@@ -63,9 +80,14 @@ export class Placement {
   #drag({ pointerId, clientX, clientY }) {
     if (!this.pointers.has(pointerId)) return;
     this.pointers.set(pointerId, [clientX, clientY]);
-    const { anchor, points: before } = this.gesture, now = [...this.pointers.values()];
+    const { anchor, titleCenter, points: before } = this.gesture, now = [...this.pointers.values()];
     this.moved ||= now.some((point, i) => distance(point, before[i]) > DRAG);
     if (!this.moved) return;
+    if (titleCenter) {
+      const [start, end] = [before[0], now[0]].map(canvasPlace);
+      this.editor.edits.title.moveTo(titleCenter.map((part, axis) => part + end[axis] - start[axis]));
+      return;
+    }
     const span = ([first, second = anchor]) => (second ? Math.max(1, distance(first, second)) : 1);
     this.#transform(span(now) / span(before), anchor ?? middle(before), anchor ?? middle(now));
   }
@@ -92,8 +114,7 @@ export class Placement {
 
   /** Scales the subject of the gesture's start by a factor, and moves its point at `from` to `to`, in pixels of the window. */
   #transform(factor, from, to) {
-    const { left, top, width, height } = $('canvas').getBoundingClientRect(), { scale, move } = this.gesture;
-    const [start, end] = [from, to].map(([x, y]) => [(x - left) / width, (y - top) / height]);
+    const { scale, move } = this.gesture, [start, end] = [from, to].map(canvasPlace);
     const moveFor = newScale => ORIGIN.map((origin, i) => end[i] + newScale / scale * (origin + move[i] - start[i]) - origin);
     this.editor.edits.place(scale * factor, moveFor);
   }

@@ -19,7 +19,6 @@ uniform sampler2D frame, mask, kept, backdrop, blurred;
 uniform sampler2D stored, matte, edited; // the opacity: from the server, of the kept objects, and after the edits
 uniform vec2 size;         // of the image, in pixels
 uniform float threshold;
-uniform bool isKeyed;      // whether the server has keyed a plain backdrop
 
 // Half the width of the band around the border in which the color of the object is estimated, in pixels.
 float band() { return max(3.0, max(size.x, size.y) / 107.0); }
@@ -115,7 +114,10 @@ uniform vec2 backdropSize; // part of the backdrop that is shown
 uniform int background;    // 0 transparent, 1 original, 2 blur, 3 color, 4 image or video, 5 grayscale
 uniform vec4 steady;       // part of the blurred frame that fills the result
 uniform sampler2D grown;   // the opacity, grown by the width of the outline
+uniform bool isKeyed;      // whether the server has keyed a plain backdrop
 uniform sampler2D colors;  // of a keyed object, without the tint of its backdrop
+uniform sampler2D title;   // between the object and its background
+uniform bool keepsFrame;   // whether the result is the frame itself, except where the title shows
 uniform vec3 color, tint, outline;
 uniform float lineWidth;   // of the outline in pixels; 0 without one
 uniform float tinted, dimmed, inverted, split;
@@ -124,6 +126,8 @@ uniform ivec2 pointed;     // ID of the object under the pointer
 float inside(vec2 at) { return at == clamp(at, 0.0, 1.0) ? 1.0 : 0.0; } // a crop may reach beyond the image
 
 float alphaAt(vec2 at) { return abs(inverted - texture(edited, at).r); }
+
+vec3 over(vec4 premultiplied, vec3 lower) { return premultiplied.rgb + (1.0 - premultiplied.a) * lower; }
 
 vec2 spiral(int i, float count) { return sqrt(float(i) / count) * vec2(cos(float(i) * 2.39996), sin(float(i) * 2.39996)); }
 
@@ -144,7 +148,7 @@ vec3 unmixed(vec3 original, float alpha) {
 
 vec3 objectColor(vec3 original, float editedAlpha) {
   float alpha = texture(matte, place).r;
-  if (background == 1 || inverted > 0.0 || editedAlpha <= 0.0 || alpha <= 0.0) return original;
+  if (inverted > 0.0 || editedAlpha <= 0.0 || alpha <= 0.0) return original;
   vec3 own = isKeyed ? texture(colors, place).rgb : unmixed(original, alpha);
   if (editedAlpha <= alpha) return own;
   return mix(own, original, (editedAlpha - alpha) / ((1.0 - alpha) * editedAlpha)); // added opacity shows the old background
@@ -156,7 +160,7 @@ vec3 behind(vec3 original) {
   if (background == 2) return mix(fill, texture(blurred, place).rgb, inverted * inside(place));
   if (background == 3) return color;
   if (background == 5) return vec3(dot(scene, vec3(0.299, 0.587, 0.114))); // as in OpenCV
-  if (background == 4) return texture(backdrop, 0.5 + (spot - 0.5) * backdropSize).rgb;
+  if (background == 4) return over(texture(backdrop, 0.5 + (spot - 0.5) * backdropSize), vec3(1.0));
   ivec2 square = ivec2(gl_FragCoord.xy / max(size.x, size.y) * 60.0);
   return vec3(((square.x + square.y) & 1) == 0 ? 0.93 : 0.80);
 }
@@ -166,10 +170,12 @@ void main() {
   if (split > 0.0 && abs(spot.x - split) < max(fwidth(spot.x), 1.0 / 900.0)) { result = vec4(1.0); return; }
   if (spot.x < split) { result = vec4(original, 1.0); return; }
   float alpha = alphaAt(place) * inside(place);
-  vec3 shown = mix(objectColor(original, alpha), tint, 0.45 * tinted);
+  vec4 letters = texture(title, spot);
+  bool isUnchanged = keepsFrame && (letters.a == 0.0 || alpha >= 1.0);
+  vec3 shown = mix(isUnchanged ? original : objectColor(original, alpha), tint, 0.45 * tinted);
   float beyond = length((place - clamp(place, 0.0, 1.0)) * size); // the border of the image may cut the object
   float line = beyond < lineWidth ? clamp(2.0 * abs(inverted - texture(grown, place).r) - 0.5, 0.0, 1.0) : 0.0;
-  if (alpha < 1.0) shown = mix(mix(behind(original), outline, line), shown, alpha);
+  if (alpha < 1.0) shown = mix(mix(over(letters, behind(original)), outline, line), shown, alpha);
   if (pointed != ivec2(0) && objectOf(nearest(place)) == pointed && inside(place) > 0.0) {
     shown = mix(shown, mix(original, vec3(1.0, 0.75, 0.3), 0.45), opacity(texture(mask, place).r));
   }
