@@ -1,4 +1,4 @@
-"""Edits of a cut-out: its edge, an outline, its crop and the blur behind it. Masks and annotations stay as they are."""
+"""Edits of a cut-out: its edge, outline, crop and place, and what lies behind it. Masks and annotations stay."""
 
 import re
 from collections.abc import Iterable, Sequence
@@ -11,11 +11,12 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 from pydantic import Field
+from pydantic.json_schema import SkipJsonSchema
 
 from gsanet.segment.matting.overlay import TINT_WEIGHT
 from gsanet.segment.object_choice import prompt_text
 from gsanet.utils.colors import parse_color
-from gsanet.utils.config import config_dataclass
+from gsanet.utils.config import Name, config_dataclass, parse_config
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import bounding_box
 from gsanet.utils.types import ImageArray
@@ -25,8 +26,13 @@ from gsanet.video.color.yuv import Pixels, filled_like, planes_of, with_planes
 Box = tuple[int, int, int, int]
 """x, y, width and height in pixels of the frame."""
 
+Shift = Annotated[float, Field(ge=-2, le=2)]
+
 BLUR, DEFAULT_BLUR = "blur", 10
 """Name of the blurred background, and its usual strength."""
+
+ORIGINAL = "original"
+"""Name of the background that is the clip itself."""
 
 _OUTLINE = 1 / 300
 """Default width of the outline, relative to the long side. The page uses the same value."""
@@ -62,6 +68,13 @@ class Edits:
     """Width of this line in pixels; 1/300 of the long side of the frame if missing."""
     blur: Annotated[int, Field(ge=1, le=100)] | None = None
     """Strength of the background `blur`; 10 if missing. It looks the same at every resolution."""
+    scale: Annotated[float, Field(ge=0.1, le=4)] = 1
+    """Size of the subject on its background. It is scaled around the middle of the lower border of the result."""
+    move: tuple[Shift, Shift] = (0, 0)
+    """Moves the subject to the right and down, as fractions of the width and the height of the result."""
+    behind: SkipJsonSchema[Name | None] = None
+    """Path of an image or video with alpha. A composite shows it between the subject and the background.
+    The REST service takes it only as an upload."""
 
     def __post_init__(self) -> None:
         if self.aspect is not None and not 1 / _MAX_RATIO <= (self.ratio or 0) <= _MAX_RATIO:
@@ -77,11 +90,17 @@ class Edits:
     @classmethod
     def from_python(cls, outline: str | Sequence[int] | None = None, **edits: Any) -> "Edits":
         """Edits from the arguments of a function, which may have a color as (red, green, blue)."""
-        return Edits(outline=prompt_text(outline), **edits)
+        return parse_config(Edits, {"outline": prompt_text(outline), **edits})
 
     def given(self) -> dict[str, Any]:
-        """The edits that differ from their defaults, by name."""
-        return {field.name: value for field in fields(Edits) if (value := getattr(self, field.name))}
+        """The edits that differ from their defaults, by name, as JSON types."""
+        changed = {own.name: value for own in fields(Edits) if (value := getattr(self, own.name)) != own.default}
+        return {name: list(value) if isinstance(value, tuple) else value for name, value in changed.items()}
+
+    @property
+    def changes_place(self) -> bool:
+        """Whether the subject is scaled or moved."""
+        return self.scale != 1 or any(self.move)
 
     @property
     def changes_alpha(self) -> bool:
@@ -110,15 +129,17 @@ class Edits:
         """Width of the outline in pixels, in frames of this *shape*."""
         return self.outline_width or max(shape[:2]) * _OUTLINE
 
-    def background_or_blur(self, background: str | None) -> str | None:
-        """The chosen *background*. A strength of the blur chooses that one.
+    def choose_background(self, background: str | None) -> str | None:
+        """The chosen *background*. A strength of the blur chooses that one. :attr:`behind` makes the clip the default.
 
         Raises:
             GsanetError: there is a strength, and another background.
         """
         if self.blur is not None and background not in (None, BLUR):
             raise GsanetError(f"blur is the strength of the background {BLUR}: leave it out, or the other background")
-        return background if self.blur is None else BLUR
+        if self.blur is not None:
+            return BLUR
+        return ORIGINAL if background is None and self.behind is not None else background
 
     def require_cutout(self, has_cutout: bool, advice: str) -> None:
         """Raises a GsanetError with this *advice* if there are edits, and no output shows them."""

@@ -1,10 +1,9 @@
 """The one renderer: for files and folders of ``segment``, ``render`` and ``correct``, and for the server's downloads.
 
-The order is: cut-out, edits of its edge, crop, tint, outline, background. Each step works on RGB or on the planes of
-the decoder. A video whose encoder takes these planes never becomes RGB.
+The order is: cut-out, edits of its edge, crop and place, tint, outline, the layer behind it, background. All steps but
+that layer work on RGB or on the planes of the decoder. A video whose encoder takes these planes never becomes RGB.
 """
 
-from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import cached_property
 
@@ -13,9 +12,10 @@ from av.video.reformatter import VideoReformatter
 from numpy.typing import NDArray
 
 from gsanet.results.background import Background
-from gsanet.results.edits import NO_EDITS, Box, Edits, draw_outline, edit_matte, tinted, with_alpha
+from gsanet.results.behind import BehindLayer
+from gsanet.results.edits import NO_EDITS, Edits, draw_outline, edit_matte, tinted, with_alpha
 from gsanet.results.frame_background import FrameBackground
-from gsanet.results.framing import Crop, box_at, crop_size, cut, cut_layer
+from gsanet.results.framing import Crop, box_at, crop_size, cut, cut_layer, placed
 from gsanet.results.ground_truth import Truth
 from gsanet.results.panel import panel
 from gsanet.segment.matting.alpha import AnyRegion, matte
@@ -42,9 +42,9 @@ class Renderer:
     crop: Crop | None = None
     size: tuple[int, int] | None = None
     """(h,w) to which the crop is scaled; that of its largest box if None."""
-    place: Callable[[Box], Box] | None = None
-    """Changes the box of each frame, to scale and move the subject on its background."""
     tint: str | None = None
+    behind: BehindLayer | None = None
+    """Between the subject and the background of the composite."""
     truth: Truth | None = None
     """Ground truth for the panel."""
     source: SourceColors | None = None
@@ -56,6 +56,8 @@ class Renderer:
     _converted: tuple[ImageArray, YuvImage] | None = field(default=None, init=False)
 
     def __post_init__(self) -> None:
+        if self.crop is None and self.edits.changes_place:
+            self.crop = (0, 0, self.clip.width, self.clip.height)
         self.size = self.size or (crop_size(self.crop) if self.crop else None)
 
     def __call__(self, result: FrameResult) -> "RenderedFrame":
@@ -63,6 +65,11 @@ class Renderer:
         if self.reuses_tiles and self.clip.length != 1 and result.shot not in self._tiles:
             self._tiles = {result.shot: TileCache()}  # so a correction leaves the images of other shots as they are
         return RenderedFrame(self, result, self._tiles.get(result.shot))
+
+    @property
+    def keeps_frame(self) -> bool:
+        """Whether the composite is the frame itself, except where :attr:`behind` shows."""
+        return self.background == FrameBackground() and self.tint is None and self.edits.outline is None
 
     def background_like(self, colors: Pixels, background: ImageArray) -> Pixels:
         """A *background* in the kind of some *colors*. A color or a photograph is converted once."""
@@ -81,7 +88,7 @@ class RenderedFrame:
         self.result, self._renderer, self._edits, self._tiles = result, renderer, renderer.edits, tiles
         self._unconverted = result.copy_with()  # reading the image of a result drops its planes
         self._unplaced = box_at(renderer.crop, result.index)
-        self._box = renderer.place(self._unplaced) if renderer.place and self._unplaced else self._unplaced
+        self._box = placed(self._unplaced, self._edits) if self._unplaced else None
         height, width = renderer.clip.height, renderer.clip.width
         if self._box == (0, 0, width, height) and renderer.size == (height, width):
             self._box = None
@@ -91,7 +98,7 @@ class RenderedFrame:
         if content not in ("cutout", "composite"):
             return getattr(self, content)
         renderer, pixels = self._renderer, self._unconverted.pixels
-        in_planes = isinstance(pixels, YuvImage) and file.takes(pixels, renderer.size)
+        in_planes = isinstance(pixels, YuvImage) and file.takes(pixels, renderer.size) and not renderer.behind
         whole_alpha, layer = self._layer_of(pixels) if in_planes else self._rgb_layer
         image = layer.packed() if content == "cutout" else self._on_background(whole_alpha, layer)
         if renderer.source is None or file.path.suffix.lower() != ".mov":
@@ -167,11 +174,26 @@ class RenderedFrame:
         return whole_alpha, layer
 
     def _on_background(self, whole_alpha: ImageArray, layer: Layer) -> Pixels:
+        renderer, background = self._renderer, self._background(whole_alpha, layer)
+        behind = renderer.behind.at(self.result.time, layer.alpha.shape[:2]) if renderer.behind else None
+        if background is None:
+            return (layer if behind is None else layer.over_layer(behind)).packed()
+        if behind is None:
+            return background if renderer.keeps_frame else layer.over(background)
+        composite = layer.over(behind.over(background))
+        if not renderer.keeps_frame:
+            return composite
+        # The estimated colors of the subject would draw a seam on its own background.
+        is_changed = (behind.alpha > 0) & (layer.alpha < 255)
+        return Layer(composite, is_changed * np.uint8(255)).over(background)
+
+    def _background(self, whole_alpha: ImageArray, layer: Layer) -> Pixels | None:
+        """The background in the kind and size of a *layer*; None if it is transparent."""
         result, box, size, background = self._unconverted, self._box, self._renderer.size, self._renderer.background
         if background is None:
-            return layer.packed()
+            return None
         if box and size and isinstance(background, FrameBackground):
-            behind = background.cropped(result, whole_alpha, box, size, self._unplaced or box, self._edits.invert)
+            image = background.cropped(result, whole_alpha, box, size, self._unplaced or box, self._edits.invert)
         else:  # it fills the crop
-            behind = background(result, layer.alpha)
-        return layer.over(self._renderer.background_like(layer.colors, behind))
+            image = background(result, layer.alpha)
+        return self._renderer.background_like(layer.colors, image)

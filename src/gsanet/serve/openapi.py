@@ -108,7 +108,8 @@ class PreviewIndex(BaseModel):
     frames: list[PreviewPosition] = Field(
         description="For each frame: time in seconds, position, bytes of its JPEG image, bytes of the PNG mask that "
         "follows, and the IDs of its objects. In a mask, red is the probability. Green and blue are the low and the "
-        "high byte of the ID of the nearest object. Its chunk `maTE` is a gray PNG image with the opacity."
+        "high byte of the ID of the nearest object. Its chunk `maTE` is a gray PNG image with the opacity. "
+        "Before a plain backdrop, its chunk `coLR` is a JPEG image with the colors of the cut-out."
     )
     boxes: list[list[Box]] = Field(description="For each of `frames`: x, y, width and height of each of its objects.")
     areas: list[list[int]] = Field(description="For each of `frames`: the pixels of each of its objects, if known.")
@@ -124,7 +125,7 @@ def job_form(option_help: Mapping[str, str]) -> dict[str, Any]:
     """Request body of ``POST /v1/jobs``."""
     preview = {"type": "boolean", "default": False, "description": "Write a preview instead of result files."}
     job = {"type": "string", "description": "ID of a job whose clip is segmented again, instead of `file`."}
-    return _form([], file=FILE, job=job, options=schema(option_help), background=FILE, preview=preview)
+    return _form([], file=FILE, job=job, options=schema(option_help), background=FILE, behind=FILE, preview=preview)
 
 
 def options_form(kind: type, example: dict[str, Any], **parts: dict[str, Any]) -> dict[str, Any]:

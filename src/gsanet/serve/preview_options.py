@@ -6,7 +6,7 @@ from typing import Annotated, Any, Literal
 
 from pydantic import Field
 
-from gsanet.results.edits import BLUR, Edits
+from gsanet.results.edits import BLUR, ORIGINAL, Edits
 from gsanet.utils.colors import parse_color
 from gsanet.utils.config import NonNegativeFloat, NonNegativeInt, PositiveFloat, config_dataclass, parse_config
 from gsanet.utils.errors import GsanetError
@@ -19,7 +19,6 @@ ONE_FRAME = ("png", "jpg", "maps")
 NO_CUTOUT = ("masks", "coco", "maps")
 """Formats that show no cut-out."""
 
-Shift = Annotated[float, Field(ge=-2, le=2)]
 ObjectIds = Annotated[tuple[NonNegativeInt, ...], Field(max_length=65_536)]
 
 
@@ -36,7 +35,8 @@ class ExportOptions(Edits, _Format):
     """Options of ``POST /v1/jobs/{id}/exports``."""
 
     background: str = "transparent"
-    """`transparent`, `original`, `blur`, `grayscale` or a color. An uploaded `background` replaces it."""
+    """`transparent`, `original`, `blur`, `grayscale` or a color. An uploaded `background` replaces it.
+    With an uploaded `behind`, the default is `original`."""
     threshold: Annotated[float, Field(gt=0, lt=1)] = 0.5
     """A pixel belongs to the object if its probability is higher."""
     objects: ObjectIds | None = None
@@ -55,39 +55,51 @@ class ExportOptions(Edits, _Format):
     """First time of the clip to include, in seconds."""
     end: PositiveFloat | None = None
     """Time at which the export ends, in seconds."""
-    scale: Annotated[float, Field(ge=0.1, le=4)] = 1
-    """Size of the subject on its background. It is scaled around the middle of the lower border of the result."""
-    move: tuple[Shift, Shift] = (0, 0)
-    """Moves the subject to the right and down, as fractions of the width and the height of the result."""
     per_object: bool = False
     """Write one file for each object, into `objects.zip`."""
 
 
-def export_options(values: Mapping[str, Any], *, background_file: bool = False) -> ExportOptions:
-    """Check the options of a request.
+def export_options(
+    values: Mapping[str, Any], *, background_file: bool = False, behind: str | None = None
+) -> ExportOptions:
+    """Check the options of a request. *behind* as for :func:`with_behind`.
 
     Raises:
         GsanetError: an option is unknown or has a wrong value.
     """
-    implied = {} if values.get("blur") is None else {"background": BLUR}
+    values = with_behind(values, behind)
+    implied = {"background": ORIGINAL} if behind else {}
+    if values.get("blur") is not None:
+        implied = {"background": BLUR}
     options = parse_config(ExportOptions, {**implied, **values, **({"background": "file"} if background_file else {})})
-    options.background_or_blur(options.background)
+    options.choose_background(options.background)
     if not background_file:
-        check_color("background", options.background, "transparent", "original", "blur", "grayscale")
+        check_color("background", options.background, "transparent", ORIGINAL, "blur", "grayscale")
     check_color("tint", options.tint)
     advice = f"choose another format than {options.format}"
+    if options.format in NO_CUTOUT and (options.per_object or options.changes_place):
+        raise GsanetError(f"per_object, scale and move need a cut-out: {advice}")
     # Clients send the look of their cut-out with every format.
     replace(options, aspect=None, outline=None, outline_width=None).require_cutout(
         options.format not in NO_CUTOUT, advice
     )
-    if options.format in NO_CUTOUT and (options.per_object or options.scale != 1 or any(options.move)):
-        raise GsanetError(f"per_object, scale and move need a cut-out: {advice}")
     if options.social and options.format != "mp4":
         raise GsanetError(f"social needs the format mp4, got {options.format}")
     if options.format in ("jpg", "mp4") and options.background == "transparent":
         others = "png" if options.format == "jpg" else "webm or prores"
         raise GsanetError(f"{options.format} cannot be transparent: choose {others}, or another background")
     return options
+
+
+def with_behind(values: Mapping[str, Any], upload: str | None) -> dict[str, Any]:
+    """The options of a request with the edit ``behind``: the name of that *upload* in the folder of the job, if any.
+
+    Raises:
+        GsanetError: the request has this option. It could name a file of the server.
+    """
+    if values.get("behind") is not None:
+        raise GsanetError("behind must be an uploaded image or video: send it as a part, such as -F behind=@title.png")
+    return {**values, "behind": upload}
 
 
 def check_color(name: str, text: str | None, *others: str) -> str | None:

@@ -10,15 +10,16 @@ from typing import Any, TypeVar
 
 import numpy as np
 
-from gsanet.results.edits import Box, Edits
+from gsanet.results.edits import Box
+from gsanet.results.framing import placed
 from gsanet.results.hard_links import link_or_copy
 from gsanet.serve import sample
 from gsanet.serve.correction_options import Correction, Corrections
 from gsanet.serve.finished_frames import write_finished
-from gsanet.serve.framing import crops_around, placed
+from gsanet.serve.framing import crops_around
 from gsanet.serve.job import AFTER, BEFORE, EARLIER_MASKS, EARLIER_PREVIEW, MASKS, RESULTS, STORED, TOLERANCE, ServedJob
 from gsanet.serve.job_queue import JobQueue
-from gsanet.serve.job_request import PartOptions, RenderOptions
+from gsanet.serve.job_request import PartOptions, RenderOptions, requested_edits
 from gsanet.serve.limits import RequestError
 from gsanet.serve.preview_options import ONE_FRAME, ExportOptions, export_options
 from gsanet.serve.previews import PREVIEW, PreviewFrame, read_mask
@@ -55,7 +56,7 @@ def submit_clip(queue: JobQueue, job: ServedJob, form: UploadForm) -> None:
     else:
         raise RequestError(f"the form has no clip: send it as the part file, such as {EXAMPLE}", 422)
     _take_background(queue, job, form)
-    if job.watch and (names := [field.name for field in fields(Edits) if job.options.get(field.name)]):
+    if job.watch and (names := [*requested_edits(job.options, job.behind).given()]):
         raise RequestError(f"{names[0]} does not change a preview: give it to its export", 422)
     _check_length(job, queue.limits.max_seconds)  # it validates the options, too
     queue.submit(job)
@@ -109,14 +110,14 @@ def submit_export(queue: JobQueue, source: ServedJob, job: ServedJob, form: Uplo
     Raises:
         GsanetError: *source* has no masks yet, no frame is in the time range, or an option is wrong.
     """
-    job.export = export_options(_options(form), background_file="background" in form.files)
+    _take_background(queue, job, form)
+    job.export = export_options(_options(form), background_file=bool(job.background), behind=job.behind)
     if not job.export.per_object:
         job.export = _with_parts(job.export, source)
     job.options, job.views = source.options, _exported_frames(source, job.export)
     job.corrections = source.corrections
     _take_clip_and_model(job, source)
     link_or_copy(source.folder / PREVIEW, job.folder / PREVIEW)
-    _take_background(queue, job, form)
     queue.submit(job)
 
 
@@ -300,6 +301,9 @@ def _take_background(queue: JobQueue, job: ServedJob, form: UploadForm) -> None:
     if (file := form.files.get("background")) is not None:
         job.background = f"background{queue.probe(file).suffix}"
         file.replace(job.folder / job.background)
+    if (file := form.files.get("behind")) is not None:
+        job.behind = f"behind{queue.probe(file).suffix}"
+        file.replace(job.folder / job.behind)
 
 
 def _check_length(job: ServedJob, max_seconds: float) -> None:

@@ -114,6 +114,10 @@ uniform vec2 backdropSize; // part of the backdrop that is shown
 uniform int background;    // 0 transparent, 1 original, 2 blur, 3 color, 4 image or video, 5 grayscale
 uniform vec4 steady;       // part of the blurred frame that fills the result
 uniform sampler2D grown;   // the opacity, grown by the width of the outline
+uniform bool isKeyed;      // whether the server has keyed a plain backdrop
+uniform sampler2D colors;  // of a keyed object, without the tint of its backdrop
+uniform sampler2D title;   // between the object and its background
+uniform bool keepsFrame;   // whether the result is the frame itself, except where the title shows
 uniform vec3 color, tint, outline;
 uniform float lineWidth;   // of the outline in pixels; 0 without one
 uniform float tinted, dimmed, inverted, split;
@@ -123,12 +127,13 @@ float inside(vec2 at) { return at == clamp(at, 0.0, 1.0) ? 1.0 : 0.0; } // a cro
 
 float alphaAt(vec2 at) { return abs(inverted - texture(edited, at).r); }
 
+vec3 over(vec4 premultiplied, vec3 lower) { return premultiplied.rgb + (1.0 - premultiplied.a) * lower; }
+
 vec2 spiral(int i, float count) { return sqrt(float(i) / count) * vec2(cos(float(i) * 2.39996), sin(float(i) * 2.39996)); }
 
-// Color of the object itself. Pixels at its border also contain some of the old background.
-vec3 objectColor(vec3 original, float editedAlpha) {
-  float alpha = texture(matte, place).r;
-  if (background == 1 || inverted > 0.0 || editedAlpha <= 0.0 || alpha <= 0.0 || alpha >= 1.0) return original;
+// Color of the object in a pixel at its border, which also contains some of the old background.
+vec3 unmixed(vec3 original, float alpha) {
+  if (alpha >= 1.0) return original;
   vec4 object = vec4(0.0), behind = vec4(0.0);
   for (int i = 0; i < 40; i++) {
     vec2 near = place + spiral(i, 40.0) * 2.0 * band() / size;
@@ -138,8 +143,15 @@ vec3 objectColor(vec3 original, float editedAlpha) {
     behind += near4 * (1.0 - covered) * (1.0 - covered);
   }
   vec3 own = object.rgb / max(object.a, 1e-4), old = behind.rgb / max(behind.a, 1e-4);
-  own = clamp(own + alpha * (original - alpha * own - (1.0 - alpha) * old), 0.0, 1.0);
-  return mix(own, original, max(0.0, editedAlpha - alpha) / ((1.0 - alpha) * editedAlpha)); // added opacity shows the old background
+  return clamp(own + alpha * (original - alpha * own - (1.0 - alpha) * old), 0.0, 1.0);
+}
+
+vec3 objectColor(vec3 original, float editedAlpha) {
+  float alpha = texture(matte, place).r;
+  if (inverted > 0.0 || editedAlpha <= 0.0 || alpha <= 0.0) return original;
+  vec3 own = isKeyed ? texture(colors, place).rgb : unmixed(original, alpha);
+  if (editedAlpha <= alpha) return own;
+  return mix(own, original, (editedAlpha - alpha) / ((1.0 - alpha) * editedAlpha)); // added opacity shows the old background
 }
 
 vec3 behind(vec3 original) {
@@ -148,7 +160,7 @@ vec3 behind(vec3 original) {
   if (background == 2) return mix(fill, texture(blurred, place).rgb, inverted * inside(place));
   if (background == 3) return color;
   if (background == 5) return vec3(dot(scene, vec3(0.299, 0.587, 0.114))); // as in OpenCV
-  if (background == 4) return texture(backdrop, 0.5 + (spot - 0.5) * backdropSize).rgb;
+  if (background == 4) return over(texture(backdrop, 0.5 + (spot - 0.5) * backdropSize), vec3(1.0));
   ivec2 square = ivec2(gl_FragCoord.xy / max(size.x, size.y) * 60.0);
   return vec3(((square.x + square.y) & 1) == 0 ? 0.93 : 0.80);
 }
@@ -158,10 +170,12 @@ void main() {
   if (split > 0.0 && abs(spot.x - split) < max(fwidth(spot.x), 1.0 / 900.0)) { result = vec4(1.0); return; }
   if (spot.x < split) { result = vec4(original, 1.0); return; }
   float alpha = alphaAt(place) * inside(place);
-  vec3 shown = mix(objectColor(original, alpha), tint, 0.45 * tinted);
+  vec4 letters = texture(title, spot);
+  bool isUnchanged = keepsFrame && (letters.a == 0.0 || alpha >= 1.0);
+  vec3 shown = mix(isUnchanged ? original : objectColor(original, alpha), tint, 0.45 * tinted);
   float beyond = length((place - clamp(place, 0.0, 1.0)) * size); // the border of the image may cut the object
   float line = beyond < lineWidth ? clamp(2.0 * abs(inverted - texture(grown, place).r) - 0.5, 0.0, 1.0) : 0.0;
-  if (alpha < 1.0) shown = mix(mix(behind(original), outline, line), shown, alpha);
+  if (alpha < 1.0) shown = mix(mix(over(letters, behind(original)), outline, line), shown, alpha);
   if (pointed != ivec2(0) && objectOf(nearest(place)) == pointed && inside(place) > 0.0) {
     shown = mix(shown, mix(original, vec3(1.0, 0.75, 0.3), 0.45), opacity(texture(mask, place).r));
   }
