@@ -11,7 +11,7 @@ import numpy as np
 
 from gsanet.results.behind import open_behind
 from gsanet.results.edits import BLUR as BLUR
-from gsanet.results.edits import DEFAULT_BLUR, NO_EDITS, ORIGINAL, Edits
+from gsanet.results.edits import DEFAULT_BLUR, NO_EDITS, ORIGINAL, THE_CLIP, Edits
 from gsanet.results.frame_background import FrameBackground
 from gsanet.results.looped_clip import LoopedClip, Note, ignore_note, source_hash
 from gsanet.segment.result import FrameResult
@@ -67,7 +67,7 @@ def open_background(
     """
     if text == TRANSPARENT:
         return None
-    if text == ORIGINAL:
+    if _is_the_clip(text):
         return FrameBackground()
     if text == BLUR:
         return FrameBackground(blur or DEFAULT_BLUR)
@@ -102,5 +102,10 @@ def check_background(background: str | os.PathLike[str] | None, edits: Edits = N
 
 def background_hash(text: str) -> dict[str, str]:
     """Name and hash of a background, for the summary. The hash is empty if the background is not a file."""
-    is_keyword = text in (ORIGINAL, BLUR, GRAYSCALE, TRANSPARENT)
+    text = THE_CLIP if _is_the_clip(text) else text
+    is_keyword = text in (THE_CLIP, BLUR, GRAYSCALE, TRANSPARENT)
     return {"background": text, "background_hash": "" if is_keyword else source_hash(text)}
+
+
+def _is_the_clip(text: str) -> bool:
+    return text == THE_CLIP or (text == ORIGINAL and not Path(text).exists())

@@ -31,8 +31,9 @@ Shift = Annotated[float, Field(ge=-2, le=2)]
 BLUR, DEFAULT_BLUR = "blur", 10
 """Name of the blurred background, and its usual strength."""
 
-ORIGINAL = "original"
-"""Name of the background that is the clip itself."""
+ORIGINAL, THE_CLIP = "original", "<clip>"
+"""Names of the background that is the clip itself. Users type the first, and a file or folder of that name wins over
+it. The default of ``behind`` and summaries have the second, which is never a path."""
 
 _OUTLINE = 1 / 300
 """Default width of the outline, relative to the long side. The page uses the same value."""
@@ -139,7 +140,7 @@ class Edits:
             raise GsanetError(f"blur is the strength of the background {BLUR}: leave it out, or the other background")
         if self.blur is not None:
             return BLUR
-        return ORIGINAL if background is None and self.behind is not None else background
+        return THE_CLIP if background is None and self.behind is not None else background
 
     def require_cutout(self, has_cutout: bool, advice: str) -> None:
         """Raises a GsanetError with this *advice* if there are edits, and no output shows them."""

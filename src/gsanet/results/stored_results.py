@@ -15,7 +15,7 @@ import numpy as np
 from gsanet.compat.segment_summaries import may_lack_shots
 from gsanet.results.background import DEFAULT_BACKGROUND, background_hash, check_background
 from gsanet.results.behind import behind_hash
-from gsanet.results.edits import ORIGINAL, Edits
+from gsanet.results.edits import Edits
 from gsanet.results.folders import atomic_folder, copy_tree
 from gsanet.results.looped_clip import source_hash
 from gsanet.results.output_paths import is_output_of, may_be_output_of
@@ -214,7 +214,7 @@ class StoredResults:
             return text
         for folder in self._nearby_folders:
             if source_hash(path := str(folder / text)) == stored_hash:
-                return f"./{path}" if path == ORIGINAL else path  # up to ec5dfeec, this word was a path
+                return path
         raise GsanetError(
             f"{text}, {description} of {self.folder}, is not there or has changed: --{option} says where it is now, "
             "or names another one"

@@ -11,7 +11,7 @@ from pydantic import Field, TypeAdapter
 
 from gsanet.flow.methods import METHODS
 from gsanet.results.background import BLUR, GRAYSCALE, TRANSPARENT
-from gsanet.results.edits import ORIGINAL, Edits
+from gsanet.results.edits import ORIGINAL, THE_CLIP, Edits
 from gsanet.results.writer import DEFAULT, KINDS, parse_outputs
 from gsanet.segment.options import DEFAULT_QUALITY, Options, Quality, preset
 from gsanet.serve.preview_options import check_color, with_behind
@@ -113,7 +113,9 @@ def validate_request(
     span = TimeRange(parse_time(checked.start), None if checked.end is None else parse_time(checked.end), checked.every)
     options = preset(checked.quality, {name: getattr(checked, name) for name in values if name in _ALLOWED})
     resolved = vars(checked) | {name: value for name, value in options.to_dict().items() if name in _ALLOWED}
-    shown_background = "file" if background_file else checked.choose_background(background) or BLUR
+    shown_background = (
+        "file" if background_file else (checked.choose_background(background) or BLUR).replace(THE_CLIP, ORIGINAL)
+    )
     resolved |= {"save": list(save), "background": shown_background, "behind": behind and "file"}
     return JobRequest(options, span, save, background, resolved, requested_edits(values, behind))
 

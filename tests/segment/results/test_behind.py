@@ -81,11 +81,23 @@ def test_a_video_keeps_its_alpha_and_repeats(tmp_path):
     assert alphas == pytest.approx([60, 60, 200, 60], abs=4)
 
 
+def test_a_folder_named_original_is_a_background_but_no_default(segmenter, photo, title, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "original").mkdir()
+    Image.new("RGB", (96, 64), (255, 0, 255)).save(tmp_path / "original" / "0.png")
+    segment_to_file(photo, "chosen.png", segmenter=segmenter, background="original")
+    segment_to_file(photo, "default.png", segmenter=segmenter, behind=title)
+    chosen, default, source = (
+        Image.open(file).getpixel(FREE[::-1])[:3] for file in ("chosen.png", "default.png", photo)
+    )
+    assert (chosen, default) == ((255, 0, 255), source)
+
+
 def test_resume_compares_its_content(segmenter, clip, title, tmp_path):
     options = {"segmenter": segmenter, "existing": "resume", "move": (0.1, 0)}
     segment_to_folder(clip, tmp_path / "out", segmenter=segmenter)
     folder = segment_to_folder(clip, tmp_path / "out", behind=title, **options)
-    assert json.loads((folder / "summary.json").read_text())["background"] == "original"
+    assert json.loads((folder / "summary.json").read_text())["background"] == "<clip>"
     moved = title.rename(tmp_path / "moved.png")
     segment_to_folder(clip, tmp_path / "out", behind=moved, **options)
     write_bar(moved, (255, 0, 0, 255)).rename(title)

@@ -13,7 +13,7 @@ export class History {
     $('redo').onclick = () => this.#move(1);
     addEventListener('keydown', event => {
       const key = event.key?.toLowerCase();
-      if (!(event.ctrlKey || event.metaKey) || !['z', 'y'].includes(key) || !this.key || event.target.type === 'text') return;
+      if (!(event.ctrlKey || event.metaKey) || !['z', 'y'].includes(key) || !this.key) return;
       event.preventDefault();
       this.#move(key === 'y' || event.shiftKey ? 1 : -1);
     });

@@ -23,6 +23,11 @@ export class Look {
       input.addEventListener('input', () => this.#keep());
     }
     for (const id of ['compare', 'compare-slider']) $(id).addEventListener('input', () => this.#update());
+    $('title-text').addEventListener('input', () => { // as with --behind, the clip is the default background of a title
+      if (this.#stored.background) return;
+      document.querySelector('[name=background][value=original]').checked = true;
+      this.#keep();
+    });
     $('background-choose').onclick = () => $('background-file').click();
     const tile = document.querySelector('[name=background][value=file]');
     tile.parentElement.onclick = event => { // a label clicks its input, too, and so do arrow keys
