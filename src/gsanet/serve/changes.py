@@ -54,9 +54,9 @@ class ClickedChanges:
 
     def __init__(self, before: Ids, after: Ids) -> None:
         old_ids, new_ids = {*visible_ids(before)}, {*visible_ids(after)}
-        added, self._removed = [*(new_ids - old_ids)], [*(old_ids - new_ids)]
+        added, self.removed = [*(new_ids - old_ids)], [*(old_ids - new_ids)]
         self._changes = [_Change(True, id, int((after == id).sum()), after == id) for id in added]
-        self.has_whole_objects = bool(added or self._removed)
+        self.has_whole_objects = bool(added or self.removed)
         for adds in (True, False):
             parts = _difference(before, after, adds=adds) & ~np.isin(after, added)
             for part in large_components(parts, SETTINGS.changed_part):
@@ -67,7 +67,7 @@ class ClickedChanges:
 
         Only whole objects change *in_other_shot*. The place of a part means nothing there.
         """
-        gained, lost = np.zeros(old.shape, bool), np.isin(old, self._removed) & (new == 0)
+        gained, lost = np.zeros(old.shape, bool), np.isin(old, self.removed) & (new == 0)
         for change in self._changes:
             if change.id or not in_other_shot:
                 region = gained if change.adds else lost

@@ -1,5 +1,6 @@
-"""Corrects the mask of one frame by clicks, while the client waits."""
+"""Corrects the mask of one frame by clicks and strokes, while the client waits."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache
 from multiprocessing.connection import Connection
@@ -7,9 +8,9 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
 
 from gsanet.runtime.load import resolve_device
+from gsanet.segment.label_images import Ids
 from gsanet.segment.networks.detector import Kind
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.tracker import FULL_FRAME, Click, FrameFeatures, Tracker, box_around
@@ -21,6 +22,7 @@ from gsanet.serve.answers import AnsweringProcess
 from gsanet.serve.correction_options import Correction
 from gsanet.serve.job import ServedJob
 from gsanet.serve.previews import PreviewFrame, decode_ids, encode_mask, read_mask
+from gsanet.serve.strokes import paint, painted_pixels
 from gsanet.serve.things import list_things, segment_things, thing_at
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import distance_to, large_components, overlapping_components, wide_parts
@@ -69,11 +71,13 @@ class ClickedMasks(AnsweringProcess):
         Raises:
             RequestError: 422, the frame cannot be read, or the network finds no object at the clicks.
         """
-        return bytes(self._answer((job.folder, job.clip, frame, correction, job.free_weights)))
+        index = job.views.index(frame)
+        earlier = tuple(step for own, step in job.corrections if own == index)
+        return bytes(self._answer((job.folder, job.clip, frame, correction, earlier, job.free_weights)))
 
     def things(self, job: ServedJob, frame: PreviewFrame) -> Any:
         """The things in a frame (:func:`gsanet.serve.things.list_things`)."""
-        return self.ask((job.folder, job.clip, frame, None, job.free_weights))
+        return self.ask((job.folder, job.clip, frame, None, (), job.free_weights))
 
 
 def answer_clicks(pipe: Connection, device: str, free_weights: bool = False) -> None:
@@ -98,7 +102,7 @@ def answer_clicks(pipe: Connection, device: str, free_weights: bool = False) -> 
     _ = models[free_weights].tracker  # before the first click needs it
     pipe.send("ready")
     while True:
-        folder, clip, view, correction, is_free = pipe.recv()
+        folder, clip, view, correction, earlier, is_free = pipe.recv()
         is_free |= free_weights
         try:
             source, png = _UploadFrame.at(folder / clip, view.time), read_mask(folder, view)
@@ -108,7 +112,7 @@ def answer_clicks(pipe: Connection, device: str, free_weights: bool = False) -> 
                 continue
             frame, features = open_frame(source, is_free)
             ids = decode_ids(png, features.size)
-            corrected = corrected_ids(features, ids, correction)
+            corrected = corrected_ids(features, ids, correction, earlier)
             if correction.replace and not corrected.any():
                 pipe.send("no object was found there: choose a point in its middle")
                 continue
@@ -126,10 +130,21 @@ def features_for_clicks(network: Tracker, image: ImageArray) -> FrameFeatures:
     return features
 
 
-def corrected_ids(frame: FrameFeatures, ids: NDArray[np.uint16], correction: Correction) -> NDArray[np.uint16]:
-    """The object IDs (H,W) of a *frame* after a correction."""
+def corrected_ids(frame: FrameFeatures, ids: Ids, correction: Correction, earlier: Sequence[Correction] = ()) -> Ids:
+    """The object IDs (H,W) of a *frame* after a correction. The strokes of its *earlier* corrections hold.
+
+    Strokes come before clicks. So a stroke can cut off a part, which a click then removes.
+    """
     if correction.objects is not None:
         ids = np.where(np.isin(ids, correction.objects), ids, np.uint16(0))
+    if correction.replace and correction.hint:
+        return paint(_clicked_ids(frame, ids, correction), correction.strokes)
+    ids = paint(ids, correction.strokes, correction.object)
+    return np.where(painted_pixels([*earlier, correction], frame.size), ids, _clicked_ids(frame, ids, correction))
+
+
+def _clicked_ids(frame: FrameFeatures, ids: Ids, correction: Correction) -> Ids:
+    """The object IDs (H,W) of a *frame* after the clicks of a correction."""
     clicks = [Click(*point) for point in correction.hint]
     clicks += [Click(*point, on_object=False) for point in correction.exclude if clicks or ids.any()]
     if not correction.whole:
@@ -150,7 +165,7 @@ def corrected_ids(frame: FrameFeatures, ids: NDArray[np.uint16], correction: Cor
     return ids
 
 
-def _with_new_objects(ids: NDArray[np.uint16], before: NDArray[np.uint16]) -> NDArray[np.uint16]:
+def _with_new_objects(ids: Ids, before: Ids) -> Ids:
     """The *ids* (H,W) with a new one for each added region that touches no object. It is then followed by itself."""
     ids, last = ids.copy(), int(before.max())
     separate = (ids > 0) & ~overlapping_components(ids > 0, before > 0)

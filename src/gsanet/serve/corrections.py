@@ -25,9 +25,11 @@ from gsanet.serve.correction_options import Correction
 from gsanet.serve.drafts import Drafts
 from gsanet.serve.job import AFTER, BEFORE, EARLIER_MASKS, MASKS, ServedJob
 from gsanet.serve.previews import decode_ids, decode_mask, mask_size
+from gsanet.serve.strokes import painted_pixels
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import object_mask
 from gsanet.video.clip import Clip, Frame
+from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize
 
 _QUIET_SECONDS = 2.0
@@ -52,6 +54,8 @@ class JobCorrections:
         self.has_left_shots = False
         indices, *stored = np.load(EARLIER_MASKS).values() if job.applied else [[]]
         self._masks: dict[int, Ids] = dict(zip(map(int, indices), stored, strict=True))
+        self._steps = job.corrections[: job.applied]
+        """The corrections so far, with the running one."""
 
     def run(self, progress: Callable[[int, int | None], None]) -> None:
         """Applies the corrections. The object IDs (H,W) of each corrected frame are stored for the next job.
@@ -65,9 +69,11 @@ class JobCorrections:
                 step = replace(step, objects=None, replace=False)
                 (frame,) = self._clip.frames_at([index])
                 before = self._stored_ids(index)
-                after = corrected_ids(features_for_clicks(self._corrector.networks.tracker, frame.image), before, step)
+                features = features_for_clicks(self._corrector.networks.tracker, frame.image)
+                after = corrected_ids(features, before, step, self._steps_at(index))
             else:  # the mask that the client has seen
                 before, after = (decode_ids(Path(name).read_bytes(), self._size) for name in (BEFORE, AFTER))
+            self._steps.append((index, step))
             for done in self._apply(index, step, before, after):
                 progress(max(1, (number * self._length + done) // len(steps)), self._length)
         if steps and not any(map(np.any, self._masks.values())):
@@ -107,7 +113,7 @@ class JobCorrections:
         """Corrects the frames with these *indices*, from the clicked one on. Yields the distance of each from it."""
         clicked = last_change = indices[0]
         masks, changes = {clicked: self._masks[clicked]}, None
-        if (step.hint or step.exclude) and not step.replace:
+        if step.points and not step.replace:
             changes = ClickedChanges(_reduced(_only_kept(before, step)), _reduced(after))
         else:  # all masks are new, and earlier corrections must hold in them
             for index in self._masks.keys() & indices[1:]:
@@ -118,7 +124,8 @@ class JobCorrections:
             if changes and result.shot and not stored:
                 self.has_left_shots = True
                 return
-            new = _merged(result, stored, changes, step, is_clicked) if changes and stored else result
+            painted = self._painted(result.index)
+            new = _merged(result, stored, changes, step, painted, is_clicked) if changes and stored else result
             if new is not None and (not is_clicked or indices.step > 0):
                 self._drafts.put(result.index, new, is_partial=new is not result)
                 last_change = result.index
@@ -126,6 +133,14 @@ class JobCorrections:
             is_quiet = abs(result.index - last_change) > _QUIET_SECONDS * self._clip.fps
             if may_stop and is_quiet and indices[-1] in self._drafts.views:
                 return
+
+    def _steps_at(self, index: int) -> list[Correction]:
+        return [step for own, step in self._steps if own == index]
+
+    def _painted(self, index: int) -> Mask | None:
+        """The pixels (H,W) of a frame that strokes have decided so far. None if it has no strokes."""
+        steps = self._steps_at(index)
+        return painted_pixels(steps, self._size) if any(step.strokes for step in steps) else None
 
     def _stored_ids(self, index: int) -> Ids:
         png = self._drafts.mask(index)
@@ -142,9 +157,17 @@ class JobCorrections:
 
 
 def _merged(
-    followed: FrameResult, stored: bytes, changes: ClickedChanges, step: Correction, is_clicked: bool
+    followed: FrameResult,
+    stored: bytes,
+    changes: ClickedChanges,
+    step: Correction,
+    painted: Mask | None,
+    is_clicked: bool,
 ) -> FrameResult | None:
-    """The *stored* mask of a frame with the clicked *changes* of the *followed* one. None if it stays as it is."""
+    """The *stored* mask of a frame with the clicked *changes* of the *followed* one. None if it stays as it is.
+
+    Changes from other frames leave the *painted* pixels (H,W) alone, unless they remove the whole object.
+    """
     assert followed.ids is not None
     new_ids = _reduced(followed.ids)
     old, nearest = decode_mask(stored)
@@ -156,8 +179,11 @@ def _merged(
     probability = np.where((gained & (new > kept)) | (lost & (new < kept)), new, kept)
     if is_clicked:  # this frame has every change that the client has seen
         probability = np.where(object_mask(probability) == (new_ids > 0), probability, new)
+    if painted is not None:
+        is_held = resize(painted.astype(np.float32), new_ids.shape[:2]) > 0
+        probability = np.where(is_held, new if is_clicked else kept * ~np.isin(nearest, changes.removed), probability)
     ids = np.where((new_ids > 0) & ~object_mask(kept), new_ids, nearest.clip(1))
-    if np.array_equal(ids * object_mask(probability), nearest * object_mask(old)):
+    if not (is_clicked and step.strokes) and np.array_equal(ids * object_mask(probability), nearest * object_mask(old)):
         return None
     if (labels := ids * object_mask(probability)).any():
         ids = nearest_label(labels)

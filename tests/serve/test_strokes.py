@@ -1,0 +1,93 @@
+"""Corrections of a preview by the strokes of a brush."""
+
+# ruff: noqa: F811 - the tests take imported fixtures
+
+import numpy as np
+import pytest
+from test_corrections import ADDED, SMALL, SQUARE, correct, queue, shown, source, submit  # noqa: F401 - fixtures
+
+from gsanet.serve.correction_options import Stroke
+from gsanet.serve.job import JOB_JSON
+from gsanet.serve.previews import decode_ids, read_mask
+from gsanet.serve.strokes import paint
+from gsanet.utils.errors import GsanetError
+
+pytestmark = pytest.mark.fake_networks
+
+SIZE = (64, 96)
+
+
+def stroke(*points, width=12, keep=True):
+    return {"points": points, "width": width, "keep": keep}
+
+
+def covered(*points, width=12):
+    return paint(np.zeros(SIZE, np.uint16), [Stroke(points, width)]) > 0
+
+
+def ids_of(job, index):
+    return decode_ids(read_mask(job.folder, job.views[index]), SIZE)
+
+
+@pytest.mark.parametrize("width", [1, 2, 5, 12, 31])
+@pytest.mark.parametrize("end", [30.5, 60.5])
+def test_a_stroke_covers_the_pixels_near_its_line(width, end):
+    y, x = np.indices(SIZE) + 0.5
+    distance = np.hypot(x - x.clip(30.5, end), y - 30.5)
+    mask = covered((30.5, 30.5), (end, 30.5), width=width)
+    assert mask[distance <= width / 2 - 0.5].all() and not mask[distance > width / 2 + 0.5].any()
+
+
+def test_a_stroke_joins_the_object_that_it_touches_and_covers_earlier_ones(source):
+    strokes = [Stroke((SQUARE, (80, 30)), 8), Stroke((ADDED,), 8), Stroke(((80, 30),), 4, keep=False)]
+    ids = paint(ids_of(source, 0), strokes)
+    assert (ids[30, 70], ids[ADDED[::-1]], ids[30, 80]) == (3, 5, 0)
+    assert paint(ids_of(source, 0), strokes, id=4)[ADDED[::-1]] == 4
+
+
+def test_strokes_hold_exactly_and_are_followed(source, correct):
+    more = [{"time": 0.75, "strokes": [stroke(SQUARE, keep=False)]}]
+    job = correct(source, time=0.25, strokes=[stroke(ADDED)], more=more)
+    assert shown(job) == {ADDED, SMALL}
+    assert ids_of(job, 3)[covered(ADDED)].all() and not ids_of(job, 9)[covered(SQUARE)].any()
+    assert JOB_JSON.validate_json(JOB_JSON.dump_json(job)).corrections == job.corrections
+
+
+def test_a_stroke_holds_after_a_correction_of_another_frame_and_in_a_better_run(source, correct):
+    first = correct(source, time=0.25, strokes=[stroke(SQUARE, keep=False)])
+    second = correct(first, time=0.75, strokes=[stroke(SQUARE, width=16)])
+    for job in (second, correct(second, quality="best")):
+        assert not ids_of(job, 3)[covered(SQUARE)].any() and ids_of(job, 9)[covered(SQUARE)].all()
+
+
+def test_only_a_click_on_a_stroke_changes_its_pixels(source, correct):
+    job = correct(source, time=0.25, strokes=[stroke(SQUARE, width=4)])
+    beside = ids_of(correct(job, time=0.25, exclude=[(48, 30)]), 3)
+    assert beside[covered(SQUARE, width=4)].all() and not beside[30, 48]
+    assert not ids_of(correct(job, time=0.25, exclude=[SQUARE]), 3)[SQUARE[::-1]]
+
+
+@pytest.mark.parametrize("removal", [{"objects": [3]}, {"exclude": [SMALL]}])
+def test_a_removed_object_takes_its_strokes_with_it(source, correct, removal):
+    job = correct(source, time=0.25, strokes=[stroke(SMALL, width=6)])
+    assert shown(correct(job, time=0.75, **removal)) == {SQUARE}
+
+
+def test_a_click_removes_the_part_that_a_stroke_cuts_off(source, correct):
+    job = correct(source, strokes=[stroke((50, 10), (50, 50), width=3, keep=False)], exclude=[(56, 30)])
+    assert not ids_of(job, 0)[:, 50:].any() and ids_of(job, 0)[20:40, 30:48].all()
+
+
+@pytest.mark.parametrize(
+    ("strokes", "message"),
+    [
+        ([stroke()], r"strokes\[0\].points must hold at least 1"),
+        ([stroke(ADDED, width=1e9)], "width must be at most 4000"),
+        ([stroke(ADDED, (900, 10))], "900,10 is outside the frame"),
+        ([stroke(*[ADDED] * 2501)] * 2, "strokes must hold at most 5000 points"),
+        ([stroke(ADDED) | {"kep": False}], "did you mean keep"),
+    ],
+)
+def test_wrong_strokes(queue, source, strokes, message):
+    with pytest.raises(GsanetError, match=message):
+        submit(queue, source, strokes=strokes)
