@@ -98,10 +98,25 @@ def download(page, kind):
     return file.value
 
 
-def at(page, x, y):
-    """Click the canvas at a place, from 0 to 1 in both directions."""
+def position(page, x, y):
+    """Pixels of the window at a place of the canvas, from 0 to 1 in both directions."""
     box = page.locator("#canvas").bounding_box()
-    page.mouse.click(box["x"] + x * box["width"], box["y"] + y * box["height"])
+    return box["x"] + x * box["width"], box["y"] + y * box["height"]
+
+
+def at(page, x, y):
+    """Click the canvas at a place."""
+    page.mouse.click(*position(page, x, y))
+
+
+def drag(page, *places, button="left"):
+    """Drag the mouse through places of the canvas."""
+    first, *others = [position(page, *place) for place in places]
+    page.mouse.move(*first)
+    page.mouse.down(button=button)
+    for other in others:
+        page.mouse.move(*other, steps=4)
+    page.mouse.up(button=button)
 
 
 def point(page, *places):

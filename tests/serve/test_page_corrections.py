@@ -49,6 +49,7 @@ def test_clicks_change_one_frame_until_they_are_applied(page):
             break
         page.wait_for_timeout(100)
     assert tinted[0] != original[0] and tinted[1] == original[1]
+    page.click("#tool-remove")
     at(page, *STONE)
     wait_until(page, "document.querySelector('#clicks').innerText === '+\\n−'")
     page.click("#undo")
@@ -130,6 +131,7 @@ def test_clicks_in_several_frames_hold_backwards(page, rabbit_job):
     point(page, STONE)
     seek(page, 1)
     assert page.inner_text("#clicks") == ""
+    page.click("#tool-remove")
     point(page, HEAD)
     page.reload()
     wait_until(page, f"document.querySelector('#clicks').innerText === '−' && {ANSWERED}")

@@ -1,31 +1,49 @@
-// Corrections: a click changes the mask of the frame that is shown, which the server returns at once. "Apply" makes the
-// clicks of all frames hold for the whole clip, in a new job. The server keeps earlier clicks with each job.
+// Corrections: a click or a stroke changes the mask of the frame that is shown, which the server returns at once. "Apply" makes
+// the marks of all frames hold for the whole clip, in a new job. The server keeps earlier marks with each job.
 
 import { deleteJob, getMask, submitAgain, submitCorrection } from './api.js';
+import { Brush } from './brush.js';
 import { UNEDITED } from './compositor.js';
-import { $, clearNotices, clock, element, notice, placeOf } from './page.js';
+import { Gestures } from './gestures.js';
+import { bindKeys } from './keys.js';
+import { $, clearNotices, clock, element, notice } from './page.js';
 import { decodeMask } from './preview.js';
 import { stepOf } from './store.js';
+import { Tools } from './tools.js';
+import { Zoom, placeAt } from './zoom.js';
 
 const LOOK = { background: 'original', split: 0, ...UNEDITED };
 
 const HINTS = {
-  correct: 'Click what is missing, or what should go.',
+  correct: 'Choose Keep or Remove. Then click a part, or paint with the brush.',
   replace: 'Click the person or thing that you want.',
-  more: 'Click again, here or in other frames.',
+  more: 'Mark more, here or in other frames.',
   nothing: 'Nothing was found there. Click its middle.',
+  kept: 'This place is kept already. Choose Remove to drop it, or the brush for details.',
+  removed: 'This place is removed already. Choose Keep to add it, or the brush for details.',
 };
+
+const isStroke = mark => 'points' in mark;
+
+/** Whether a correction of the server has clicks or strokes. */
+const hasMarks = ({ hint, exclude, strokes }) => hint.length + exclude.length + strokes.length > 0;
 
 export class Corrections {
   constructor(editor) {
     this.editor = editor;
     this.mode = null; // 'correct' or 'replace' while the person points
-    this.answers = new Map(); // time of a frame -> {request, mask}
+    this.answers = new Map(); // time of a frame -> {request, mask, count}: the mask shows the first `count` marks of the frame
+    this.advice = null; // name of the hint about the last click
+    const isActive = () => this.active && Boolean(editor.job);
+    const tools = new Tools(isActive, () => this.brush.draw());
+    const zoom = new Zoom(isActive, () => this.brush.draw());
+    const brush = new Brush(editor, tools, strokes => this.#add(strokes));
+    const gestures = new Gestures(isActive, { tools, zoom, brush, player: editor.player }, position => this.#click(...placeAt(position)));
+    Object.assign(this, { tools, zoom, brush, gestures });
     $('correct').onclick = () => this.#begin('correct');
     $('replace').onclick = () => this.#begin('replace');
-    $('clicks').onclick = event => this.#click(...placeOf(event));
     $('discard').onclick = () => this.#discard();
-    addEventListener('keydown', event => { if (event.key === 'Escape' && !$('trim').open) this.#discard(); });
+    bindKeys(() => this.active, { escape: () => this.#discard() });
     $('apply').onclick = () => {
       const [first, ...more] = [...new Set(this.#clicks.map(({ time }) => time))].map(time => this.#options(time));
       this.#submit(id => submitCorrection(id, { ...first, more }));
@@ -56,7 +74,7 @@ export class Corrections {
 
   get active() { return this.mode !== null; }
 
-  /** Clicks that are not applied yet. */
+  /** Marks that are not applied yet: clicks, and the strokes of brush.js. */
   get #clicks() { return this.editor.history.step.clicks; }
 
   get #time() { return this.editor.preview.time(this.editor.player.index); }
@@ -66,7 +84,7 @@ export class Corrections {
 
   /** Begins with another job. */
   open() {
-    this.mode = null;
+    this.#setMode(null);
     this.answers = new Map();
   }
 
@@ -74,17 +92,27 @@ export class Corrections {
   showStep() {
     const { history: { step: { clicks, replaces } }, preview, player } = this.editor, before = this.shownClicks ?? [];
     const changed = (clicks.length < before.length ? before : clicks).at(-1);
-    if (clicks.length) this.mode = replaces ? 'replace' : 'correct';
+    if (clicks.length) this.#setMode(replaces ? 'replace' : 'correct');
     if (this.active && changed && clicks.length !== before.length && preview.length) player.seek(preview.indexAt(changed.time));
     this.shownClicks = clicks;
-    this.failed = false;
+    this.advice = null;
     player.redraw();
+  }
+
+  /** Another mode begins with the whole frame in view. Only clicks can choose another object. */
+  #setMode(mode) {
+    if (mode === this.mode) return;
+    this.mode = mode;
+    $('stage').classList.toggle('correcting', this.active);
+    this.gestures.cancel();
+    this.tools.begin(mode === 'correct');
+    this.zoom.fit();
   }
 
   /** Shows the original, with its objects tinted. */
   #begin(mode) {
-    this.mode = mode;
-    this.failed = false;
+    this.#setMode(mode);
+    this.advice = null;
     this.editor.player.play(false);
     this.editor.player.redraw();
     this.editor.draw();
@@ -93,28 +121,45 @@ export class Corrections {
   /** Returns to the result. Undo brings the clicks back. */
   #discard() {
     if (!this.active) return;
-    this.mode = null;
+    this.#setMode(null);
     if (this.#clicks.length) this.editor.history.add({ clicks: [] }); else this.editor.showStep();
   }
 
   #click(x, y) {
-    const { compositor, objects, history, player } = this.editor, id = compositor.objectAt(x, y), time = this.#time;
-    const replaces = this.mode === 'replace', chooses = replaces && !this.#clicks.some(click => click.time === time);
+    if ([x, y].some(part => part < 0 || part > 1)) return;
+    const { compositor, objects, history, player } = this.editor, { adds } = this.tools, id = compositor.objectAt(x, y);
+    const chooses = this.mode === 'replace' && adds && !this.#clicks.length;
     player.play(false);
-    if (chooses && !this.#clicks.length && id && objects.ids.length > 1) { // it has a mask in all frames already
-      this.mode = null;
+    if (chooses && id && objects.ids.length > 1) { // it has a mask in all frames already
+      this.#setMode(null);
       return history.add({ removed: objects.ids.filter(other => other !== id) });
     }
-    const isShown = id && (replaces || !compositor.removed.has(id));
-    history.add({ clicks: [...this.#clicks, { time, x, y, adds: !isShown || chooses }], replaces });
+    const isKept = id > 0 && (Boolean(this.mask) || !compositor.removed.has(id));
+    this.#add([{ time: this.#time, x: Number(x.toFixed(4)), y: Number(y.toFixed(4)), adds }]);
+    if (this.mode === 'correct' && adds === isKept) {
+      this.advice = adds ? 'kept' : 'removed';
+      this.draw();
+    }
   }
 
-  /** The clicks of a frame as the server takes them, in pixels. */
+  /** Adds marks as one step. */
+  #add(marks) { this.editor.history.add({ clicks: [...this.#clicks, ...marks], replaces: this.mode === 'replace' }); }
+
+  #marksAt(time) { return this.#clicks.filter(mark => mark.time === time); }
+
+  /** The marks of a frame as the server takes them, in pixels. */
   #options(time) {
-    const { job: { width, height }, objects } = this.editor, clicks = this.#clicks.filter(click => click.time === time);
-    const points = adds => clicks.filter(click => click.adds === adds).map(({ x, y }) => [x * width, y * height]);
-    const replace = this.mode === 'replace';
-    return { time, hint: points(true), exclude: points(false), object: 0, replace: replace && clicks.length > 0, objects: replace ? undefined : objects.kept };
+    const { job, objects } = this.editor, marks = this.#marksAt(time), replaces = this.mode === 'replace';
+    const clicked = adds => marks.filter(mark => !isStroke(mark) && mark.adds === adds).map(({ x, y }) => [x * job.width, y * job.height]);
+    return {
+      time,
+      hint: clicked(true),
+      exclude: clicked(false),
+      strokes: marks.filter(isStroke).map(({ points, width, adds }) => ({ points, width, keep: adds })),
+      object: 0,
+      replace: replaces && marks.length > 0,
+      objects: replaces ? undefined : objects.kept,
+    };
   }
 
   /** The correction that follows only the objects that are not removed; none if all are kept. */
@@ -134,17 +179,17 @@ export class Corrections {
   async #ask() {
     const request = this.#request(), { answers, editor, editor: { id } } = this;
     if (!request || this.asking) return;
-    const options = JSON.parse(request), { time } = options;
+    const options = JSON.parse(request), { time } = options, count = this.#marksAt(time).length;
     this.asking = true;
     try {
       const file = await getMask(id, options);
-      answers.set(time, { request, mask: options.hint.length || options.exclude.length ? await decodeMask(file) : undefined });
+      answers.set(time, { request, count, mask: count ? await decodeMask(file) : undefined });
     } catch (error) {
       answers.set(time, { ...answers.get(time), request }); // the last mask stays
       if (error.status !== 422) notice('files', error.message);
-      else if (editor.id === id && options.hint.length && request === JSON.stringify(this.#options(time))) {
+      else if (editor.id === id && count && request === JSON.stringify(this.#options(time))) {
         editor.history.drop((step, i) => i === editor.history.clip.at);
-        this.failed = true;
+        if (options.replace) this.advice = 'nothing'; else notice('files', error.message);
       }
     }
     this.asking = false;
@@ -172,8 +217,8 @@ export class Corrections {
   /** Draws the tools and the marks on the time line. */
   draw() {
     const { job, preview, player } = this.editor, clicks = this.#clicks;
-    $('pointing-hint').textContent = HINTS[this.failed ? 'nothing' : clicks.length ? 'more' : this.mode ?? 'correct'];
-    const applied = (job?.corrections ?? []).filter(({ hint, exclude }) => hint.length || exclude.length);
+    $('pointing-hint').textContent = HINTS[this.advice ?? (clicks.length ? 'more' : this.mode ?? 'correct')];
+    const applied = (job?.corrections ?? []).filter(hasMarks);
     const frames = [...new Set([...applied, ...clicks].map(({ time }) => preview.indexAt(time)))].sort((a, b) => a - b);
     const shown = job?.state === 'done' ? frames : [], last = Math.max(1, preview.length - 1);
     if (this.marks !== `${shown}/${last}`) { // new buttons would lose the keyboard focus
@@ -187,16 +232,19 @@ export class Corrections {
     this.editor.compositor.draw();
   }
 
-  /** Draws the clicks of the frame that is shown, and sets its look. */
+  /** Draws the marks of the frame that is shown, and sets its look. */
   drawFrame() {
     const { compositor, job, preview, player } = this.editor, { active } = this, replaces = this.mode === 'replace';
-    const clicks = this.#clicks.filter(({ time }) => time === this.#time), asked = clicks.length > 0 && Boolean(this.#request());
+    const marks = this.#marksAt(this.#time), clicks = marks.filter(mark => !isStroke(mark));
+    const asked = marks.length > 0 && Boolean(this.#request());
     const tint = !replaces || Boolean(this.mask);
-    compositor.override = active ? { ...LOOK, tint, outline: tint ? '#ffffff' : undefined, dim: tint, ...(replaces ? { removed: new Set() } : {}) } : {};
+    const removed = replaces || this.mask ? new Set() : undefined; // an answer lacks the removed objects, and may reuse their IDs
+    compositor.override = active ? { ...LOOK, tint, outline: tint ? '#ffffff' : undefined, dim: tint, removed } : {};
     const applied = (this.mode === 'correct' && job ? job.corrections : []).filter(({ time }) => preview.indexAt(time) === player.index)
       .flatMap(({ hint, exclude }) => [...hint, ...exclude].map(([x, y], i) => ({ x: x / job.width, y: y / job.height, adds: i < hint.length })));
     $('clicks').classList.toggle('active', active);
     $('clicks').replaceChildren(...applied.map(click => dot(click, 'applied')), ...clicks.map(click => dot(click, asked ? 'asked' : '')));
+    this.brush.showPending(marks.slice(this.answers.get(this.#time)?.count).filter(isStroke));
     $('apply').disabled = !this.#clicks.length || asked || !job || this.sending;
     this.#ask();
   }

@@ -1,0 +1,101 @@
+"""The switch, the brush and the zoom of the page."""
+
+import pytest
+from page_helpers import (
+    ANSWERED,
+    BLUE,
+    GRASS,
+    RABBIT,
+    colors,
+    drag,
+    open_job,
+    open_sample,
+    point,
+    position,
+    run,
+    seek,
+    show,
+    wait_for_colors,
+    wait_until,
+)
+
+pytestmark = pytest.mark.process
+
+
+def pressed(page):
+    return page.locator("#toolbar [aria-pressed=true]").all_inner_texts()
+
+
+def test_the_switch_gives_a_click_its_sign(page):
+    open_sample(page)
+    page.click("#correct")
+    point(page, RABBIT)
+    assert page.inner_text("#clicks") == "+" and "kept already" in page.inner_text("#pointing-hint")
+    page.keyboard.down("Alt")
+    point(page, GRASS)
+    page.keyboard.up("Alt")
+    assert page.inner_text("#clicks") == "+\n−" and pressed(page) == ["Keep", "Click"]
+    page.keyboard.type("xb]]]]][")
+    assert pressed(page) == ["Remove", "Brush"]
+    assert page.locator("#strokes circle").bounding_box()["width"] == pytest.approx(64, abs=4)
+
+    page.evaluate("document.querySelector('header').appendChild(document.createElement('input')).focus()")
+    page.keyboard.type("xb [+0")
+    assert page.input_value(":focus") == "xb [+0" and pressed(page) == ["Remove", "Brush"]
+
+
+def test_a_stroke_in_a_zoomed_frame_is_followed_and_undone(page, rabbit_job, client):
+    open_job(page, rabbit_job)
+    show(page, 1)
+    before = colors(page, RABBIT)
+    page.click("#correct")
+    page.keyboard.type("xb]]]]]]+")
+    drag(page, (0.3, 0.5), (0.42, 0.5))
+    wait_until(page, ANSWERED)
+    page.reload()
+    wait_until(page, ANSWERED)
+    run(page, "#apply")
+    job = client.get(f"/v1/jobs/{page.evaluate('location.hash.slice(1)')}").json()
+    (stroke,) = job["corrections"][0]["strokes"]
+    ends = [pytest.approx([x * job["width"], 0.5 * job["height"]], abs=1) for x in (0.3, 0.42)]
+    assert stroke["points"] == ends and page.locator("#marks button").count() == 1
+    for index in (0, 2, 1):
+        seek(page, index)
+        assert colors(page, RABBIT) == [BLUE]
+    run(page, "#undo")
+    page.click("#undo")
+    wait_until(page, "document.querySelector('#apply').disabled")
+    page.click("#discard")
+    wait_for_colors(page, before, RABBIT)
+
+
+def test_zoom_and_pan_leave_no_mark(page):
+    open_sample(page)
+    page.click("#correct")
+    page.click("#tool-brush")
+    canvas = page.locator("#canvas")
+    whole, start = canvas.bounding_box(), position(page, *RABBIT)
+    page.mouse.move(*start)
+    page.mouse.wheel(0, -200)
+    wait_until(page, f"document.querySelector('#canvas').clientWidth > {1.4 * whole['width']}")
+    assert position(page, *RABBIT) == pytest.approx(start, abs=1)
+
+    target = position(page, 0.3, 0.5)
+    page.keyboard.down("Space")
+    drag(page, RABBIT, (0.3, 0.5))
+    page.keyboard.up("Space")
+    assert position(page, *RABBIT) == pytest.approx(target, abs=1)
+    drag(page, (0.3, 0.5), RABBIT, button="middle")
+    assert position(page, *RABBIT) == pytest.approx(start, abs=1)
+    for label in ("Pause", "Play"):
+        page.keyboard.press("Space")
+        assert page.get_attribute("#play", "aria-label") == label
+    page.keyboard.press("0")
+    assert canvas.bounding_box() == whole
+
+    screen = page.context.new_cdp_session(page)
+    for kind, offsets in (("touchStart", [-40]), ("touchStart", [-40, 40]), ("touchMove", [-80, 80]), ("touchEnd", [])):
+        fingers = [{"x": start[0] + offset, "y": start[1], "id": id} for id, offset in enumerate(offsets)]
+        screen.send("Input.dispatchTouchEvent", {"type": kind, "touchPoints": fingers})
+    assert canvas.bounding_box()["width"] == pytest.approx(2 * whole["width"], abs=2)
+    assert page.is_disabled("#undo")
