@@ -6,8 +6,9 @@ import numpy as np
 import pytest
 from test_corrections import ADDED, SMALL, SQUARE, correct, queue, shown, source, submit  # noqa: F401 - fixtures
 
+from gsanet.segment.prompts.user_prompts import OTHER
 from gsanet.serve.correction_options import Stroke
-from gsanet.serve.job import JOB_JSON
+from gsanet.serve.job import JOB_JSON, MASKS
 from gsanet.serve.previews import decode_ids, read_mask
 from gsanet.serve.strokes import paint
 from gsanet.utils.errors import GsanetError
@@ -71,6 +72,13 @@ def test_only_a_click_on_a_stroke_changes_its_pixels(source, correct):
 def test_a_removed_object_takes_its_strokes_with_it(source, correct, removal):
     job = correct(source, time=0.25, strokes=[stroke(SMALL, width=6)])
     assert shown(correct(job, time=0.75, **removal)) == {SQUARE}
+
+
+def test_a_thin_removed_part_is_followed_as_a_distractor(source, correct):
+    """Otherwise, a shadow grows back."""
+    job = correct(source, strokes=[stroke((30, 20.5), (70, 20.5), width=1, keep=False)])
+    _, mask = np.load(job.folder / MASKS).values()
+    assert (mask[20, 30:60] == OTHER).all() and np.count_nonzero(mask == OTHER) == 30
 
 
 def test_a_click_removes_the_part_that_a_stroke_cuts_off(source, correct):

@@ -140,7 +140,8 @@ def corrected_ids(frame: FrameFeatures, ids: Ids, correction: Correction, earlie
     if correction.replace and correction.hint:
         return paint(_clicked_ids(frame, ids, correction), correction.strokes)
     ids = paint(ids, correction.strokes, correction.object)
-    return np.where(painted_pixels([*earlier, correction], frame.size), ids, _clicked_ids(frame, ids, correction))
+    painted = painted_pixels([*earlier, correction], frame.size)
+    return np.where(painted.covered, ids, _clicked_ids(frame, ids, correction))
 
 
 def _clicked_ids(frame: FrameFeatures, ids: Ids, correction: Correction) -> Ids:

@@ -25,7 +25,7 @@ from gsanet.serve.correction_options import Correction
 from gsanet.serve.drafts import Drafts
 from gsanet.serve.job import AFTER, BEFORE, EARLIER_MASKS, MASKS, ServedJob
 from gsanet.serve.previews import decode_ids, decode_mask, mask_size
-from gsanet.serve.strokes import painted_pixels
+from gsanet.serve.strokes import painted_in_frame, painted_pixels
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import object_mask
 from gsanet.video.clip import Clip, Frame
@@ -70,7 +70,7 @@ class JobCorrections:
                 (frame,) = self._clip.frames_at([index])
                 before = self._stored_ids(index)
                 features = features_for_clicks(self._corrector.networks.tracker, frame.image)
-                after = corrected_ids(features, before, step, self._steps_at(index))
+                after = corrected_ids(features, before, step, [earlier for own, earlier in self._steps if own == index])
             else:  # the mask that the client has seen
                 before, after = (decode_ids(Path(name).read_bytes(), self._size) for name in (BEFORE, AFTER))
             self._steps.append((index, step))
@@ -97,7 +97,7 @@ class JobCorrections:
             after = after if step.object else self._with_unused_ids(after, before)
             if step.object is None and not step.whole:
                 self.parts |= _nearest_objects(after, before)
-        self._masks[index] = with_removed(after, (before > 0) | (self._masks.get(index, before) > 0))
+        self._masks[index] = self._with_removed(index, after, (before > 0) | (self._masks.get(index, before) > 0))
         ranges = [range(index, self._length)]
         if index and self._job.keep_earlier:
             self._masks.setdefault(index - 1, self._stored_ids(index - 1))  # for a later run of the whole clip
@@ -107,17 +107,20 @@ class JobCorrections:
             directions = [stack.enter_context(closing(self._follow(own, step, before, after))) for own in ranges]
             for done, _ in enumerate(merge(*directions), 1):
                 yield min(done, self._length)
-        self._masks = {own: with_removed(self._stored_ids(own), mask > 0) for own, mask in self._masks.items()}
+        self._masks = {
+            own: self._with_removed(own, self._stored_ids(own), mask > 0) for own, mask in self._masks.items()
+        }
 
     def _follow(self, indices: range, step: Correction, before: Ids, after: Ids) -> Generator[int, None, None]:
         """Corrects the frames with these *indices*, from the clicked one on. Yields the distance of each from it."""
         clicked = last_change = indices[0]
         masks, changes = {clicked: self._masks[clicked]}, None
         if step.points and not step.replace:
-            changes = ClickedChanges(_reduced(_only_kept(before, step)), _reduced(after))
+            strokes = painted_pixels([step], self._size) if step.strokes else None
+            changes = ClickedChanges(_reduced(_only_kept(before, step)), _reduced(after), strokes)
         else:  # all masks are new, and earlier corrections must hold in them
             for index in self._masks.keys() & indices[1:]:
-                masks[index] = with_removed(_only_kept(self._masks[index], step), self._masks[index] > 0)
+                masks[index] = self._with_removed(index, _only_kept(self._masks[index], step), self._masks[index] > 0)
         may_stop = changes and not changes.has_whole_objects and step.objects is None
         for result in self._corrector.follow(indices, masks):
             stored, is_clicked = self._drafts.mask(result.index), result.index == clicked
@@ -134,13 +137,14 @@ class JobCorrections:
             if may_stop and is_quiet and indices[-1] in self._drafts.views:
                 return
 
-    def _steps_at(self, index: int) -> list[Correction]:
-        return [step for own, step in self._steps if own == index]
+    def _with_removed(self, index: int, ids: Ids, before: Mask) -> Ids:
+        """As :func:`with_removed`, for a frame. The parts that its strokes have removed may have any width."""
+        if (painted := self._painted(index)) is not None and ids[ids != OTHER].any():
+            ids = np.where(painted & before & (ids == 0), np.uint16(OTHER), ids)
+        return with_removed(ids, before)
 
     def _painted(self, index: int) -> Mask | None:
-        """The pixels (H,W) of a frame that strokes have decided so far. None if it has no strokes."""
-        steps = self._steps_at(index)
-        return painted_pixels(steps, self._size) if any(step.strokes for step in steps) else None
+        return painted_in_frame(self._steps, index, self._size)
 
     def _stored_ids(self, index: int) -> Ids:
         png = self._drafts.mask(index)
@@ -171,6 +175,7 @@ def _merged(
     assert followed.ids is not None
     new_ids = _reduced(followed.ids)
     old, nearest = decode_mask(stored)
+    changes.move_strokes(followed.image)
     gained, lost = changes.regions(
         _only_kept(nearest.clip(1) * object_mask(old), step), new_ids, in_other_shot=followed.shot > 0
     )

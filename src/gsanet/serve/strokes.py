@@ -1,6 +1,7 @@
 """Paints the strokes of a brush into the mask of a frame."""
 
 from collections.abc import Iterable, Sequence
+from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -13,6 +14,18 @@ from gsanet.video.images.io import Mask
 
 _SHIFT = 4
 """Fractional bits of the coordinates that OpenCV draws."""
+
+
+class Painted(NamedTuple):
+    """The pixels (H,W) of a frame that strokes have decided. No network may change them."""
+
+    kept: Mask
+    removed: Mask
+
+    @property
+    def covered(self) -> Mask:
+        """The pixels of both signs."""
+        return self.kept | self.removed
 
 
 def paint(ids: Ids, strokes: Sequence[Stroke], id: int | None = None) -> Ids:
@@ -31,8 +44,8 @@ def paint(ids: Ids, strokes: Sequence[Stroke], id: int | None = None) -> Ids:
     return np.where(overlapping_components(mask, kept > 0), nearest_label(kept), painted)
 
 
-def painted_pixels(corrections: Iterable[Correction], size: tuple[int, int]) -> Mask:
-    """The pixels (H,W) that the strokes in the *corrections* of one frame have decided. No network may change them.
+def painted_pixels(corrections: Iterable[Correction], size: tuple[int, int]) -> Painted:
+    """The pixels under the strokes in the *corrections* of one frame with this *size* (H,W).
 
     A later click on a painted region releases this region, if the click has the opposite sign.
     """
@@ -42,7 +55,13 @@ def painted_pixels(corrections: Iterable[Correction], size: tuple[int, int]) -> 
         for stroke in correction.strokes:
             _draw(kept, stroke, stroke.keep)
             _draw(removed, stroke, not stroke.keep)
-    return kept | removed
+    return Painted(kept, removed)
+
+
+def painted_in_frame(corrections: Iterable[tuple[int, Correction]], index: int, size: tuple[int, int]) -> Mask | None:
+    """The covered :func:`painted_pixels` of a frame, from the *corrections* of its job. None if it has no strokes."""
+    steps = [step for own, step in corrections if own == index]
+    return painted_pixels(steps, size).covered if any(step.strokes for step in steps) else None
 
 
 def _without_clicked(mask: Mask, points: Iterable[tuple[float, float]]) -> Mask:
