@@ -13,6 +13,7 @@ import { Tools } from './tools.js';
 import { Zoom, placeAt } from './zoom.js';
 
 const LOOK = { background: 'original', split: 0, ...UNEDITED };
+const OUTLINE = 1 / 300; // its width without zoom, relative to the long side
 
 const HINTS = {
   correct: 'Choose Keep or Remove. Then click a part, or paint with the brush.',
@@ -36,7 +37,7 @@ export class Corrections {
     this.advice = null; // name of the hint about the last click
     const isActive = () => this.active && Boolean(editor.job);
     const tools = new Tools(isActive, () => this.brush.draw());
-    const zoom = new Zoom(isActive, () => this.brush.draw());
+    const zoom = new Zoom(isActive, () => { if (isActive()) this.draw(); });
     const brush = new Brush(editor, tools, strokes => this.#add(strokes));
     const gestures = new Gestures(isActive, { tools, zoom, brush, player: editor.player }, position => this.#click(...placeAt(position)));
     Object.assign(this, { tools, zoom, brush, gestures });
@@ -239,7 +240,8 @@ export class Corrections {
     const asked = marks.length > 0 && Boolean(this.#request());
     const tint = !replaces || Boolean(this.mask);
     const removed = replaces || this.mask ? new Set() : undefined; // an answer lacks the removed objects, and may reuse their IDs
-    compositor.override = active ? { ...LOOK, tint, outline: tint ? '#ffffff' : undefined, dim: tint, removed } : {};
+    const width = job && OUTLINE * Math.max(job.width, job.height) / Math.sqrt(this.zoom.factor); // it would hide the details
+    compositor.override = active ? { ...LOOK, tint, outline: tint ? '#ffffff' : undefined, outline_width: width, dim: tint, removed } : {};
     const applied = (this.mode === 'correct' && job ? job.corrections : []).filter(({ time }) => preview.indexAt(time) === player.index)
       .flatMap(({ hint, exclude }) => [...hint, ...exclude].map(([x, y], i) => ({ x: x / job.width, y: y / job.height, adds: i < hint.length })));
     $('clicks').classList.toggle('active', active);

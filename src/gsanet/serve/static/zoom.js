@@ -32,10 +32,11 @@ export class Zoom {
 
   /** Zooms `by` a factor, and moves the place at the position `from` to the position `to`. The frame stays in view. */
   transform(by, from = viewCenter(), to = from) {
-    const view = $('view').getBoundingClientRect(), frame = $('frame').getBoundingClientRect();
+    const frame = $('frame').getBoundingClientRect();
     const factor = clamp(this.factor * by, 1, MAX_ZOOM), place = placeAt(from), middle = viewCenter();
+    const margin = 0.5 / factor; // the frame always covers the area that it has without zoom
     const center = ['width', 'height'].map((side, axis) => {
-      const length = frame[side] * factor / this.factor, margin = Math.min(0.5, view[side] / length / 2);
+      const length = frame[side] * factor / this.factor;
       return clamp(place[axis] + (middle[axis] - to[axis]) / length, margin, 1 - margin);
     });
     this.#show(factor, center);
