@@ -2,8 +2,13 @@
 
 # ruff: noqa: F811 - the tests take imported fixtures
 
+import json
+from io import BytesIO
+
 import numpy as np
 import pytest
+from PIL import Image
+from serve_client import post, wait_for_job
 from test_corrections import ADDED, SMALL, SQUARE, correct, queue, shown, source, submit  # noqa: F401 - fixtures
 
 from gsanet.segment.prompts.user_prompts import OTHER
@@ -59,6 +64,29 @@ def test_a_stroke_holds_after_a_correction_of_another_frame_and_in_a_better_run(
     second = correct(first, time=0.75, strokes=[stroke(SQUARE, width=16)])
     for job in (second, correct(second, quality="best")):
         assert not ids_of(job, 3)[covered(SQUARE)].any() and ids_of(job, 9)[covered(SQUARE)].all()
+
+
+def test_a_stroke_holds_after_frames_were_added_before_it(source, correct):
+    job = correct(source, time=0.25, strokes=[stroke(SQUARE, keep=False)])
+    job.corrections, job.masks_start = [(1, job.corrections[0][1])], job.views[2].time
+    np.savez(job.folder / MASKS, [1], ids_of(job, 3))
+    later = correct(job, time=0.75, strokes=[stroke(SQUARE, width=16)])
+    assert not ids_of(later, 3)[covered(SQUARE)].any()
+
+
+@pytest.mark.process
+@pytest.mark.parametrize("quality", ["fast", "balanced"])
+def test_thin_strokes_hold_in_the_alpha_of_a_download(client, rabbit, quality):
+    def run(job, route, **options):
+        answer = client.post(f"/v1/jobs/{job['id']}/{route}", files={"options": (None, json.dumps(options))})
+        return wait_for_job(client, answer.json()["id"])
+
+    job = wait_for_job(client, post(client, rabbit, {"quality": quality}, preview=(None, "true")).json()["id"])
+    kept, removed = job["height"] // 3, job["height"] // 2
+    strokes = [stroke((0, row), (job["width"], row), width=3, keep=row == kept) for row in (kept, removed)]
+    export = run(run(job, "corrections", time=0.04, strokes=strokes), "exports", format="png", start=0.04)
+    alpha = np.asarray(Image.open(BytesIO(client.get(export["results"][0]["url"]).content)))[..., 3]
+    assert (alpha[kept] == 255).all() and not alpha[removed].any()
 
 
 def test_only_a_click_on_a_stroke_changes_its_pixels(source, correct):

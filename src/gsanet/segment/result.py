@@ -18,7 +18,7 @@ from gsanet.segment.backdrop.finder import BackdropFinder
 from gsanet.segment.backdrop.surface import Backdrop
 from gsanet.segment.label_images import Ids, nearest_label, visible_ids
 from gsanet.segment.matting import overlay
-from gsanet.segment.matting.alpha import AnyRegion, estimate_alpha, limit_alpha, matte
+from gsanet.segment.matting.alpha import AnyRegion, estimate_alpha, hold_mask, limit_alpha, matte
 from gsanet.segment.matting.colors import cut_out
 from gsanet.segment.matting.guided_filter import filter_alpha
 from gsanet.segment.matting.key import key_alpha
@@ -138,6 +138,8 @@ class FrameResult:
     """Whether the mask is painted, clicked, or followed from such a one. A backdrop then changes only its outline."""
     device: str = "cpu"
     """Of the matting network."""
+    painted: NDArray[np.bool_] | None = None
+    """Pixels under the strokes of a brush, (H,W). There, the alpha of the cut-out equals the mask."""
 
     @property
     def pixels(self) -> Pixels:
@@ -222,6 +224,8 @@ class FrameResult:
         if region is not None and part is not None:
             own = part.pixels[region.place]
             region.alpha[: own.shape[0], : own.shape[1]] *= own
+        if region is not None and self.painted is not None:
+            region = hold_mask(region, self.mask, self.painted)
         return region and limit_alpha(region, image, self.source_alpha)
 
     def plot(self) -> ImageArray:

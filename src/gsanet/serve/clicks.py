@@ -72,7 +72,7 @@ class ClickedMasks(AnsweringProcess):
             RequestError: 422, the frame cannot be read, or the network finds no object at the clicks.
         """
         index = job.views.index(frame)
-        earlier = tuple(step for own, step in job.corrections if own == index)
+        earlier = tuple(step for own, step in job.corrections_from() if own == index)
         return bytes(self._answer((job.folder, job.clip, frame, correction, earlier, job.free_weights)))
 
     def things(self, job: ServedJob, frame: PreviewFrame) -> Any:
@@ -117,6 +117,7 @@ def answer_clicks(pipe: Connection, device: str, free_weights: bool = False) -> 
                 pipe.send("no object was found there: choose a point in its middle")
                 continue
             result = result_from_masks(frame, (corrected > 0).astype(np.float32), corrected)
+            result.painted = painted_pixels([*earlier, correction], features.size).covered
             pipe.send(encode_mask(result.copy_with(from_user=True, **models[is_free].matting_fields)))
             features.crop(box_around([(ids > 0).astype(np.float32)], [], features.size))  # for the next click
         except (GsanetError, OSError):

@@ -89,7 +89,9 @@ class JobCorrections:
         chooses = any(step.replace or step.objects is not None for _, step in self._job.corrections)
         is_chosen = chooses or options.hint or options.object not in (None, ALL)
         parts = None if is_chosen else shots_with(self._masks, self._clip, options)
-        return follow_objects(self._clip, self._masks, networks, parts=parts)
+        with closing(follow_objects(self._clip, self._masks, networks, parts=parts)) as results:
+            for result in results:
+                yield result.copy_with(painted=self._painted(result.index))
 
     def _apply(self, index: int, step: Correction, before: Ids, after: Ids) -> Generator[int, None, None]:
         """Applies one correction, to the nearest frames first. Yields the number of finished frames."""
@@ -130,7 +132,7 @@ class JobCorrections:
             painted = self._painted(result.index)
             new = _merged(result, stored, changes, step, painted, is_clicked) if changes and stored else result
             if new is not None and (not is_clicked or indices.step > 0):
-                self._drafts.put(result.index, new, is_partial=new is not result)
+                self._drafts.put(result.index, new.copy_with(painted=painted), is_partial=new is not result)
                 last_change = result.index
             yield abs(result.index - clicked)
             is_quiet = abs(result.index - last_change) > _QUIET_SECONDS * self._clip.fps

@@ -33,6 +33,7 @@ from gsanet.serve.framing import crops_around
 from gsanet.serve.job import RESULTS, STORED, ServedJob
 from gsanet.serve.preview_options import NO_CUTOUT, ExportOptions
 from gsanet.serve.previews import SOUND, decode_mask, read_mask, write_sound
+from gsanet.serve.strokes import painted_in_frame
 from gsanet.serve.worker import Messages, pack, publish, run_jobs
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip
@@ -197,7 +198,8 @@ def _results(
         if export.objects is not None:
             probability[~np.isin(nearest_ids, (0, *export.objects))] = 0
         ids = nearest_ids if export.format == "coco" else None
-        yield result_from_masks(frame, probability, ids, export.threshold).copy_with(shot=view.shot, **edges)
+        result = result_from_masks(frame, probability, ids, export.threshold)
+        yield result.copy_with(shot=view.shot, painted=painted_in_frame(job.corrections, done - 1, frame.size), **edges)
         on_frame(done)
 
 

@@ -234,6 +234,15 @@ class ServedJob:
             return None
         return max(0.0, (self.total - self.frames) / self.speed - (time.monotonic() - self.updated))
 
+    def corrections_from(self, first: int = 0) -> list[tuple[int, Correction]]:
+        """The corrections with the present indices of their frames, counted from the frame *first* of the preview."""
+        return [(index + self.added_before - first, step) for index, step in self.corrections]
+
+    @property
+    def added_before(self) -> int:
+        """Number of frames that were added before the corrected ones. They shift the stored indices."""
+        return sum(frame.time < (self.masks_start or 0) for frame in self.views)
+
     def with_parts(self, objects: Sequence[int] | None) -> tuple[int, ...] | None:
         """The IDs of the chosen *objects* and of their :attr:`parts`. None means all objects."""
         if objects is None:

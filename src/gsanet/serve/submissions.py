@@ -115,7 +115,7 @@ def submit_export(queue: JobQueue, source: ServedJob, job: ServedJob, form: Uplo
     if not job.export.per_object:
         job.export = _with_parts(job.export, source)
     job.options, job.views = source.options, _exported_frames(source, job.export)
-    job.corrections = source.corrections
+    job.corrections = source.corrections_from(source.views.index(job.views[0]))
     _take_clip_and_model(job, source)
     link_or_copy(source.folder / PREVIEW, job.folder / PREVIEW)
     queue.submit(job)
@@ -171,7 +171,7 @@ def submit_correction(queue: JobQueue, source: ServedJob, job: ServedJob, form: 
             raise RequestError("the job has no masks yet: try again later", 409)
         _take_corrected_masks(job, source)
         job.applied, job.parts = len(source.corrections), source.parts.copy()
-    job.corrections = source.corrections[: job.applied] + new
+    job.corrections = source.corrections_from()[: job.applied] + new
     job.options = source.options | ({"quality": options.quality} if options.quality else {})
     job.watch, job.total = True, source.total
     _take_clip_and_model(job, source)
@@ -289,7 +289,7 @@ def _take_clip_and_model(job: ServedJob, source: ServedJob) -> None:
 
 def _take_corrected_masks(job: ServedJob, source: ServedJob) -> None:
     """For a further correction. Frames that *source* has added before the corrected ones shift their indices."""
-    if shift := sum(frame.time < (source.masks_start or 0) for frame in source.views):
+    if shift := source.added_before:
         with np.load(source.folder / MASKS) as stored:
             indices, *masks = stored.values()
         np.savez_compressed(job.folder / EARLIER_MASKS, indices + shift, *masks)
