@@ -23,9 +23,10 @@ from gsanet.serve.correction_options import Correction
 from gsanet.serve.job import ServedJob
 from gsanet.serve.job_queue import JobQueue
 from gsanet.serve.limits import RequestError
+from gsanet.serve.preview_queries import corrected_mask, frame_things
 from gsanet.serve.previews import PREVIEW, decode_ids, read_mask, write_frame
 from gsanet.serve.probe import MediaInfo
-from gsanet.serve.submissions import correct_frame, frame_things, submit_correction, submit_export
+from gsanet.serve.submissions import submit_correction, submit_export
 from gsanet.serve.uploads import UploadForm
 from gsanet.serve.worker import run_worker
 from gsanet.video import VideoWriter
@@ -260,7 +261,7 @@ def test_clicks_in_one_frame_change_no_job(queue, source):
     before = (source.folder / PREVIEW).read_bytes()
 
     def mask(**options):
-        answer = correct_frame(queue, source, UploadForm(fields={"options": json.dumps({"time": 0.5, **options})}))
+        answer = corrected_mask(queue, source, UploadForm(fields={"options": json.dumps({"time": 0.5, **options})}))
         return cv2.imdecode(np.frombuffer(answer, np.uint8), cv2.IMREAD_COLOR)
 
     assert [mask()[30, x, 2] for x in (40, 70)] == [255, 0]

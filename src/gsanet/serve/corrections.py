@@ -86,9 +86,7 @@ class JobCorrections:
     def segment_again(self) -> Results:
         """New results of the whole clip. Shots without a correction get their subjects, unless objects were chosen."""
         options, networks = self._job.request.options, self._corrector.networks.with_options(object=ALL)
-        chooses = any(step.replace or step.objects is not None for _, step in self._job.corrections)
-        is_chosen = chooses or options.hint or options.object not in (None, ALL)
-        parts = None if is_chosen else shots_with(self._masks, self._clip, options)
+        parts = None if self._job.has_chosen_objects else shots_with(self._masks, self._clip, options)
         with closing(follow_objects(self._clip, self._masks, networks, parts=parts)) as results:
             for result in results:
                 yield result.copy_with(painted=self._painted(result.index))

@@ -28,6 +28,7 @@ from gsanet.serve.openapi import (
     options_form,
 )
 from gsanet.serve.preview_options import ExportOptions
+from gsanet.serve.preview_queries import corrected_mask, export_crops, frame_things, things_of_shot
 from gsanet.serve.previews import PREVIEW, SOUND
 from gsanet.serve.submissions import find_job
 from gsanet.serve.uploads import RequestBody, UploadForm, receive_form
@@ -202,7 +203,7 @@ def create_routes(queue: JobQueue, option_help: Mapping[str, str]) -> APIRouter:
     async def get_crops(id: str, request: Request) -> list[Box]:
         """The part of each frame that an export with these options shows: x, y, width and height in pixels."""
         job = _found_preview(queue, id)
-        return await to_thread.run_sync(submissions.export_crops, job, await _small_form(queue, request, job))
+        return await to_thread.run_sync(export_crops, job, await _small_form(queue, request, job))
 
     @router.post("/jobs/{id}/masks", tags=["preview"], response_class=Response, openapi_extra=click_form(Correction))
     async def correct_frame(id: str, request: Request) -> Response:
@@ -211,7 +212,7 @@ def create_routes(queue: JobQueue, option_help: Mapping[str, str]) -> APIRouter:
         The job stays as it is. Without points, the answer is the stored mask, and the next answer is faster.
         """
         job = _found_preview(queue, id)
-        mask = await to_thread.run_sync(submissions.correct_frame, queue, job, await _small_form(queue, request, job))
+        mask = await to_thread.run_sync(corrected_mask, queue, job, await _small_form(queue, request, job))
         return Response(mask, media_type="image/png")
 
     @router.post("/jobs/{id}/things", tags=["preview"], openapi_extra=options_form(Correction, {"time": 2.4}))
@@ -221,12 +222,12 @@ def create_routes(queue: JobQueue, option_help: Mapping[str, str]) -> APIRouter:
         Each has a `kind`, a `point` for corrections, polygons as its `outline`, and the `object` that holds it, or 0.
         """
         job = _found_preview(queue, id)
-        return await to_thread.run_sync(submissions.frame_things, queue, job, await _small_form(queue, request, job))
+        return await to_thread.run_sync(frame_things, queue, job, await _small_form(queue, request, job))
 
     @router.get("/jobs/{id}/things", tags=["preview"])
     async def get_shot_things(id: str, time: Annotated[float, Query(ge=0)] = 0) -> list[dict[str, Any]]:
         """The things of the shot at `time`, each one once. Each is described at the `time` of its best view."""
-        return await to_thread.run_sync(submissions.things_of_shot, queue, _found_preview(queue, id), time)
+        return await to_thread.run_sync(things_of_shot, queue, _found_preview(queue, id), time)
 
     @post_job("/jobs/{id}/corrections", tags=["preview"], openapi_extra=click_form(Corrections))
     async def submit_correction(id: str, request: Request, response: Response) -> JobStatus:

@@ -1,29 +1,23 @@
 """Creates jobs from the forms of requests."""
 
-import json
 import time
-from dataclasses import fields, replace
-from functools import partial
+from dataclasses import fields
 from math import inf
 from pathlib import Path
-from typing import Any, TypeVar
 
 import numpy as np
 
-from gsanet.results.edits import Box
-from gsanet.results.framing import placed
 from gsanet.results.hard_links import link_or_copy
 from gsanet.serve import sample
 from gsanet.serve.correction_options import Correction, Corrections
 from gsanet.serve.finished_frames import write_finished
-from gsanet.serve.framing import crops_around
 from gsanet.serve.job import AFTER, BEFORE, EARLIER_MASKS, EARLIER_PREVIEW, MASKS, RESULTS, STORED, TOLERANCE, ServedJob
 from gsanet.serve.job_queue import JobQueue
 from gsanet.serve.job_request import PartOptions, RenderOptions, requested_edits
 from gsanet.serve.limits import RequestError
-from gsanet.serve.preview_options import ONE_FRAME, ExportOptions, export_options
-from gsanet.serve.previews import PREVIEW, PreviewFrame, read_mask
-from gsanet.serve.shot_things import shot_things
+from gsanet.serve.preview_options import export_options
+from gsanet.serve.preview_queries import exported_frames, frame_index, with_parts
+from gsanet.serve.previews import PREVIEW, read_mask
 from gsanet.serve.uploads import EXAMPLE, UploadForm
 from gsanet.utils.config import parse_config
 from gsanet.video.images.io import SUFFIXES
@@ -31,8 +25,6 @@ from gsanet.video.inputs.file_kinds import SUMMARY, check_not_raw
 
 _MAX_NAME_LENGTH = 120
 """Maximum length of the display name of an upload."""
-
-_Options = TypeVar("_Options", ExportOptions, Correction, Corrections)
 
 
 def submit_clip(queue: JobQueue, job: ServedJob, form: UploadForm) -> None:
@@ -42,7 +34,7 @@ def submit_clip(queue: JobQueue, job: ServedJob, form: UploadForm) -> None:
         GsanetError: the upload cannot be read or exceeds a limit, an option is wrong, or the time range is outside the
             clip.
     """
-    job.options = _options(form)
+    job.options = form.options()
     job.watch = form.fields.get("preview", "").lower() in ("true", "1", "on")
     if "job" in form.fields:
         _take_clip(job, find_job(queue, form.fields["job"]))
@@ -70,7 +62,7 @@ def submit_part(queue: JobQueue, source: ServedJob, job: ServedJob, form: Upload
     Raises:
         GsanetError: an option is wrong, the part is too long, or *source* is an unfinished correction or the sample.
     """
-    part = parse_config(PartOptions, _options(form))
+    part = parse_config(PartOptions, form.options())
     if source.id == sample.ID:
         raise RequestError("the sample has no other part", 403)
     options = source.options | ({"quality": part.quality} if part.quality else {})
@@ -111,10 +103,10 @@ def submit_export(queue: JobQueue, source: ServedJob, job: ServedJob, form: Uplo
         GsanetError: *source* has no masks yet, no frame is in the time range, or an option is wrong.
     """
     _take_background(queue, job, form)
-    job.export = export_options(_options(form), background_file=bool(job.background), behind=job.behind)
+    job.export = export_options(form.options(), background_file=bool(job.background), behind=job.behind)
     if not job.export.per_object:
-        job.export = _with_parts(job.export, source)
-    job.options, job.views = source.options, _exported_frames(source, job.export)
+        job.export = with_parts(job.export, source)
+    job.options, job.views = source.options, exported_frames(source, job.export)
     job.corrections = source.corrections_from(source.views.index(job.views[0]))
     _take_clip_and_model(job, source)
     link_or_copy(source.folder / PREVIEW, job.folder / PREVIEW)
@@ -134,7 +126,7 @@ def submit_render(queue: JobQueue, source: ServedJob, job: ServedJob, form: Uplo
     names = source.results.keys() & {"masks.zip", "ids.zip", "probability.zip", SUMMARY}
     if SUMMARY not in names or names.isdisjoint({"masks.zip", "ids.zip"}):
         raise RequestError('the job has no masks: submit its clip with "save": ["masks"]', 422)
-    parse_config(RenderOptions, options := _options(form))
+    parse_config(RenderOptions, options := form.options())
     replaced = {field.name for field in fields(RenderOptions)}
     job.options = {name: value for name, value in source.options.items() if name not in replaced} | options
     _take_clip_and_model(job, source)
@@ -152,15 +144,15 @@ def submit_correction(queue: JobQueue, source: ServedJob, job: ServedJob, form: 
     Raises:
         GsanetError: *source* has no mask at this time yet, an option is wrong, or a point is outside the frame.
     """
-    options = _with_parts(parse_config(Corrections, _options(form)), source)
+    options = with_parts(parse_config(Corrections, form.options()), source)
     first = Correction(**{field.name: getattr(options, field.name) for field in fields(Correction)})
     is_new = bool(first.points) or first.objects is not None
     if not is_new and (options.more or not options.quality):
-        raise RequestError("hint or exclude must have a point", 422)
+        raise RequestError("hint or exclude must have a point, or strokes a stroke", 422)
     if options.keep_earlier and options.quality:
         raise RequestError("quality runs the whole clip again: leave it out, or keep_earlier", 422)
     job.keep_earlier, job.runs_again = options.keep_earlier, bool(options.quality)
-    if new := [(_frame_index(source, step), step) for step in (first, *options.more) if is_new]:
+    if new := [(frame_index(source, step), step) for step in (first, *options.more) if is_new]:
         frame = source.views[new[0][0]]
         (job.folder / BEFORE).write_bytes(read_mask(source.folder, frame))
         (job.folder / AFTER).write_bytes(queue.clicked_masks(source, frame, first))
@@ -181,72 +173,6 @@ def submit_correction(queue: JobQueue, source: ServedJob, job: ServedJob, form: 
     queue.submit(job)
 
 
-def correct_frame(queue: JobQueue, source: ServedJob, form: UploadForm) -> bytes:
-    """Mask of one frame of *source* after a correction, as a PNG file. The job does not change.
-
-    Raises:
-        GsanetError: as for :func:`submit_correction`.
-    """
-    correction = _with_parts(parse_config(Correction, _options(form)), source)
-    return queue.clicked_masks(source, source.views[_frame_index(source, correction)], correction)
-
-
-def frame_things(queue: JobQueue, source: ServedJob, form: UploadForm) -> Any:
-    """The things in one frame of *source* (:func:`gsanet.serve.things.list_things`)."""
-    frame = source.views[_frame_index(source, parse_config(Correction, _options(form)))]
-    return queue.clicked_masks.things(source, frame)
-
-
-def things_of_shot(queue: JobQueue, source: ServedJob, time: float) -> Any:
-    """The things in the shot of *source* at this *time* (:func:`gsanet.serve.shot_things.shot_things`)."""
-    if source.state != "done":
-        raise RequestError("the things of a shot need a finished job", 409)
-    shot = source.views[_frame_index(source, Correction(time=time))].shot
-    if shot not in source.things:  # clicks are answered between the frames
-        found = shot_things(source, shot, partial(queue.clicked_masks.things, source))
-        source.things = source.things | {shot: found}
-    return source.things[shot]
-
-
-def export_crops(source: ServedJob, form: UploadForm) -> list[Box]:
-    """The crop of each frame in a download. Raises the errors of :func:`submit_export`."""
-    options, info = _with_parts(parse_config(ExportOptions, _options(form)), source), source.clip_info
-    size = source.media.height, source.media.width
-    crops = crops_around(
-        _exported_frames(source, options), options, size, info["pixel_aspect"], info["fps"], source.folder
-    )
-    return [placed(crop, options) for crop in crops]
-
-
-def _with_parts(options: _Options, source: ServedJob) -> _Options:
-    return replace(options, objects=source.with_parts(options.objects))
-
-
-def _exported_frames(source: ServedJob, options: ExportOptions) -> list[PreviewFrame]:
-    needs_one_frame = options.format in ONE_FRAME
-    if source.state != "done" and not (needs_one_frame and source.views):
-        raise RequestError("an export needs a finished job", 409)
-    frames = [frame for frame in source.views if options.start - TOLERANCE <= frame.time < (options.end or inf)]
-    if not frames:
-        raise RequestError("there is no frame between start and end", 422)
-    return frames[:1] if needs_one_frame else frames
-
-
-def _frame_index(source: ServedJob, correction: Correction) -> int:
-    count = sum(frame.time <= correction.time + TOLERANCE for frame in source.views)
-    if not count or (source.state != "done" and count == len(source.views)):
-        raise RequestError("this frame has no mask yet: try again later", 409)
-    if correction.time > max(source.media.seconds, source.views[count - 1].time + TOLERANCE):
-        raise RequestError(f"the clip ends before {correction.time:g} s", 422)
-    width, height = source.media.width, source.media.height
-    for x, y in correction.points:
-        if x > width or y > height:
-            raise RequestError(f"{x:g},{y:g} is outside the frame, which has {width}x{height} pixels", 422)
-    if correction.object and not any(correction.object in dict(frame.boxes) for frame in source.views):
-        raise RequestError(f"the clip has no object {correction.object}: name one of its IDs, or 0 for a new one", 422)
-    return count - 1
-
-
 def find_job(queue: JobQueue, id: str) -> ServedJob:
     """Find a job by its ID.
 
@@ -264,16 +190,6 @@ def shown_name(name: str) -> str:
     last = name.replace("%22", '"').replace("\\", "/").rpartition("/")[2]  # browsers and curl send quotes as %22
     clean = "".join(letter for letter in last if letter.isprintable()).strip()
     return clean[:_MAX_NAME_LENGTH] or "clip"
-
-
-def _options(form: UploadForm) -> dict[str, Any]:
-    try:
-        values = json.loads(form.fields.get("options") or "{}")
-    except (ValueError, RecursionError):
-        values = None
-    if not isinstance(values, dict):
-        raise RequestError('options must be a JSON object, such as {"quality": "best"}', 422)
-    return values
 
 
 def _take_clip(job: ServedJob, source: ServedJob) -> None:

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import shutil
 from collections.abc import AsyncGenerator
 from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Any
 
 from anyio import to_thread
 from starlette.datastructures import FormData, Headers
@@ -36,6 +38,16 @@ class UploadForm:
     names: dict[str, str] = field(default_factory=dict)
     """File names from the client."""
     fields: dict[str, str] = field(default_factory=dict)
+
+    def options(self) -> dict[str, Any]:
+        """The part ``options``. Raises a RequestError if it is no JSON object."""
+        try:
+            values = json.loads(self.fields.get("options") or "{}")
+        except (ValueError, RecursionError):
+            values = None
+        if not isinstance(values, dict):
+            raise RequestError('options must be a JSON object, such as {"quality": "best"}', 422)
+        return values
 
 
 async def receive_form(body: RequestBody, headers: Headers, folder: Path) -> UploadForm:

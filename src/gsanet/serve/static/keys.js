@@ -1,6 +1,6 @@
-// Keyboard shortcuts of the correction tools.
+// Keyboard shortcuts.
 
-const TEXT_FIELDS = 'textarea, select, dialog, input:not([type=range], [type=checkbox], [type=radio], [type=color])';
+const TEXT_FIELDS = 'textarea, select, input:not([type=range], [type=checkbox], [type=radio], [type=color])';
 
 /** Whether a key event belongs to a text field or to the browser. Many keyboards need AltGr for [ and ]. */
 export function isReserved(event) {

@@ -11,9 +11,6 @@ export function element(tag, properties = {}, ...children) {
 /** Place of an event in its element, from 0 to 1 in both directions. */
 export const placeOf = ({ offsetX, offsetY, target }) => [offsetX / target.clientWidth, offsetY / target.clientHeight];
 
-/** Whether a key goes to a field or a list, and is no shortcut. */
-export const isTyping = ({ target }) => Boolean(target.closest('input[type=text], select'));
-
 /** Whether videos may start by themselves. The system has a setting for people whom motion disturbs. */
 export const mayAutoplay = () => !matchMedia('(prefers-reduced-motion: reduce)').matches;
 

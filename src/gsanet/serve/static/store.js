@@ -32,6 +32,7 @@ function write(key, value) {
  * change `at`. `order`, `changed` and `deleted` are times in milliseconds.
  * A step is {id, part, removed, clicks, replaces, edits}: a job, the first and the last chosen frame of the source, the IDs of
  * the removed objects, the clicks and strokes that are not applied yet, whether these show another object, and the values of edits.js.
+ * A click is {time, x, y, adds}, with x and y from 0 to 1. A stroke is {time, points, width, adds}, in pixels of the frame.
  */
 export const clip = key => read(CLIP + key);
 

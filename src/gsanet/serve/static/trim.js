@@ -1,7 +1,8 @@
 // The two handles choose the part of a clip that is cut out, played and downloaded. Stop and Continue end and resume that work.
 
 import { getLimits, stopJob, submitPart } from './api.js';
-import { $, clock, duration, isTyping, notice } from './page.js';
+import { bindKeys } from './keys.js';
+import { $, clock, duration, notice } from './page.js';
 import { changeSettings, clip, settings } from './store.js';
 
 const SETTLE = 1000; // milliseconds for which the handles must rest before the job changes
@@ -23,12 +24,11 @@ export class Trim {
       input.oninput = () => this.#move(side, Number(input.value));
       input.onchange = input.onpointerup = () => this.#commit();
     }
-    addEventListener('keydown', event => {
-      const side = ['i', 'o'].indexOf(event.key?.toLowerCase());
-      if (side < 0 || event.ctrlKey || event.metaKey || isTyping(event) || !editor.job || $('timeline').hidden) return;
+    const setHere = side => {
       this.#move(side, editor.player.position);
       this.#commit();
-    });
+    };
+    bindKeys(() => editor.job && !editor.corrections.active && !$('timeline').hidden, { i: () => setHere(0), o: () => setHere(1) });
     $('part-only').oninput = () => editor.draw();
     $('continue').onclick = () => this.#submit(editor.history.key, this.options);
     $('faster').onclick = () => this.#submit(editor.history.key, { ...this.options, quality: 'fast' });
@@ -67,7 +67,7 @@ export class Trim {
 
   /** Draws the handles, the expected time and the buttons. */
   draw() {
-    const { job, source, player, follows, history } = this.editor;
+    const { job, source, player, follows, history, corrections } = this.editor;
     if (!job) return;
     const { part, part: [first, last] } = this, missing = count(part) - this.covered;
     for (const [side, input] of [$('part-start'), $('part-end')].entries()) {
@@ -82,7 +82,8 @@ export class Trim {
     const left = job.can_stop ? this.#unfinished : missing, seconds = left / this.#speed;
     const work = left ? `. ${left} to go, about ${duration(seconds)}` : '';
     $('part-text').textContent = `${clock(source.seconds(first))} to ${clock(source.seconds(last + 1))}, ${count(part)} frames${work}`;
-    const isBusy = this.sending || this.dragged || this.timers.has(history.key);
+    $('part').inert = corrections.active;
+    const isBusy = corrections.active || this.sending || this.dragged || this.timers.has(history.key);
     $('continue').hidden = !missing || follows || isBusy;
     $('faster').hidden = seconds < LONG || job.options.quality === 'fast' || (follows && !job.can_stop) || isBusy;
   }
