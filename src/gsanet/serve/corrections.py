@@ -21,6 +21,7 @@ from gsanet.segment.prompts.user_prompts import OTHER, with_removed
 from gsanet.segment.result import result_from_masks
 from gsanet.serve.changes import ClickedChanges
 from gsanet.serve.clicks import corrected_ids, features_for_clicks
+from gsanet.serve.corrected_masks import read_corrected, write_corrected
 from gsanet.serve.correction_options import Correction
 from gsanet.serve.drafts import Drafts
 from gsanet.serve.job import AFTER, BEFORE, EARLIER_MASKS, MASKS, ServedJob
@@ -52,8 +53,7 @@ class JobCorrections:
         self._size, self._length = (clip.height, clip.width), clip.length or 0
         self.parts: dict[int, int] = {}
         self.has_left_shots = False
-        indices, *stored = np.load(EARLIER_MASKS).values() if job.applied else [[]]
-        self._masks: dict[int, Ids] = dict(zip(map(int, indices), stored, strict=True))
+        self._masks = read_corrected(Path(EARLIER_MASKS)) if job.applied else {}
         self._steps = job.corrections[: job.applied]
         """The corrections so far, with the running one."""
 
@@ -81,7 +81,7 @@ class JobCorrections:
             if remaining is None:
                 raise GsanetError("the correction leaves no object: undo it, and also click what should stay")
             self._masks[remaining] = self._stored_ids(remaining)  # a later run needs an object to follow
-        np.savez_compressed(MASKS, list(self._masks), *self._masks.values())
+        write_corrected(Path(MASKS), self._masks)
 
     def segment_again(self) -> Results:
         """New results of the whole clip. Shots without a correction get their subjects, unless objects were chosen."""

@@ -236,12 +236,12 @@ class ServedJob:
 
     def corrections_from(self, first: int = 0) -> list[tuple[int, Correction]]:
         """The corrections with the present indices of their frames, counted from the frame *first* of the preview."""
-        return [(index + self.added_before - first, step) for index, step in self.corrections]
+        shift = self.added_before(self.views) - first
+        return [(index + shift, step) for index, step in self.corrections]
 
-    @property
-    def added_before(self) -> int:
-        """Number of frames that were added before the corrected ones. They shift the stored indices."""
-        return sum(frame.time < (self.masks_start or 0) for frame in self.views)
+    def added_before(self, frames: Sequence[PreviewFrame]) -> int:
+        """Number of the *frames* that were added before the corrected ones. They shift the stored indices."""
+        return sum(frame.time < (self.masks_start or 0) for frame in frames)
 
     def with_parts(self, objects: Sequence[int] | None) -> tuple[int, ...] | None:
         """The IDs of the chosen *objects* and of their :attr:`parts`. None means all objects."""

@@ -9,14 +9,16 @@ from gsanet.results.clip_warnings import NOTHING_FOUND, warn_of_unsure_times, wi
 from gsanet.results.summary import UnsureTimes
 from gsanet.results.two_passes import Progress, Results
 from gsanet.segment import FrameResult, Segmenter
+from gsanet.segment.label_images import Ids
 from gsanet.segment.motion.large_frames import clip_changed_error
 from gsanet.segment.object_choice import ALL
 from gsanet.segment.prompts.follow import follow_objects
 from gsanet.segment.prompts.guidance import shots_with
 from gsanet.segment.result import result_from_masks
 from gsanet.segment.resume_point import ResumePoint, largest_views
+from gsanet.serve.corrected_masks import read_corrected
 from gsanet.serve.finished_frames import append_finished, read_finished, write_finished
-from gsanet.serve.job import ServedJob
+from gsanet.serve.job import MASKS, ServedJob
 from gsanet.serve.previews import PREVIEW, PreviewFrame, decode_mask, read_mask, write_frame
 from gsanet.video.clip import Clip
 from gsanet.video.frame_range import ReversedClip
@@ -72,25 +74,30 @@ class MissingFrames:
         return self._segmenter.stream(self._clip, resume=point)  # the options may have hints for later frames
 
     def _continue(self, clip: Clip, frames: Sequence[PreviewFrame]) -> Results:
-        """Results of a *clip* after its first *frames*. The last of them takes the place of hints and corrections."""
+        """Results of a *clip* after its first *frames*. Their masks take the place of hints and corrections."""
         segmenter = self._segmenter.with_options(object=ALL, hint=None, exclude=None)
         is_chosen = self._job.has_chosen_objects
-        from_user = is_chosen or bool(frames[-1].boxes and self._is_corrected(frames[-1].shot))
+        corrected = self._corrected_masks(frames)
+        is_corrected = self._segmenter.options.has_prompts or any(
+            frames[own].shot == frames[-1].shot for own in corrected
+        )
+        from_user = is_chosen or (is_corrected and bool(frames[-1].boxes))
         point = _resume_point(clip, frames, from_user=from_user)
         if not from_user:
             yield from segmenter.stream(clip, resume=point)
             return
         assert point.last.ids is not None
-        masks = {point.last.index: point.last.ids}
-        parts = None if is_chosen else shots_with(masks, clip, segmenter.options)
+        masks = {point.last.index: point.last.ids} | corrected  # without these, a removed shadow grows back
+        parts = None if is_chosen else shots_with([point.last.index], clip, segmenter.options)
         with closing(follow_objects(clip, masks, segmenter.networks, parts=parts, resume=point)) as results:
             yield from islice(results, 1, None)
 
-    def _is_corrected(self, shot: int) -> bool:
-        times = [frame.time for frame in self._frames if frame.shot == shot]
-        end = max(times) + 0.99 / self._clip.fps
-        is_clicked = any(min(times) <= step.time < end for _, step in self._job.corrections)
-        return is_clicked or self._segmenter.options.has_prompts
+    def _corrected_masks(self, frames: Sequence[PreviewFrame]) -> dict[int, Ids]:
+        """The masks of the corrected ones of all finished *frames*, by their index in this order."""
+        if not self._job.corrections:
+            return {}
+        masks, by_time = read_corrected(Path(MASKS), self._job.added_before(frames)), sorted(frames)
+        return {frames.index(by_time[index]): mask for index, mask in masks.items()}
 
 
 def warn_of_frames(clip: Clip, frames: Sequence[PreviewFrame]) -> None:

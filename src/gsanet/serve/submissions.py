@@ -5,10 +5,9 @@ from dataclasses import fields
 from math import inf
 from pathlib import Path
 
-import numpy as np
-
 from gsanet.results.hard_links import link_or_copy
 from gsanet.serve import sample
+from gsanet.serve.corrected_masks import read_corrected, write_corrected
 from gsanet.serve.correction_options import Correction, Corrections
 from gsanet.serve.finished_frames import write_finished
 from gsanet.serve.job import AFTER, BEFORE, EARLIER_MASKS, EARLIER_PREVIEW, MASKS, RESULTS, STORED, TOLERANCE, ServedJob
@@ -205,10 +204,8 @@ def _take_clip_and_model(job: ServedJob, source: ServedJob) -> None:
 
 def _take_corrected_masks(job: ServedJob, source: ServedJob) -> None:
     """For a further correction. Frames that *source* has added before the corrected ones shift their indices."""
-    if shift := source.added_before:
-        with np.load(source.folder / MASKS) as stored:
-            indices, *masks = stored.values()
-        np.savez_compressed(job.folder / EARLIER_MASKS, indices + shift, *masks)
+    if shift := source.added_before(source.views):
+        write_corrected(job.folder / EARLIER_MASKS, read_corrected(source.folder / MASKS, shift))
     else:
         link_or_copy(source.folder / MASKS, job.folder / EARLIER_MASKS)
 
