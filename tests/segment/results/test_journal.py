@@ -10,7 +10,6 @@ import numpy as np
 import pytest
 
 from gsanet import Segmenter, open_clip, segment_to_folder
-from gsanet.results import journal
 from gsanet.results.journal_records import encode_record, read_records
 from gsanet.segment.backdrop.screen import find_screen
 from gsanet.segment.backdrop.surface import Backdrop
@@ -99,7 +98,7 @@ def test_resume_point_has_the_largest_views_of_the_latest_objects(run, engine, c
     engine.change = lambda result: result.copy_with(
         objects=tuple(TrackedObject(id, area, (0, 0, 1, 1), id < 4) for id, area in areas[result.index].items())
     )
-    monkeypatch.setattr(journal, "SETTINGS", SimpleNamespace(recognized=2))
+    monkeypatch.setattr("gsanet.segment.resume_point.SETTINGS", SimpleNamespace(recognized=2))
     run(3)
     run(3)
     point = engine.point
