@@ -150,7 +150,7 @@ export class Preview {
           blob.slice(at - start, at - start + image, 'image/jpeg'),
           blob.slice(at - start + image, at - start + image + mask, 'image/png'),
         ]);
-        file.catch(() => this.files.delete(i));
+        file.catch(() => { if (this.files.get(i) === file) this.files.delete(i); }); // the frame may have a later request by now
         this.files.set(i, file);
       }
     }
