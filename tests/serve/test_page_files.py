@@ -4,6 +4,7 @@ import httpx
 import pytest
 from page_helpers import DONE, colors, drop, open_job, open_sample, wait_for_colors, wait_until
 from PIL import Image
+from serve_client import post
 
 from waiting import wait_until as wait_for
 
@@ -92,3 +93,37 @@ def test_a_removed_object_stays_removed_after_a_reload(page, rabbit_job):
     page.locator("#objects button").first.click()
     page.reload()
     wait_until(page, "document.querySelector('#objects button')?.ariaPressed === 'false'")
+
+
+def test_a_wider_part_that_fails_leaves_the_finished_frames(page, client, clip):
+    def fail_later_jobs(route):
+        failure = {"state": "failed", "error": "the disk is full"}
+        route.fulfill(json=[job if job["id"] == id else job | failure for job in route.fetch().json()])
+
+    id = post(client, clip, {"quality": "fast", "end": 0.1}, preview=(None, "true")).json()["id"]
+    open_job(page, id)
+    wait_until(page, DONE)
+    page.route("**/v1/jobs?id=*", fail_later_jobs)
+    page.locator("#part-end").fill("2")
+    page.locator(".notice", has_text="the disk is full").wait_for()
+    wait_until(page, f"location.hash === '#{id}' && {DONE} && !document.querySelector('#continue').hidden")
+    page.unroute_all(behavior="ignoreErrors")
+
+
+def test_a_late_failure_of_a_draft_does_not_block_the_finished_frame(page):
+    page.evaluate(
+        """async () => {
+            const { Preview } = await import('/static/preview.js'), preview = new Preview('sample'), { fetch } = window;
+            await preview.update();
+            let fail;
+            window.fetch = () => new Promise((_, reject) => { fail = reject; });
+            preview.ready(0);
+            window.fetch = fetch;
+            preview.correcting = true;
+            await preview.update();
+            preview.ready(0);
+            fail();
+            window.isReady = () => Boolean(preview.ready(0));
+        }"""
+    )
+    wait_until(page, "window.isReady()", seconds=30)

@@ -52,6 +52,9 @@ def test_trim_during_a_run_then_stop_download_and_continue(start_app, browser, t
     assert mask_numbers(page) == [*range(5000, kept[-1] + 4)] and not page.is_visible("#continue")
     page.check("#part-only")
     assert [int(page.get_attribute("#scrubber", end)) for end in ("min", "max")] == [5000, kept[-1] + 3]
+    continued = page.url
+    page.click("#undo")
+    assert page.url == continued and page.input_value("#part-end") == "8999", "Undo keeps the added frames"
     row = page.locator("#jobs li").bounding_box()
     assert row["y"] + row["height"] < 768
     page.close()

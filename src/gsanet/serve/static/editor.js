@@ -102,6 +102,11 @@ export class Editor {
     const { preview } = this, source = this.source ?? new Source(await getSource(job.id));
     if (job.state !== 'waiting' && await preview.update()) this.player.redraw();
     if (this.preview !== preview || !this.id) return;
+    const { shorter } = this.history.step;
+    if (job.state === 'failed' && shorter) { // that job has the frames and the corrections from before
+      notice('files', `${job.name}: ${job.error}`);
+      return this.history.replaceJob(job.id, { id: shorter, shorter: undefined });
+    }
     if (this.job?.can_stop && isOver(job)) this.trim.measure(job);
     Object.assign(this, { job, source });
     this.#showOriginal(null);

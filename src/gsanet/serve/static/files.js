@@ -5,7 +5,7 @@ import { backgroundFiles } from './background_files.js';
 import { isOver } from './editor.js';
 import { $, clearNotices, duration, element, notice, progressText } from './page.js';
 import { newClipOptions } from './settings.js';
-import { change, clip, clipOfJob, clips, forget, remember } from './store.js';
+import { change, clip, clipOfJob, clips, forget, jobsOf, remember } from './store.js';
 
 export const SAMPLE = 'sample'; // ID of its result on the server
 
@@ -181,7 +181,7 @@ export class Files {
 
   /** Deletes the jobs of a clip with their files. */
   async #remove(key) {
-    const ids = [...new Set(clip(key)?.steps.map(step => step.id))].filter(id => id !== SAMPLE);
+    const ids = jobsOf(clip(key)).filter(id => id !== SAMPLE);
     this.#forget(key);
     this.#draw();
     await Promise.allSettled([...ids.map(deleteJob), this.onDelete?.(key)]);

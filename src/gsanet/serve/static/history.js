@@ -35,6 +35,14 @@ export class History {
     this.#end([...steps.slice(0, at + 1), { ...steps[at], ...changes }], key);
   }
 
+  /** Gives all steps of the job with an ID another job, which is in `changes`. Undo does not return to the first one. */
+  replaceJob(id, changes, key = this.key) {
+    if (!clip(key)) return;
+    const { steps, replaced = [] } = clip(key);
+    change(key, { steps: steps.map(step => (step.id === id ? { ...step, ...changes } : step)), replaced: [...replaced, id] });
+    if (key === this.key) this.onStep();
+  }
+
   /** Deletes the first step that `isWrong`, and all after it. Returns false, and deletes nothing, if none would remain. */
   drop(isWrong) {
     const { steps } = this.clip, first = steps.findIndex(isWrong);

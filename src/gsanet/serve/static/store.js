@@ -28,10 +28,11 @@ function write(key, value) {
 }
 
 /**
- * A clip is {key, name, order, changed, steps, at, edge, look, deleted}. `steps[at]` is what the editor shows; Undo and Redo
- * change `at`. `order`, `changed` and `deleted` are times in milliseconds.
+ * A clip is {key, name, order, changed, steps, at, replaced, edge, look, deleted}. `steps[at]` is what the editor shows; Undo and Redo
+ * change `at`. `order`, `changed` and `deleted` are times in milliseconds. `replaced` has the IDs of its jobs without a step.
  * A step is {id, part, removed, clicks, replaces, edits}: a job, the first and the last chosen frame of the source, the IDs of
  * the removed objects, the clicks and strokes that are not applied yet, whether these show another object, and the values of edits.js.
+ * If its job has replaced a shorter one, `shorter` is the ID of that one.
  * A click is {time, x, y, adds}, with x and y from 0 to 1. A stroke is {time, points, width, adds}, in pixels of the frame.
  */
 export const clip = key => read(CLIP + key);
@@ -40,10 +41,12 @@ export const clip = key => read(CLIP + key);
 export const clips = () => [...new Set([...Object.keys(localStorage), ...parsed.keys()])]
   .filter(key => key.startsWith(CLIP)).map(key => read(key)).filter(Boolean).sort((a, b) => b.order - a.order);
 
-export const clipOfJob = id => clips().find(({ key, steps }) => key === id || steps.some(step => step.id === id));
+export const jobsOf = ({ steps, replaced = [] }) => [...new Set([...steps.map(({ id }) => id), ...replaced])];
+
+export const clipOfJob = id => clips().find(own => own.key === id || jobsOf(own).includes(id));
 
 /** The step that shows a job as it is. */
-export const stepOf = id => ({ id, removed: [], clicks: [], replaces: false });
+export const stepOf = id => ({ id, shorter: undefined, removed: [], clicks: [], replaces: false });
 
 /** Stores a whole clip. It counts as no change. */
 export const setClip = value => write(CLIP + value.key, value);

@@ -3,7 +3,7 @@
 import { getLimits, stopJob, submitPart } from './api.js';
 import { bindKeys } from './keys.js';
 import { $, clock, duration, notice } from './page.js';
-import { changeSettings, clip, settings } from './store.js';
+import { changeSettings, clip, settings, stepOf } from './store.js';
 
 const SETTLE = 1000; // milliseconds for which the handles must rest before the job changes
 const LONG = 60; // seconds of work from which the page offers Fast
@@ -50,9 +50,9 @@ export class Trim {
 
   /** Ends the open job. Its finished frames stay, and so do the handles. */
   async stop() {
-    const { editor, editor: { history, id }, part } = this;
+    const { editor, editor: { history, id } } = this;
     this.#cancelTimer(history.key);
-    history.keep({ steps: history.clip.steps.map(step => (step.id === id ? { part, ...step } : step)) });
+    this.#pin();
     const job = await stopJob(id).catch(error => notice('files', error.message));
     if (!job || editor.id !== id) return;
     const [first, last] = editor.source.partOf(job.part);
@@ -122,6 +122,7 @@ export class Trim {
     const { history, history: { key }, job } = this.editor, part = this.dragged;
     this.dragged = undefined;
     if (!part || !job) return;
+    this.#pin();
     history.add({ part });
     const differs = this.sending || (job.can_stop ? `${part}` !== `${this.#ofJob}` : this.covered < count(part)), { options } = this;
     if (!this.startsJob || !differs) return;
@@ -130,6 +131,12 @@ export class Trim {
       if (`${currentStep(key)?.part}` === `${part}`) this.#submit(key, options); // unless it was undone
     }, SETTLE));
     this.draw();
+  }
+
+  /** Stores the part in the steps that take it from their job, whose frames are about to change. */
+  #pin() {
+    const { editor: { history, id }, part } = this;
+    history.keep({ steps: history.clip.steps.map(step => (step.id === id ? { part, ...step } : step)) });
   }
 
   /** Returns whether the clip had one. */
@@ -150,9 +157,10 @@ export class Trim {
 
   async #send(key, options) {
     const { id, removed } = currentStep(key), hadWork = removed.length || this.editor.files.statuses.get(id)?.corrections.length;
-    const job = await submitPart(id, options), keepsFrames = job.progress.frames > 0;
-    this.editor.history.add(keepsFrames ? { id: job.id } : { id: job.id, removed: [], clicks: [] }, key);
-    if (hadWork && !keepsFrames) notice('files', 'This part is cut out afresh, without your corrections. Undo returns to them.');
+    const job = await submitPart(id, options), { history } = this.editor;
+    if (job.progress.frames) return history.replaceJob(id, { id: job.id, shorter: id }, key); // Undo would lose the added frames
+    history.add(stepOf(job.id), key);
+    if (hadWork) notice('files', 'This part is cut out afresh, without your corrections. Undo returns to them.');
   }
 }
 
