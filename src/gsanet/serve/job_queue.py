@@ -180,7 +180,7 @@ class JobQueue:
             self._groups[job.kind].kill(job)
             job.stop(times)
         if job.views:
-            job.clip_info |= self.source.finish(job)
+            job.clip_info |= self.source.write_sound(job)
             job.save()
 
     def remove(self, job: ServedJob) -> None:

@@ -30,7 +30,7 @@ class MissingFrames:
 
     def __init__(self, segmenter: Segmenter, clip: Clip, job: ServedJob, progress: Progress) -> None:
         self._segmenter, self._clip, self._job, self._progress = segmenter, clip, job, progress
-        self._frames = _tidy_finished()
+        self._frames = _rewrite_finished()
 
     def complete(self) -> Iterator[PreviewFrame]:
         """Yields all frames of the clip in their order."""
@@ -40,12 +40,12 @@ class MissingFrames:
             return
         clip.add_note(f"continues a stopped run after {len(self._frames)} of {clip.length} frames")
         if count := index_at(clip, clip.length or 0, self._frames[0].time):
-            for _ in self._store(self._earlier(count)):
+            for _ in self._store(self._segment_backwards(count)):
                 pass
-            self._frames = _tidy_finished()
+            self._frames = _rewrite_finished()
         yield from self._frames
         if len(self._frames) != clip.length:
-            yield from self._store(self._later())
+            yield from self._store(self._segment_forwards())
         self._progress(len(self._frames), clip.length)
         warn_of_frames(clip, self._frames)
 
@@ -58,14 +58,14 @@ class MissingFrames:
                 yield frame
                 self._progress(len(self._frames), self._clip.length)
 
-    def _earlier(self, count: int) -> Results:
+    def _segment_backwards(self, count: int) -> Results:
         """Results of the *count* frames before the finished ones, the last one first."""
         frames = self._frames[::-1]
         reverse = ReversedClip(self._clip, count + len(frames) - 1, frames[0].time)
         for result in self._continue(reverse, frames):
             yield result.copy_with(time=reverse.mirror(result.time), shot=-result.shot)
 
-    def _later(self) -> Results:
+    def _segment_forwards(self) -> Results:
         """Results of the frames after the finished ones."""
         frames, options = self._frames.copy(), self._segmenter.options
         if self._job.corrections:
@@ -111,7 +111,7 @@ def warn_of_frames(clip: Clip, frames: Sequence[PreviewFrame]) -> None:
         clip.add_warning(NOTHING_FOUND)
 
 
-def _tidy_finished() -> list[PreviewFrame]:
+def _rewrite_finished() -> list[PreviewFrame]:
     """The finished frames. Their list is written again, so that new lines follow complete ones with the same shots."""
     frames = read_finished(Path())
     write_finished(Path(), frames)

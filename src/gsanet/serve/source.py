@@ -35,9 +35,9 @@ class SourceReader(AnsweringProcess):
         """The first frame from *time* on, as a JPEG file with square pixels."""
         return bytes(self.ask((job.folder / job.clip, _image, time)))
 
-    def finish(self, job: ServedJob) -> dict[str, Any]:
+    def write_sound(self, job: ServedJob) -> dict[str, Any]:
         """Writes the sound of a stopped job. Returns its :attr:`ServedJob.clip_info`."""
-        return dict(self.ask((job.folder / job.clip, _finish, job.request.span, job.views[-1].time)))
+        return dict(self.ask((job.folder / job.clip, _write_sound, job.request.span, job.views[-1].time)))
 
 
 def _serve(pipe: Connection) -> None:
@@ -68,7 +68,7 @@ def _image(clip: Clip, time: float) -> bytes:
     return bytes(cv2.imencode(".jpg", image[..., ::-1])[1])
 
 
-def _finish(clip: Clip, span: TimeRange, last_time: float) -> dict[str, Any]:
+def _write_sound(clip: Clip, span: TimeRange, last_time: float) -> dict[str, Any]:
     assert clip.path is not None
     fps = float(clip.fps / span.every)
     has_sound = write_sound(clip.path, span.start, last_time + 1 / fps)
