@@ -1,4 +1,4 @@
-"""Paths in the commands of messages."""
+"""Arguments in the commands of messages."""
 
 from types import SimpleNamespace
 
@@ -7,7 +7,18 @@ import pytest
 from gsanet.utils import shell
 
 
-@pytest.mark.parametrize(("platform", "expected"), [("linux", "'a b.mp4'"), ("win32", '"a b.mp4"')])
-def test_a_path_has_the_quotes_of_the_system(monkeypatch, platform, expected):
+@pytest.mark.parametrize(
+    ("platform", "text", "expected"),
+    [
+        ("linux", "a.mp4", "a.mp4"),
+        ("linux", "a b.mp4", "'a b.mp4'"),
+        ("win32", r"C:\Fähre\a.mp4", r"C:\Fähre\a.mp4"),
+        ("win32", "a b.mp4", '"a b.mp4"'),
+        ("win32", "a&b.mp4", '"a&b.mp4"'),
+        ("win32", "C:\\my runs\\", r'"C:\my runs\\"'),
+        ("win32", 'model.backbone="tiny"', r'"model.backbone=\"tiny\""'),
+    ],
+)
+def test_an_argument_has_the_quotes_of_the_system(monkeypatch, platform, text, expected):
     monkeypatch.setattr(shell, "sys", SimpleNamespace(platform=platform))
-    assert (shell.quote_path("a b.mp4"), shell.quote_path("a.mp4")) == (expected, "a.mp4")
+    assert shell.quote_argument(text) == expected

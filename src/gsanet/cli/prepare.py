@@ -11,7 +11,7 @@ import typer
 from gsanet.cli import choices
 from gsanet.cli.app import add_options, command
 from gsanet.cli.progress import frame_progress
-from gsanet.utils.shell import quote_path
+from gsanet.utils.shell import quote_argument
 
 if TYPE_CHECKING:
     from gsanet.prepare import PartReport, Report
@@ -94,7 +94,7 @@ def _print(report: Report) -> None:
     typer.echo(f"\nready: {', '.join(str(report.root / part.folder) for part in report.parts)}")
     for part in report.parts:
         if part.protocol and part.masks:
-            folder = quote_path(str(report.root / part.folder))
+            folder = quote_argument(str(report.root / part.folder))
             typer.echo(f"  gsanet score lite --data {folder} --protocol {part.protocol}")
 
 

@@ -7,7 +7,6 @@ import logging
 import os
 import platform
 import re
-import shlex
 import subprocess
 import sys
 import time
@@ -22,6 +21,7 @@ from typing import TYPE_CHECKING, Any
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import make_folder, move, remove_leftovers, try_lock, unused_path, write_text
 from gsanet.utils.input_files import find_input
+from gsanet.utils.shell import quote_argument
 from gsanet.utils.text_files import read_json
 
 if TYPE_CHECKING:
@@ -115,7 +115,7 @@ class RunFolder:
         values = {**self._run, "time": time.strftime("%Y-%m-%d %H:%M"), **vars(state)}
         write_text(self.path / "run.json", json.dumps(values, indent=1) + "\n")
         template = Template((resources("gsanet.training") / "run.md.j2").read_text("utf-8"), keep_trailing_newline=True)
-        names = {"name": self.path.name, "path": shlex.quote(str(self.path)), "command": _command()}
+        names = {"name": self.path.name, "path": quote_argument(str(self.path)), "command": _command()}
         text = template.render(values, version=version("gsanet"), **names)
         write_text(self.path / "README.md", text)
 
@@ -159,7 +159,7 @@ def _without_none(values: dict[str, Any]) -> dict[str, Any]:
 
 def _command() -> str:
     name = Path(sys.argv[0]).name
-    return shlex.join(["gsanet" if name in ("__main__.py", "gsanet") else name, *sys.argv[1:]])
+    return " ".join(map(quote_argument, ["gsanet" if name in ("__main__.py", "gsanet") else name, *sys.argv[1:]]))
 
 
 def _environment(fabric: Fabric) -> dict[str, Any]:

@@ -6,6 +6,8 @@ from contextlib import suppress
 from importlib.util import find_spec
 from pathlib import Path
 
+from gsanet.utils.shell import quote_argument
+
 
 def install_hint(extra: str) -> str:
     """The end of a message. gsanet is in no package index, so its name could install the package of a stranger."""
@@ -17,13 +19,12 @@ def package_hint(arguments: str) -> str:
 
     A plain ``pip`` belongs to another Python after pipx, uv or the installer for Windows. Environments of uv lack pip.
     """
-    python = re.sub(r"pythonw\.exe$", "python.exe", sys.executable or "python")  # pythonw prints nothing
-    needs_quotes = re.search(r"[^\w/\\:.+-]", python) is not None
-    python, has_pip = f'"{python}"' if needs_quotes else python, find_spec("pip") is not None
+    path = re.sub(r"pythonw\.exe$", "python.exe", sys.executable or "python")  # pythonw prints nothing
+    python, has_pip = quote_argument(path), find_spec("pip") is not None
     if not has_pip and _is_made_by_uv():
         return f"run `uv pip install {arguments} --python {python}`"
     first = "" if has_pip else f"`{python} -m ensurepip`, then "
-    shell = " (PowerShell needs & before it)" if needs_quotes and sys.platform == "win32" else ""
+    shell = " (PowerShell needs & before it)" if python != path and sys.platform == "win32" else ""
     return f"run {first}`{python} -m pip install {arguments}`{shell}"
 
 

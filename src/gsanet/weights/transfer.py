@@ -1,7 +1,6 @@
 """Initial weights of a training: from ImageNet, from an earlier run, or from stage 1 to stage 2."""
 
 import json
-import shlex
 from contextlib import nullcontext
 
 import torch
@@ -9,6 +8,7 @@ import torch
 from gsanet.model.mask_refiner import MaskRefiner
 from gsanet.model.network import GSANet, SaliencyNet
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.shell import quote_argument
 from gsanet.weights.checkpoint import AnyModel
 from gsanet.weights.imagenet import load_imagenet
 from gsanet.weights.packaged import find_weights
@@ -100,7 +100,7 @@ def _copy_same_stage(model: GSANet | SaliencyNet, pretrained: GSANet | SaliencyN
         load_tensors(model, {**tensors, **initial_head}, source)
     except GsanetError as error:
         changes = [
-            f"--set {shlex.quote(f'model.{name}={json.dumps(value)}')}"
+            f"--set {quote_argument(f'model.{name}={json.dumps(value)}')}"
             for name, value in pretrained_config.items()
             if value is not None and config[name] != value  # TOML has no None, and None never affects the structure
         ]

@@ -19,7 +19,7 @@ from av.video.frame import VideoFrame
 from av.video.stream import VideoStream
 
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.shell import quote_path
+from gsanet.utils.shell import quote_argument
 
 FASTEST = 1000
 """Frames per second. A rate from this value on may be a time base."""
@@ -148,7 +148,7 @@ class VideoDecoder(AbstractContextManager["VideoDecoder"]):
             return None
         return (
             f"it contains {len(others) + 1} videos, and number {streams.index(self.stream) + 1} is used. For another "
-            f"one: ffmpeg -i {quote_path(self._path.name)} -map 0:v:{others[0]} -c copy other.mkv"
+            f"one: ffmpeg -i {quote_argument(self._path.name)} -map 0:v:{others[0]} -c copy other.mkv"
         )
 
     def __exit__(self, *error: object) -> None:

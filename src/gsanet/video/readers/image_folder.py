@@ -11,7 +11,7 @@ from pathlib import Path
 import numpy as np
 
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.shell import quote_path
+from gsanet.utils.shell import quote_argument
 from gsanet.utils.types import ImageArray
 from gsanet.video.clip import DEFAULT_FPS, Clip, Frame
 from gsanet.video.color.bit_depth import Levels, ValueRange, Values, clip_levels, sampled_frames, to_uint8, value_range
@@ -62,7 +62,7 @@ class ImageFolder(Clip):
         clip = cls.__new__(cls)
         clip._begin(file.stem, file, images, fps)
         if start := video_in_photo(file):
-            video = quote_path(f"subfile,,start,{start},end,0,,:{file.name}")
+            video = quote_argument(f"subfile,,start,{start},end,0,,:{file.name}")
             clip.add_warning(
                 "it is a motion photo, and only its image is used. For its video: export it on the phone, or "
                 f"ffmpeg -i {video} -c copy video.mp4"
