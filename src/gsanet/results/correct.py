@@ -175,7 +175,10 @@ def _networks(stored: StoredResults) -> Networks:
     packaged = FREE if stored.free_weights else REFINER
     refine = stored.options.get("refine") or packaged
     if is_tracker_file(refine) and not Path(refine).is_file():
-        stored.clip.add_warning(f"{refine}, the tracker of the first run, is not there: the packaged one replaces it")
+        terms = "" if stored.free_weights else ", and its license allows only non-commercial use"
+        stored.clip.add_warning(
+            f"{refine}, the tracker of the first run, is not there: the packaged one replaces it{terms}"
+        )
         refine = packaged
     following = {name: value for name, value in stored.options.items() if name in _FOLLOWING}
     options = Options(**following, refine=refine, matting=stored.matting)

@@ -41,7 +41,7 @@ def results(tmp_path):
     return write_results(tmp_path)
 
 
-def write_results(tmp_path, save=("masks", "cutout", "coco"), **tracked):
+def write_results(tmp_path, save=("masks", "coco"), **tracked):
     source, folder = tmp_path / "film", tmp_path / "out" / "film"
     source.mkdir()
     folder.mkdir(parents=True)
@@ -87,7 +87,8 @@ def test_a_removed_object_does_not_return_in_other_frames(results, monkeypatch):
     assert all(overlap(mask, square_at(index)) > 0.7 for index, mask in enumerate(masks(results)[:9]))
 
 
-def test_the_shot_follows_an_edited_mask(results):
+def test_the_shot_follows_an_edited_mask(tmp_path):
+    results = write_results(tmp_path, ("masks", "cutout", "coco"))
     painted = paint(results, 4)
     (results / "masks" / "00004.kra").write_text("layers of the image editor")
     assert correct_results(results) == ["00004"]
@@ -98,6 +99,7 @@ def test_the_shot_follows_an_edited_mask(results):
     assert (results / "masks" / "00004.kra").exists()
     boxes = [item["bbox"] for item in json.loads((results / "coco.json").read_text())["annotations"]]
     assert len(boxes) == 13 and abs(boxes[2][0] - 44) < 4
+    assert overlap(np.array(Image.open(results / "cutout" / "00002.png"))[..., 3] > 127, square_at(2)) > 0.7
     write_rgb(results / "masks" / "new.png", np.zeros((9, 9, 3), np.uint8))
     with pytest.raises(GsanetError, match=r"no mask in .* was edited"):
         correct_results(results)
@@ -349,3 +351,11 @@ def test_the_options_and_the_network_of_the_first_run_hold(results, monkeypatch)
     paint(results, 4)
     correct_results(results)
     assert (names, used[0].clean, used[0].keyframe_interval) == ({str(file)}, False, 3)
+
+
+def test_the_warning_for_a_moved_tracker_names_the_license(results):
+    file = results / "summary.json"
+    file.write_text(json.dumps({**json.loads(file.read_text()), "options": {"refine": "moved.onnx"}}))
+    paint(results, 4)
+    correct_results(results)
+    assert any("moved.onnx" in line and "non-commercial" in line for line in json.loads(file.read_text())["warnings"])
