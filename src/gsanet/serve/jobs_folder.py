@@ -7,6 +7,7 @@ import json
 import os
 import shutil
 import tempfile
+import threading
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
@@ -22,6 +23,9 @@ _PREFIX = "gsanet-jobs-"
 
 _LOCK, _KEEP = "lock", "keep"
 """Files in a folder: the lock of its server, and the minutes for which that server keeps jobs."""
+
+_DELETING = threading.Lock()
+"""Two threads delete the folder of a cancelled job. On Windows, each would hold files open that the other deletes."""
 
 _MARKER = ".gsanet-job"
 """File in the folder of a job. It holds the name of this folder, so a user's copy of the folder is no job."""
@@ -63,8 +67,8 @@ def make_job_folder(folder: Path) -> None:
 
 def remove_job_folder(folder: Path) -> None:
     """Delete the folder of a job. Windows keeps open files, so the rest stays marked for the next server."""
-    shutil.rmtree(folder, ignore_errors=True)
-    with suppress(OSError):
+    with _DELETING, suppress(OSError):
+        shutil.rmtree(folder, ignore_errors=True)
         _mark(folder)
 
 
