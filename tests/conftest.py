@@ -14,6 +14,7 @@ from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import patch
 
+import cv2
 import numpy as np
 import pytest
 import typer
@@ -26,17 +27,12 @@ from gsanet.segment.networks.dino_tracker import DinoTracker
 from gsanet.video import VideoWriter
 from tiny import TINY, moving_square
 
+cv2.setNumThreads(1)  # tests run side by side, and the threads of OpenCV would wait for each other
 register()  # also for a test that runs alone
 
-pytest_plugins = ["expected_failures"]
-
 HAS_TORCH = find_spec("torch") is not None
-if HAS_TORCH:
-    import torch.fx.config
-
-    torch.fx.config.do_not_emit_stack_traces = True  # an export would record pytest's deep stack for each node
-else:
-    pytest_plugins.append("without_torch")
+if not HAS_TORCH:
+    pytest_plugins = ["without_torch"]
 
 
 @pytest.hookimpl(wrapper=True)
@@ -90,6 +86,14 @@ def _build_commands_once():
     """Typer builds all commands at each call. A real call registers only its own command."""
     with patch.object(typer.main, "get_command", cache(typer.main.get_command)):
         yield
+
+
+@pytest.fixture(scope="session", autouse=HAS_TORCH)
+def _export_without_stack_traces():
+    """An export would record pytest's deep stack for each node."""
+    import torch.fx.config
+
+    torch.fx.config.do_not_emit_stack_traces = True
 
 
 @pytest.fixture(scope="session", autouse=HAS_TORCH)

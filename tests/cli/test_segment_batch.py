@@ -11,6 +11,7 @@ import pytest
 from gsanet.cli.progress import table
 from gsanet.video.images.io import write_rgb
 from gsanet.workers.report import BatchReport, ClipReport
+from systems import native_paths
 
 SMALL = ("--size", 64, "--flow-size", 64, "--save", "masks")
 
@@ -98,7 +99,7 @@ def test_several_processes_write_the_same_masks(gsanet, clips, tmp_path):
         (["--address", "auto"], "--address needs --engine ray"),
         (["--engine", "spark"], "--engine must be local or ray, not 'spark'"),
         (["-o", "memory://x"], "results at memory://x are lost when the command ends: choose another --out"),
-        (["--report", "s3://b/r.json"], "cannot write s3:/b/r.json: it must be a file on this machine"),
+        (["--report", "s3://b/r.json"], native_paths("cannot write s3:/b/r.json: it must be a file on this machine")),
         (["-o", "s3://b/x", "--preview"], "--preview needs a local folder as --out, and s3://b/x is not one"),
     ],
 )

@@ -19,6 +19,7 @@ from gsanet.flow.flo_files import read_vectors
 from gsanet.flow.methods import METHODS, FlowMethodSpec
 from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import read_rgb, write_rgb
+from systems import system_error
 
 
 def video(count, seed=0, size=(40, 56)):
@@ -248,7 +249,9 @@ def test_frames_of_different_sizes_are_an_error(flat):
 
 def test_error_for_unwritable_root_suggests_out(flat, monkeypatch):
     (flat / "FLOW").touch()
-    with pytest.raises(GsanetError, match=r"cannot make the folder .*FLOW \(File exists\).* --out DIR"):
+    with pytest.raises(
+        GsanetError, match=rf"cannot make the folder .*FLOW \({system_error('File exists')}\).* --out DIR"
+    ):
         fill_flow(flat)
     (flat / "FLOW").unlink()
     monkeypatch.setattr(flow_folder.os, "access", lambda path, mode: False)

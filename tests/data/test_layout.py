@@ -12,6 +12,7 @@ from gsanet.utils.errors import GsanetError
 from gsanet.video.inputs.frame_names import natural_key
 from gsanet.video.inputs.image_sequence import list_images
 from gsanet.video.open_clip import open_clip
+from systems import native_paths
 
 
 def fill(folder: Path, *names: str, size: tuple[int, int] = (8, 6)) -> None:
@@ -98,7 +99,9 @@ def test_flow_in_another_folder(flat, nested, tmp_path):
     videos = sequences(flat, need_flow=True, flow_root=tmp_path / "o")
     assert videos[1].frames[0].flow == tmp_path / "o" / "FLOW" / "goat_00000.png"
     (nested / "surf9" / "FLOW").rename(tmp_path / "o" / "surf9")
-    with pytest.raises(GsanetError, match=r"2 of 2 images in .*surf9/RGB have no file of that name in .*o/surf9/FLOW"):
+    with pytest.raises(
+        GsanetError, match=native_paths(r"2 of 2 images in .*surf9/RGB have no file of that name in .*o/surf9/FLOW")
+    ):
         sequences(nested, need_flow=True, flow_root=tmp_path / "o")
 
 
@@ -138,13 +141,13 @@ def test_two_files_of_one_name_are_an_error(flat):
 
 def test_size_check_can_be_disabled(flat, nested):
     fill(flat / "GT", "goat_00001.png", size=(6, 8))
-    message = r"GT/goat_00001\.png is 6x8 and its image .*goat_00001\.jpg is 8x6"
+    message = native_paths(r"GT/goat_00001\.png is 6x8 and its image .*goat_00001\.jpg is 8x6")
     for load in (image_pairs, sequences):
         with pytest.raises(GsanetError, match=message):
             load(flat)
         assert load(flat, check_sizes=False)
     fill(nested / "surf9" / "FLOW", "00000.png", size=(4, 3))
-    with pytest.raises(GsanetError, match=r"surf9/FLOW/00000\.png is 4x3"):
+    with pytest.raises(GsanetError, match=native_paths(r"surf9/FLOW/00000\.png is 4x3")):
         sequences(nested)
 
 
@@ -170,7 +173,8 @@ def test_wrong_layouts(tmp_path):
     check_error("no sequences in .*root: expected ROOT/RGB")
     check_error("root has no RGB folder", image_pairs)
     fill(root / "rgb", "a_0.png")
-    check_error(r"no sequences in .*root \(found rgb\): expected ROOT/RGB")
+    if not (root / "RGB").exists():  # Windows and macOS ignore the case
+        check_error(r"no sequences in .*root \(found rgb\): expected ROOT/RGB")
     (root / "rgb" / "a_0.png").unlink()
     (root / "rgb").rmdir()
     (root / "RGB").mkdir()
@@ -178,7 +182,7 @@ def test_wrong_layouts(tmp_path):
     fill(root / "RGB" / "bear", "00000.png")
     check_error(r"no images in .*RGB; it holds folders \(bear\)")
     fill(root / "RGB", "00000.png")
-    check_error("no such folder: .*root/GT", image_pairs)
+    check_error(native_paths("no such folder: .*root/GT"), image_pairs)
     fill(root / "bear" / "RGB", "00000.png")
     check_error("root holds both RGB and bear/RGB")
 

@@ -10,6 +10,7 @@ from discs import LENGTHS, disc, predicted_masks, truth_masks, write_grey, write
 from gsanet.evaluation.find_masks import find_predictions, find_truth, pair_sequences
 from gsanet.evaluation.protocols import protocol
 from gsanet.utils.errors import GsanetError
+from systems import native_paths
 
 DAVIS = protocol("davis16")
 
@@ -53,7 +54,7 @@ def test_official_davis_roots_of_both_years(tmp_path):
     assert frame_counts(davis_root(tmp_path / "d", year="480p", listing=listing), "vsod") == {"goat": 5}
     root_2017 = davis_root(tmp_path / "c", year="2017", listing="swan\n")
     assert frame_counts(root_2017, "davis17-merged") == {"swan": 6}
-    with pytest.raises(GsanetError, match=r"ImageSets/2016/val\.txt"):
+    with pytest.raises(GsanetError, match=native_paths(r"ImageSets/2016/val\.txt")):
         frame_counts(root_2017)
     (root_2017 / "ImageSets" / "2016").mkdir()
     (root_2017 / "ImageSets" / "2016" / "val.txt").write_text("duck\n")

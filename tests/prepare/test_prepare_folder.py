@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import os
+from pathlib import Path
 
 import numpy as np
 import pytest
@@ -240,7 +241,9 @@ def test_removed_masks_give_a_note(tmp_path):
     (tmp_path / "in" / "mine" / "cat" / "GT" / "1.png").unlink()
     del files["cat/GT/1.png"]
     notes = prepare("folder", files, "folder", tmp_path, "mine").notes
-    assert any("also holds 1 files that are not in the input, such as cat/GT/1.png" in note for note in notes)
+    assert any(
+        f"also holds 1 files that are not in the input, such as {Path('cat/GT/1.png')}" in note for note in notes
+    )
 
 
 def test_data_set_with_only_empty_masks_gives_a_warning(tmp_path):

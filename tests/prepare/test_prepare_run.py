@@ -14,12 +14,13 @@ from gsanet.evaluation.find_masks import find_truth
 from gsanet.evaluation.protocols import protocol
 from gsanet.prepare import DATASETS, PrepareOptions, prepare_dataset
 from gsanet.utils.errors import GsanetError
+from systems import native_paths
 
 
 def snapshot(root: Path) -> dict[str, tuple[int, bytes]]:
     """Modification time and content of every file."""
     return {
-        str(file.relative_to(root)): (file.stat().st_mtime_ns, file.read_bytes())
+        file.relative_to(root).as_posix(): (file.stat().st_mtime_ns, file.read_bytes())
         for file in sorted(root.rglob("*"))
         if file.is_file()
     }
@@ -148,20 +149,24 @@ def test_damaged_archive_member_is_skipped_and_reported(tmp_path):
 
 def test_other_data_in_the_output_folder_are_an_error(archive, tmp_path):
     as_folder({"DAVIS_train/RGB/bear_00000.webp": b"small"}, tmp_path / "out")
-    with pytest.raises(GsanetError, match=r"DAVIS_train/RGB already has bear_00000\.webp.*choose another -o"):
+    with pytest.raises(
+        GsanetError, match=native_paths(r"DAVIS_train/RGB already has bear_00000\.webp.*choose another -o")
+    ):
         prepare_dataset("davis16", [archive], tmp_path / "out")
 
 
 def test_other_release_with_equal_names_is_an_error(archive, tmp_path):
     """DAVIS-2017 has new masks with the names of 2016. Full resolution has the names of 480p."""
     prepare_dataset("davis16", [as_zip(davis(2017), tmp_path / "DAVIS-2017.zip")], tmp_path / "out")
-    with pytest.raises(GsanetError, match=r"GT/bear_00000\.png exists already and differs.*choose another -o"):
+    with pytest.raises(
+        GsanetError, match=native_paths(r"GT/bear_00000\.png exists already and differs.*choose another -o")
+    ):
         prepare_dataset("davis16", [archive], tmp_path / "out")
     full_resolution = {
         name.replace("480p", "1080p"): photo(size=(24, 16)) if name.endswith(".jpg") else data
         for name, data in davis().items()
     }
-    with pytest.raises(GsanetError, match=r"RGB/bear_00000\.jpg exists already and differs"):
+    with pytest.raises(GsanetError, match=native_paths(r"RGB/bear_00000\.jpg exists already and differs")):
         prepare_dataset(
             "davis16", [as_zip(full_resolution, tmp_path / "x.zip")], tmp_path / "out", choices=PrepareOptions("full")
         )

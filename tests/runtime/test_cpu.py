@@ -30,6 +30,7 @@ def no_cache():
 def test_flags_of_the_processor(monkeypatch, tmp_path, machine, flags, expected):
     (tmp_path / "cpuinfo").write_text(f"model name : Some CPU\nflags : {flags}\n")
     monkeypatch.setattr(platform, "machine", lambda: machine)
+    monkeypatch.setattr("sysconfig.get_platform", lambda: f"linux-{machine}")
     monkeypatch.setattr(load, "CPU_INFO", tmp_path / "cpuinfo")
     assert load.has_int8_dot_product() == expected
 

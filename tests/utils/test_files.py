@@ -118,6 +118,7 @@ def test_threads_do_not_collide(tmp_path):
 
 def test_names_of_temporary_files(tmp_path):
     with atomic_write(tmp_path / "a.txt") as temp_file:
+        temp_file.touch()
         name = temp_file.name
         assert name.startswith(".a.txt.") and str(os.getpid()) in name and name.endswith(ENDING)
         assert temp_file.parent == tmp_path, "renaming works within one file system only"

@@ -13,6 +13,7 @@ from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import write_rgb
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.open_clip import open_clip
+from systems import posix_names
 
 
 def test_each_kind_of_source(tiny_clip, tiny_frames, tmp_path):
@@ -61,7 +62,14 @@ def test_a_folder_of_clips_is_not_one_clip(tiny_clip, tmp_path):
         open_clip(tmp_path / "shots")
 
 
-@pytest.mark.parametrize("name", ["12:30:45.mp4", "a:b.mkv", "http:x.mp4", "x" * 246 + ".mp4", "100%d.mp4", "[1]*.mp4"])
+@pytest.mark.parametrize(
+    "name",
+    [
+        "x" * 246 + ".mp4",
+        "100%d.mp4",
+        *(pytest.param(name, marks=posix_names) for name in ("12:30:45.mp4", "a:b.mkv", "http:x.mp4", "[1]*.mp4")),
+    ],
+)
 def test_file_names_that_look_like_patterns_or_addresses(tiny_clip, tmp_path, monkeypatch, name):
     shutil.copy(tiny_clip, tmp_path / name)
     monkeypatch.chdir(tmp_path)

@@ -9,6 +9,7 @@ from PIL import Image
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.inputs.find_clips import find_clips
 from gsanet.video.inputs.image_sequence import group_sequences
+from systems import posix_names
 
 
 @pytest.fixture
@@ -306,7 +307,7 @@ def test_groups_of_numbered_files(names, lengths):
         ("rtsp://admin:secret@10.0.0.7:554/live/ch1", "rtsp://10.0.0.7:554/live/ch1", "ch1", "address"),
         ("https://h.example/a/My%20clip.mp4?key=secret", "https://h.example/a/My%20clip.mp4", "My clip", "address"),
         ("rtsp://10.0.0.7:554", "rtsp://10.0.0.7:554", "10.0.0.7_554", "address"),
-        ("http://h.example/../..", "http://h.example/../..", "stream", "address"),
+        pytest.param("http://h.example/../..", "http://h.example/../..", "stream", "address", marks=posix_names),
     ],
 )
 def test_names_of_streams_and_cameras(workdir, text, display_name, name, kind):
@@ -319,6 +320,7 @@ def test_result_folders_have_valid_names_on_windows():
     assert [parse_clip(name).name for name in ("Interview .mp4", "Dr..mov", " a.mp4")] == ["Interview", "Dr", " a"]
 
 
+@posix_names
 def test_existing_files_have_priority_over_patterns_and_cameras(workdir):
     touch("0", "a*.mp4", "12:30:45.mp4", "x%03d.png")
     for name in ("0", "a*.mp4", "12:30:45.mp4", "x%03d.png"):

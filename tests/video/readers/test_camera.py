@@ -8,6 +8,7 @@ import pytest
 
 from gsanet.utils.errors import GsanetError
 from gsanet.video.open_clip import open_camera, open_clip
+from systems import posix_names
 
 BGR = np.full((36, 64, 3), (1, 2, 3), np.uint8)
 
@@ -47,7 +48,8 @@ def camera(clock, monkeypatch):
 
 
 @pytest.mark.parametrize(
-    ("source", "device", "name"), [(3, 3, "camera3"), ("3", 3, "camera3"), ("/dev/null", "/dev/null", "null")]
+    ("source", "device", "name"),
+    [(3, 3, "camera3"), ("3", 3, "camera3"), pytest.param("/dev/null", "/dev/null", "null", marks=posix_names)],
 )
 def test_frames_are_rgb_and_have_arrival_times(camera, source, device, name):
     frames = list(clip := open_clip(source))

@@ -20,6 +20,7 @@ from gsanet.video import VideoWriter
 from gsanet.video.open_clip import open_clip
 from gsanet.video.readers.stream import stop_streams
 from gsanet.video.writers.formats import VP9_ALPHA
+from systems import system_error
 
 
 def encode(frames, format, **options):
@@ -196,6 +197,6 @@ def test_a_web_address(tiny_clip, tiny_frames):
         server.shutdown()
     with socket.socket() as closed:  # bound, but not listening
         closed.bind(("127.0.0.1", 0))
-        message = r"tiny\.mp4 cannot be read as a video \(Connection refused\); is the address"
+        message = rf"tiny\.mp4 cannot be read as a video \({system_error('Connection refused')}\); is the address"
         with pytest.raises(GsanetError, match=message):
             open_clip(f"http://127.0.0.1:{closed.getsockname()[1]}/tiny.mp4")

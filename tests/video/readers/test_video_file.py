@@ -12,6 +12,7 @@ from films import gray_ramp, write_video
 from PIL import Image, ImageCms
 
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.shell import quote_argument
 from gsanet.video import VideoFile, VideoWriter
 from gsanet.video.readers.decoder import VideoDecoder
 
@@ -190,7 +191,7 @@ def test_the_second_lens_of_a_camera_has_a_warning(tmp_path, suffix):
     assert clip.length == 5
     (warning,) = clip.warnings
     assert "contains 2 videos, and number 1 is used" in warning
-    assert f"ffmpeg -i 'dash cam.{suffix}' -map 0:v:1 " in warning
+    assert f"ffmpeg -i {quote_argument(path.name)} -map 0:v:1 " in warning
 
 
 def test_files_without_video_are_errors(tmp_path):
