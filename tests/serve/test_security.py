@@ -16,8 +16,9 @@ from gsanet.cli.serve import option_help
 from gsanet.serve import job_request
 from gsanet.serve.limits import Limits
 from gsanet.serve.security import SecurityMiddleware, cookie_name, is_loopback
-from gsanet.serve.server import address_of, check_host, serve
+from gsanet.serve.server import address_of, check_host, listen, serve
 from gsanet.utils.errors import GsanetError
+from systems import system_error
 
 TOKEN = "a token that is long enough"
 
@@ -126,18 +127,29 @@ def test_printed_address_works_in_a_browser(host, address):
     assert address_of(host, 80) == f"http://{address}:80"
 
 
+def test_connections_send_small_answers_at_once():
+    with (
+        listen("127.0.0.1", 0) as server,
+        socket.create_connection(server.getsockname()),
+        server.accept()[0] as accepted,
+    ):
+        assert accepted.getsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY)
+
+
 def test_port_in_use_and_unknown_host_are_errors(monkeypatch):
     monkeypatch.setattr("gsanet.serve.server.application", lambda *_, **__: _application)
     with socket.create_server(("127.0.0.1", 0)) as other:
         port = other.getsockname()[1]
-        with pytest.raises(GsanetError, match=rf"^cannot listen on 127.0.0.1:{port}: address already in use"):
+        with pytest.raises(
+            GsanetError, match=rf"^cannot listen on 127.0.0.1:{port}: {system_error('address already in use')}"
+        ):
             serve(port=port)
 
     def unknown_host(*_, **__):
         raise OSError(errno.EADDRNOTAVAIL, "Cannot assign requested address")
 
     monkeypatch.setattr(socket, "create_server", unknown_host)
-    with pytest.raises(GsanetError, match="cannot assign requested address"):
+    with pytest.raises(GsanetError, match=f"cannot listen on .*: {system_error('cannot assign requested address')}"):
         serve()
 
 

@@ -167,10 +167,13 @@ def http_server(app: ASGIApp) -> uvicorn.Server:
 def listen(host: str, port: int) -> socket.socket:
     """Open the server socket. The system queues connections until the server runs."""
     try:
-        return socket.create_server((host, port), family=socket.AF_INET6 if ":" in host else socket.AF_INET)
+        server_socket = socket.create_server((host, port), family=socket.AF_INET6 if ":" in host else socket.AF_INET)
     except OSError as error:
         reason = str(error.strerror).partition(" (")[0].lower()
         raise GsanetError(f"cannot listen on {host}:{port}: {reason}. Choose another --host or --port") from None
+    # Connections inherit this option. Without it, the body of an answer waits 40 ms until its header is acknowledged.
+    server_socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    return server_socket
 
 
 def address_of(host: str, port: int) -> str:
