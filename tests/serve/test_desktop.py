@@ -36,6 +36,8 @@ def test_work_stays_until_it_is_deleted_on_the_page(start_app, browser, tiny_cli
     assert (sample["state"], preview.stat().st_mtime_ns) == ("done", written)
     assert file.name in page.inner_text("#jobs") and "deleted in" not in page.inner_text("#jobs")
     assert "1 MB" in page.inner_text("#space") and "CC BY-NC" in page.text_content("#license")
+    page.set_viewport_size({"width": 390, "height": 844})
+    assert page.locator("#quit").evaluate("button => button.getBoundingClientRect().right") <= 390
     page.click("#jobs li button:last-child")
     page.click("#jobs .undo")
     wait_until(page, DONE)

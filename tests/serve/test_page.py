@@ -116,6 +116,21 @@ def test_arrow_keys_work_after_a_click_on_a_button(page):
     wait_until(page, "document.querySelector('#scrubber').ariaValueText.startsWith('Frame 15,')")
 
 
+def test_space_plays_from_the_playhead_while_its_frame_loads(page):
+    open_sample(page)
+    drag_and_play = """scrubber => {
+        scrubber.value = 30;
+        scrubber.dispatchEvent(new Event('input'));
+        scrubber.dispatchEvent(new KeyboardEvent('keydown', { key: ' ', bubbles: true }));
+        return new Promise(resolve => {
+            const observer = new MutationObserver(() => resolve(Number(scrubber.value)));
+            observer.observe(scrubber, { attributeFilter: ['aria-valuetext'] });
+        });
+    }"""
+    assert page.locator("#scrubber").evaluate(drag_and_play) >= 30
+    assert page.get_attribute("#play", "aria-label") == "Pause"
+
+
 def test_only_the_object_has_colors(page):
     open_sample(page)
     page.check("[value=grayscale]", force=True)

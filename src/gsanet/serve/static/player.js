@@ -6,6 +6,14 @@ import { Source, hideSourceFrame, showSourceFrame } from './source.js';
 const PREFETCH = 12; // frames
 const TOLERANCE = 0.12; // seconds between the sound and the image
 
+/** The elements that need a key themselves while they have the focus. Space presses a button, and arrows move a slider. */
+const KEY_USERS = {
+  ' ': 'input:not([type=range]), select, button, summary, a',
+  arrowleft: 'input, select',
+  arrowright: 'input, select',
+  u: 'input:not([type=range]), select',
+};
+
 export class Player {
   /** `onFrame(frame)` draws a frame of the preview. */
   constructor(onFrame) {
@@ -19,24 +27,22 @@ export class Player {
     this.audio = new Audio();
     const actions = {
       ' ': () => this.play(!this.playing),
-      ArrowLeft: () => this.goTo(this.position - 1),
-      ArrowRight: () => this.goTo(this.position + 1),
+      arrowleft: () => this.goTo(this.position - 1),
+      arrowright: () => this.goTo(this.position + 1),
       u: () => this.#seekUnsure(),
-      U: () => this.#seekUnsure(),
     };
     $('next-unsure').onclick = actions.u;
     $('play').onclick = actions[' '];
-    $('previous').onclick = actions.ArrowLeft;
-    $('next').onclick = actions.ArrowRight;
+    $('previous').onclick = actions.arrowleft;
+    $('next').onclick = actions.arrowright;
     $('sound').onclick = () => this.#turnSound($('sound').ariaPressed === 'false');
     $('scrubber').oninput = () => this.goTo(Number($('scrubber').value));
     addEventListener('keydown', event => {
-      // Space presses the focused button. Arrows do nothing there, and move the focused slider.
-      const other = event.key === ' ' ? 'input:not([type=range]), select, button, summary, a' : /^u$/i.test(event.key) ? 'input:not([type=range]), select' : 'input, select';
+      const key = event.key?.toLowerCase();
       if (event.ctrlKey || event.metaKey) return;
-      if ($('editor').hidden || $('transport').inert || !actions[event.key] || event.target.closest(other)) return;
+      if ($('editor').hidden || $('transport').inert || !actions[key] || event.target.closest(KEY_USERS[key])) return;
       event.preventDefault();
-      actions[event.key]();
+      actions[key]();
     });
   }
 
