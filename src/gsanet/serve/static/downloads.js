@@ -79,8 +79,8 @@ export class Downloads {
     if (request === this.request || this.loading) return;
     this.loading = true;
     const crops = options && await getCrops(job.id, options).catch(error => notice('download', `The crop cannot be shown: ${error.message}`));
+    if (crops || this.crops) player.redraw();
     Object.assign(this, { request, crops, loading: false });
-    player.redraw();
     this.draw();
   }
 
