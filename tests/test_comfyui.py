@@ -66,9 +66,9 @@ def load(name):
 
 
 @pytest.fixture
-def run(module, tiny_model, monkeypatch):
+def run(module, monkeypatch):
     """Calls the node as ComfyUI does: by the names in its class."""
-    segmenter = gsanet.Segmenter(tiny_model, quality="balanced")
+    segmenter = gsanet.Segmenter.from_pretrained(quality="balanced")
     monkeypatch.setattr(module, "load_segmenter", lambda quality, device, model: segmenter)
     (node,) = module.NODE_CLASS_MAPPINGS.values()
     return lambda **inputs: getattr(node(), node.FUNCTION)(quality="balanced", **inputs)
@@ -79,9 +79,9 @@ def images(tiny_frames):
     return torch.from_numpy(tiny_frames).float() / 255
 
 
-def test_outputs_are_those_of_the_stream(run, host, images, tiny_frames, tiny_model):
+def test_outputs_are_those_of_the_stream(run, host, images, tiny_frames):
     cutout, matte, mask, _ = run(images=images, point="")
-    expected = list(gsanet.Segmenter(tiny_model, quality="balanced").stream(tiny_frames))
+    expected = list(gsanet.Segmenter.from_pretrained(quality="balanced").stream(tiny_frames))
     assert cutout.shape == (12, 64, 96, 4) and matte.shape == mask.shape == (12, 64, 96)
     assert {output.dtype for output in (cutout, matte, mask)} == {torch.float32}
     assert 0 < mask.mean() < 1

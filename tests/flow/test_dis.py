@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pickle
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 
 import cv2
 import numpy as np
@@ -88,10 +89,11 @@ def test_flow_method_can_be_pickled():
     )
 
 
-def test_opencv_threads_are_unchanged():
-    before = cv2.getNumThreads()
+def test_opencv_threads_are_unchanged(request):
+    request.addfinalizer(partial(cv2.setNumThreads, cv2.getNumThreads()))
+    cv2.setNumThreads(3)
     DISFlow()(texture(), shifted(texture(), 1, 0))
-    assert cv2.getNumThreads() == before
+    assert cv2.getNumThreads() == 3
 
 
 def test_unequal_sizes_and_unknown_names_are_errors():

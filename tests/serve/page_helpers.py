@@ -16,6 +16,13 @@ RABBIT, HEAD, STONE, GRASS = (0.36, 0.5), (0.36, 0.22), (0.14, 0.7), (0.6, 0.9)
 
 ANSWERED = "!document.querySelector('#clicks .asked') && !document.querySelector('#apply').disabled"
 
+CHOOSE_COLOR = """(input, color) => {
+    document.querySelector('[name=background][value=color]').checked = true;
+    input.value = color;
+    input.dispatchEvent(new Event('input', { bubbles: true }));
+}"""
+"""Sets both controls at once. Each change draws the frame, which is slow without a GPU."""
+
 
 def wait_until(page, condition, seconds=200):
     """Wait for a condition in JavaScript. Playwright's own function needs `eval`, which the page forbids."""
@@ -76,8 +83,7 @@ def wait_for_colors(page, expected, *points):
 def show(page, index, background="#0000ff"):
     """Wait for the result, and show a frame of it on a color."""
     wait_until(page, DONE)
-    page.check("[value=color]", force=True)
-    page.fill("#color", background)
+    page.locator("#color").evaluate(CHOOSE_COLOR, background)
     seek(page, index)
 
 

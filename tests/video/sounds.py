@@ -6,6 +6,7 @@ import av
 import numpy as np
 from av.audio.frame import AudioFrame
 from av.video.frame import VideoFrame
+from av.video.reformatter import VideoReformatter
 
 FPS = 25
 RATE = 44_100
@@ -67,10 +68,10 @@ def _loud(time, every):
 
 def flashes(path):
     """Start of each flash, in seconds."""
-    times, bright = [], False
+    times, bright, converter = [], False, VideoReformatter()
     with av.open(str(path)) as container:
         for frame in container.decode(video=0):
-            white = frame.to_ndarray(format="gray").mean() > 128
+            white = converter.reformat(frame, format="gray").to_ndarray().mean() > 128
             if white and not bright:
                 times.append(float(frame.time))
             bright = bool(white)
@@ -79,19 +80,16 @@ def flashes(path):
 
 def beeps(path):
     """Start of each beep, in seconds."""
-    times, last = [], -1.0
+    loud = [np.empty(0)]
     with av.open(str(path)) as container:
         for frame in container.decode(audio=0):
             samples = frame.to_ndarray().astype(np.float64)
             if not frame.format.is_planar:
                 samples = samples.reshape(-1, frame.layout.nb_channels).T
             samples = samples[0] / (32768 if frame.format.name.startswith("s16") else 1)
-            for k in np.flatnonzero(np.abs(samples) > 0.1):
-                time = float(frame.time) + k / frame.sample_rate
-                if time - last > 0.1:
-                    times.append(time)
-                last = time
-    return times
+            loud.append(frame.time + np.flatnonzero(np.abs(samples) > 0.1) / frame.sample_rate)
+    times = np.concatenate(loud)
+    return times[np.diff(times, prepend=-1) > 0.1].tolist()
 
 
 def ends(path):

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 import torch
 
-from gsanet.model import GSANet
+from gsanet.model import GSANetConfig
 from gsanet.runtime.onnx.export_module import ExportModule
 from gsanet.runtime.onnx.metadata import ModelCardInfo, OnnxMetadata, WeightMapping, same_network
 from gsanet.runtime.onnx.protobuf import read_metadata, with_weights
@@ -47,7 +47,7 @@ def test_metadata_is_kept_in_json():
     for plan in (None, WeightMapping(("a", "b.T"), {"conv": ("norm", 1e-5)})):
         info = OnnxMetadata(TINY, plan, ModelCardInfo("tiny", "CC0"), {"gsanet": "1"})
         assert OnnxMetadata.from_json(info.to_json()) == info
-    assert same_network(TINY, TINY) and not same_network(TINY, GSANet().config)
+    assert same_network(TINY, TINY) and not same_network(TINY, GSANetConfig())
 
 
 def test_folded_weights_equal_those_of_the_exporter(tiny_model):

@@ -71,10 +71,10 @@ def source(request, square, tmp_path):
 @pytest.mark.parametrize("output", ["folder", "file"])
 @pytest.mark.parametrize("prompt", PROMPTS)
 @pytest.mark.parametrize("source", [*SOURCES, "array"], indirect=True)
-def test_input_with_prompt_and_output(segmenter, tiny_frames, square, tmp_path, source, prompt, output):
+def test_input_with_prompt_and_output(tiny_frames, square, tmp_path, source, prompt, output):
     def run():
         clip = SOURCES.get(source, tiny_frames[:FRAMES])
-        options = {"segmenter": segmenter, "refine_size": 64, "flow": "dis", "flow_size": 64, **PROMPTS[prompt]}
+        options = {"size": 96, "refine_size": 64, "flow": "dis", "flow_size": 64, **PROMPTS[prompt]}
         if output == "folder":
             return segment_to_folder(clip, "out", save="masks", **options) / "masks"
         return segment_to_file(clip, "out/a.png" if source == "photo" else "out/a.mov", save="masks", **options)
