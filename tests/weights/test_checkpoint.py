@@ -49,8 +49,8 @@ def test_float16_file_is_loaded_as_float32(model, tmp_path):
     save_model(model, tmp_path / "half.safetensors", dtype=torch.float16)
     full, half = ((tmp_path / f"{name}.safetensors").stat().st_size for name in ("full", "half"))
     assert 0.4 < half / full < 0.7
-    for name, tensor in load_model(tmp_path / "half.safetensors").state_dict().items():
-        torch.testing.assert_close(tensor, model.state_dict()[name], atol=1e-6, rtol=1e-3)
+    loaded = load_model(tmp_path / "half.safetensors")
+    torch.testing.assert_close(loaded.state_dict(), model.state_dict(), atol=1e-6, rtol=1e-3)
 
 
 @pytest.mark.skipif(os.name == "nt", reason="needs POSIX file permissions")
@@ -172,9 +172,9 @@ def test_train_starts_with_all_pretrained_tensors(detail):
     assert count == 2 * len(stream) + len(pretrained.decoder.state_dict()) + len(pretrained.edges.state_dict())
     for name, tensor in pretrained.edges.state_dict().items():
         assert torch.equal(model.edges.state_dict()[name], tensor), name
+    rgb, flow = model.rgb.state_dict(), model.flow.state_dict()
     for name, tensor in stream.items():
-        assert torch.equal(model.rgb.state_dict()[name], tensor), name
-        assert torch.equal(model.flow.state_dict()[name], tensor), name
+        assert torch.equal(rgb[name], tensor) and torch.equal(flow[name], tensor), name
     for name, tensor in pretrained.decoder.state_dict().items():
         assert torch.equal(model.decoder.state_dict()[name], tensor), name
     # The streams have separate copies, so training one does not change the other.
