@@ -13,6 +13,8 @@ from PIL import Image
 from gsanet.evaluation import evaluate
 from gsanet.utils.errors import GsanetError
 
+sod = pytest.importorskip("py_sod_metrics.sod_metrics", reason="pysodmetrics is not installed (extra eval)")
+
 
 def saliency_maps(name):
     rng = np.random.default_rng(len(name))
@@ -32,7 +34,6 @@ def soft(tmp_path: Path) -> Path:
 
 
 def expected_scores():
-    sod = pytest.importorskip("py_sod_metrics.sod_metrics", reason="pysodmetrics is not installed (extra eval)")
     scores = {}
     curves = {"F": [], "E": []}
     for name in LENGTHS:

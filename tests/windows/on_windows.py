@@ -81,6 +81,7 @@ def interrupt():
         time.sleep(0.1)
     signal.raise_signal(signal.SIGINT)
 
+signal.signal(signal.SIGINT, signal.default_int_handler)  # a background job of a shell ignores it
 threading.Thread(target=interrupt, daemon=True).start()
 main()
 """

@@ -91,6 +91,7 @@ def masks_of(file):
 @pytest.mark.slow
 @needs_swiftshader
 def test_a_clip_runs_all_graphs_on_webgpu(tmp_path):
+    """The software GPU needs about half an hour of CPU time for these three frames."""
     options = ["-o", tmp_path / "gpu.webm", "--start", 1.6, "--end", 1.72, "--device", "webgpu"]
     lines = on_swiftshader(COMMAND, "segment", sample_clip(), *options).splitlines()
     assert {f"{name} on webgpu" for name in GRAPHS} <= {*lines} and not any(" on cpu" in line for line in lines)
