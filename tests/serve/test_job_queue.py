@@ -298,7 +298,8 @@ def test_the_next_queue_continues_with_the_jobs(mock_worker, tmp_path, tiny_clip
     with closing(JobQueue(tmp_path)) as queue:
         assert queue.find(unfinished.id).state == "waiting"
         queue.start()
-        wait_until(lambda: queue.find(unfinished.id).state == "done" and not expired.folder.exists())
+        # On Windows, exists() would open the folder, which can prevent its deletion.
+        wait_until(lambda: queue.find(unfinished.id).state == "done" and expired.folder not in [*tmp_path.iterdir()])
         assert {**vars(queue.status(queue.find(done.id))), "expires_in": status.expires_in} == vars(status)
     assert {*tmp_path.iterdir()} == {done.folder, unfinished.folder} and not (unfinished.folder / "results").exists()
 
