@@ -6,9 +6,12 @@ import sys
 
 import pytest
 
-WINDOWS = sys.platform == "win32"
+QUOTE = '"' if sys.platform == "win32" else "'"
+"""Surrounds an argument with a space in a suggested command."""
 
-posix_names = pytest.mark.skipif(WINDOWS, reason="Windows forbids this file name, or gives it another meaning")
+posix_names = pytest.mark.skipif(
+    sys.platform == "win32", reason="Windows forbids this file name, or gives it another meaning"
+)
 
 
 def native_paths(pattern):
@@ -18,4 +21,4 @@ def native_paths(pattern):
 
 def system_error(text):
     """A regular expression for the reason that the system gives. Windows words it in the language of its user."""
-    return ".+" if WINDOWS else re.escape(text)
+    return ".+" if sys.platform == "win32" else re.escape(text)

@@ -14,7 +14,7 @@ from PIL import Image
 
 from gsanet.cli.main import main
 from gsanet.data.layout import sequences
-from gsanet.utils.shell import quote_argument
+from systems import QUOTE
 
 
 @pytest.fixture
@@ -46,7 +46,7 @@ def test_zip_becomes_sequences(gsanet, archive, tmp_path):
     rows = [line.split() for line in out.splitlines()[:3]]
     assert rows[0] == ["sequences", "frames", "masks", "written", "kept", "empty", "resized"]
     assert rows[2] == ["DAVIS_test", "1", "3", "3", "3", "0", "2", "0"]
-    assert f"gsanet score lite --data {quote_argument(str(folder / 'DAVIS_test'))} --protocol davis16" in out
+    assert f"gsanet score lite --data {QUOTE}{folder / 'DAVIS_test'}{QUOTE} --protocol davis16" in out
     assert "warning: DAVIS_test: 1 missing: sequence camel" in err
     assert "warning: DAVIS_train: 1 sequences, published are 30" in err
     report = json.loads((tmp_path / "r.json").read_text())

@@ -6,6 +6,7 @@ import multiprocessing
 import os
 import shutil
 import signal
+import sys
 import threading
 import time
 from contextlib import closing
@@ -26,7 +27,6 @@ from gsanet.serve.uploads import UploadForm
 from gsanet.serve.worker import run_jobs, run_worker
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.worker_process import WorkerDiedError
-from systems import WINDOWS
 from waiting import wait_until
 
 
@@ -109,7 +109,7 @@ def test_waiting_and_running_jobs_are_cancelled_at_once(mock_worker, tmp_path, t
     assert not caplog.records, "neither a cancelled job nor the end of the server is a crash"
 
 
-@pytest.mark.skipif(WINDOWS, reason="Windows cannot delete the working directory of a process")
+@pytest.mark.skipif(sys.platform == "win32", reason="Windows cannot delete the working directory of a process")
 @pytest.mark.parametrize("is_missing", [False, True], ids=["while the job runs", "before the job"])
 def test_a_deleted_folder_fails_only_its_job(tmp_path, monkeypatch, is_missing):
     monkeypatch.chdir("/")

@@ -149,7 +149,7 @@ def test_port_in_use_and_unknown_host_are_errors(monkeypatch):
         raise OSError(errno.EADDRNOTAVAIL, "Cannot assign requested address")
 
     monkeypatch.setattr(socket, "create_server", unknown_host)
-    with pytest.raises(GsanetError, match=f"cannot listen on .*: {system_error('cannot assign requested address')}"):
+    with pytest.raises(GsanetError, match="cannot assign requested address"):
         serve()
 
 

@@ -12,9 +12,9 @@ from films import gray_ramp, write_video
 from PIL import Image, ImageCms
 
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.shell import quote_argument
 from gsanet.video import VideoFile, VideoWriter
 from gsanet.video.readers.decoder import VideoDecoder
+from systems import QUOTE
 
 
 @pytest.mark.parametrize(
@@ -191,7 +191,7 @@ def test_the_second_lens_of_a_camera_has_a_warning(tmp_path, suffix):
     assert clip.length == 5
     (warning,) = clip.warnings
     assert "contains 2 videos, and number 1 is used" in warning
-    assert f"ffmpeg -i {quote_argument(path.name)} -map 0:v:1 " in warning
+    assert f"ffmpeg -i {QUOTE}dash cam.{suffix}{QUOTE} -map 0:v:1 " in warning
 
 
 def test_files_without_video_are_errors(tmp_path):
