@@ -31,7 +31,7 @@ def summary(folder):
 
 
 def test_the_newest_releases_have_results():
-    assert {"9f2fe005", "235186f8", "4d278477", "ec5dfeec"} <= {folder.parts[-3] for folder in FOLDERS}
+    assert {"9f2fe005", "235186f8", "4d278477", "ec5dfeec", "c9621f02"} <= {folder.parts[-3] for folder in FOLDERS}
 
 
 def test_resume_keeps_all_files_and_adds_a_format(results):

@@ -12,6 +12,7 @@ bc546ce0   0.2.0.dev0  summaries with hashes of the masks; a tracker whose encod
 235186f8   0.2.0.dev0  summaries with edits; folders of jobs with the file ``keep``
 4d278477   0.3.0       summaries with a backdrop and a crop for each frame; jobs with shots and areas
 ec5dfeec   0.4.0       the folder of the app, whose jobs stay until the user deletes them
+c9621f02   0.5.0       the journal of a stopped run, and the projects of the app
 =========  ==========  ============================================================================================
 
 The first word of a file's name is the package that uses it: ``segment_summaries.py`` may import what ``segment`` may.
