@@ -14,7 +14,7 @@ jobs:
       - uses: actions/checkout@v5
       - name: Check that the tag names the version
         run: grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" pyproject.toml
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: make dist
