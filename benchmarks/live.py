@@ -46,7 +46,7 @@ class LoggedVideo(VideoFile):
 
     def __iter__(self) -> Iterator[Frame]:
         for frame in super().__iter__():
-            self._log.append((time.monotonic(), frame.index))
+            self._log.append((time.perf_counter(), frame.index))
             yield frame
 
     def index_at(self, moment: float) -> int:
@@ -74,11 +74,11 @@ def measure_stream(file: Path, seconds: float, rows: int) -> None:
             images = (frame.to_ndarray() for frame in stream.decode(video=0))
             next(image for image in images if image[..., 3].any())
             for _ in range(rows):
-                end, delays, errors = time.monotonic() + seconds, [], []
-                while time.monotonic() < end:
+                end, delays, errors = time.perf_counter() + seconds, [], []
+                while time.perf_counter() < end:
                     image = next(images)
                     (arrival,) = np.frombuffer(image[0, :8, 1].tobytes())
-                    delays.append(1000 * (time.monotonic() - arrival))
+                    delays.append(1000 * (time.perf_counter() - arrival))
                     if truth is not None:
                         errors.append(cv2.absdiff(cv2.extractChannel(image, 3), truth[clip.index_at(arrival)]).mean())
                 speed = f"{len(delays) / seconds:.1f} | {np.median(delays):.0f} | {np.percentile(delays, 95):.0f}"

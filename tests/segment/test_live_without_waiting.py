@@ -87,7 +87,7 @@ def test_a_cut_waits_for_the_network(session):
 @pytest.mark.parametrize("source", ["file", "camera"])
 def test_only_frames_that_come_too_fast_wait_for_the_network(monkeypatch, source):
     clip, network, clock = QueueClip(96, 160, Fraction(FPS)), SlowNetwork(), [0.0]
-    monkeypatch.setattr("gsanet.segment.engine.live.monotonic", lambda: clock[0])
+    monkeypatch.setattr("gsanet.segment.engine.live.perf_counter", lambda: clock[0])
     with closing(follow(clip, network, waiting=Waiting.FILES)) as results:
         for index in range(BUFFERED + 5):
             waits = source == "file" and index >= BUFFERED

@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+import time
 from contextlib import nullcontext
 from fractions import Fraction
 from itertools import dropwhile, islice
@@ -90,6 +91,18 @@ def test_the_last_frame_after_an_error_has_only_the_background(tiny_clip):
     with pytest.raises(GsanetError, match="no network"):
         cut_out_live(clip, segmenter, None, sent.append)
     assert [frame.image.any() for frame in sent] == [True, False]
+
+
+def test_frames_within_one_tick_of_the_coarse_clock_have_increasing_times(tiny_clip, monkeypatch):
+    monkeypatch.setattr("gsanet.serve.live.time", Mock(wraps=time, monotonic=lambda: 100.0))
+    clip, segmenter = open_clip(tiny_clip), MagicMock()
+    result = result_from_masks(next(iter(clip)), np.ones((64, 96), np.float32)).copy_with(matting="none")
+    step = Mock(side_effect=[result, result, GsanetError("the end")])
+    segmenter.live.return_value = nullcontext(Mock(step=step))
+    with pytest.raises(GsanetError, match="the end"):
+        cut_out_live(clip, segmenter, None, lambda frame: None)
+    first, second, third = (call.args[1] for call in step.mock_calls)
+    assert first < second < third
 
 
 def test_a_virtual_camera_gets_the_background_until_the_camera_is_unplugged(tiny_frames, monkeypatch, caplog):

@@ -21,7 +21,7 @@ def gray(value, time):
 @pytest.fixture
 def stream(monkeypatch):
     """Decodes a stream that gets one frame for each demand. The reader connects at second 100."""
-    monkeypatch.setattr("gsanet.serve.live_stream.time", Mock(monotonic=lambda: 100))
+    monkeypatch.setattr("gsanet.serve.live_stream.time", Mock(perf_counter=lambda: 100))
 
     def stream(*images):
         frames, remaining = LatestValue(), list(images)
@@ -55,7 +55,7 @@ def test_a_new_reader_skips_one_old_frame(stream, times, values):
 
 def test_a_reader_that_does_not_read_makes_no_more_demand():
     frames, image = LatestValue(), np.zeros((2160, 3840, 4), np.uint8)  # larger than the buffers of a socket
-    produce = Mock(side_effect=lambda: frames.put(LiveImage(image, time.monotonic())))
+    produce = Mock(side_effect=lambda: frames.put(LiveImage(image, time.perf_counter())))
     with (
         serve_frames(frames, Fraction(30), 0, on_demand=produce) as address,
         socket.create_connection(("127.0.0.1", urlsplit(address).port), 60) as reader,

@@ -70,7 +70,7 @@ def cut_out_live(
                 with segmenter.live(fps=clip.fps, private=True) as live:
                     yield from (live.step(frame.image, frame.time - start) for frame in group)
 
-    start, result = time.monotonic(), None
+    start, result = time.perf_counter(), None
     try:
         with _in_thread(_play(clip, is_wanted)) as frames, _in_thread(segment(frames)) as results, closing(frames):
             for result in results:
@@ -78,25 +78,25 @@ def cut_out_live(
     except GsanetError:
         if result is not None:  # readers keep showing the last frame
             empty = result.copy_with(probability=0 * result.low_res_probability, backdrop=None, matting="none")
-            send(LiveImage(renderer(empty).composite, time.monotonic()))
+            send(LiveImage(renderer(empty).composite, time.perf_counter()))
         raise
 
 
 def _play(clip: Clip, is_wanted: Callable[[], bool]) -> Iterator[LiveImage]:
     """A camera is always read, so that its buffer has no old frames. A file pauses, and repeats its last frame."""
     if clip.live:
-        yield from (LiveImage(frame.image, time.monotonic()) for frame in clip)
+        yield from (LiveImage(frame.image, time.perf_counter()) for frame in clip)
         return
     while True:
-        start = time.monotonic()
+        start = time.perf_counter()
         for frame in clip:
             image = frame.image
             while not is_wanted():
-                yield LiveImage(image, time.monotonic())
+                yield LiveImage(image, time.perf_counter())
                 time.sleep(0.1)
-                start = time.monotonic() - frame.time
-            time.sleep(max(0, start + frame.time - time.monotonic()))
-            yield LiveImage(image, time.monotonic())
+                start = time.perf_counter() - frame.time
+            time.sleep(max(0, start + frame.time - time.perf_counter()))
+            yield LiveImage(image, time.perf_counter())
         time.sleep(clip.last_duration)
 
 

@@ -37,7 +37,9 @@ class LiveImage(NamedTuple):
 
     image: ImageArray
     time: float
-    """When the camera delivered it, in seconds of the monotonic clock."""
+    """When the camera delivered it, in seconds of ``time.perf_counter``.
+
+    Up to Python 3.12, ``time.monotonic`` ticks only every 15.6 ms on Windows, so two frames could get the same time."""
 
 
 class _Server(ThreadingTCPServer):
@@ -84,7 +86,7 @@ class _Chunks(list[bytes]):
 
 def _demand_frames(frames: LatestValue[LiveImage], on_demand: Callable[[], object]) -> Iterator[LiveImage]:
     """Frames for one reader. Calls *on_demand* before each wait."""
-    oldest = time.monotonic() - _MAX_AGE
+    oldest = time.perf_counter() - _MAX_AGE
     on_demand()
     for index, frame in enumerate(frames):
         if index or frame.time >= oldest or frames.closed:

@@ -19,6 +19,8 @@ class Clock:
     def monotonic(self):
         return self.now
 
+    perf_counter = monotonic
+
     def sleep(self, seconds):
         self.now += seconds
 
@@ -125,3 +127,11 @@ def test_other_values_give_one_warning(camera, wanted):
 def test_a_wrong_request_is_an_error(camera, source, wanted, message):
     with pytest.raises(GsanetError, match=message):
         open_camera(source, **wanted)
+
+
+@pytest.mark.parametrize(("requested", "rate", "warnings"), [(60, 20, 1), (21, 21, 0), (None, 20, 0)])
+def test_the_rate_of_directshow_is_measured(camera, requested, rate, warnings):
+    camera.reads, camera.getBackendName = [1] * 30, lambda: "DSHOW"
+    camera.values[cv2.CAP_PROP_FPS] = requested or 0
+    clip = open_camera(0, fps=requested)
+    assert (clip.fps, len(clip.warnings)) == (rate, warnings)

@@ -7,7 +7,7 @@ from contextlib import AbstractContextManager, closing
 from copy import deepcopy
 from dataclasses import replace
 from enum import Enum, auto
-from time import monotonic
+from time import perf_counter
 from typing import TypeAlias
 
 import numpy as np
@@ -50,17 +50,17 @@ class _FrameRateMonitor:
     """Measures whether frames come faster than their times say."""
 
     def __init__(self) -> None:
-        self._early, self._time, self._clock = 0, -np.inf, monotonic()
+        self._early, self._time, self._clock = 0, -np.inf, perf_counter()
 
     def is_too_fast(self, time: float) -> bool:
         """Counts the next frame, which has this *time* in the clip."""
-        is_early = monotonic() - self._clock < _EARLY * (time - self._time)
+        is_early = perf_counter() - self._clock < _EARLY * (time - self._time)
         self._early, self._time = self._early + 1 if is_early else 0, time
         return self._early > BUFFERED
 
     def restart_clock(self) -> None:
         """Call it after waiting for the networks: that time does not count."""
-        self._clock = monotonic()
+        self._clock = perf_counter()
 
 
 def keyframe_threads() -> AbstractContextManager[None]:

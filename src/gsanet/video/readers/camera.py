@@ -1,10 +1,13 @@
 """Opens and reads cameras with OpenCV, which supports all operating systems."""
 
 import logging
+import math
+import statistics
 import sys
 import time
 from collections.abc import Callable, Iterator
 from fractions import Fraction
+from itertools import islice, pairwise
 from pathlib import Path
 from typing import Any
 
@@ -21,6 +24,9 @@ _PERMISSION_TIMEOUT = 30
 
 _READ_TIMEOUT = 5
 """Seconds without a frame that end a camera. AVFoundation and DirectShow fail a read after only one second."""
+
+_TIMED_FRAMES = 12
+"""Frames whose arrival times give the rate of a camera."""
 
 
 def open_capture(spec: ClipSpec, size: tuple[int, int] | None, fps: Fraction | None) -> cv2.VideoCapture:
@@ -60,6 +66,18 @@ def _request_mode(capture: cv2.VideoCapture, size: tuple[int, int] | None, fps: 
     if fps:
         capture.set(cv2.CAP_PROP_FPS, float(fps))
     capture.set(cv2.CAP_PROP_FOURCC, mjpg)
+
+
+def frame_rate(capture: cv2.VideoCapture) -> float:
+    """Frames per second of a camera; 0 if unknown. DirectShow only repeats the requested rate, so it is measured."""
+    reported = capture.get(cv2.CAP_PROP_FPS)
+    if capture.getBackendName() != "DSHOW":
+        return reported
+    times = [time.perf_counter() for _ in islice(capture_frames(capture), _TIMED_FRAMES)]
+    if len(times) < _TIMED_FRAMES:
+        return reported
+    measured = 1 / statistics.median(later - earlier for earlier, later in pairwise(times))
+    return reported if math.isclose(measured, reported, rel_tol=0.1) else round(measured)
 
 
 def capture_frames(capture: Any, is_stopped: Callable[[], bool] = lambda: False) -> Iterator[ImageArray]:

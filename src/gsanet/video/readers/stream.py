@@ -16,7 +16,6 @@ from pathlib import Path
 from typing import Any
 
 import av
-import cv2
 from av.video.frame import VideoFrame
 
 from gsanet.utils.errors import GsanetError
@@ -25,7 +24,7 @@ from gsanet.video.clip import DEFAULT_FPS, Frame, StreamedClip
 from gsanet.video.color.bit_depth import FEWER_BITS, max_finite
 from gsanet.video.color.frame_to_rgb import DisplayInfo, RgbConverter, is_16_bit
 from gsanet.video.inputs.clip_spec import STDIN, ClipSpec
-from gsanet.video.readers.camera import capture_frames, open_capture
+from gsanet.video.readers.camera import capture_frames, frame_rate, open_capture
 from gsanet.video.readers.decoder import FASTEST, VideoDecoder, error_text, open_input
 from gsanet.video.readers.deinterlace import deinterlace
 from gsanet.video.readers.timestamps import HELD, MonotonicTimestamps, has_decode_order_times
@@ -234,7 +233,7 @@ def _camera(
 ) -> tuple[Frames, Fraction]:
     """Opens a camera. Timestamps are arrival times."""
     capture = open_capture(spec, size, fps)
-    rate = capture.get(cv2.CAP_PROP_FPS)
+    rate = frame_rate(capture)
     fps = Fraction(rate).limit_denominator(1001) if 0 < rate < FASTEST else fps or DEFAULT_FPS
     return _read_camera(capture, clip), fps
 
@@ -242,7 +241,7 @@ def _camera(
 def _read_camera(capture: Any, clip: StreamClip) -> Frames:
     try:
         for image in capture_frames(capture, lambda: clip.stopped):
-            yield time.monotonic(), image
+            yield time.perf_counter(), image
         if not clip.stopped:
             clip.add_warning("the camera sends no more frames")
     finally:
