@@ -99,3 +99,23 @@ def test_zoom_and_pan_leave_no_mark(page):
         screen.send("Input.dispatchTouchEvent", {"type": kind, "touchPoints": fingers})
     assert canvas.bounding_box()["width"] == pytest.approx(2 * whole["width"], abs=2)
     assert page.is_disabled("#undo")
+
+
+def test_the_context_menu_lifts_the_brush(page):
+    open_sample(page)
+    page.click("#correct")
+    page.click("#tool-brush")
+    page.mouse.move(*position(page, *GRASS))
+    page.mouse.down()
+    page.dispatch_event("#view", "contextmenu")
+    page.mouse.move(*position(page, *RABBIT))
+    page.mouse.up()
+    assert page.is_disabled("#apply") and page.is_disabled("#undo")
+
+
+def test_releasing_alt_opens_no_menu_during_a_correction(page):
+    release = "document.body.dispatchEvent(new KeyboardEvent('keyup', {key: 'Alt', bubbles: true, cancelable: true}))"
+    open_sample(page)
+    assert page.evaluate(release)
+    page.click("#correct")
+    assert not page.evaluate(release)

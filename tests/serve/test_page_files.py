@@ -65,6 +65,22 @@ def test_the_tile_for_an_own_background_asks_for_a_file(page, tmp_path):
     wait_for_colors(page, [[255, 0, 0]], (0.02, 0.02))
 
 
+def test_an_own_background_shows_in_a_browser_that_stores_no_blobs(page, tmp_path):
+    Image.new("RGB", (64, 36), "#ff0000").save(tmp_path / "red.png")
+    open_sample(page)
+    page.evaluate("""() => {
+        const { put } = IDBObjectStore.prototype;
+        IDBObjectStore.prototype.put = function (value, key) {
+            if (value instanceof Blob) throw new DOMException('Error preparing Blob/File data', 'UnknownError');
+            return put.call(this, value, key);
+        };
+    }""")
+    page.set_input_files("#background-file", tmp_path / "red.png")
+    wait_for_colors(page, [[255, 0, 0]], (0.02, 0.02))
+    page.reload()
+    wait_for_colors(page, [[255, 0, 0]], (0.02, 0.02))
+
+
 def test_an_error_ends_with_the_next_clip(page, tmp_path):
     (tmp_path / "a.txt").write_text("Dear Sir or Madam")
     drop(page, tmp_path / "a.txt")

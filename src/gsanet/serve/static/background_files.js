@@ -15,7 +15,17 @@ async function inStore(act) {
 }
 
 export const backgroundFiles = {
-  get: key => inStore(store => store.get(key)),
-  put: (key, file) => inStore(store => store.put(file, key)),
+  async get(key) {
+    const stored = await inStore(store => store.get(key));
+    return stored instanceof Blob ? stored : new File([stored.buffer], stored.name, { type: stored.type });
+  },
+  async put(key, file) {
+    try {
+      await inStore(store => store.put(file, key));
+    } catch { // private windows of Safari store no blobs
+      const copy = { buffer: await file.arrayBuffer(), name: file.name, type: file.type };
+      await inStore(store => store.put(copy, key));
+    }
+  },
   delete: key => inStore(store => store.delete(key)),
 };

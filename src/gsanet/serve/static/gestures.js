@@ -24,6 +24,11 @@ export class Gestures {
     view.addEventListener('pointermove', event => { if (isActive()) this.#move(event); });
     view.addEventListener('pointerup', event => this.#release(event));
     view.addEventListener('pointercancel', () => this.cancel());
+    // The menu takes the release of its press, as with Ctrl-click on a Mac. A resting finger or pen goes on painting.
+    view.addEventListener('contextmenu', event => {
+      if (this.#gesture && ['touch', 'pen'].includes(event.pointerType)) event.preventDefault();
+      else this.cancel();
+    });
     view.addEventListener('pointerleave', () => brush.hover(null));
     addEventListener('keydown', event => { if (event.key === ' ' && isActive()) this.#pressSpace(event); }, true);
     addEventListener('keyup', event => { if (event.key === ' ' && this.#space) this.#releaseSpace(event); }, true);

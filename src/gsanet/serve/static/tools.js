@@ -22,6 +22,8 @@ export class Tools {
       ']': () => this.#resize(1),
       alt: () => {}, // the browser would open its menu
     });
+    // Firefox opens its menu when the key is released.
+    addEventListener('keyup', event => { if (event.key === 'Alt' && isActive()) event.preventDefault(); });
     for (const type of ['keydown', 'keyup', 'pointerdown', 'pointermove']) {
       addEventListener(type, ({ altKey }) => { if (altKey !== this.#inverted) this.#choose({ inverted: Boolean(altKey) }); }, true);
     }
