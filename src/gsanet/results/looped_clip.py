@@ -14,6 +14,9 @@ from gsanet.video.writers.audio import has_sound
 Note = Callable[[str], object]
 """Takes a line for the user, like :meth:`gsanet.video.clip.Clip.add_note`."""
 
+_ROUNDING = 0.002
+"""Seconds by which the times of two simultaneous frames may differ. WebM and Matroska round them to milliseconds."""
+
 
 def ignore_note(line: str) -> None:
     """A :data:`Note` without any effect."""
@@ -56,7 +59,7 @@ class LoopedClip:
         if self._start_time is None:
             self._start_time = time
         before = self.frame
-        while self._next[0] <= time - self._start_time + 1e-6:
+        while self._next[0] <= time - self._start_time + _ROUNDING:
             self.frame, self._next = self._next[1], next(self._frames)
         return self.frame is not before
 
@@ -69,7 +72,9 @@ class LoopedClip:
         while True:
             for frame in self._clip:
                 yield offset + frame.time, frame
-            offset += frame.time + self._clip.last_duration
+            duration = frame.time + self._clip.last_duration
+            exact = float((frame.index + 1) / self._clip.fps)  # rounding errors would add up from loop to loop
+            offset += exact if abs(duration - exact) < _ROUNDING else duration
 
 
 def source_hash(source: str) -> str:
