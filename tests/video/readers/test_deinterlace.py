@@ -114,3 +114,12 @@ def test_a_piped_tape_is_deinterlaced(tmp_path):
     assert DEINTERLACED in clip.notes and len(frames) == FIELDS // 2
     for frame, expected in zip(frames, open_clip(path), strict=True):
         np.testing.assert_array_equal(frame.image, expected.image)
+
+
+@pytest.mark.parametrize("speed", [3, 4, 7])
+def test_a_progressive_wipe_is_not_deinterlaced(tmp_path, speed):
+    frames = np.full((8, 64, 96, 3), (0, 255, 0), np.uint8)
+    for index, frame in enumerate(frames):
+        frame[: 4 + speed * index] = 200, 30, 30
+    clip = open_clip(write(tmp_path / "wipe.mp4", frames, flagged=False))
+    assert len([*clip]) == 8 and not clip.notes

@@ -6,6 +6,7 @@ from fractions import Fraction
 from itertools import chain, islice, tee
 
 import av
+import numpy as np
 from av.filter import Graph
 from av.video.frame import VideoFrame
 
@@ -19,6 +20,9 @@ MAX_HEIGHT = 1088
 
 _IDET = "idet=intl_thres=1.1"
 """Filter for files without a mark. With its default threshold of 1.04, scaled progressive video may look interlaced."""
+
+_COMB_STEP = 6
+"""Lowest difference of luma between the teeth of a comb. Smaller ones are noise."""
 
 
 def has_interlaced_frames(decoder: VideoDecoder, seconds: float) -> bool:
@@ -39,11 +43,24 @@ def has_interlaced_frames(decoder: VideoDecoder, seconds: float) -> bool:
             # In 3:2 pulldown, some of six consecutive frames are always interlaced.
             frames = list(islice(decoder.container.decode(decoder.stream), 6))
             # Without enough motion, idet keeps the mark of a frame.
-            interlaced += sum(frame.interlaced_frame for frame in _filter(frames, "setfield=prog", _IDET))
+            interlaced += sum(map(_is_combed, _filter(frames, "setfield=prog", _IDET)))
             progressive += sum(not frame.interlaced_frame for frame in _filter(frames, "setfield=tff", _IDET))
         if progressive >= 6 and not interlaced:
             break
     return interlaced >= max(3, (interlaced + progressive) / 3)
+
+
+def _is_combed(frame: VideoFrame) -> bool:
+    """Whether idet has marked a *frame*, and a column of its pixels alternates between dark and bright.
+
+    idet compares only sums of differences. In a flat image, one moving horizontal edge can decide them.
+    """
+    if not frame.interlaced_frame:
+        return False
+    steps = np.diff(frame.to_ndarray(format="gray").astype(np.int16), axis=0)
+    rises, falls = steps > _COMB_STEP, steps < -_COMB_STEP
+    teeth = rises[:-1] & falls[1:]
+    return bool((teeth[:-4] & teeth[2:-2] & teeth[4:]).any())
 
 
 def deinterlace(frames: Iterable[tuple[int, VideoFrame]], clip: Clip) -> Iterator[tuple[int, VideoFrame]]:
