@@ -24,6 +24,9 @@ class FrameRange(Clip):
         for frame in self._clip.frames_at(wanted) if self._indices.step > 0 else self._backwards(wanted):
             yield frame.with_index(self._indices.index(frame.index))
 
+    def add_warning(self, problem: str) -> None:
+        self._clip.add_warning(problem)
+
     def _backwards(self, indices: list[int]) -> Iterator[Frame]:
         count = max(8, _CHUNK_BYTES // (3 * self.width * self.height))
         for start in range(0, len(indices), count):

@@ -5,6 +5,7 @@ import numpy as np
 import pytest
 from follow_network import SIZE, ClickNetwork, Network, moving_square
 
+from gsanet import Segmenter, open_clip
 from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.networks.tracker import Click, FrameFeatures
 from gsanet.segment.prompts.clicks import apply_clicks, correct_mask
@@ -127,3 +128,36 @@ def test_a_point_takes_the_whole_person_beside_a_point_on_another_thing():
 
     ids = apply_clicks(FrameFeatures(Seeing(), image), np.zeros(SIZE, np.uint16), [Click(35, 40), Click(110, 45)])
     assert ids[person].mean() > 0.95 and ids[cup].mean() > 0.9
+
+
+@pytest.mark.parametrize("id", [1, 2], ids=["loose pieces", "another object"])
+def test_a_box_removes_all_that_it_holds_although_its_center_is_empty(frames, id):
+    ids = np.zeros(SIZE, np.uint16)
+    ids[20:80, 20:105] = 1
+    kept = ids.copy()
+    ids[10:25, 110:125] = ids[60:75, 135:155] = id
+    box = Click(125, 45, on_object=False, width=50, height=80)
+    assert np.array_equal(apply_clicks(FrameFeatures(ClickNetwork(), frames[0]), ids, [box]), kept)
+
+
+def test_a_box_removes_the_part_that_reaches_into_it(frames):
+    ids = np.zeros(SIZE, np.uint16)
+    ids[20:80, 20:100] = ids[20:30, 100:110] = 1
+    box = Click(125, 45, on_object=False, width=50, height=80)
+    after = apply_clicks(FrameFeatures(ClickNetwork(), frames[0]), ids, [box])
+    assert not after[20:30, 100:110].all() and after[20:80, 20:100].all()
+
+
+@pytest.mark.fake_networks
+@pytest.mark.parametrize(
+    ("options", "place"),
+    [
+        ({"exclude": "93,2"}, "point 93,2"),
+        ({"exclude": "90,0,6,4"}, "box around 93,2"),
+        ({"exclude": "93,2@0.2", "hint": "24,30"}, "point 93,2"),
+        ({"exclude": "93,2", "hint": "0,0,96,64@0.2"}, "point 93,2"),
+    ],
+)
+def test_an_excluded_place_that_removes_nothing_gives_a_warning(tiny_clip, options, place):
+    Segmenter.from_pretrained().segment(clip := open_clip(tiny_clip), **options)
+    assert f"the excluded {place} has removed nothing" in "".join(clip.warnings)

@@ -58,6 +58,14 @@ class Click(NamedTuple):
         """Row and column in a frame of *size* (H,W). The click may lie on its lower or right border."""
         return min(int(self.y), size[0] - 1), min(int(self.x), size[1] - 1)
 
+    def region(self, size: tuple[int, ...]) -> NDArray[np.bool_]:
+        """Mask (H,W) of the box, or of the pixel of a point."""
+        top, bottom = (max(0, round(self.y + side * self.height / 2)) for side in (-1, 1))
+        left, right = (max(0, round(self.x + side * self.width / 2)) for side in (-1, 1))
+        mask = np.zeros(size, bool)
+        mask[top:bottom, left:right] = mask[self.pixel(size)] = True
+        return mask
+
 
 class EncodedCrop(NamedTuple):
     """Crop of a frame, with its features. One crop serves any number of masks and clicks."""

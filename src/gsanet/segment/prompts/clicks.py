@@ -6,6 +6,7 @@ import cv2
 import numpy as np
 
 from gsanet.data.prompts import draw_box
+from gsanet.segment.backdrop.parts import MaskParts
 from gsanet.segment.label_images import Ids, nearest_label
 from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.detector import find_living
@@ -13,6 +14,7 @@ from gsanet.segment.networks.tracker import FULL_FRAME, Click, FrameFeatures, bo
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import THRESHOLD, iou_at_least, object_mask, overlapping_components
 from gsanet.utils.types import ProbMap
+from gsanet.video.clip import Clip
 from gsanet.video.images.io import Mask
 
 
@@ -20,6 +22,7 @@ def apply_clicks(frame: FrameFeatures, ids: Ids, clicks: Sequence[Click], *, rep
     """The object IDs (H,W) of a *frame* after clicks.
 
     A click on the object adds what is there. A click beside it removes a part, or one of several objects.
+    A box removes the objects and loose pieces that lie mostly in it, or else the part that reaches into it.
 
     Args:
         replace: the clicks choose another object, which gets ID 1. The result is empty if there is none.
@@ -29,7 +32,14 @@ def apply_clicks(frame: FrameFeatures, ids: Ids, clicks: Sequence[Click], *, rep
     if not ids.any() or (replace and any(click.on_object for click in clicks)):
         return _object_at(frame, clicks).astype(np.uint16)
     corrections = []
-    for click in (click._replace(width=0, height=0) for click in clicks):
+    for click in clicks:
+        if click.width and not click.on_object:
+            box = click.region(ids.shape)
+            if (pieces := _pieces_in(box, ids)).any() and ids[~pieces].any():
+                ids = np.where(pieces, np.uint16(0), ids)
+                continue
+            click = _move_into(box & (ids > 0), click)
+        click = click._replace(width=0, height=0)
         clicked = (ids > 0) & (ids == ids[click.pixel(ids.shape)])
         if not click.on_object and clicked.any() and ids[~clicked].any():
             found = _object_at(frame, [click._replace(on_object=True)])
@@ -38,6 +48,33 @@ def apply_clicks(frame: FrameFeatures, ids: Ids, clicks: Sequence[Click], *, rep
                 continue
         corrections.append(click)
     return np.where(correct_mask(frame, ids > 0, corrections), nearest_label(ids), np.uint16(0))
+
+
+def warn_of_missed_clicks(clip: Clip, clicks: Sequence[Click], before: Mask, after: Mask) -> None:
+    """Warns of each excluded point or box that has removed nothing from the mask (H,W) *before* the *clicks*."""
+    if any(click.on_object for click in clicks):  # the others then only limit what it adds
+        return
+    for click in clicks:
+        if not (before & ~after & click.region(before.shape)).any():
+            place = f"{'box around' if click.width else 'point'} {click.x:g},{click.y:g}"
+            clip.add_warning(f"the excluded {place} has removed nothing: put it on the part that should go")
+
+
+def _pieces_in(box: Mask, ids: Ids) -> Mask:
+    """The connected components of each object that lie mostly in a *box*, (H,W)."""
+    pieces = np.zeros_like(box)
+    for id in np.unique(ids[box & (ids > 0)]):
+        parts = MaskParts(ids == id)
+        pieces |= parts.mask(parts.share(box) > 0.5)
+    return pieces
+
+
+def _move_into(mask: Mask, click: Click) -> Click:
+    """Moves a *click* beside a *mask* (H,W) to its innermost pixel."""
+    if mask[click.pixel(mask.shape)] or not mask.any():
+        return click
+    x, y = cv2.minMaxLoc(cv2.distanceTransform(mask.view(np.uint8), cv2.DIST_L2, cv2.DIST_MASK_3))[3]
+    return click._replace(x=x, y=y)
 
 
 def _object_at(frame: FrameFeatures, clicks: Sequence[Click]) -> Mask:

@@ -15,7 +15,7 @@ from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.tracker import Click, FrameFeatures
 from gsanet.segment.object_choice import ALL, PointOrBox, parse_points
 from gsanet.segment.options import Options
-from gsanet.segment.prompts.clicks import apply_clicks
+from gsanet.segment.prompts.clicks import apply_clicks, warn_of_missed_clicks
 from gsanet.segment.prompts.follow import follow_objects
 from gsanet.segment.prompts.mask_sources import frame_index, read_masks
 from gsanet.segment.prompts.other_objects import with_earlier_objects
@@ -129,6 +129,7 @@ def _mask_at_points(
             f"{clip.path or clip.name}: no object found at {frame.time:.2f} s: name another time, as in "
             "320,180@1.5, or show the object by a mask"
         )
+    warn_of_missed_clicks(clip, [*starmap(_to_click, points)], found.mask, mask)
     return with_removed(mask.astype(np.uint16), found.mask)
 
 

@@ -12,7 +12,7 @@ from gsanet.segment.label_images import label_pixels
 from gsanet.segment.motion.frames import FrameState, ObjectMaps
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.tracker import Click, FrameFeatures
-from gsanet.segment.prompts.clicks import apply_clicks
+from gsanet.segment.prompts.clicks import apply_clicks, warn_of_missed_clicks
 from gsanet.segment.prompts.other_objects import find_distractors
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import object_mask, wide_parts
@@ -130,6 +130,7 @@ class UserPrompts(Prompts):
         together = sum((resize(own, size) for own in followed.values()), np.zeros(size, np.float32))
         before = label_pixels(object_mask(together, self._networks.options.threshold), followed)
         after = apply_clicks(FrameFeatures(self._networks.tracker, image), before, self._clicks[index])
+        warn_of_missed_clicks(self._clip, self._clicks[index], before > 0, after > 0)
         if not before.any():  # the clicks show where the first object is
             after = after * np.uint16(self._result_ids[0])
         replaces = after.any() and (after != before).any() and _has_all_ids(before, self._result_ids)
