@@ -45,7 +45,9 @@ def outline_importance(target: Tensor, outline: float) -> Tensor:
     It is largest at outlines and in thin parts, and 1 far from them.
     """
     radius = min(target.shape[-2:]) // 24
-    local_mean = F.avg_pool2d(target, 2 * radius + 1, stride=1, padding=radius, count_include_pad=False)
+    # Rows and then columns. One square window would take a tenth of a training step on a CPU.
+    row_mean = F.avg_pool2d(target, (1, 2 * radius + 1), stride=1, padding=(0, radius), count_include_pad=False)
+    local_mean = F.avg_pool2d(row_mean, (2 * radius + 1, 1), stride=1, padding=(radius, 0), count_include_pad=False)
     return 1 + outline * (local_mean - target).abs()
 
 
