@@ -62,12 +62,36 @@ class Backbone(nn.Module):
             features = [feature.permute(0, 3, 1, 2) for feature in features]
         if not self.resize:
             return features
-        height, width = x.shape[-2:]
-        sizes = [(-(-height // stride), -(-width // stride)) for stride in STRIDES]
+        sizes = [feature_size(x, stride) for stride in STRIDES]
         return [
             feature if feature.shape[-2:] == size else F.interpolate(feature, size=size, mode="bilinear")
             for feature, size in zip(features, sizes, strict=True)
         ]
+
+
+def feature_size(x: Tensor, stride: int) -> tuple[int, int]:
+    """Size (h,w) of a feature map of the images *x* (B,3,H,W) at this *stride*, rounded up."""
+    height, width = x.shape[-2:]
+    return -(-height // stride), -(-width // stride)
+
+
+def build_shallow_backbone(name: str) -> Backbone:
+    """Creates stages 1 and 2 of a convolutional timm model. Its ``channels`` are still those of all four stages.
+
+    Raises:
+        BackboneError: the model does not exist, or is a transformer.
+    """
+    import timm
+
+    whole = build_backbone(name)
+    if name.startswith("mit_b") or whole.resize or whole.channels_last:
+        raise BackboneError(f"frozen encoders need a convolutional backbone such as tf_efficientnet_lite2, got {name}")
+    encoder: Any = whole.encoder
+    encoder = timm.create_model(name, features_only=True, out_indices=encoder.feature_info.out_indices[:2])
+    last = encoder.feature_info.get_dicts()[-1]
+    if "stage" in last and hasattr(encoder, "blocks"):  # timm keeps the unused blocks of EfficientNets and MobileNets
+        encoder.blocks = encoder.blocks[: last["stage"]]
+    return Backbone(encoder, whole.channels)
 
 
 def build_backbone(name: str, norm_eps: float | None = None) -> Backbone:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import asdict, replace
-from typing import Annotated, Any, Literal
+from typing import Annotated, Any, Literal, NamedTuple
 
 from pydantic import Field
 
@@ -16,6 +16,31 @@ OptionalWidth = Annotated[int, Field(ge=0, le=MAX_CHANNELS)]
 
 IMAGENET_MEAN = (0.485, 0.456, 0.406)
 IMAGENET_STD = (0.229, 0.224, 0.225)
+
+
+class EncoderSource(NamedTuple):
+    """A pretrained encoder's name in timm, and the repository and commit of its weights on the hub."""
+
+    architecture: str
+    repository: str
+    revision: str
+
+
+FROZEN_ENCODERS = {
+    "dinov2-small": EncoderSource(
+        "vit_small_patch14_dinov2", "facebook/dinov2-small", "ed25f3a31f01632728cabb09d1542f84ab7b0056"
+    ),
+    "dinov2-base": EncoderSource(
+        "vit_base_patch14_dinov2", "facebook/dinov2-base", "f9e44c814b77203eaa57a6bdbbd535f21ede1415"
+    ),
+    "hiera-small": EncoderSource(
+        "sam2_hiera_small", "facebook/sam2.1-hiera-small", "ee5bba1d82bb8749febdf90f45e84b687142ba03"
+    ),
+    "hiera-base-plus": EncoderSource(
+        "sam2_hiera_base_plus", "facebook/sam2.1-hiera-base-plus", "b7320756a13354e7530a63935656d35b2f91a290"
+    ),
+}
+"""Choices of :attr:`GSANetConfig.frozen_encoders`. All weights are under Apache-2.0."""
 
 
 @config_dataclass
@@ -81,8 +106,16 @@ class GSANetConfig:
     """Mean for the normalization of RGB and flow images in [0, 1], as in the backbone's pretraining."""
     std: tuple[PositiveFloat, PositiveFloat, PositiveFloat] = IMAGENET_STD
     """Standard deviation for the same normalization."""
+    frozen_encoders: tuple[Name, ...] = ()
+    """Pretrained encoders of the RGB stream, from :data:`FROZEN_ENCODERS`. They replace stages 3 and 4 of its backbone.
+    The flow stream keeps the whole backbone. The paper has none."""
 
     def __post_init__(self) -> None:
+        if len(FROZEN_ENCODERS.keys() & self.frozen_encoders) != len(self.frozen_encoders):
+            raise ValueError(
+                f"frozen_encoders must be different names out of {', '.join(FROZEN_ENCODERS)}, "
+                f"got {', '.join(self.frozen_encoders)}"
+            )
         if self.knn_filter and self.neighbours > self.clusters:
             raise ValueError(f"neighbours must not exceed clusters ({self.clusters}), got {self.neighbours}")
 

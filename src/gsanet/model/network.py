@@ -13,9 +13,10 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from gsanet.model.backbone import build_backbone
+from gsanet.model.backbone import build_backbone, build_shallow_backbone
 from gsanet.model.config import GSANetConfig
 from gsanet.model.edges import EdgeHead
+from gsanet.model.frozen_encoder import Adapter
 from gsanet.model.fusion import MultiScaleFusion, StreamFusion, TopDownDecoder
 from gsanet.model.input_size import SMALLEST
 from gsanet.model.slots import GuidedSlots, SlotState
@@ -103,11 +104,19 @@ def full_precision(tensor: Tensor) -> AbstractContextManager[object]:
 
 
 class Stream(nn.Module):
-    """Encoder and the four multi-scale fusions. RGB, flow and pretraining have the same structure."""
+    """Encoder and the four multi-scale fusions.
 
-    def __init__(self, config: GSANetConfig) -> None:
+    Args:
+        frozen_encoders: their features replace stages 3 and 4 of the backbone, and are added to the other two.
+    """
+
+    def __init__(self, config: GSANetConfig, frozen_encoders: Sequence[str] = ()) -> None:
         super().__init__()
-        self.backbone = build_backbone(config.backbone, config.backbone_norm_eps)
+        if frozen_encoders:
+            self.backbone = build_shallow_backbone(config.backbone)
+        else:
+            self.backbone = build_backbone(config.backbone, config.backbone_norm_eps)
+        self.adapters = nn.ModuleList(Adapter(name, config, self.backbone.channels) for name in frozen_encoders)
         self.fusion = nn.ModuleList(
             MultiScaleFusion(inputs, width, config.dilations)
             for inputs, width in zip(self.backbone.channels, config.widths, strict=True)
@@ -115,11 +124,18 @@ class Stream(nn.Module):
 
     def forward(self, x: Tensor) -> list[Tensor]:
         """Images (B,3,H,W) -> stages 1..4, each (B,C,.,.) at strides 4/8/16/32. C is in ``config.widths``."""
-        return [fusion(feature) for fusion, feature in zip(self.fusion, self.backbone(x), strict=True)]
+        return [fusion(feature) for fusion, feature in zip(self.fusion, self._encode(x), strict=True)]
 
     def stage4(self, x: Tensor) -> Tensor:
         """Stage-4 feature only, (B,3,H,W) -> (B,C,H/32,W/32). References need no other stage."""
-        return self.fusion[3](self.backbone(x)[3])
+        return self.fusion[3](self._encode(x)[3])
+
+    def _encode(self, x: Tensor) -> list[Tensor]:
+        stages = dict(enumerate(self.backbone(x)))
+        for adapter in self.adapters:
+            for stage, feature in adapter(x).items():
+                stages[stage] = stages.get(stage, 0) + feature
+        return list(stages.values())
 
 
 @renamed_attributes(normalise="normalize")
@@ -149,7 +165,7 @@ class GSANet(BaseNetwork):
     def __init__(self, config: GSANetConfig | None = None) -> None:
         super().__init__()
         self.config = config = config or GSANetConfig()
-        self.rgb = Stream(config)
+        self.rgb = Stream(config, config.frozen_encoders)
         self.flow = Stream(config)
         if config.slot_attention:
             self.rgb_slots = GuidedSlots(config)
@@ -256,7 +272,7 @@ class SaliencyNet(BaseNetwork):
     def __init__(self, config: GSANetConfig | None = None) -> None:
         super().__init__()
         self.config = config = config or GSANetConfig()
-        self.rgb = Stream(config)
+        self.rgb = Stream(config, config.frozen_encoders)
         self.decoder = TopDownDecoder(config.channels, config.detail_channels)
         self.edges = _edge_head(config)
 

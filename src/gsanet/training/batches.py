@@ -28,7 +28,17 @@ def samples_of_step(stage: Stage, step: int) -> list[SampleSpec]:
     rng = np.random.default_rng((stage.recipe.seed, step))
     sizes = stage.config.sizes
     size = sizes[int(rng.integers(len(sizes)))]
+    if stage.config.cached_samples:
+        numbers = rng.integers(stage.config.cached_samples, size=stage.samples_per_step)
+        return [_cached_sample(stage, int(number), size) for number in numbers]
     return [stage.draw(rng, step, index, size) for index in range(stage.samples_per_step)]
+
+
+def _cached_sample(stage: Stage, number: int, size: tuple[int, int]) -> SampleSpec:
+    """Spec of a repeated sample. Its random numbers ignore the seed of the run, so runs can share its features."""
+    step, index = divmod(number, stage.samples_per_step)
+    spec = stage.draw(np.random.default_rng((0, number, *size)), step, index, size)
+    return spec._replace(seed=(1, number, *size))
 
 
 def micro_batch_specs(stage: Stage, first: int, rank: int = 0, processes: int = 1) -> Iterator[list[SampleSpec]]:

@@ -129,6 +129,9 @@ class StageConfig:
     distractor: Probability = 0.0
     """Stage 2: probability of pasting the object of a DUTS image into the frames of a video, as a static distractor.
     Each further distractor, up to three, has the same probability."""
+    cached_samples: NonNegativeInt = 0
+    """Stages 1 and 2: number of augmented images or groups, at each size, that the run repeats. All encoders are then
+    frozen, and their features are stored on disk beside the run. With 0, every sample is new."""
 
     def __post_init__(self) -> None:
         if self.references == "own" and self.group < 2:
@@ -152,8 +155,9 @@ class TrainingConfig:
     data: str = "data"
     """Folder that contains ``DUTS_train``, ``DUTS_val`` and ``DAVIS_train``; empty: the current folder."""
     backbone_weights: str = ""
-    """Pretrained weights of the backbone: a file, or a repository on the hub (``facebook/dinov2-small``). Empty: from
-    an installed package or the hub. ``none``: random initial weights."""
+    """Pretrained weights of the backbone: a file, or a repository on the hub (``facebook/dinov2-small``). A model of
+    gsanet, such as ``lite``, gives the backbone of each stream. Empty: from an installed package or the hub. ``none``:
+    random initial weights."""
     seed: Annotated[int, Field(ge=0, lt=2**44)] = 0
     """Seed of all random numbers. PyTorch's seeds are a million times larger and must fit in 64 bits."""
     precision: Literal["auto", "float32", "bfloat16", "float16"] = "auto"

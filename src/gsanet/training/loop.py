@@ -29,6 +29,7 @@ from gsanet.runtime.precision import depthwise_in_float32
 from gsanet.training.batches import iterate_batches, learning_rate, make_optimizer, micro_batch_specs, samples_of_step
 from gsanet.training.checkpoint import ModelEma, TrainState, load_state, save_state
 from gsanet.training.config import TrainingConfig, keep_normalization
+from gsanet.training.feature_cache import cache_features
 from gsanet.training.log import RunLog
 from gsanet.training.parallel import all_gather, launch_fabric, lock_folder, prepare_norms, train_mode
 from gsanet.training.run_folder import RunFolder
@@ -39,7 +40,7 @@ from gsanet.utils.startup import StopSignal
 from gsanet.weights.checkpoint import AnyModel, load_any
 from gsanet.weights.packaged import BEST
 from gsanet.weights.state_dict import fingerprint
-from gsanet.weights.transfer import init_from_checkpoint, init_from_imagenet
+from gsanet.weights.transfer import init_weights
 
 
 def run_stage(
@@ -76,15 +77,15 @@ def run_stage(
     # Check the weights before decoding the data, which takes longer.
     weights = None if pretrained is None else load(pretrained)
     recipe = keep_normalization(recipe, out, None if weights is None else weights.config)
-    fabric = launch_fabric(recipe)
+    fabric, cache = launch_fabric(recipe), out.parent / "cache"
     with fabric.rank_zero_first(local=True):  # the other processes then read its cache
-        stage = open_stage(recipe, out.parent / "cache", progress)
+        stage = open_stage(recipe, cache, progress)
     torch.manual_seed(recipe.seed)
     model = network(recipe.model)
-    if weights is None:
-        weights_hash, source = "", init_from_imagenet(model, recipe.backbone_weights)
-    else:
-        weights_hash, source = fingerprint(weights), f"pretrained, {init_from_checkpoint(model, weights)} tensors"
+    source = init_weights(model, recipe.backbone_weights, weights)
+    if stage.config.cached_samples:
+        cache_features(model, cache)
+    weights_hash = "" if weights is None else fingerprint(weights)
     return _fit(fabric, stage, model, out, source, weights_hash, quiet)
 
 

@@ -1,7 +1,8 @@
 """Reads and writes gsanet's weights files: safetensors with the configuration in the header.
 
 A file holds the tensors of one model. Its header has the type of the model (``kind``), its
-:class:`~gsanet.model.GSANetConfig` and metadata of the training.
+:class:`~gsanet.model.GSANetConfig` and metadata of the training. The configuration names the frozen encoders,
+whose tensors are not in the file.
 """
 
 import json
@@ -16,6 +17,7 @@ from gsanet.model.mask_refiner import ADDED, MaskRefiner
 from gsanet.model.network import GSANet, SaliencyNet
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.files import atomic_write
+from gsanet.weights.frozen import load_frozen_encoders
 from gsanet.weights.header import FORMAT, current_name, not_a_video_model, not_finite, read_header
 from gsanet.weights.published import import_published
 from gsanet.weights.state_dict import SUFFIXES, load_tensors, module_tensors
@@ -80,6 +82,7 @@ def load_any(path: Path) -> AnyModel:
 
     Raises:
         GsanetError: the file has no model, its tensors do not fit its configuration, or they hold NaN or infinity.
+            A frozen encoder is not available.
     """
     if path.suffix in SUFFIXES:
         return import_published(path)[0]
@@ -94,4 +97,5 @@ def load_any(path: Path) -> AnyModel:
     if kind == "refiner":
         tensors = {k: v for k, v in module_tensors(model).items() if k.startswith(ADDED)} | tensors
     load_tensors(model, tensors, str(path))
+    load_frozen_encoders(model)
     return model.eval()

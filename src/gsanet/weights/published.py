@@ -206,6 +206,15 @@ DINOV2 = (
 )
 """Rules from timm's names for DINOv2 to those of transformers (``facebook/dinov2-small``)."""
 
+HIERA = (
+    (r"^patch_embed\.proj\.", "patch_embed.projection."),
+    (r"\.norm(\d)\.", r".layer_norm\1."),
+    (r"\.fc1\.", ".proj_in."),
+    (r"\.fc2\.", ".proj_out."),
+    (r"^", "vision_encoder.backbone."),
+)
+"""Rules from timm's names for the encoder of SAM 2 to those of transformers (``facebook/sam2.1-hiera-small``)."""
+
 
 def canonical(name: str) -> str:
     """Spelling of *name* in a video checkpoint with transformers 4."""

@@ -13,6 +13,7 @@ from safetensors import SafetensorError
 from safetensors.torch import load_file
 from torch import Tensor, nn
 
+from gsanet.model.frozen_encoder import is_frozen
 from gsanet.utils.errors import GsanetError
 from gsanet.weights.packaged import BEST
 
@@ -68,8 +69,8 @@ def is_batch_counter(name: str) -> bool:
 
 
 def module_tensors(model: nn.Module) -> dict[str, Tensor]:
-    """Tensors of *model* by name, without batch counters."""
-    return {k: v for k, v in model.state_dict().items() if not is_batch_counter(k)}
+    """Tensors of *model* by name, as files store them: without batch counters and frozen encoders."""
+    return {k: v for k, v in model.state_dict().items() if not is_batch_counter(k) and not is_frozen(k)}
 
 
 def load_tensors(model: nn.Module, tensors: Mapping[str, Tensor], source: str) -> None:
@@ -94,7 +95,10 @@ def load_tensors(model: nn.Module, tensors: Mapping[str, Tensor], source: str) -
 
 def fingerprint(model: nn.Module) -> str:
     """Hash of all weights and of the model's ``config``, 16 hexadecimal digits."""
-    digest = hashlib.sha256(json.dumps(model.config.to_dict(), sort_keys=True).encode())  # type: ignore[union-attr,operator]
+    config = model.config.to_dict()  # type: ignore[union-attr,operator]
+    if not config["frozen_encoders"]:  # runs of releases without this field have stored the hash
+        del config["frozen_encoders"]
+    digest = hashlib.sha256(json.dumps(config, sort_keys=True).encode())
     for name, tensor in module_tensors(model).items():
         digest.update(name.encode())
         digest.update(tensor.detach().cpu().contiguous().numpy().tobytes())

@@ -10,6 +10,7 @@ from gsanet.model.network import GSANet, SaliencyNet
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.shell import quote_argument
 from gsanet.weights.checkpoint import AnyModel
+from gsanet.weights.frozen import load_frozen_encoders
 from gsanet.weights.imagenet import load_imagenet
 from gsanet.weights.packaged import find_weights
 from gsanet.weights.state_dict import load_tensors, module_tensors
@@ -21,8 +22,22 @@ _SHAPE_NEUTRAL_VIDEO = ("heads", "pooling")
 """More such settings, only in the video model."""
 
 
+def init_weights(model: AnyModel, backbone_weights: str, pretrained: AnyModel | None) -> str:
+    """Loads all initial weights of a training run, and returns their source.
+
+    Raises:
+        GsanetError: weights are not available, or do not fit the model.
+    """
+    load_frozen_encoders(model)
+    if pretrained is None:
+        return init_from_imagenet(model, backbone_weights)
+    if model.config.frozen_encoders and isinstance(model, GSANet) and isinstance(pretrained, SaliencyNet):
+        init_from_imagenet(model, backbone_weights)  # for the flow stream
+    return f"pretrained, {init_from_checkpoint(model, pretrained)} tensors"
+
+
 def init_from_imagenet(model: AnyModel, weights: str) -> str:
-    """Loads the same pretrained weights into the backbones of all streams, and returns their source.
+    """Loads pretrained weights into the backbones of all streams, and returns their source.
 
     Args:
         weights: a file, or a repository on the hub. Empty uses the sources of
@@ -36,8 +51,8 @@ def init_from_imagenet(model: AnyModel, weights: str) -> str:
     backbone = model.backbone if isinstance(model, MaskRefiner) else model.rgb.backbone
     with find_weights(weights) if weights else nullcontext() as file:
         source = load_imagenet(backbone, model.config.backbone, file)
-    if isinstance(model, GSANet):
-        model.flow.backbone.load_state_dict(model.rgb.backbone.state_dict())
+        if isinstance(model, GSANet):
+            load_imagenet(model.flow.backbone, model.config.backbone, file, "flow")
     return weights or source
 
 
@@ -47,6 +62,8 @@ def init_from_checkpoint(model: AnyModel, pretrained: AnyModel) -> int:
     From stage 1, the encoder and the fusions are copied to both streams. The decoder has the same shape in both models
     and is copied too. New layers start near the average of the streams, so that the pretrained decoder gets familiar
     features. From a model of the same stage, every tensor is copied. A tensor that does not fit is an error.
+
+    With frozen encoders, the streams have different encoders, and the flow stream gets nothing from stage 1.
 
     Returns:
         number of copied tensors.
@@ -64,7 +81,7 @@ def init_from_checkpoint(model: AnyModel, pretrained: AnyModel) -> int:
     if isinstance(pretrained, type(model)):
         return _copy_same_stage(model, pretrained)
     assert isinstance(model, GSANet), "stage 1 cannot begin from stage 2"
-    for name in ("backbone", "channels", "detail_channels", *_SHAPE_NEUTRAL):
+    for name in ("backbone", "frozen_encoders", "channels", "detail_channels", *_SHAPE_NEUTRAL):
         value, expected = getattr(pretrained.config, name), getattr(model.config, name)
         if value != expected:
             raise GsanetError(f"the pretrained file has {name} {value}, the model to train {expected}")
@@ -73,8 +90,9 @@ def init_from_checkpoint(model: AnyModel, pretrained: AnyModel) -> int:
     copied = {}
     for name, tensor in source.items():
         module, tensor_name = name.split(".", 1)
-        for target_module in ("rgb", "flow") if module == "rgb" else (module,):
-            copied[f"{target_module}.{tensor_name}"] = tensor
+        copied[name] = tensor
+        if module == "rgb" and not model.config.frozen_encoders:
+            copied[f"flow.{tensor_name}"] = tensor
     unmatched = [k for k, v in copied.items() if k not in target or target[k].shape != v.shape]
     if unmatched:
         raise GsanetError(f"pretrained tensors do not fit the model: {', '.join(unmatched[:5])}")

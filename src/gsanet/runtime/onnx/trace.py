@@ -55,6 +55,8 @@ def trace_graph(model: GSANet) -> bytes:
     require_exporter()
     if not model.config.slot_attention:
         raise GsanetError("models without slot attention cannot be exported")
+    if model.config.frozen_encoders:
+        raise GsanetError("models with frozen encoders cannot be exported to ONNX: run them with the runtime torch")
     traced = ExportModule(model)
     graph, plan = trace(traced, set(module_tensors(model)))
     versions = {"gsanet": __version__, "torch": torch.__version__}
