@@ -97,3 +97,23 @@ def test_a_frame_stays_if_the_networks_take_its_screen_for_the_subject():
 def test_thin_faint_rain_stays():
     rain = 0.35 * sum(shape("rectangle", (x, 50, x + 2, 90)) for x in range(20, WIDTH, 40))
     assert alpha_error(keyed(compose(flat(LIME), (rain, GRAY)), NOTHING), rain) < 0.4
+
+
+@pytest.mark.parametrize("choice", ["auto", "#00b140"])
+def test_a_curtain_stays_whole_although_the_networks_find_one_half(choice):
+    finder = BackdropFinder(choice)
+    for alpha in map(curtain, (300, 120, 20, 0, 0, 20, 120)):
+        left = np.float32(alpha * (np.arange(WIDTH) < WIDTH / 2))
+        assert alpha_error(keyed(compose(flat(LIME), (alpha, textured((150, 40, 50)))), left, finder), alpha) < 0.01
+
+
+def test_a_screen_ends_after_a_slow_dissolve():
+    finder, scene = BackdropFinder(), compose(textured(WALL), (DISC, BROWN))
+    for opacity in np.linspace(0, 1, 30):
+        result = keyed(compose(flat(BLUE), (CONFETTI, GRAY), (NOTHING + opacity, scene)), DISC, finder)
+    assert result.backdrop is None
+
+
+def test_a_banner_as_wide_as_the_screen_stays():
+    banner = shape("rectangle", (0, 150, WIDTH, HEIGHT))
+    assert alpha_error(keyed(compose(flat(LIME), (banner, (180, 20, 30))), NOTHING), banner) < 0.02

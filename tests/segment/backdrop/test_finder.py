@@ -72,6 +72,21 @@ def test_white_parts_of_a_thing_stay():
     assert alpha_error(result, DISC) < 0.01
 
 
+@pytest.mark.parametrize("color", [WHITE, (128, 128, 128), (0, 0, 0)], ids=["white", "gray", "black"])
+@pytest.mark.parametrize(("probability", "alpha"), [(1, 255), (0.7, 0)], ids=["sure", "unsure"])
+def test_a_shoe_in_the_color_of_the_backdrop_stays_if_the_networks_are_sure(color, probability, alpha):
+    shoe, sole = shape("rectangle", (104, 155, 116, 180)), shape("rectangle", (104, 178, 116, 180))
+    image = compose(flat(color), (DISC + sole, textured((220, 40, 30))))
+    result = keyed(image, np.maximum(DISC, probability * shoe))
+    assert result.backdrop and (result.cutout[165:174, 107:113, 3] == alpha).all()
+
+
+def test_a_thin_gray_bar_is_no_shadow():
+    bar = shape("rectangle", (150, 90, 250, 95))
+    result = keyed(compose(flat(WHITE), (bar, (140, 140, 140)), (DISC, textured(BROWN))), DISC)
+    assert result.mask[90:95, 165:250].all()
+
+
 def test_a_white_figure_with_an_outline_stays_whole():
     inside = shape("ellipse", (63, 63, 157, 157))
     assert alpha_error(keyed(compose(flat(WHITE), (DISC, (0, 0, 0)), (inside, WHITE)), DISC), DISC) < 0.02

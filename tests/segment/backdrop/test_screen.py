@@ -60,6 +60,12 @@ def test_a_veil_is_translucent_and_not_green(is_in_mask):
     assert alpha.mean() == pytest.approx(0.4, abs=0.07) and alpha.std() < 0.04 and not green_pixels(result)
 
 
+def test_a_veil_that_is_larger_than_its_wearer_does_not_hide_the_screen():
+    veil = shape("rectangle", (130, 60, 260, 160))
+    result = keyed(compose(lit(GREEN), (0.4 * veil, (235, 235, 235)), (DISC, BROWN)), np.maximum(DISC, veil))
+    assert result.cutout[70:150, 170:250, 3].max() < 140 and not green_pixels(result)
+
+
 def test_a_desk_is_no_part_of_the_subject():
     desk = shape("rectangle", (0, 180, WIDTH, HEIGHT))
     result = keyed(compose(lit(GREEN), (BUST, (60, 60, 70)), (desk, textured(BROWN))), BUST * (1 - desk))

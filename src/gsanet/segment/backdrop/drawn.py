@@ -38,8 +38,12 @@ class Separation(NamedTuple):
     """Whether something else than the subject reaches the border of the frame, such as a floor, a wire or a stand."""
 
 
-def separate(image: ImageArray, backdrop: Backdrop, mask: Mask) -> Separation:
-    """Splits all that differs from the *backdrop* in an *image* (h,w,3) by the *mask* (h,w) of the networks."""
+def separate(image: ImageArray, backdrop: Backdrop, mask: Mask, sure: Mask) -> Separation:
+    """Splits all that differs from the *backdrop* in an *image* (h,w,3) by the *mask* (h,w) of the networks.
+
+    Args:
+        sure: the part of the mask that stays on white, gray or black, also where it has the color of the backdrop.
+    """
     if backdrop.alpha is not None:
         opaque = backdrop.alpha > 127
         return Separation(opaque & dilated(mask, 2), opaque & ~dilated(mask, 2), np.zeros_like(mask), False)
@@ -51,7 +55,8 @@ def separate(image: ImageArray, backdrop: Backdrop, mask: Mask) -> Separation:
     elif backdrop.is_forced:
         subject = mask & differs
     else:
-        subject = mask & ~_neutral_gaps(distance, differs, mask) & ~_around_one_color(image, distance, differs, mask)
+        gaps = overlapping_components(~differs & ~sure, ~mask)
+        subject = mask & ~gaps & ~_around_one_color(image, distance, differs, mask)
 
     parts = MaskParts(differs & ~mask)
     is_attached = parts.share(dilated(subject, 2)) > 0
@@ -81,7 +86,7 @@ def _is_shadow_or_reflection(
     if not subject.any():
         return np.zeros(len(parts.areas), bool)
     shade = is_shade(image, backdrop.plate)
-    is_even_shade = parts.share(shade & dilated(shade & differs & is_even(image), 3)) > 0.75
+    is_even_shade = parts.share(shade & dilated(eroded(shade & differs & is_even(image), 1), 4)) > 0.75
     outline = dilated(~differs & ~subject, 1)
     step = largest_channel(cv2.morphologyEx(image, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8)))
     is_soft = parts.share(outline & (step >= 1.5 * FAINT)) < 0.85 * parts.share(outline)
@@ -99,23 +104,6 @@ def _colored_gaps(image: ImageArray, backdrop: Backdrop, differs: Mask, mask: Ma
     return ~differs | _chained(mask & (distance < 0.6 * around), ~differs | ~mask)
 
 
-def _neutral_gaps(distance: ImageArray, differs: Mask, mask: Mask) -> Mask:
-    """The pixels of a *mask* that show a white, gray or black backdrop. Others with its color belong to a thing.
-
-    Only things without pale parts have gaps: inlets of their outline, and places beside these, as among leaves.
-    """
-    band = band_width(mask.shape)
-    pale = eroded(mask & differs & (distance < STRONG), 1)
-    clear = mask & ~differs & ~dilated(pale, 3 * band)
-    inlets = clear & overlapping_components(~differs, border_of(mask.shape)) & dilated(~mask, band)
-    narrow = (
-        clear
-        & (distance < FAINT)
-        & (cv2.morphologyEx(distance, cv2.MORPH_CLOSE, np.ones((band | 1,) * 2, np.uint8)) >= FAINT)
-    )
-    return inlets | _chained(narrow, inlets & eroded(mask, 3))
-
-
 def _around_one_color(image: ImageArray, distance: ImageArray, differs: Mask, mask: Mask) -> Mask:
     """The backdrop's color in and beside letters and other shapes of one color, unless these are mere outlines."""
     differs = overlapping_components(differs, (distance >= STRONG) | eroded(differs, 2))  # without ringing
@@ -129,9 +117,13 @@ def _around_one_color(image: ImageArray, distance: ImageArray, differs: Mask, ma
     areas = np.bincount(shapes, minlength=count).clip(1)
     means = np.stack([np.bincount(shapes, channel, count) / areas for channel in colors.T], axis=1)
     spread = np.bincount(shapes, np.abs(colors - means[shapes]).max(1), count) / areas
-    ink, fill = (np.bincount(nearest[where], minlength=count) for where in (differs, clear))
+    inlets = overlapping_components(~differs, ~mask) & dilated(~mask, 2 * band_width(mask.shape))
+    ink, fill = (np.bincount(nearest[where], minlength=count) for where in (differs, clear & ~inlets))
     is_pale = np.bincount(shapes, distance.take(inner) < FAINT, count) > areas / 2
-    return np.asarray(clear & ((spread < FAINT / 2) & ~is_pale & (2 * ink > fill)).take(nearest))
+    has_one_color = ((spread < FAINT / 2) & ~is_pale).take(nearest)
+    objects = MaskParts(mask)
+    lettering = has_one_color & objects.mask(objects.share(has_one_color) > 0.5)  # the laces of a shoe are none
+    return np.asarray(clear & lettering & (inlets | (2 * ink > fill).take(nearest)))
 
 
 def _chained(places: Mask, start: Mask) -> Mask:

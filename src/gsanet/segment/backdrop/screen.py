@@ -12,6 +12,7 @@ from gsanet.segment.backdrop.parts import MaskParts
 from gsanet.segment.backdrop.surface import (
     CHROMA_ROUNDING,
     MIN_FLAT_SHARE,
+    PLATE_SIDE,
     TOLERANCE,
     Backdrop,
     band_width,
@@ -51,9 +52,6 @@ _CLEARLY = 0.45
 _SAME_HUE = 6
 """In steps of two degrees."""
 
-_PLATE_SIDE = 160
-"""Long side at which the clean plate is filled in."""
-
 
 def color_difference(image: ImageArray, key: Color) -> ImageArray:
     """By how much the strong channels of a *key* color exceed the others, (h,w). For green it is G - max(R, B)."""
@@ -66,6 +64,11 @@ def color_difference(image: ImageArray, key: Color) -> ImageArray:
 def purity(image: ImageArray, key: Color) -> ProbMap:
     """The color difference (h,w) relative to the brightness. It is the same in dim light, and 0 in black."""
     return color_difference(image, key) / (image[..., np.argmax(key)] + np.float32(10))
+
+
+def is_like(image: ImageArray, key: Color) -> Mask:
+    """The pixels (h,w) that have a third of the purity of a *key* color, or more."""
+    return purity(image, key) >= purity(np.array([[key]], np.uint8), key) / 3
 
 
 def is_smooth(thumbnail: ImageArray) -> Mask:
@@ -86,7 +89,7 @@ def screen_color(image: ImageArray, mask: Mask, ring: Mask) -> Color | None:
         smooth = shows & is_smooth(image)
         if shows.sum() > 2 / 3 * ring.sum() and smooth.sum() > ring.sum() / 3:
             tinted = mask & (excess > CLIP * np.median(excess[smooth]))
-            return None if tinted.sum() > mask.sum() / 2 else median_color(image[smooth])
+            return None if tinted.sum() > 2 / 3 * mask.sum() else median_color(image[smooth])
     return None
 
 
@@ -131,8 +134,8 @@ def find_screen(image: ImageArray, mask: Mask, color: Color) -> Backdrop | None:
 
 def spread(values: ImageArray, known: Mask) -> ProbMap:
     """Local means of the *known* (h,w) among some *values* (h,w) or (h,w,3), also between them."""
-    weight = limit_size(known.astype(np.float32), _PLATE_SIDE)
-    weighted = limit_size(cv2.copyTo(values, known.view(np.uint8)).astype(np.float32), _PLATE_SIDE)
+    weight = limit_size(known.astype(np.float32), PLATE_SIDE)
+    weighted = limit_size(cv2.copyTo(values, known.view(np.uint8)).astype(np.float32), PLATE_SIDE)
     return resize(fill_in(weighted, weight), (known.shape[0], known.shape[1]))
 
 

@@ -30,8 +30,8 @@ _SATURATED = 70
 _FIT_SIDE = 48
 """Long side of the image to which a surface is fitted."""
 
-_SHADING_SIDE = 160
-"""Long side of the map of shadows and uneven light."""
+PLATE_SIDE = 160
+"""Long side at which a clean plate is filled in. It has only shadows and uneven light."""
 
 _EDGE = 14
 """Lowest range of 3x3 pixels at the outline of a thing. Shadows and folds are smoother."""
@@ -72,6 +72,11 @@ def is_key_color(color: Color) -> bool:
 def difference(image: ImageArray, other: ImageArray) -> ImageArray:
     """The largest difference (h,w) of the channels of two images (h,w,3)."""
     return largest_channel(cv2.absdiff(image, other))
+
+
+def is_near(image: ImageArray, color: Color, limit: int) -> Mask:
+    """The pixels (h,w) of an *image* (h,w,3) whose channels differ from a *color* by at most the *limit*."""
+    return difference(image, np.full_like(image, color)) <= limit
 
 
 def band_width(size: tuple[int, ...]) -> int:
@@ -157,8 +162,8 @@ def with_shading(image: ImageArray, surface: ImageArray, visible: Mask, color: C
     known = cv2.erode(is_open.take(labels).view(np.uint8), np.ones((5, 5), np.uint8))
     plate = surface
     if (known & (distance > TOLERANCE // 2)).any():
-        weight = limit_size(known * np.uint8(255), _SHADING_SIDE) / np.float32(255)
-        own, fitted = (limit_size(cv2.copyTo(colors, known), _SHADING_SIDE) for colors in (image, surface))
+        weight = limit_size(known * np.uint8(255), PLATE_SIDE) / np.float32(255)
+        own, fitted = (limit_size(cv2.copyTo(colors, known), PLATE_SIDE) for colors in (image, surface))
         shading = fill_in(own.astype(np.float32) - fitted, weight)
         plate = cv2.addWeighted(surface, 1, resize(_to_image(shading + 128), visible.shape), 1, -128)
     noise = difference(image[::4, ::4], plate[::4, ::4])[known[::4, ::4] > 0]

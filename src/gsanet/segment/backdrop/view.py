@@ -12,7 +12,7 @@ from gsanet.segment.backdrop.surface import (
     Backdrop,
     difference,
 )
-from gsanet.utils.masks import dilated, object_mask
+from gsanet.utils.masks import dilated, object_mask, uncertain_pixels
 from gsanet.utils.types import ImageArray, Place, ProbMap
 from gsanet.video.color.yuv import Pixels, resized_rgb
 from gsanet.video.images.io import Mask
@@ -51,6 +51,11 @@ class FrameView:
     def mask(self) -> Mask:
         """Of the networks, (h,w)."""
         return np.ascontiguousarray(object_mask(resize(self._probability, self._whole), self._threshold)[self._area])
+
+    @cached_property
+    def sure(self) -> Mask:
+        """The part of the mask of which the networks are sure."""
+        return self.mask & ~uncertain_pixels(resize(self._probability, self._whole))[self._area]
 
     @cached_property
     def ring(self) -> Mask:

@@ -135,7 +135,7 @@ class _Crop:
         values = position + depth * error
         values *= np.where(self.mask.take(soft), 1, (distance.take(soft) / backdrop.tolerance - 0.5).clip(0, 1))
         alpha = self.mask.astype(np.float32)
-        alpha.put(soft, (values if is_key else np.maximum(values, depth - 0.5)).clip(0, 1))
+        alpha.put(soft, (values if is_key else np.maximum(values, depth)).clip(0, 1))
         if backdrop.tolerance > TOLERANCE:  # noise leaves specks
             alpha *= overlapping_components(alpha > 0.03, self.mask)
 
