@@ -71,6 +71,15 @@ def test_a_small_or_unsure_person_must_move_once(thing):
     assert shown([[thing]] * 2 + [[moved]] * 6) == [[]] * 2 + [[moved]] * 6
 
 
+def test_a_coat_that_counts_as_a_person_stays_out_also_after_the_speaker_has_left():
+    coat = Thing(150, 56)
+    assert shown([[SPEAKER, coat]] * 3 + [[coat]] * 6) == [[SPEAKER]] * 3 + [[]] * 6
+
+
+def test_a_resting_guest_of_about_the_size_of_the_speaker_shows_at_once():
+    assert shown([[SPEAKER, Thing(150, 70)]]) == [[SPEAKER, Thing(150, 70)]]
+
+
 def test_a_product_shows_while_it_moves():
     moving = [[MONITOR._replace(x=20 * step)] for step in range(4)]
     assert [*map(len, shown(moving + moving[-1:] * 5))] == [0, 0, 1, 1, 1, 1, 1, 0, 0]

@@ -68,6 +68,8 @@ class PrivateFollower(SubjectFollower):
     def start_shot(self, frame: FrameState) -> ObjectMaps:
         self._last: _Keyframe | None = None
         self._had_motion = False
+        self._largest = 0.0
+        """Share of the frame of the largest person or animal so far."""
         self._chosen_at: dict[ClipObject, float] = {}
         return super().start_shot(frame)
 
@@ -95,7 +97,10 @@ class PrivateFollower(SubjectFollower):
         last, self._last = self._last or now, now
         changed = now.changes_since(last, now.covered)
         followed = [object_mask(resize(item.probability, size)) for item in self._objects if item.role is Role.LIVING]
-        living = [own for own in living if kind in (None, own.kind) and _is_alive(own, changed, followed)]
+        living = [own for own in living if kind in (None, own.kind)]
+        self._largest = max([self._largest, *(object_mask(own.probability).mean() for own in living if own.is_living)])
+        resting_area = max(SETTINGS.resting_area, self._largest / 2)
+        living = [own for own in living if _is_alive(own, changed, followed, resting_area)]
         moving = [] if living or kind is not None else self._moving_things(frame, now, last)
         subjects = [DetectedSubject(own.probability, is_living=True) for own in self._nearest(living, followed)]
         # A screen that lights up changes only once.
@@ -134,10 +139,14 @@ def _is_moving(mask: Mask, changed: Mask) -> bool:
     return share_in(mask, changed) - share_in(~mask, changed) >= SETTINGS.moving
 
 
-def _is_alive(thing: Detection, changed: Mask, followed: list[Mask]) -> bool:
-    """Whether a detected person or animal is no picture, toy or coat."""
+def _is_alive(thing: Detection, changed: Mask, followed: list[Mask], resting_area: float) -> bool:
+    """Whether a detected person or animal is no picture, toy or coat.
+
+    Args:
+        resting_area: minimum share of the frame of one that has not moved.
+    """
     mask = object_mask(thing.probability)
-    is_obvious = thing.is_living and mask.mean() >= SETTINGS.resting_area
+    is_obvious = thing.is_living and mask.mean() >= resting_area
     is_followed = any(iou_at_least(mask, own, SETTINGS.same_object) for own in followed)
     return bool(is_obvious or is_followed or _is_moving(mask, changed))
 
