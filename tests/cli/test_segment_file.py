@@ -39,7 +39,7 @@ def test_one_file_per_clip(gsanet, tiny_clip, tiny_weights, tmp_path):
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        (["--resume"], "--resume needs a folder as --out, and new.webm is a file"),
+        (["--preview"], "--preview needs a folder as --out, and new.webm is a file"),
         (["--save", "coco"], "new.webm can show one of cutout, overlay, composite, masks, matte, not coco"),
         (["again.mp4"], "new.webm is one file, and there are 2 clips: use -o '{name}.webm', or a folder"),
     ],

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 DEFAULT_SAVE = "masks,overlay"
 
-_FOLDER_OPTIONS = ("resume", "preview", "truth", "jobs", "shard", "report")
+_FOLDER_OPTIONS = ("preview", "truth", "jobs", "shard", "report")
 """Options that need a folder as ``--out``."""
 
 _DEMO_BACKGROUND = Path(__file__).parents[1] / "serve" / "static" / "backgrounds" / "sunset.webp"
@@ -129,7 +129,8 @@ def segment(
             if used := [name for name in _FOLDER_OPTIONS if context.params[name]]:
                 raise GsanetError(f"--{used[0]} needs a folder as --out, and {out} is a file")
             content = None if save == DEFAULT_SAVE else save
-            options = {"save": content, "background": background, "overwrite": overwrite, **time_range.to_dict()}
+            options = {"save": content, "background": background, "overwrite": overwrite, "resume": resume}
+            options |= time_range.to_dict()
             failed, count = _write_files(clip_specs, Path(out), model, arguments, edits, **options), len(clip_specs)
         else:
             config = BatchConfig(
@@ -165,7 +166,7 @@ def _write_files(
 
     Args:
         arguments: of :meth:`gsanet.Segmenter.from_pretrained`.
-        options: of :func:`gsanet.segment_to_file`, with ``save``, ``background`` and ``overwrite``.
+        options: of :func:`gsanet.segment_to_file`, with ``save``, ``background``, ``overwrite`` and ``resume``.
 
     Returns:
         The names of failed clips. Their errors are printed.
@@ -190,7 +191,7 @@ def _write_files(
     existing = [str(path) for name in names for path in name.existing()]
     for path in map(Path, existing):
         check_not_input(path)
-    if existing and not options["overwrite"]:
+    if existing and not (options["overwrite"] or options["resume"]):
         exist = "exists" if len(existing) == 1 else "exist"
         raise GsanetError(f"{shorten_list(existing, MAX_NAMES)} {exist} already: --overwrite replaces existing files")
     failed = []
@@ -200,7 +201,10 @@ def _write_files(
         path = Path(name)
         written: list[Path] = []
         try:
-            with handle_stop(f"stopped; {path} was not written"), frame_progress(path.name) as progress:
+            with (
+                handle_stop(f"stopped; {path} was not written: --resume continues it"),
+                frame_progress(path.name) as progress,
+            ):
                 segment_to_file(clip, name, segmenter=segmenter, progress=progress, on_file=written.append, **options)
         except GsanetError as error:
             if len(clips) == 1 or isinstance(error, Interrupted):

@@ -2,7 +2,7 @@
 
 import os
 from collections.abc import Callable, Sequence
-from functools import lru_cache
+from functools import lru_cache, partial
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -12,6 +12,7 @@ from typing_extensions import Unpack
 
 from gsanet.results.clip_warnings import with_warnings
 from gsanet.results.edits import Edits
+from gsanet.results.file_journal import finished_files, locked_journal
 from gsanet.results.file_names import FileName
 from gsanet.results.file_writer import FileWriter
 from gsanet.results.framing import choose_crop
@@ -29,6 +30,7 @@ from gsanet.video.inputs.file_kinds import VIDEOS as VIDEO_SUFFIXES
 from gsanet.video.inputs.input_files import input_files
 from gsanet.video.open_clip import open_clip
 from gsanet.video.readers.memory import to_frames
+from gsanet.video.trim import TimeRange, parse_time
 
 Data = TypeVar("Data")
 
@@ -58,6 +60,7 @@ def segment_to_file(
     blur: int | None = None,
     behind: str | os.PathLike[str] | None = None,
     overwrite: bool = False,
+    resume: bool = False,
     start: float | str = 0.0,
     end: float | str | None = None,
     every: int = 1,
@@ -77,6 +80,7 @@ def segment_to_file(
         grow, feather, invert, crop, aspect, outline, outline_width, scale, move, blur, behind: see
             :class:`gsanet.results.edits.Edits`.
         overwrite: whether to replace an existing file.
+        resume: whether to continue a stopped run with the same source and options. A finished file is kept.
         start, end, every: the frames to segment, as in :func:`gsanet.open_clip`.
         progress: called with the number of finished frames and the number of all frames, if it is known.
         on_file: called with the path of each finished file.
@@ -93,15 +97,25 @@ def segment_to_file(
         outline_width=outline_width, scale=scale, move=move, blur=blur, behind=behind,
     )  # fmt: skip
     chosen = None if background is None else str(prompt_text(background))
-    clip = open_clip(source, start=start, end=end, every=every)
-    writer = FileWriter(
-        clip, file, save, chosen, edits, overwrite, source.fps if isinstance(source, ClipSpec) else None
-    )
+    time_range = TimeRange(parse_time(start), None if end is None else parse_time(end), every)
+    clip = open_clip(source, **time_range.to_dict())
+    fps = source.fps if isinstance(source, ClipSpec) else None
+    writer = FileWriter(clip, file, save, chosen, edits, overwrite or resume, fps)
     segmenter = (segmenter or Segmenter.from_pretrained()).with_options(**changes)
     if writer.name.has_id and not (segmenter.options.choice or segmenter.options.has_prompts):
         segmenter = segmenter.with_options(object=ALL)
     with protect_inputs(input_files([source], chosen, behind, *mask_files(segmenter.options.masks))):
-        written = writer.write(lambda images: segmenter.stream(clip, images=images), progress, segmenter)
+        finished = finished_files(writer.name) if resume and not overwrite else []
+        with locked_journal(segmenter, source, clip, time_range, writer.name) as journal:
+            if finished and not (journal and journal.matches()):
+                clip.add_note(f"{finished[0]} is finished already: --overwrite replaces it")
+                written = finished
+            elif journal is None:
+                written = writer.write(lambda images: segmenter.stream(clip, images=images), progress, segmenter)
+            else:
+                stream = partial(journal.stream, segmenter, clip, resumes=resume)
+                written = writer.write(lambda images: stream(images=images), progress, segmenter)
+                journal.remove()
     if on_file is not None:
         for path in written:
             on_file(path)

@@ -18,6 +18,7 @@ from gsanet.results.output_paths import is_output
 from gsanet.utils.errors import GsanetError, RetryableError
 from gsanet.utils.files import make_folder, move, open_error, try_lock
 from gsanet.utils.input_files import check_not_input
+from gsanet.utils.sync import sync, sync_tree
 from gsanet.video.inputs.clip_spec import ClipSpec
 from gsanet.video.inputs.file_kinds import SUMMARY
 
@@ -87,7 +88,7 @@ def _lock_names(parent: Path, names: list[str]) -> Iterator[None]:
 def atomic_folder(folder: Path) -> Iterator[Path]:
     """Yields a hidden folder that replaces *folder* after the ``with`` block. If the block fails, it is deleted.
 
-    A link stays, and the folder behind it is replaced.
+    A link stays, and the folder behind it is replaced. The new files are on the disk before they get their name.
 
     Raises:
         GsanetError: *folder* contains an input, or for any ``OSError``, also in the block itself.
@@ -99,7 +100,9 @@ def atomic_folder(folder: Path) -> Iterator[Path]:
     make_folder(new)
     try:
         yield new
+        sync_tree(new)
         replace_folder(new, folder)
+        sync(folder.parent)
     except OSError as error:
         # Keeps the file name and the traceback, because callbacks in the block may write other files.
         reason = error if error.filename else error.strerror or error

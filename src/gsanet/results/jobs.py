@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any, Literal, get_args
 from gsanet.compat.segment_summaries import predates_free_matting, release_of, settings_in_this_release
 from gsanet.results.background import DEFAULT_BACKGROUND, background_hash
 from gsanet.results.behind import behind_hash
+from gsanet.results.damaged_results import find_empty_output, has_edited_masks
 from gsanet.results.edits import NO_EDITS, Edits
 from gsanet.results.folders import journal_path, unique_folder_names
 from gsanet.results.ground_truth import PANELS, find_ground_truth
@@ -181,6 +182,9 @@ def skip_finished(
                 raise GsanetError(message)
             checked_jobs.append(replace(job, error=message, previous_summary=None))
             continue
+        if empty := find_empty_output(job.folder, stored):
+            checked_jobs.append(_repeat_job(job, empty, stored, save))
+            continue
         if any(stored.get(key) != settings[key] for key in ("options", "weights")):
             folders_by_release.setdefault(release_of(stored), []).append(job.folder)
         checked_jobs.append(replace(job, finished=not missing, added_outputs=tuple(sorted(missing))))
@@ -188,6 +192,18 @@ def skip_finished(
         names = shorten_list([str(folder) for folder in folders], 3)
         log.warning("%s: kept the results of gsanet %s, with its defaults; --overwrite replaces them", names, release)
     return checked_jobs
+
+
+def _repeat_job(job: ClipJob, empty: Path, summary: Mapping[str, Any], save: Sequence[str]) -> ClipJob:
+    """A *job* that replaces results with an *empty* file. It has an error if that would lose anything."""
+    problem, error = f"{empty} is empty, as after a power failure", None
+    if has_edited_masks(job.folder, summary):
+        error = f"{problem}: --overwrite replaces the results and your corrections"
+    elif not {*save}.issuperset(summary["saved"]):
+        error = f"{problem}: --resume --save {','.join(sorted({*save, *summary['saved']}))} writes the results again"
+    else:
+        log.warning("%s: the results are written again", problem)
+    return replace(job, error=error, previous_summary=None)
 
 
 _FILES = ("masks", "refine", "flow", "flow_weights")
@@ -272,13 +288,21 @@ def mask_settings(segmenter: Segmenter, clip: ClipSpec) -> dict[str, Any]:
 
 def open_journal(segmenter: Segmenter, job: ClipJob, save: Sequence[str] = (), path: Path | None = None) -> Journal:
     """The journal of a job with the outputs *save*. By default, its *path* is beside the output folder."""
-    settings = _without_folders(mask_settings(segmenter, job.source))
-    del settings["given"]
-    settings["source"], settings["part"] = source_fingerprint(job.source).get("hash"), job.time_range.to_dict()
-    settings["has_ids"] = "ids" in save or segmenter.options.choice is not None
+    settings = journal_settings(segmenter, job.source, job.time_range, save)
     if job.folder.exists():  # the user has agreed to replace exactly these files by these outputs
         settings["replaces"] = _outputs_hash(job.folder), sorted(save)
     return Journal(path or journal_path(job.folder), settings)
+
+
+def journal_settings(
+    segmenter: Segmenter, source: ClipSpec, time_range: TimeRange, save: Sequence[str] = ()
+) -> dict[str, Any]:
+    """Everything that affects the results in a journal."""
+    settings = _without_folders(mask_settings(segmenter, source))
+    del settings["given"]
+    settings["source"], settings["part"] = source_fingerprint(source).get("hash"), time_range.to_dict()
+    settings["has_ids"] = "ids" in save or segmenter.options.choice is not None
+    return settings
 
 
 def _outputs_hash(folder: Path) -> str:

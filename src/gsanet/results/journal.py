@@ -9,27 +9,31 @@ import logging
 import os
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, closing, contextmanager, suppress
+from io import DEFAULT_BUFFER_SIZE
 from itertools import islice
 from pathlib import Path
 from typing import Any, BinaryIO
 
-from gsanet.results.journal_records import encode_record, read_records
+from gsanet.results.journal_records import Record, encode_record, read_records
 from gsanet.results.two_passes import Results
 from gsanet.segment.motion.large_frames import clip_changed_error
+from gsanet.segment.result import FrameResult
 from gsanet.segment.resume_point import ResumePoint, largest_views
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError, RetryableError
 from gsanet.utils.files import atomic_write
-from gsanet.utils.version import __version__
 from gsanet.video.clip import Clip
 
 log = logging.getLogger("gsanet")
 
 _SIGNATURE = b"gsanet journal\n"
 
+FORMAT = 1
+"""Version of the file. Raise it if an earlier release would misread the records, and keep reading the old ones."""
+
 
 class Journal:
-    """The journal of one clip. The caller locks its folder, and calls :meth:`remove` when all outputs are complete.
+    """The journal of one clip. The caller locks its folder, and calls :meth:`remove` when all outputs are on disk.
 
     Args:
         settings: everything that affects the results, as JSON types. Only a run with the same ones continues.
@@ -37,15 +41,29 @@ class Journal:
 
     def __init__(self, path: Path, settings: Mapping[str, Any]) -> None:
         self._path = path
-        self._header = _SIGNATURE + json.dumps({**settings, "version": __version__}, sort_keys=True).encode() + b"\n"
+        self._settings = json.loads(json.dumps(settings))
 
     def exists(self) -> bool:
-        """Whether the file is a journal. No other file is replaced or deleted."""
-        return self._starts_with(_SIGNATURE)
+        """Whether the file is a journal. No other file is replaced or deleted.
+
+        After a power failure, a journal may be empty, or have only zeros.
+        """
+        with suppress(OSError):
+            if self._path.is_file() and not self._path.is_symlink():
+                with self._path.open("rb") as file:
+                    start = file.read(DEFAULT_BUFFER_SIZE)
+                return start.startswith(_SIGNATURE) or not any(start)
+        return False
 
     def matches(self) -> bool:
-        """Whether the file is a journal with these settings."""
-        return self._starts_with(self._header)
+        """Whether the file is a journal with these settings, in a format that this version reads."""
+        with suppress(OSError, ValueError):
+            if self.exists():
+                with self._path.open("rb") as file:
+                    stored = json.loads(_read_header(file))
+                stored.pop("version", None)  # gsanet 0.5 stored its own version, and no format
+                return bool(stored.pop("format", 1) <= FORMAT and stored == self._settings)
+        return False
 
     def remove(self) -> None:
         """Deletes the journal, whatever its settings are."""
@@ -72,7 +90,7 @@ class Journal:
         point, end = self._resume_point(clip) if resumes and self.matches() else (None, 0)
         if point is None:
             if self.exists() and not (resumes and self.matches()):
-                reason = "had another source, version or settings" if resumes else "continues only with --resume"
+                reason = "left no frames with these settings" if resumes else "continues only with --resume"
                 log.info("%s: starts at frame 0, because the stopped run %s", clip.path or clip.name, reason)
             return self._record(segmenter.stream(clip, **arguments), clip, end)
         count = point.last.index + 1
@@ -80,18 +98,11 @@ class Journal:
         rest = self._record(segmenter.stream(clip, resume=point, **arguments), clip, end)
         return self._replay(clip, count, segmenter.networks.matting_fields, rest)
 
-    def _starts_with(self, start: bytes) -> bool:
-        with suppress(OSError):
-            if self._path.is_file() and not self._path.is_symlink():
-                with self._path.open("rb") as file:
-                    return file.read(len(start)) == start
-        return False
-
     def _resume_point(self, clip: Clip) -> tuple[ResumePoint | None, int]:
         """The state after the last valid record, and the position of its end. The *clip* gets the stored warnings."""
         record, highest_id, sightings = None, 0, []
         with self._path.open("rb") as file:
-            for record in read_records(file, len(self._header)):
+            for record in _all_records(file):
                 for warning in record.values["warnings"]:
                     clip.add_warning(warning)
                 for item in record.objects:
@@ -105,13 +116,17 @@ class Journal:
         if not (frames := [*clip.frames_at([record.values["index"]])]):
             raise clip_changed_error(clip, record.values["index"])
         views = {id: results[start] for id, start in starts.items()}
-        return ResumePoint(record.result(frames[0]), views, highest_id), record.end
+        return ResumePoint(record.result(frames[0]), views, highest_id, self._read), record.end
+
+    def _read(self, index: int) -> FrameResult:
+        with self._path.open("rb") as file:
+            return next(islice(_all_records(file), index, None)).result()
 
     def _replay(self, clip: Clip, count: int, fields: Mapping[str, Any], rest: Results) -> Results:
         """Yields *count* stored results with these *fields*, and then the *rest*."""
         done = 0
         with self._path.open("rb") as file:
-            for frame, record in zip(islice(clip, count), read_records(file, len(self._header)), strict=False):
+            for frame, record in zip(islice(clip, count), _all_records(file), strict=False):
                 yield record.result(frame).copy_with(**fields)
                 done += 1
         if done < count:
@@ -140,7 +155,17 @@ class Journal:
         if end:
             os.truncate(self._path, end)
         else:
-            with atomic_write(self._path) as new:
-                new.write_bytes(self._header)
+            header = json.dumps({**self._settings, "format": FORMAT}, sort_keys=True)
+            with atomic_write(self._path, durable=True) as new:
+                new.write_bytes(_SIGNATURE + header.encode() + b"\n")
         with self._path.open("ab") as file:
             yield file
+
+
+def _read_header(file: BinaryIO) -> bytes:
+    file.seek(len(_SIGNATURE))
+    return file.readline()
+
+
+def _all_records(file: BinaryIO) -> Iterator[Record]:
+    return read_records(file, len(_SIGNATURE) + len(_read_header(file)))

@@ -12,8 +12,10 @@ from typing import Any, BinaryIO, NamedTuple
 import cv2
 import numpy as np
 from numpy.typing import NDArray
+from pydantic import TypeAdapter
 
-from gsanet.segment.backdrop.screen import find_screen
+from gsanet.segment.backdrop.decision import ShotBackdrop
+from gsanet.segment.backdrop.screen import find_screen, is_screen
 from gsanet.segment.backdrop.surface import Backdrop
 from gsanet.segment.result import FrameResult, TrackedObject, no_image
 from gsanet.utils.errors import GsanetError
@@ -28,6 +30,7 @@ _PREFIX = struct.Struct("<III")
 
 _FIELDS = ("index", "time", "name", "shot", "threshold", "predicted_iou", "backdrop_choice", "from_user")
 _BACKDROP_FIELDS = ("tolerance", "is_drawn", "is_key", "is_forced")
+_SHOT = TypeAdapter[ShotBackdrop | None](ShotBackdrop | None)
 
 Arrays = dict[str, NDArray[Any]]
 
@@ -59,12 +62,13 @@ class Record(NamedTuple):
         if frame is None:
             return result
         backdrop = _backdrop(values["backdrop"], arrays, frame, result) if "backdrop" in values else None
-        return result.copy_with(image=frame.pixels, source_alpha=frame.alpha, backdrop=backdrop)
+        shot = _SHOT.validate_python(values["shot_backdrop"]) if "shot_backdrop" in values else _shot_of(backdrop)
+        return result.copy_with(image=frame.pixels, source_alpha=frame.alpha, backdrop=backdrop, shot_backdrop=shot)
 
 
 def encode_record(result: FrameResult, warnings: Sequence[str] = ()) -> bytes:
     """The record of a *result*, with the *warnings* of its clip since the record before it."""
-    values = {name: getattr(result, name) for name in (*_FIELDS, "size", "objects")}
+    values = {name: getattr(result, name) for name in (*_FIELDS, "size", "objects", "shot_backdrop")}
     arrays = _quantize(result)
     if result.ids is not None:
         arrays["ids"] = result.ids
@@ -137,6 +141,15 @@ def _backdrop(values: dict[str, Any], arrays: Arrays, frame: Frame, result: Fram
     mask = object_mask(resize(result.low_res_probability, size), result.threshold)
     screen = find_screen(resized_rgb(frame.pixels, size), mask, color)
     return screen and replace(screen, **fields)
+
+
+def _shot_of(backdrop: Backdrop | None) -> ShotBackdrop | None:
+    """The decision for a record of gsanet 0.5, which stored only the *backdrop* of each frame."""
+    if backdrop is None:
+        return None
+    if not is_screen(backdrop):
+        return ShotBackdrop("drawn")
+    return ShotBackdrop("drawn_screen" if backdrop.is_drawn else "filmed", backdrop.color)
 
 
 def _no_flow() -> ImageArray:

@@ -14,6 +14,7 @@ import numpy as np
 from numpy.typing import NDArray
 from PIL import Image
 
+from gsanet.segment.backdrop.decision import ShotBackdrop
 from gsanet.segment.backdrop.finder import BackdropFinder
 from gsanet.segment.backdrop.surface import Backdrop
 from gsanet.segment.label_images import Ids, nearest_label, visible_ids
@@ -140,6 +141,8 @@ class FrameResult:
     """Of the matting network."""
     painted: NDArray[np.bool_] | None = None
     """Pixels under the strokes of a brush, (H,W). There, the alpha of the cut-out equals the mask."""
+    shot_backdrop: ShotBackdrop | None = None
+    """The decision on the backdrop of its shot. A stopped run continues with it."""
 
     @property
     def pixels(self) -> Pixels:

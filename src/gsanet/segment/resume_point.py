@@ -1,6 +1,6 @@
 """The state from which a stopped run continues."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 
 from gsanet.segment.result import FrameResult
@@ -19,6 +19,8 @@ class ResumePoint:
     It has the ``SETTINGS.recognized`` objects that were visible most recently, the latest one last."""
     highest_id: int
     """Of all objects so far, picked or not. 0 without IDs."""
+    read: Callable[[int], FrameResult] | None = None
+    """Returns the finished frame with an index. That of a click shows the corrected objects."""
 
 
 def largest_views(sightings: Iterable[tuple[int, int, int]]) -> dict[int, int]:

@@ -17,10 +17,11 @@ from gsanet.serve.correction_options import Correction
 from gsanet.serve.finished_frames import FINISHED, read_finished
 from gsanet.serve.job_request import JobRequest, validate_request
 from gsanet.serve.preview_options import ExportOptions
-from gsanet.serve.previews import PreviewFrame
+from gsanet.serve.previews import PREVIEW, PreviewFrame
 from gsanet.serve.probe import MediaInfo
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import write_text
+from gsanet.utils.files import atomic_write
+from gsanet.utils.sync import sync
 
 State = Literal["waiting", "running", "done", "failed", "cancelled", "stopped"]
 """A job is ``stopped`` only before its first frame. Later, Stop makes it a ``done`` job of a shorter part."""
@@ -192,6 +193,8 @@ class ServedJob:
 
     def stop(self, times: Sequence[float]) -> None:
         """Ends a preview with its finished frames. *times* are those of all frames of its clip."""
+        with suppress(OSError):
+            sync(self.folder / PREVIEW)
         self.views = read_finished(self.folder)
         if self.views:
             following = bisect_right(times, self.views[-1].time + TOLERANCE)
@@ -211,8 +214,9 @@ class ServedJob:
 
     def save(self) -> None:
         """Store the job for the next server: when it is submitted, and when its process reports its end."""
-        with suppress(GsanetError):  # the disk is full: this server still has the job
-            write_text(self.folder / STATE, JOB_JSON.dump_json(self).decode())
+        # If the disk is full, this server still has the job.
+        with suppress(GsanetError), atomic_write(self.folder / STATE, durable=True) as file:
+            file.write_bytes(JOB_JSON.dump_json(self))
 
     def end(self, state: State, error: str | None = None) -> None:
         """Set the final state, if the job has none."""

@@ -86,8 +86,8 @@ class MissingFrames:
         if not from_user:
             yield from segmenter.stream(clip, resume=point)
             return
-        assert point.last.ids is not None
-        masks = {point.last.index: point.last.ids} | corrected  # without these, a removed shadow grows back
+        # Without the corrected masks, a removed shadow grows back. The last frame may show little of an object.
+        masks = corrected or {view.index: view.ids for view in point.views.values() if view.ids is not None}
         parts = None if is_chosen else shots_with([point.last.index], clip, segmenter.options)
         with closing(follow_objects(clip, masks, segmenter.networks, parts=parts, resume=point)) as results:
             yield from islice(results, 1, None)
@@ -133,5 +133,7 @@ def _resume_point(clip: Clip, frames: Sequence[PreviewFrame], *, from_user: bool
         for (id, _), area in zip_longest(frame.boxes, frame.areas)
     ]
     views = {id: stored(index) for id, index in largest_views(sightings).items()}
-    last = stored(len(frames) - 1).copy_with(shot=frames[-1].shot, from_user=from_user)
-    return ResumePoint(last, views, max((id for id, _, _ in sightings), default=0))
+    last = stored(len(frames) - 1).copy_with(
+        shot=frames[-1].shot, shot_backdrop=frames[-1].shot_backdrop, from_user=from_user
+    )
+    return ResumePoint(last, views, max((id for id, _, _ in sightings), default=0), stored)

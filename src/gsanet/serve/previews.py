@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 
 from gsanet.results.edits import Box
 from gsanet.segment import FrameResult
+from gsanet.segment.backdrop.decision import ShotBackdrop
 from gsanet.segment.backdrop.surface import fill_in
 from gsanet.segment.label_images import nearest_label
 from gsanet.segment.matting.alpha import KeyedRegion, matte
@@ -68,6 +69,8 @@ class PreviewFrame(NamedTuple):
     shot: int = 0
     areas: tuple[int, ...] = ()
     """Pixels of each object. Jobs of earlier releases lack them."""
+    shot_backdrop: ShotBackdrop | None = None
+    """As in its result. Jobs of earlier releases lack it."""
 
     @property
     def position(self) -> tuple[float, int, int, int, list[int]]:
@@ -85,7 +88,15 @@ def write_frame(file: BinaryIO, result: FrameResult, frames: int | None) -> Prev
     boxes, areas = tuple((item.id, item.box) for item in objects), tuple(item.area for item in objects)
     offset = file.tell() - len(image) - len(mask)
     return PreviewFrame(
-        round(result.time, 4), offset, len(image), len(mask), boxes, result.is_unsure, result.shot, areas
+        round(result.time, 4),
+        offset,
+        len(image),
+        len(mask),
+        boxes,
+        result.is_unsure,
+        result.shot,
+        areas,
+        result.shot_backdrop,
     )
 
 

@@ -25,6 +25,7 @@ from gsanet.serve.job import RESULTS, ServedJob
 from gsanet.serve.missing_frames import MissingFrames, warn_of_frames
 from gsanet.serve.previews import PREVIEW, PreviewFrame, write_frame, write_sound
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.sync import sync_tree
 from gsanet.video.clip import Clip
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.inputs.file_kinds import SUMMARY
@@ -76,6 +77,7 @@ def run_jobs(pipe: Connection, run: Callable[[ServedJob], Messages]) -> None:
             os.chdir(folder)  # relative names keep the paths of the server out of messages and summaries
             warnings, notes = ([*map(job.with_upload_name, lines)] for lines in run(job))
             files = sorted(filter(Path.is_file, Path(RESULTS).glob("*")))
+            sync_tree(Path())  # the server then deletes the list of finished frames
             pipe.send(("done", warnings, notes, {file.name: file.stat().st_size for file in files}))
         except GsanetError as error:
             # A cancelled job has no folder any more, so the system cannot tell the current one.

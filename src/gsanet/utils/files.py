@@ -19,6 +19,7 @@ from platformdirs import user_cache_path
 
 from gsanet.utils.errors import GsanetError, RetryableError
 from gsanet.utils.input_files import check_not_input
+from gsanet.utils.sync import sync
 
 if sys.platform == "win32":
     import msvcrt
@@ -62,7 +63,7 @@ _cleaned_folders: set[Path] = set()
 
 
 @contextmanager
-def atomic_write(path: Path, *, parents: bool = False) -> Iterator[Path]:
+def atomic_write(path: Path, *, parents: bool = False, durable: bool = False) -> Iterator[Path]:
     """Yields a temporary file that replaces *path* after the ``with`` block. If the block fails, the file is deleted.
 
     Readers see either the old or the new file, even if the process is killed. The first write to a folder also deletes
@@ -71,6 +72,7 @@ def atomic_write(path: Path, *, parents: bool = False) -> Iterator[Path]:
 
     Args:
         parents: create the folder too.
+        durable: wait until the file is on the disk. It then outlasts a power failure.
 
     Raises:
         GsanetError: for any ``OSError``, also in the block itself: a full disk, a missing or read-only folder. Or
@@ -95,6 +97,10 @@ def atomic_write(path: Path, *, parents: bool = False) -> Iterator[Path]:
         if copy_at_end:
             with temp.open("rb") as new, path.open("ab") as out:
                 shutil.copyfileobj(new, out)
+        elif durable:
+            sync(temp)
+            move(temp, path)
+            sync(path.parent)
         else:
             move(temp, path)
     except OSError as error:

@@ -7,7 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 Array = TypeVar("Array", NDArray[np.uint8], NDArray[np.float32])
-Values = TypeVar("Values", NDArray[np.uint8], NDArray[np.bool_])
+Values = TypeVar("Values", NDArray[np.uint8], NDArray[np.bool_], NDArray[np.uint16])
 
 
 def resize(image: Array, size: tuple[int, int]) -> Array:

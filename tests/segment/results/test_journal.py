@@ -2,6 +2,9 @@
 
 import json
 import logging
+import os
+import shutil
+from contextlib import nullcontext
 from dataclasses import fields
 from types import SimpleNamespace
 
@@ -9,7 +12,7 @@ import cv2
 import numpy as np
 import pytest
 
-from gsanet import Segmenter, open_clip, segment_to_folder
+from gsanet import Segmenter, open_clip, segment_to_file, segment_to_folder
 from gsanet.results.journal_records import encode_record, read_records
 from gsanet.segment.backdrop.screen import find_screen
 from gsanet.segment.backdrop.surface import Backdrop
@@ -163,6 +166,94 @@ def test_clip_that_fails_leaves_no_journal(run, engine, out):
     engine.error = GsanetError("there is no object 9")
     run(2)
     assert not out.exists()
+
+
+@pytest.mark.parametrize("content", [b"", bytes(500)], ids=["empty", "zeros"])
+def test_journal_that_a_power_failure_has_emptied_is_replaced(run, engine, out, content):
+    run(1)
+    (out / ".clip.resume").write_bytes(content)
+    run(2)
+    run()
+    assert engine.point.last.index == 1 and names(out) == ["clip"]
+
+
+def test_journal_of_a_later_format_is_not_read(run, engine, monkeypatch):
+    with monkeypatch.context() as later:
+        later.setattr("gsanet.results.journal.FORMAT", 2)
+        run(2)
+    run()
+    assert engine.point is None
+
+
+@pytest.mark.parametrize("name", ["masks/00002.png", "overlay.mp4"])
+def test_results_with_an_empty_file_are_written_again(run, name):
+    folder = run(save="masks,overlay")
+    before = (folder / name).read_bytes()
+    (folder / name).write_bytes(b"")
+    with pytest.raises(GsanetError, match=r"is empty.*--save masks,overlay"):
+        run()
+    assert contents(run(save="masks,overlay"))[name] == before
+
+
+def test_an_empty_file_does_not_cost_an_edited_mask(run):
+    folder = run()
+    cv2.imwrite(str(folder / "masks" / "00001.png"), np.zeros((64, 96), np.uint8))
+    (folder / "masks" / "00002.png").write_bytes(b"")
+    edited = contents(folder)
+    with pytest.raises(GsanetError, match=r"00002.png is empty.*your corrections"):
+        run()
+    assert contents(folder) == edited
+
+
+@pytest.fixture
+def run_file(engine, clip, segmenter, out):
+    def run_file(stop=None, name="a.mov", **options):
+        engine.stop = stop
+        with nullcontext() if stop is None else pytest.raises(KeyboardInterrupt):
+            return segment_to_file(clip, out / name, segmenter=segmenter, **options)
+
+    return run_file
+
+
+def test_results_are_on_disk_before_the_journal_is_deleted(run, run_file, out, monkeypatch):
+    synced = set()
+
+    def fsync(descriptor):
+        if any(out.glob(".*.resume")):
+            synced.add(os.fstat(descriptor).st_ino)
+
+    monkeypatch.setattr(os, "fsync", fsync)
+    for write in (lambda: [*run().rglob("*.*")], lambda: [run_file()]):
+        synced.clear()
+        assert {file.stat().st_ino for file in write()} <= synced
+
+
+@pytest.mark.parametrize(("name", "options"), [("a.mov", {}), ("a.gif", {"crop": True}), ("{id}/a.mov", {})])
+def test_single_file_continues(run_file, engine, out, name, options):
+    file = run_file(name=name, **options)
+    expected = contents(out)
+    shutil.rmtree(out)
+    run_file(2, name, **options)
+    assert not file.exists()
+    run_file(name=name, resume=True, **options)
+    assert engine.point.last.index == 1 and contents(out) == expected
+
+
+def test_resume_keeps_a_finished_file_and_replaces_an_empty_one(run_file):
+    file = run_file()
+    file.write_bytes(b"finished")
+    assert run_file(resume=True).read_bytes() == b"finished"
+    file.write_bytes(b"")
+    assert open_clip(run_file(resume=True)).length == 4
+
+
+def test_stopped_overwrite_of_a_file_continues_unless_the_file_has_changed(run_file, engine):
+    file = run_file()
+    run_file(2, overwrite=True)
+    run_file(3, resume=True)
+    assert engine.point.last.index == 1
+    file.write_bytes(b"mine")
+    assert run_file(resume=True).read_bytes() == b"mine"
 
 
 def stored(result, frame, folder):

@@ -13,6 +13,7 @@ from gsanet.segment.options import NO_BACKDROP
 from gsanet.segment.result import FrameResult, list_objects, no_image
 from gsanet.utils.masks import object_mask
 from gsanet.video.color.yuv import Pixels
+from gsanet.video.resize import resize_mask
 
 
 def frame_results(
@@ -24,19 +25,22 @@ def frame_results(
     with_ids: bool,
     is_photo: bool,
     is_live: bool,
+    resumed: FrameResult | None = None,
 ) -> Iterator[FrameResult]:
     """One result for each of the finished *frames*, and for each of their duplicates.
 
     Args:
         used_ids: of prompts and stored results. Objects that only a backdrop shows get others.
+        resumed: the result that a stopped run has stored for the first frame.
     """
     options, separate = networks.options, SeparateThings(ObjectManager(used_ids))
     finder = BackdropFinder(
         options.backdrop, options.threshold, is_photo=is_photo, is_live=is_live, adds_things=options.kind is None
     )
     for frame in frames:
+        stored = resumed if resumed and resumed.index == frame.info.index else None
         if frame.link is None:
-            finder.start_shot()
+            finder.start_shot(stored.shot_backdrop if stored else None)
             separate.start_shot()
         assert frame.render_flow is not None
         keyed = KeyedFrame(frame.get_probability())
@@ -44,6 +48,8 @@ def frame_results(
             keyed = finder.key(frame.info.image, keyed.probability, frame.info.alpha)
         maps = frame.maps if frame.from_user else separate.renumber(frame.maps)
         if options.choice and keyed.backdrop:
+            if stored and stored.ids is not None:
+                separate.restore(resize_mask(stored.ids, keyed.probability.shape[:2]))
             maps = separate.add_to(maps, object_mask(keyed.probability))
         ids: Ids | None = None
         for info in (frame.info, *frame.duplicates):
@@ -61,6 +67,7 @@ def frame_results(
                 threshold=options.threshold,
                 predicted_iou=keyed.corrected_iou(frame.predicted_iou),
                 backdrop=keyed.backdrop,
+                shot_backdrop=finder.shot,
                 backdrop_choice=options.backdrop if frame.from_user else NO_BACKDROP,
                 source_alpha=info.alpha,
                 from_user=frame.from_user,

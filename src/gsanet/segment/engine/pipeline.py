@@ -233,6 +233,7 @@ class Pipeline(ABC):
                 with_ids=self._with_ids,
                 is_photo=self.clip.length == 1,
                 is_live=self.clip.live,
+                resumed=self.resume.last if self.resume else None,
             )
 
     def _kept_image(self, info: FrameInfo) -> Pixels | None:

@@ -5,6 +5,7 @@ import numpy as np
 
 from gsanet.segment.backdrop.surface import band_width
 from gsanet.segment.engine.objects import ObjectManager
+from gsanet.segment.label_images import Ids, visible_ids
 from gsanet.segment.motion.frames import ObjectMaps
 from gsanet.utils.masks import dilated, object_mask, overlapping_components
 from gsanet.video.images.io import Mask
@@ -42,6 +43,10 @@ class SeparateThings:
     def start_shot(self) -> None:
         """Gives the things of the next frame new IDs."""
         self._last, self._last_followed = {}, {}
+
+    def restore(self, ids: Ids) -> None:
+        """Lets the things of the next frame keep the *ids* (h,w) that a stopped run has stored for it."""
+        self._last_followed = {id: dilated(ids == id, band_width(ids.shape)) for id in visible_ids(ids)}
 
     def add_to(self, maps: ObjectMaps, mask: Mask) -> ObjectMaps:
         """The *maps* of the next frame with one more for each separate thing in its keyed *mask* (h,w)."""

@@ -114,8 +114,10 @@ class TrackingPipeline(Pipeline):
         return scheduler.schedule(self._find(frames) if self._has_all_slots else frames), scheduler
 
     def _restore_appearances(self, resume: ResumePoint) -> None:
-        """Lets the objects of a stopped run get their IDs again when they return."""
+        """Lets the objects of a stopped run get their IDs again when they return. Those of the user are no subjects."""
         for id, view in resume.views.items():
+            if view.from_user:
+                continue
             (frame,) = self.clip.frames_at([view.index])
             appearance = Appearance.of(frame.image, np.asarray(view.ids == id), self._tracker)
             self._objects.retire(ClipObject(Role.THING, id, appearance=appearance))

@@ -41,7 +41,7 @@ def follow_objects(
     Frames before the first mask are followed backwards, and their results wait on disk. In a live clip, they are empty.
 
     Args:
-        parts: as for :class:`UserPrompts`. Each one has a mask.
+        parts: as for :class:`UserPrompts`. Each one has a mask, or the last frame of a stopped run.
         stored: takes the place of GSA-Net.
         resume, arguments: of :class:`TrackingPipeline`.
 
@@ -52,14 +52,17 @@ def follow_objects(
     if not clip.live:
         if missing := given - {frame.index for frame in clip.frames_at(given)}:
             raise GsanetError(f"{clip.path or clip.name} has no frame {min(missing)} to follow an object from")
-        gaps = [range(part.start, min(index for index in masks if index in part)) for part in parts or [whole]]
+        gaps = [range(part.start, _first_in(part, masks)) for part in parts or [whole]]
     later_clicks = {index: own for index, own in clicks.items() if not any(index in gap for gap in gaps)}
+    resumed = None
     if resume is not None:
         last = resume.last
         gaps = [range(max(gap.start, last.index), gap.stop) for gap in gaps]
         if last.from_user and last.ids is not None and not any(last.index in gap for gap in gaps):
-            masks = {last.index: last.ids, **masks}
-    prompts = UserPrompts(networks, clip, masks, later_clicks, parts)
+            masks = {**_mask_after_clicks(resume, later_clicks), **masks}
+            if last.index not in masks:
+                masks, resumed = {last.index: last.ids, **masks}, last.index
+    prompts = UserPrompts(networks, clip, masks, later_clicks, parts, resumed=resumed)
 
     def follow_backwards(gap: range) -> Iterator[FrameResult]:
         """The results of the frames in a *gap* before a mask, in the order of the clip."""
@@ -78,6 +81,19 @@ def follow_objects(
     with closing(pipeline.run()) as results, closing(earlier):
         for result in results:
             yield _with_objects_of(next(earlier), result) if any(result.index in gap for gap in gaps) else result
+
+
+def _first_in(part: range, masks: Masks) -> int:
+    return min((index for index in masks if index in part), default=part.start)
+
+
+def _mask_after_clicks(resume: ResumePoint, clicks: Clicks) -> Masks:
+    """The stored mask of the last frame with clicks before a stop. Earlier masks of the user would undo them."""
+    index = max((index for index in clicks if index <= resume.last.index), default=None)
+    if index is None:
+        return {}
+    clicked = resume.read(index) if resume.read else resume.last
+    return {} if clicked.ids is None else {clicked.index: clicked.ids}
 
 
 def _with_objects_of(source: FrameResult, result: FrameResult) -> FrameResult:

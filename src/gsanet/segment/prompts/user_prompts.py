@@ -47,6 +47,7 @@ class UserPrompts(Prompts):
     Args:
         parts: the frames that get the objects of the user. Each part has only its own masks. None: the whole clip.
         beyond: masks from outside the clip, which join the memory.
+        resumed: index of a mask that is no prompt, but the last result of a stopped run.
     """
 
     def __init__(
@@ -57,9 +58,10 @@ class UserPrompts(Prompts):
         clicks: Clicks,
         parts: Sequence[range] | None = None,
         beyond: Sequence[MaskedFrame] = (),
+        resumed: int | None = None,
     ) -> None:
         self._networks, self._clip, self._masks, self._clicks = networks, clip, masks, clicks
-        self._parts, self._beyond = parts, beyond
+        self._parts, self._beyond, self._resumed = parts, beyond, resumed
         self._indices, self._ids = {*masks, *clicks}, object_ids(masks.values())
         self._starts = sorted({*self._indices, *(part.start for part in parts or ())})
         self._known: list[MaskedFrame] = []
@@ -104,15 +106,19 @@ class UserPrompts(Prompts):
 
     def other_masks(self, index: int, *, backwards: bool = False) -> list[MaskedFrame]:
         """The masks in the memory beside that of a frame. Earlier ones would undo its changes."""
-        part = next((part for part in self._parts or () if index in part), range(self._clip.length or 0))
-        indices = sorted(own for own in self._masks if own in part)
-        end = index if backwards else next((own for own in indices if own > index), part.stop)
-        if _has_all_ids(self._masks[index], _kept_ids(self.ids) if index == indices[0] else self.ids):
-            others = {*indices} & {end}
-        else:
-            others = {*sorted(indices, key=lambda own: min(abs(own - index), abs(own - end)))[: SETTINGS.given_masks]}
-        frames = self._clip.frames_at(others - {index})
+        frames = self._clip.frames_at(self._remembered(index, backwards) - {index})
         return [*(MaskedFrame(frame.image, self._masks[frame.index]) for frame in frames), *self._beyond]
+
+    def _remembered(self, index: int, backwards: bool) -> set[int]:
+        """Indices of the masks in the memory from a frame on. A stopped run continues with those that it had."""
+        part = next((part for part in self._parts or () if index in part), range(self._clip.length or 0))
+        indices = sorted(other for other in self._masks if other in part and other != self._resumed)
+        index = max((other for other in indices if other <= index), default=index)
+        end = index if backwards else next((other for other in indices if other > index), part.stop)
+        is_first = all(other >= index for other in indices)
+        if _has_all_ids(self._masks[index], _kept_ids(self.ids) if is_first else self.ids):
+            return {*indices} & {index, end}
+        return {*sorted(indices, key=lambda other: min(abs(other - index), abs(other - end)))[: SETTINGS.given_masks]}
 
     @property
     def _known_ids(self) -> list[int]:

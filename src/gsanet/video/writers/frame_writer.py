@@ -83,7 +83,7 @@ class FrameWriter(AbstractContextManager["FrameWriter"]):
 
     def _create_file(self) -> Path:
         """Temporary file that replaces :attr:`path` at the end. FFmpeg reads a relative path with a colon as a URL."""
-        return self._open_files.enter_context(atomic_write(self.path.absolute()))
+        return self._open_files.enter_context(atomic_write(self.path.absolute(), durable=True))
 
     @contextmanager
     def _delete_on_error(self) -> Iterator[None]:

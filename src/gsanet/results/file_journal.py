@@ -1,0 +1,43 @@
+"""The journal of a run that writes a single file, or one file for each object."""
+
+import os
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from gsanet.results.file_names import FileName
+from gsanet.results.folders import journal_path, lock_folders
+from gsanet.results.jobs import journal_settings
+from gsanet.results.journal import Journal
+from gsanet.segment.segmenter import Segmenter
+from gsanet.utils.files import make_folder
+from gsanet.video.clip import Clip
+from gsanet.video.inputs.clip_spec import ClipSpec, parse_clip
+from gsanet.video.trim import TimeRange
+
+
+@contextmanager
+def locked_journal(
+    segmenter: Segmenter, source: object, clip: Clip, time_range: TimeRange, name: FileName
+) -> Iterator[Journal | None]:
+    """Yields the journal of the files with this *name*. It matches only while the existing files are unchanged.
+
+    Photos, live clips and frames in memory have no journal.
+
+    Raises:
+        GsanetError: another run is writing these files, or their folder cannot be created.
+    """
+    if clip.live or clip.length == 1 or not isinstance(source, str | os.PathLike | ClipSpec):
+        yield None
+        return
+    settings = journal_settings(segmenter, source if isinstance(source, ClipSpec) else parse_clip(source), time_range)
+    settings["replaces"] = [(status.st_size, status.st_mtime_ns) for status in map(Path.lstat, finished_files(name))]
+    path = name.folder / "-".join(Path(name).relative_to(name.folder).parts)  # {id} may name a folder
+    make_folder(name.folder)
+    with lock_folders([path]):
+        yield Journal(journal_path(path), settings)
+
+
+def finished_files(name: FileName) -> list[Path]:
+    """The existing files with this *name*. A power failure can leave an empty one, which does not count."""
+    return [path for path in name.existing() if path.lstat().st_size]
