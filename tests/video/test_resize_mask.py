@@ -35,3 +35,7 @@ def test_samples_are_taken_at_pixel_centers():
     """At a third of the size, that is the second of three pixels."""
     labels = np.arange(90, dtype=np.uint8)[None].repeat(90, axis=0)
     np.testing.assert_array_equal(resize_mask(labels, (30, 30))[0], np.arange(1, 90, 3))
+
+
+def test_object_ids_keep_their_16_bits():
+    assert resize_mask(np.array([[1, 300]], np.uint16), (1, 4)).tolist() == [[1, 1, 300, 300]]

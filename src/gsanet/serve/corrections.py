@@ -6,7 +6,6 @@ from dataclasses import replace
 from heapq import merge
 from pathlib import Path
 
-import cv2
 import numpy as np
 
 from gsanet.results.corrector import Corrector
@@ -31,7 +30,7 @@ from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import object_mask
 from gsanet.video.clip import Clip, Frame
 from gsanet.video.images.io import Mask
-from gsanet.video.resize import resize
+from gsanet.video.resize import resize, resize_mask
 
 _QUIET_SECONDS = 2.0
 """A corrected part is followed until the old masks have been right for this time."""
@@ -209,4 +208,4 @@ def _only_kept(ids: Ids, step: Correction) -> Ids:
 
 def _reduced(ids: Ids) -> Ids:
     """Object IDs (H,W) at the size of a stored mask."""
-    return np.asarray(cv2.resize(ids, mask_size(ids.shape[:2])[::-1], interpolation=cv2.INTER_NEAREST_EXACT))
+    return resize_mask(ids, mask_size(ids.shape[:2]))

@@ -30,7 +30,7 @@ def resize_mask(mask: Values, size: tuple[int, int]) -> Values:
     height, width = size
     if mask.shape[:2] == size:
         return mask
-    plain = np.ascontiguousarray(mask).view(np.uint8)  # OpenCV does not support bool
+    plain = np.ascontiguousarray(mask).view(f"u{mask.itemsize}")  # OpenCV does not support bool
     return cv2.resize(plain, (width, height), interpolation=cv2.INTER_NEAREST_EXACT).view(mask.dtype)
 
 
