@@ -81,6 +81,7 @@ def screen_color(image: ImageArray, mask: Mask, ring: Mask) -> Color | None:
     """The color of a green or blue screen in the *ring* (h,w) around the *mask* of a subject, in a thumbnail.
 
     A part of it must be smooth. Nobody films a green subject before green, or a blue one before blue.
+    A vivid screen may tint more of the subject, through a veil. Water and leaves are duller.
     """
     hue = cv2.cvtColor(image, cv2.COLOR_RGB2HSV)[..., 0]
     for key, minimum in _MIN_PURITY.items():
@@ -89,7 +90,8 @@ def screen_color(image: ImageArray, mask: Mask, ring: Mask) -> Color | None:
         smooth = shows & is_smooth(image)
         if shows.sum() > 2 / 3 * ring.sum() and smooth.sum() > ring.sum() / 3:
             tinted = mask & (excess > CLIP * np.median(excess[smooth]))
-            return None if tinted.sum() > 2 / 3 * mask.sum() else median_color(image[smooth])
+            max_tinted = 2 / 3 if has_screen_color(image)[smooth].mean() > 0.5 else 0.5
+            return None if tinted.sum() > max_tinted * mask.sum() else median_color(image[smooth])
     return None
 
 
