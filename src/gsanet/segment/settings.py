@@ -25,12 +25,16 @@ class EngineSettings:
     """Smallest changed area of the background that needs a key frame, relative to the objects and likewise."""
     uncertain_area: float = 0.8
     """The same for the area in which the flow has become unreliable, also inside the objects."""
+    lost_flow: float = 1.2
+    """Share of unreliable flow to the previous frame that makes any frame a candidate for a key frame, likewise."""
     fast_tolerance: float = 2.0
-    """Factor on these three limits and on the next two times with the preset ``fast``."""
+    """Factor on these four limits and on the next two times with the preset ``fast``."""
     longest_distance: float = 2.0
     """Time from one key frame to the next, at most."""
     longest_choice: float = 4.0
     """Time after which a key frame has its subjects chosen again, even if the tracker confirms them."""
+    large_area: float = 0.1
+    """Share of the frame above which objects do not raise ``new_area``, if all people or animals are wanted."""
     longest_skip: int = 4
     """Intervals from one key frame to the next, at most, if the user sets the interval or maps are only warped."""
     propagation_scale: float = 0.6
@@ -68,7 +72,10 @@ class EngineSettings:
     moving: float = 0.15
     """An object moves if the share of its pixels that change is this much above that of the other pixels."""
     resting_area: float = 0.05
-    """Minimum share of the frame of a person or an animal that has not moved. A smaller one may be a picture."""
+    """Minimum share of the frame of a person or an animal that has not moved. A smaller one may be a picture.
+
+    So may one with less than half the area of the speaker.
+    """
     near_area: float = 1 / 3
     """As ``similar_area``. The frame cuts off a speaker, but shows all of somebody behind."""
     resting_time: float = 3.0

@@ -33,7 +33,7 @@ def clip(count, cuts=(0,)):
     return frames
 
 
-def schedule(frames, follower=None):
+def schedule(frames, follower=None, **options):
     """The key frames, and those of them on which GSA-Net runs."""
     keyframes, found = [], []
 
@@ -41,7 +41,7 @@ def schedule(frames, follower=None):
         found.append(frame.info.index)
         return square(4)
 
-    scheduler = KeyframeScheduler(follower or Scripted(), find, interval=4, longest=8, tolerance=0.25)
+    scheduler = KeyframeScheduler(follower or Scripted(), find, interval=4, longest=8, tolerance=0.25, **options)
     for frame in scheduler.schedule(frames):
         if frame.is_keyframe:
             (scheduler.step if frame.link else scheduler.start_shot)(frame)
@@ -99,3 +99,23 @@ def test_the_tracker_alone_checks_a_subject_in_which_the_flow_fails():
     frames = clip(40)
     frames[30].link.backward_confidence[7:11, 5:9] = 0
     assert schedule(frames) == ([0, 8, 24, 32], [0, 8])
+
+
+@pytest.mark.parametrize("place", [np.s_[:, :14], np.s_[:, 16:]], ids=["time lapse", "fade"])
+def test_a_frame_to_which_the_flow_fails_does_not_wait_for_a_regular_key_frame(place):
+    frames = clip(32)
+    for frame in frames[29:31]:
+        frame.link.backward_confidence[place] = 0
+    assert schedule(frames)[0] == [0, 8, 24, 29, 30]
+
+
+@pytest.mark.parametrize(("large_area", "is_decided"), [(0.1, True), (1, False)])
+def test_a_small_newcomer_beside_a_large_subject_needs_a_decision_if_it_is_wanted(large_area, is_decided):
+    class Large(Scripted):
+        def step(self, frame):
+            return {1: np.float32(np.indices(SHAPE)[1] < 28)}
+
+    frames = clip(60)
+    for frame in frames[45:]:
+        frame.reduced[10:12, 34:36] = 255
+    assert (48 in schedule(frames, Large(), large_area=large_area)[1]) == is_decided

@@ -1,6 +1,7 @@
 """Decides when the next key frame comes, and which networks it needs (docs/engine.md).
 
 The flow carries the masks of a key frame to the next one. While the tracker confirms them, the distance grows.
+The tests of change run on regular key frames, and at once where the flow fails, as in a time lapse or a fade.
 """
 
 from collections import deque
@@ -12,7 +13,7 @@ import numpy as np
 
 from gsanet.flow.resize import resize_flow
 from gsanet.flow.warping import AccumulatedFlow, photometric_similarity
-from gsanet.segment.engine.association import around
+from gsanet.segment.engine.association import around, share_in
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.subject_follower import SubjectFollower
 from gsanet.segment.motion.frames import FrameState, ObjectMaps
@@ -36,6 +37,7 @@ class KeyframeScheduler(Follower):
         tolerance: scales the errors that need a key frame. Usually, it is one minus the option ``keyframe_overlap``.
         first_distance: intervals between key frames until the follower has segmented the first one of a shot.
         longest_choice: as the setting of this name.
+        large_area: likewise. 1 if a small newcomer is no subject beside a large one.
     """
 
     def __init__(
@@ -47,13 +49,15 @@ class KeyframeScheduler(Follower):
         tolerance: float,
         first_distance: int = 2,
         longest_choice: float = SETTINGS.longest_choice,
+        large_area: float = 1,
     ) -> None:
         self._follower, self._find, self.input_side = follower, find, follower.input_side
         self._interval, self._longest, self._first_distance = interval, longest, first_distance
-        self._longest_choice = longest_choice
+        self._longest_choice, self._large_area = longest_choice, large_area
         self._max_error = SETTINGS.disagreement * tolerance
         self._max_change = SETTINGS.new_area * tolerance
         self._max_uncertain = SETTINGS.uncertain_area * tolerance
+        self._max_lost = SETTINGS.lost_flow * tolerance
         self._pending: deque[tuple[int, int]] = deque()
         """Of each key frame that waits for the follower: the first index of its shot, and its distance in intervals."""
         self._maps: ObjectMaps = {}
@@ -70,7 +74,7 @@ class KeyframeScheduler(Follower):
                 self._begin_shot(frame)
             else:
                 flow = frame.link.backward.then(flow)
-                if frame.is_keyframe or is_last:
+                if frame.is_keyframe or is_last or self._is_lost(frame.link.backward):
                     frame.to_keyframe = flow
                     frame.is_keyframe = (
                         self._is_due(frame, is_last) or self._is_uncertain(flow) or self._has_new_content(frame, {})
@@ -111,6 +115,14 @@ class KeyframeScheduler(Follower):
         """Whether the *flow* to the last key frame has lost much. Propagation then loses a hand before the body."""
         return bool(np.mean(flow.confidence < THRESHOLD) > self._max_uncertain * object_mask(self._foreground).mean())
 
+    def _is_lost(self, link: AccumulatedFlow) -> bool:
+        """Whether the flow to the previous frame alone is uncertain, around the objects or in the whole frame."""
+        if not self._is_uncertain(link):
+            return False
+        unreliable = link.confidence < THRESHOLD
+        objects = object_mask(resize(self._foreground, unreliable.shape[:2]))
+        return max(float(unreliable.mean()), share_in(around(objects), unreliable)) > self._max_lost
+
     def _has_new_content(self, frame: FrameState, maps: ObjectMaps) -> bool:
         """Whether the flow fails to explain a *frame* by the last key frame, beside the objects and these *maps*."""
         assert self._key_image is not None and frame.to_keyframe is not None
@@ -120,7 +132,8 @@ class KeyframeScheduler(Follower):
         changed = photometric_similarity(images[0], images[1], resize_flow(frame.to_keyframe.flow, size)) < THRESHOLD
         before = resize(self._foreground, size)
         objects = object_mask(_union([before, frame.from_keyframe(before), *maps.values()], size))
-        return bool(np.count_nonzero(changed & ~around(objects)) > self._max_change * object_mask(before).sum())
+        area = min(float(object_mask(before).mean()), self._large_area)
+        return bool(np.mean(changed & ~around(objects)) > self._max_change * area)
 
     def _add_keyframe(self, frame: FrameState) -> None:
         """Tries the tracker alone. GSA-Net runs if there is something to decide, and later stages then run, too."""

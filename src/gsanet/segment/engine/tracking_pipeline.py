@@ -109,7 +109,14 @@ class TrackingPipeline(Pipeline):
         tolerance = (1 - self.options.keyframe_overlap) * factor
         first = 1 if self._with_ids else 2  # objects may cross while the subjects of a shot are chosen
         scheduler = KeyframeScheduler(
-            follower, self._saliency.find, self._interval, longest, tolerance, first, factor * SETTINGS.longest_choice
+            follower,
+            self._saliency.find,
+            self._interval,
+            longest,
+            tolerance,
+            first,
+            factor * SETTINGS.longest_choice,
+            large_area=1 if self.options.kind is None else SETTINGS.large_area,
         )
         return scheduler.schedule(self._find(frames) if self._has_all_slots else frames), scheduler
 
