@@ -10,6 +10,7 @@ from gsanet.results.folders import journal_path, lock_folders
 from gsanet.results.jobs import journal_settings
 from gsanet.results.journal import Journal
 from gsanet.segment.segmenter import Segmenter
+from gsanet.utils.errors import GsanetError, Interrupted, RetryableError
 from gsanet.utils.files import make_folder
 from gsanet.video.clip import Clip
 from gsanet.video.inputs.clip_spec import ClipSpec, parse_clip
@@ -35,7 +36,14 @@ def locked_journal(
     path = name.folder / "-".join(Path(name).relative_to(name.folder).parts)  # {id} may name a folder
     make_folder(name.folder)
     with lock_folders([path]):
-        yield Journal(journal_path(path), settings)
+        journal = Journal(journal_path(path), settings)
+        is_new = not journal.exists()
+        try:
+            yield journal
+        except GsanetError as error:
+            if is_new and not isinstance(error, RetryableError | Interrupted):  # the next run would fail, too
+                journal.remove()
+            raise
 
 
 def finished_files(name: FileName) -> list[Path]:

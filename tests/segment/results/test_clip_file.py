@@ -91,14 +91,14 @@ def test_matte_as_a_gray_video(segmenter, short_clip, tmp_path):
         assert np.ptp(frame.image, axis=2).max() < 4
 
 
-def test_interrupted_run_leaves_no_file(segmenter, short_clip, tmp_path):
+def test_interrupted_run_leaves_only_its_journal(segmenter, short_clip, tmp_path):
     def progress(done, total):
         raise KeyboardInterrupt
 
     for name in ("a.webm", "a.gif"):
         with pytest.raises(KeyboardInterrupt):
             segment_to_file(short_clip, tmp_path / name, segmenter=segmenter, progress=progress)
-    assert not any(tmp_path.iterdir())
+    assert [path.name for path in tmp_path.iterdir()] == [".old.mp4.resume"]
 
 
 @pytest.mark.parametrize(
