@@ -6,13 +6,12 @@ import cv2
 import numpy as np
 
 from gsanet.data.prompts import draw_box
-from gsanet.segment.backdrop.parts import MaskParts
 from gsanet.segment.label_images import Ids, nearest_label
 from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.detector import find_living
 from gsanet.segment.networks.tracker import FULL_FRAME, Click, FrameFeatures, box_around
 from gsanet.segment.settings import SETTINGS
-from gsanet.utils.masks import THRESHOLD, iou_at_least, object_mask, overlapping_components
+from gsanet.utils.masks import THRESHOLD, iou_at_least, large_components, object_mask, overlapping_components
 from gsanet.utils.types import ProbMap
 from gsanet.video.clip import Clip
 from gsanet.video.images.io import Mask
@@ -64,8 +63,9 @@ def _pieces_in(box: Mask, ids: Ids) -> Mask:
     """The connected components of each object that lie mostly in a *box*, (H,W)."""
     pieces = np.zeros_like(box)
     for id in np.unique(ids[box & (ids > 0)]):
-        parts = MaskParts(ids == id)
-        pieces |= parts.mask(parts.share(box) > 0.5)
+        for piece in large_components(overlapping_components(ids == id, box), 0):
+            if box[piece].mean() > 0.5:
+                pieces |= piece
     return pieces
 
 
