@@ -98,7 +98,7 @@ def test_interrupted_run_leaves_only_its_journal(segmenter, short_clip, tmp_path
     for name in ("a.webm", "a.gif"):
         with pytest.raises(KeyboardInterrupt):
             segment_to_file(short_clip, tmp_path / name, segmenter=segmenter, progress=progress)
-    assert [path.name for path in tmp_path.iterdir()] == [".old.mp4.resume"]
+    assert sorted(path.name for path in tmp_path.iterdir()) == [".a.gif.resume", ".a.webm.resume"]
 
 
 @pytest.mark.parametrize(
