@@ -119,8 +119,9 @@ def test_commands_and_their_options_exist(page):
                 f"{name_of(page)}: {option} is called {DEPRECATED_OPTIONS[option]} now"
             )
         for recipe in re.findall(r"--config (\S+)", line):
+            file = ROOT / recipe if recipe.endswith(".toml") else RECIPES / f"{recipe}.toml"
             # Names in capitals are placeholders.
-            assert recipe.isupper() or (RECIPES / f"{recipe}.toml").is_file(), f"{name_of(page)}: no recipe {recipe}"
+            assert recipe.isupper() or file.is_file(), f"{name_of(page)}: no recipe {recipe}"
 
 
 @pytest.mark.parametrize("page", GUIDES, ids=name_of)
