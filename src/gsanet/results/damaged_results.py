@@ -1,5 +1,6 @@
 """Finds results that a power failure has damaged. Files that were not yet on disk are then empty."""
 
+from collections import Counter
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -17,6 +18,6 @@ def find_empty_output(folder: Path, summary: Mapping[str, Any]) -> Path | None:
 
 def has_edited_masks(folder: Path, summary: Mapping[str, Any]) -> bool:
     """Whether the user may have corrected a mask. Early summaries have no hashes that could rule it out."""
-    written = {*summary.get("mask_hashes", "").split()}
+    written = Counter(summary.get("mask_hashes", "").split())
     masks = (read_stored_mask(file) for file in find_masks(folder).values() if file.stat().st_size)
-    return bool(summary.get("corrected")) or any(hash_mask(mask) not in written for mask in masks)
+    return bool(summary.get("corrected") or Counter(map(hash_mask, masks)) - written)

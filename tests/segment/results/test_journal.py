@@ -205,6 +205,14 @@ def test_an_empty_file_does_not_cost_an_edited_mask(run):
     assert contents(folder) == edited
 
 
+def test_a_copy_of_another_mask_counts_as_an_edit(run):
+    masks = run() / "masks"
+    shutil.copy(masks / "00000.png", masks / "00001.png")
+    (masks / "00002.png").write_bytes(b"")
+    with pytest.raises(GsanetError, match="your corrections"):
+        run()
+
+
 @pytest.fixture
 def run_file(engine, clip, segmenter, out):
     def run_file(stop=None, name="a.mov", **options):
