@@ -1,6 +1,5 @@
 """Checkpoint of a training run, with everything that is needed to resume the run exactly."""
 
-import os
 from collections.abc import Collection
 from copy import deepcopy
 from dataclasses import dataclass
@@ -71,7 +70,7 @@ def save_state(path: Path, state: TrainState, parts: dict[str, Any], config: dic
         GsanetError: the file cannot be written.
     """
     content = _content(state, parts, config)
-    with atomic_write(path) as temp_path, temp_path.open("wb") as file:
+    with atomic_write(path, durable=True) as temp_path, temp_path.open("wb") as file:
         try:
             torch.save(content, file)
         except RuntimeError as error:
@@ -80,8 +79,6 @@ def save_state(path: Path, state: TrainState, parts: dict[str, Any], config: dic
             if isinstance(error.__context__, OSError):
                 raise error.__context__ from None
             raise
-        file.flush()
-        os.fsync(file.fileno())
 
 
 def load_state(path: Path, parts: dict[str, Any], config: dict[str, Any]) -> TrainState:
