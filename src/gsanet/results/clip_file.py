@@ -30,7 +30,7 @@ from gsanet.video.inputs.file_kinds import VIDEOS as VIDEO_SUFFIXES
 from gsanet.video.inputs.input_files import input_files
 from gsanet.video.open_clip import open_clip
 from gsanet.video.readers.memory import to_frames
-from gsanet.video.trim import TimeRange, parse_time
+from gsanet.video.trim import TimeRange
 
 Data = TypeVar("Data")
 
@@ -97,7 +97,7 @@ def segment_to_file(
         outline_width=outline_width, scale=scale, move=move, blur=blur, behind=behind,
     )  # fmt: skip
     chosen = None if background is None else str(prompt_text(background))
-    time_range = TimeRange(parse_time(start), None if end is None else parse_time(end), every)
+    time_range = TimeRange.parse(start, end, every)
     clip = open_clip(source, **time_range.to_dict())
     fps = source.fps if isinstance(source, ClipSpec) else None
     writer = FileWriter(clip, file, save, chosen, edits, overwrite or resume, fps)

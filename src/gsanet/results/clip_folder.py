@@ -43,7 +43,7 @@ from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.inputs.fingerprint import source_fingerprint
 from gsanet.video.inputs.input_files import input_files
 from gsanet.video.open_clip import open_clip
-from gsanet.video.trim import TimeRange, parse_time
+from gsanet.video.trim import TimeRange
 
 log = logging.getLogger("gsanet")
 
@@ -214,7 +214,7 @@ def segment_to_folder(
     clip = parse_clip(source)
     if message := clip.missing_message:
         raise GsanetError(message)
-    time_range = TimeRange(parse_time(start), None if end is None else parse_time(end), every)
+    time_range = TimeRange.parse(start, end, every)
     jobs = [replace(job, edits=edits) for job in plan_clips([clip], Path(out), existing, time_range)]
     segmenter = (segmenter or Segmenter.from_pretrained()).with_options(**changes)
     (job,) = skip_finished(jobs, segmenter, kinds, background)

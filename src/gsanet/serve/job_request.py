@@ -16,7 +16,7 @@ from gsanet.results.writer import DEFAULT, KINDS, parse_outputs
 from gsanet.segment.options import DEFAULT_QUALITY, Options, Quality, preset
 from gsanet.serve.preview_options import check_color, with_behind
 from gsanet.utils.config import NonNegativeFloat, PositiveFloat, config_dataclass, parse_config
-from gsanet.video.trim import TimeRange, parse_time
+from gsanet.video.trim import TimeRange
 
 OF_THE_SERVER = ("flow_weights", "refine", "masks", "mask_start", "matting")
 """Options of the segmenter that only the operator of the server may set, because they concern its files."""
@@ -110,7 +110,7 @@ def validate_request(
     checked = parse_config(JobOptions, with_behind(values, behind))
     background = check_color("background", checked.background, BLUR, GRAYSCALE, TRANSPARENT, ORIGINAL)
     save = parse_outputs(checked.save, "file" if background_file else background, checked)
-    span = TimeRange(parse_time(checked.start), None if checked.end is None else parse_time(checked.end), checked.every)
+    span = TimeRange.parse(checked.start, checked.end, checked.every)
     options = preset(checked.quality, {name: getattr(checked, name) for name in values if name in _ALLOWED})
     resolved = vars(checked) | {name: value for name, value in options.to_dict().items() if name in _ALLOWED}
     shown_background = (

@@ -29,7 +29,7 @@ from gsanet.video.readers.image_folder import ImageFolder
 from gsanet.video.readers.memory import ArrayClip, ListClip, LiveClip, is_capture, is_tensor, to_numpy
 from gsanet.video.readers.stream import StreamClip
 from gsanet.video.readers.video_file import VideoFile
-from gsanet.video.trim import TimeRange, TrimmedClip, parse_time
+from gsanet.video.trim import TimeRange, TrimmedClip
 
 Source: TypeAlias = "str | os.PathLike[str] | NDArray[np.uint8] | Iterable[ImageArray] | Clip | Any"
 """Path, array (T,H,W,3), iterable of frames (H,W,3), clip, or another source of :func:`open_clip`."""
@@ -74,7 +74,7 @@ def open_clip(
         GsanetError: the source does not exist, is not supported, or has no frame in the time range. *fps* is not above
             0, or *levels* do not rise.
     """
-    time_range = TimeRange(parse_time(start), None if end is None else parse_time(end), every)
+    time_range = TimeRange.parse(start, end, every)
     if isinstance(source, ClipSpec):
         fps, levels = fps or source.fps, levels or source.levels
     clip = _open(source, None if fps is None else check_fps(fps))

@@ -41,6 +41,11 @@ class TimeRange:
     def __bool__(self) -> bool:
         return self != TimeRange()
 
+    @classmethod
+    def parse(cls, start: float | str, end: float | str | None, every: int) -> "TimeRange":
+        """The range between two times as :func:`parse_time` takes them."""
+        return cls(parse_time(start), None if end is None else parse_time(end), every)
+
     def to_dict(self) -> dict[str, Any]:
         """JSON values for the summary. Programs may pass NumPy integers, which are converted."""
         return {"start": self.start, "end": self.end, "every": int(self.every)}
