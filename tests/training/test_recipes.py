@@ -17,7 +17,16 @@ from gsanet.weights.checkpoint import load_any
 from gsanet.weights.packaged import find_weights
 from gsanet.weights.transfer import init_from_checkpoint
 
-NAMES = ["ablation", "lite", "lite-closer", "lite-finetune", "lite-refiner", "paper-mit-b2", "paper-mit-b2-ytvos"]
+NAMES = [
+    "ablation",
+    "base",
+    "lite",
+    "lite-closer",
+    "lite-finetune",
+    "lite-refiner",
+    "paper-mit-b2",
+    "paper-mit-b2-ytvos",
+]
 
 
 def test_packaged_recipes_load_and_have_a_summary():
