@@ -14,6 +14,7 @@ from gsanet.segment.prompts import follow
 from gsanet.segment.prompts.other_objects import find_distractors, with_earlier_objects
 from gsanet.segment.prompts.user_prompts import OTHER, with_removed
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.masks import eroded
 
 ASSETS = Path(gsanet.__file__).parent / "assets"
 OPTIONS = Options(keyframe_interval=2, keyframe_overlap=0, refine_size=364)
@@ -223,3 +224,16 @@ def test_a_new_object_in_a_later_mask_gets_an_unused_id(frames, other_id):
     first[70:90, 10:30], later[10:30, 120:150] = other_id, 1
     mask = with_earlier_objects(open_clip(frames), {0: first, 4: later}, Finding())[4]
     assert (mask[46, 56], mask[80, 20], mask[20, 130]) == (1, other_id, 3 if other_id == 2 else 2)
+
+
+def test_objects_that_touch_are_not_torn_apart(frames):
+    class Shrinking(Network):
+        """Loses the border of each mask."""
+
+        def segment(self, crop, mask, clicks=(), memory=()):
+            return eroded(mask > 0.5, len(mask) // 16).astype(np.float32)
+
+    given = square_at(0).astype(np.uint16)
+    given[30:46] *= 2
+    *_, result = follow_objects(open_clip(frames[:3]), {0: given}, Shrinking())
+    assert result.mask[38:54, 60].all() and (result.ids[40, 60], result.ids[52, 60]) == (2, 1)

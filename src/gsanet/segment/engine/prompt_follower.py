@@ -7,13 +7,15 @@ from typing import NamedTuple, Protocol
 import numpy as np
 
 from gsanet.data.prompts import less_certain
+from gsanet.segment.engine.cleaning import join_objects
 from gsanet.segment.engine.follower import CropPrediction, Hint, Hints, ObjectFollower, Predictions
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, Role
+from gsanet.segment.label_images import label_pixels
 from gsanet.segment.motion.frames import FrameState, ObjectMaps
 from gsanet.segment.networks.recognition import Appearance
 from gsanet.segment.networks.tracker import FULL_FRAME, INPUT_SIDE, MARGIN, EncodedCrop, Tracker, box_around
 from gsanet.segment.settings import SETTINGS
-from gsanet.utils.masks import iou_at_least, object_mask, overlapping_components, wide_parts
+from gsanet.utils.masks import dilated, iou_at_least, object_mask, overlapping_components, wide_parts
 from gsanet.utils.timing import timed
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.images.io import Mask
@@ -84,6 +86,9 @@ class PromptFollower(ObjectFollower):
         if any(frame.distractors is not None for frame in given):
             probability = np.zeros_like(first.maps[0]) if first.distractors is None else first.distractors
             self._objects.add(ClipObject(Role.DISTRACTOR, probability=probability))
+        self._touching = _touching(self._given)
+        self._union = ClipObject(Role.GIVEN)
+        """The objects that touch in the first frame, as one. The tracker loses what it cannot assign to either."""
         for image, maps, distractors in given:
             self._remember_given(image, [*maps])
             if distractors is not None:
@@ -99,7 +104,10 @@ class PromptFollower(ObjectFollower):
 
     def _remember_given(self, image: ImageArray, maps: Sequence[ProbMap]) -> None:
         crop = self._network.encode(image, box_around(maps, (), (image.shape[0], image.shape[1]), MARGIN))
-        for item, probability in zip(self._objects, maps, strict=False):
+        by_object = dict(zip(self._objects, maps, strict=False))
+        if self._touching:
+            by_object[self._union] = join_objects([by_object[item] for item in self._touching])
+        for item, probability in by_object.items():
             item.memory.given.append(self._network.remember(crop, crop.take(probability)))
 
     def start_shot(self, frame: FrameState) -> ObjectMaps:
@@ -150,7 +158,19 @@ class PromptFollower(ObjectFollower):
                 view = Appearance.of(frame.image, mask, self._network)
                 if all(view.similarity(known) < SETTINGS.same_appearance for known in self._missing[item]):
                     objects[item] = objects[item].hidden()._replace(visibility=0)
-        return objects
+        return objects | self._share_union(frame, crop, hints, objects)
+
+    def _share_union(self, frame: FrameState, crop: EncodedCrop, hints: Hints, objects: Predictions) -> Predictions:
+        """Segments the touching *objects* as one mask, and adds each of its pixels to the nearest of them."""
+        if not (self._touching and all(item in objects and objects[item].iou for item in self._touching)):
+            return {}
+        hint = Hint(np.max([hints[item].mask for item in self._touching], axis=0))
+        union = super()._predict(frame, crop, {self._union: hint})[self._union].probability
+        ids = label_pixels(union > 0, {item.id: objects[item].probability for item in self._touching})
+        return {
+            item: objects[item]._replace(probability=np.maximum(objects[item].probability, union * (ids == item.id)))
+            for item in self._touching
+        }
 
     def _segment_or_search(self, frame: FrameState, hints: Hints) -> CropPrediction:
         """Segments a crop. If an object is unsure, the crop may have missed it, so the full frame is tried, too."""
@@ -160,6 +180,13 @@ class PromptFollower(ObjectFollower):
             return segmented
         searched = self._segment(frame, {item: Hint(hint.mask * is_sure[item]) for item, hint in hints.items()})
         return max(segmented, searched, key=lambda own: sum(own.objects[item].iou for item in self._given))
+
+
+def _touching(items: Sequence[ClipObject]) -> list[ClipObject]:
+    """The objects whose masks touch that of another one."""
+    masks = {item: object_mask(item.probability) for item in items}
+    together = np.any([*masks.values()], axis=0)
+    return [item for item, mask in masks.items() if together[dilated(mask, 1) & ~mask].any()]
 
 
 def _expect(last: ProbMap, found: ProbMap) -> ProbMap:
