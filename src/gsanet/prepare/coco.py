@@ -19,10 +19,11 @@ from unicodedata import normalize
 import numpy as np
 from PIL import Image
 
+from gsanet.data.rle import decode_rle
 from gsanet.prepare.archive import Archive, Entry
 from gsanet.prepare.folder import PHOTOS, own_part, require_unshifted, user_images
 from gsanet.prepare.plan import DatasetFormat, Plan, PrepareOptions
-from gsanet.utils.config import NonNegativeInt, PositiveInt
+from gsanet.utils.config import PositiveInt
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.limits import MAX_IMAGE_PIXELS
 from gsanet.utils.text_files import check_schema, parse_json
@@ -65,13 +66,7 @@ def _render_mask(height: Any, width: Any, shapes: list[Any]) -> bytes:
 def _decode(shape: Any, height: int, width: int) -> Mask:
     """Mask (H,W) of a segmentation."""
     if isinstance(shape, dict):
-        size = check_schema(shape.get("size"), "the size of its run-length code", list[int])
-        if size != [height, width]:
-            raise ValueError(f"its run-length code has the size {size}, not {[height, width]}")
-        counts = _read_counts(shape.get("counts"))
-        if sum(counts) != height * width:
-            raise ValueError("the counts of its run-length code do not add up to the image")
-        return np.repeat(np.arange(len(counts)) % 2 == 1, counts).reshape(width, height).T  # columns come first
+        return decode_rle(shape, height, width)
     from pycocotools import mask as coco
 
     polygons = check_schema(shape, "its segmentation", list[list[float]])
@@ -85,23 +80,6 @@ def _decode(shape: Any, height: int, width: int) -> Mask:
 def _id(value: Any) -> Any:
     """Converts an ID that is a number stored as text. IDs may also be other text."""
     return int(value) if isinstance(value, str) and value.isdecimal() else value
-
-
-def _read_counts(counts: Any) -> list[int]:
-    """Counts of an RLE mask, which are a list or compressed to text.
-
-    Each character of the text has 5 bits of a count, lowest first, and a bit that is set if the count continues. From
-    the fourth count on, the value is the difference to the count two before.
-    """
-    if isinstance(counts, str) and re.fullmatch(r"([P-o]{0,11}[0-O])*", counts):
-        text, counts = counts, []
-        for characters in re.findall(r"[P-o]*[0-O]", text):
-            digits = [ord(character) - 48 & 31 for character in characters]
-            value = sum(digit << 5 * i for i, digit in enumerate(digits))
-            if digits[-1] & 16:  # negative
-                value -= 1 << 5 * len(digits)
-            counts.append(value + (counts[-2] if len(counts) > 2 else 0))
-    return check_schema(counts, "the counts of its run-length code", list[NonNegativeInt])
 
 
 def _plan(download: Archive, choices: PrepareOptions) -> Plan:
