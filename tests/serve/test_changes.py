@@ -3,8 +3,9 @@
 import cv2
 import numpy as np
 
+from gsanet import open_clip
+from gsanet.results.mends import CorrectedFrame, Mends
 from gsanet.serve.changes import ClickedChanges
-from gsanet.serve.strokes import Painted
 
 
 def squares(*places):
@@ -25,13 +26,13 @@ def test_a_part_moves_fast_and_leaves_other_differences_alone():
 def test_a_stroke_moves_with_the_image_and_mends_a_later_hole_in_its_shot():
     image = cv2.resize(np.random.default_rng(0).integers(0, 255, (10, 60, 3), np.uint8), (400, 60))
     whole = np.ones((60, 400), np.uint16)
-    changes = ClickedChanges(whole, whole, Painted(kept=squares((100, 1)) > 0, removed=squares() > 0))
-    for shift in range(0, 44, 4):
-        changes.move_strokes(np.roll(image, shift, axis=1))
+    clip = open_clip([np.roll(image, shift, axis=1) for shift in range(0, 44, 4)])
+    mend = Mends(clip, {0: CorrectedFrame(whole, squares((100, 1)) > 0)}).at(10, whole.shape)
+    changes = ClickedChanges(whole, whole)
     with_holes = whole - squares((100, 1), (140, 1))
-    gained, lost = changes.regions(with_holes, whole)
+    gained, lost = changes.regions(with_holes, whole, mend)
     assert gained[30, 150] and not gained[30, 110] and not lost.any()
-    assert not np.any(changes.regions(with_holes, whole, in_other_shot=True))
+    assert not np.any(changes.regions(with_holes, whole, mend, in_other_shot=True))
 
 
 def test_whole_objects_may_return_anywhere():

@@ -18,11 +18,12 @@ from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.networks.tracker import FrameFeatures
 from gsanet.segment.prompts.follow import follow_objects
 from gsanet.segment.result import result_from_masks
-from gsanet.serve.clicks import ClickedMasks, answer_clicks, corrected_ids
+from gsanet.serve.clicks import ClickedMasks, answer_clicks
 from gsanet.serve.correction_options import Correction
 from gsanet.serve.job import ServedJob
 from gsanet.serve.job_queue import JobQueue
 from gsanet.serve.limits import RequestError
+from gsanet.serve.marks import corrected_ids
 from gsanet.serve.preview_queries import corrected_mask, frame_things
 from gsanet.serve.previews import PREVIEW, decode_ids, read_mask, write_frame
 from gsanet.serve.probe import MediaInfo
@@ -302,3 +303,31 @@ def test_times_and_points_outside_the_clip(queue, source):
         submit(queue, source, time=0.5)
     with pytest.raises(RequestError, match="900,10 is outside the frame, which has 96x64 pixels"):
         submit(queue, source, time=0.5, hint=[[1, 1]], exclude=[[900, 10]])
+
+
+@pytest.fixture
+def free_model(monkeypatch):
+    """Finds the same two rectangles with exchanged IDs, and one of them wider."""
+    ids = np.zeros((64, 96), np.uint16)
+    ids[20:40, 30:68], ids[48:62, 4:24] = 4, 3
+
+    def stream(segmenter, clip):
+        assert segmenter.networks.free_weights
+        return (result_from_masks(frame, (ids > 0).astype(np.float32), ids) for frame in clip)
+
+    monkeypatch.setattr("gsanet.segment.Segmenter.stream", stream)
+
+
+@pytest.mark.parametrize(("objects", "places"), [(None, {ADDED, SQUARE, SMALL}), ([3], {ADDED, SQUARE})])
+def test_the_model_free_repeats_marks_and_the_choice_of_objects(queue, source, correct, free_model, objects, places):
+    corrected = correct(source, time=0.25, marks=[{"points": [ADDED]}])
+    job = submit(queue, corrected, commercial=True, objects=objects)
+    assert not queue.status(job).can_stop, "the frames of two models must not mix"
+    assert shown(correct(corrected, job)) == places and queue.status(job).model == "free"
+    assert all(decode_ids(read_mask(job.folder, view), (64, 96))[30, 64] for view in job.views)
+    assert shown(correct(job, quality="best")) == places
+
+
+def test_the_switch_to_free_takes_no_new_marks(queue, source):
+    with pytest.raises(RequestError, match="commercial only repeats earlier marks"):
+        submit(queue, source, commercial=True, hint=[ADDED])

@@ -19,6 +19,8 @@ from page_helpers import (
     wait_until,
 )
 
+from waiting import wait_until as wait_for
+
 pytestmark = pytest.mark.process
 
 
@@ -56,7 +58,7 @@ def test_a_stroke_in_a_zoomed_frame_is_followed_and_undone(page, rabbit_job, cli
     wait_until(page, ANSWERED)
     run(page, "#apply")
     job = client.get(f"/v1/jobs/{page.evaluate('location.hash.slice(1)')}").json()
-    (stroke,) = job["corrections"][0]["strokes"]
+    (stroke,) = job["corrections"][0]["marks"]
     ends = [pytest.approx([x * job["width"], 0.5 * job["height"]], abs=1) for x in (0.3, 0.42)]
     assert stroke["points"] == ends and page.locator("#marks button").count() == 1
     for index in (0, 2, 1):
@@ -119,3 +121,21 @@ def test_releasing_alt_opens_no_menu_during_a_correction(page):
     assert page.evaluate(release)
     page.click("#correct")
     assert not page.evaluate(release)
+
+
+def test_a_loop_is_filled_before_apply_and_can_stay_a_stroke(page, rabbit_job):
+    inside = (0.75, 0.5)
+    open_job(page, rabbit_job)
+    show(page, 1)
+    page.click("#correct")
+    page.keyboard.type("b")
+    outside_mask = colors(page, inside)
+    drag(page, (0.65, 0.3), (0.85, 0.3), (0.85, 0.7), (0.65, 0.7), (0.65, 0.3))
+    wait_for(lambda: colors(page, inside) != outside_mask)
+    page.uncheck("#brush-fills")
+    wait_for_colors(page, outside_mask, inside)
+    page.keyboard.type("f")
+    wait_until(page, ANSWERED)
+    run(page, "#apply")
+    seek(page, 2)
+    assert colors(page, inside) != [BLUE]

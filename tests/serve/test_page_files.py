@@ -4,7 +4,7 @@ import httpx
 import pytest
 from page_helpers import DONE, colors, drop, open_job, open_sample, wait_for_colors, wait_until
 from PIL import Image
-from serve_client import post
+from serve_client import post, wait_for_job
 
 from waiting import wait_until as wait_for
 
@@ -111,19 +111,38 @@ def test_a_removed_object_stays_removed_after_a_reload(page, rabbit_job):
     wait_until(page, "document.querySelector('#objects button')?.ariaPressed === 'false'")
 
 
-def test_a_wider_part_that_fails_leaves_the_finished_frames(page, client, clip):
+@pytest.mark.parametrize("has_frames", [True, False])
+def test_a_wider_part_that_fails_leaves_the_finished_frames(page, client, clip, has_frames):
     def fail_later_jobs(route):
-        failure = {"state": "failed", "error": "the disk is full"}
-        route.fulfill(json=[job if job["id"] == id else job | failure for job in route.fetch().json()])
+        failure, jobs = {"state": "failed", "error": "the disk is full"}, route.fetch().json()
+        route.fulfill(json=[job if job["id"] in (id, *stopped) else job | failure for job in jobs])
 
-    id = post(client, clip, {"quality": "fast", "end": 0.1}, preview=(None, "true")).json()["id"]
+    def stop(route):
+        job = wait_for_job(client, route.request.url.split("/")[-2])
+        stopped.append(job["id"])
+        route.fulfill(json=job if has_frames else job | {"state": "failed"})
+
+    id, stopped = post(client, clip, {"quality": "fast", "end": 0.1}, preview=(None, "true")).json()["id"], []
     open_job(page, id)
     wait_until(page, DONE)
     page.route("**/v1/jobs?id=*", fail_later_jobs)
+    page.route("**/stop", stop)
     page.locator("#part-end").fill("2")
     page.locator(".notice", has_text="the disk is full").wait_for()
-    wait_until(page, f"location.hash === '#{id}' && {DONE} && !document.querySelector('#continue').hidden")
+    wait_until(page, f"location.hash === '#{stopped[0] if has_frames else id}' && {DONE}")
+    page.wait_for_selector("#continue", state="hidden" if has_frames else "visible")
     page.unroute_all(behavior="ignoreErrors")
+
+
+def test_a_title_is_saved_while_it_is_typed(page, rabbit_job):
+    open_job(page, rabbit_job)
+    wait_until(page, DONE)
+    page.locator("#title-text").press_sequentially("Hare")
+    page.reload()
+    wait_until(page, DONE)
+    assert page.input_value("#title-text") == "Hare"
+    page.click("#undo")
+    assert page.input_value("#title-text") == "" and page.is_disabled("#undo")
 
 
 def test_a_late_failure_of_a_draft_does_not_block_the_finished_frame(page):

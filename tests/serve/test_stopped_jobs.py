@@ -15,8 +15,8 @@ from gsanet import open_clip
 from gsanet.segment.result import result_from_masks
 from gsanet.serve.finished_frames import FINISHED, read_finished, write_finished
 from gsanet.serve.job_queue import JobQueue
-from gsanet.serve.previews import PREVIEW, write_frame
-from gsanet.serve.submissions import submit_clip, submit_part
+from gsanet.serve.previews import PREVIEW, decode_ids, read_mask, write_frame
+from gsanet.serve.submissions import submit_clip, submit_correction, submit_part
 from gsanet.serve.uploads import UploadForm
 from gsanet.serve.worker import JOURNAL
 from waiting import wait_until
@@ -73,6 +73,47 @@ def test_stop_keeps_the_finished_frames_for_the_next_server(tiny_clip, tmp_path,
             wait_until(lambda job=job: job.over)
             assert len(job.views) == FRAMES and job.views[:count] == stopped.views
     assert open_clip(tiny_clip, **running.request.span.to_dict()).length == 3
+
+
+def test_stop_keeps_the_finished_frames_of_a_failed_job(tiny_clip, tmp_path, monkeypatch):
+    monkeypatch.setattr("gsanet.serve.job_queue.run_worker", partial(run_fake_worker, hold_at=3))
+    with closing(JobQueue(tmp_path)) as queue:
+        job = add_clip(queue, tiny_clip)
+        wait_until(lambda: job.frames == 3)
+        job.update("failed", "not enough memory")
+        queue.stop(job)
+        assert (job.state, job.error, len(job.views)) == ("done", None, 3)
+
+
+def test_a_stopped_correction_keeps_its_finished_frames_and_the_old_ones(tiny_clip, tmp_path, monkeypatch):
+    def correct(source, **options):
+        with queue.reserve("correction") as job:
+            submit_correction(queue, source, job, UploadForm(fields={"options": json.dumps(options)}))
+        return job
+
+    def masks(job):
+        return [read_mask(job.folder, view) for view in job.views]
+
+    monkeypatch.setattr("gsanet.serve.job_queue.run_worker", run_fake_worker)
+    with closing(JobQueue(tmp_path)) as queue:
+        source = add_clip(queue, tiny_clip)
+        wait_until(lambda: source.over)
+    monkeypatch.setattr("gsanet.serve.job_queue.run_worker", partial(run_fake_worker, hold_at=2))
+    marks = [{"points": [[84, 12]], "width": 20}]
+    with closing(JobQueue(tmp_path)) as queue:
+        job = correct(source, marks=marks, more=[{"time": 0.3, "marks": marks}])
+        wait_until(lambda: job.frames == 2)
+        assert queue.status(job).can_stop
+        queue.stop(job)
+    monkeypatch.setattr("gsanet.serve.job_queue.run_worker", run_fake_worker)
+    with closing(JobQueue(tmp_path)) as queue:
+        job = queue.find(job.id)
+        assert (job.state, len(job.corrections)) == ("done", 1), "the second one has not begun"
+        assert masks(job)[4:] == masks(source)[4:] and not decode_ids(masks(source)[3], (64, 96))[12, 84]
+        assert all(decode_ids(mask, (64, 96))[12, 84] for mask in masks(job)[:4])
+        again = correct(job, quality="fast")
+        wait_until(lambda: again.over)
+        assert decode_ids(masks(again)[0], (64, 96))[12, 84]
 
 
 @pytest.mark.parametrize("damaged", [FINISHED, PREVIEW])

@@ -11,9 +11,13 @@ from PIL import Image
 from serve_client import post, wait_for_job
 from test_corrections import ADDED, SMALL, SQUARE, correct, queue, shown, source, submit  # noqa: F401 - fixtures
 
+from gsanet.segment.networks.tracker import FrameFeatures
+from gsanet.segment.prompts.follow import follow_objects
 from gsanet.segment.prompts.user_prompts import OTHER
-from gsanet.serve.correction_options import Stroke
+from gsanet.serve.corrected_masks import read_corrected
+from gsanet.serve.correction_options import Correction, Mark, Stroke
 from gsanet.serve.job import JOB_JSON, MASKS
+from gsanet.serve.marks import corrected_ids
 from gsanet.serve.previews import decode_ids, read_mask
 from gsanet.serve.strokes import paint
 from gsanet.utils.errors import GsanetError
@@ -28,7 +32,7 @@ def stroke(*points, width=12, keep=True):
 
 
 def covered(*points, width=12):
-    return paint(np.zeros(SIZE, np.uint16), [Stroke(points, width)]) > 0
+    return paint(np.zeros(SIZE, bool), Mark(points, width))
 
 
 def ids_of(job, index):
@@ -45,10 +49,11 @@ def test_a_stroke_covers_the_pixels_near_its_line(width, end):
 
 
 def test_a_stroke_joins_the_object_that_it_touches_and_covers_earlier_ones(source):
-    strokes = [Stroke((SQUARE, (80, 30)), 8), Stroke((ADDED,), 8), Stroke(((80, 30),), 4, keep=False)]
-    ids = paint(ids_of(source, 0), strokes)
+    strokes = Stroke((SQUARE, (80, 30)), 8), Stroke((ADDED,), 8), Stroke(((80, 30),), 4, keep=False)
+    frame = FrameFeatures(None, np.zeros((*SIZE, 3), np.uint8))
+    ids = corrected_ids(frame, ids_of(source, 0), Correction(strokes=strokes))
     assert (ids[30, 70], ids[ADDED[::-1]], ids[30, 80]) == (3, 5, 0)
-    assert paint(ids_of(source, 0), strokes, id=4)[ADDED[::-1]] == 4
+    assert corrected_ids(frame, ids_of(source, 0), Correction(strokes=strokes, object=4))[ADDED[::-1]] == 4
 
 
 def test_strokes_hold_exactly_and_are_followed(source, correct):
@@ -105,7 +110,7 @@ def test_a_removed_object_takes_its_strokes_with_it(source, correct, removal):
 def test_a_thin_removed_part_is_followed_as_a_distractor(source, correct):
     """Otherwise, a shadow grows back."""
     job = correct(source, strokes=[stroke((30, 20.5), (70, 20.5), width=1, keep=False)])
-    _, mask = np.load(job.folder / MASKS).values()
+    mask = read_corrected(job.folder / MASKS)[0].ids
     assert (mask[20, 30:60] == OTHER).all() and np.count_nonzero(mask == OTHER) == 30
 
 
@@ -127,3 +132,16 @@ def test_a_click_removes_the_part_that_a_stroke_cuts_off(source, correct):
 def test_wrong_strokes(queue, source, strokes, message):
     with pytest.raises(GsanetError, match=message):
         submit(queue, source, strokes=strokes)
+
+
+def test_a_stroke_overrules_the_tracker_also_in_a_better_run(source, correct, monkeypatch):
+    def with_hole(*arguments, **options):
+        for result in follow_objects(*arguments, **options):
+            ids = result.ids * ~covered(SQUARE, width=8) if result.index else result.ids
+            yield result.copy_with(ids=ids, probability=(ids > 0).astype(np.float32))
+
+    with_holes = correct(source, strokes=[stroke(SQUARE, keep=False)])
+    for module in ("results.corrector", "serve.corrections"):
+        monkeypatch.setattr(f"gsanet.{module}.follow_objects", with_hole)
+    job = correct(with_holes, marks=[stroke(SQUARE, width=14)])
+    assert shown(job) == shown(correct(job, quality="best")) == {SQUARE, SMALL}

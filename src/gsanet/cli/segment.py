@@ -248,7 +248,8 @@ def correct(
     from gsanet.video.inputs.image_sequence import shorten_list
 
     names = split_commas(frames or "")
-    with handle_stop(f"stopped; {folder} is as it was"), frame_progress(Path(folder).resolve().name) as progress:
+    stopped = f"stopped; {folder} is as it was, and the same command continues"
+    with handle_stop(stopped), frame_progress(Path(folder).resolve().name) as progress:
         edited = correct_results(
             folder, clip=clip, frames=names, background=background, behind=behind, progress=progress, **arguments
         )

@@ -1,27 +1,39 @@
 """Corrects finished results: the masks that a user has painted over stay, and the frames around them follow."""
 
+import json
 import logging
 import os
 from collections.abc import Callable, Mapping, Sequence, Set
-from itertools import pairwise, starmap
+from contextlib import closing
+from itertools import filterfalse
 from pathlib import Path
 from typing import Any
+from zlib import crc32
 
 import numpy as np
 
+from gsanet.data.rle import decode_rle
+from gsanet.results.annotations import encode_rle
+from gsanet.results.correction_journal import FinishedFrames, finished_frames
 from gsanet.results.corrector import Corrector
 from gsanet.results.folders import lock_folders
 from gsanet.results.ground_truth import PANELS
+from gsanet.results.mends import CorrectedFrame, CorrectedFrames
 from gsanet.results.stored_masks import FROM_OBJECTS, find_masks, read_stored_mask
 from gsanet.results.stored_results import StoredResults
 from gsanet.results.summary import hash_mask
-from gsanet.results.two_passes import Results
+from gsanet.results.two_passes import Progress, Results
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.options import Options
 from gsanet.segment.prompts.mask_frames import frame_index
-from gsanet.segment.prompts.user_prompts import Masks, with_removed
+from gsanet.segment.prompts.user_prompts import with_removed
+from gsanet.segment.settings import SETTINGS
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.masks import wide_parts
+from gsanet.utils.text_files import check_schema
 from gsanet.video.clip import Clip
+from gsanet.video.images.io import Mask
+from gsanet.video.inputs.file_kinds import SUMMARY
 from gsanet.video.inputs.image_sequence import shorten_list
 from gsanet.video.trim import parse_time
 from gsanet.weights.packaged import FREE, REFINER, is_tracker_file
@@ -56,7 +68,7 @@ def correct_results(
     """Follows the object from the edited masks in the results *folder*, and writes all results again.
 
     Only shots with an edited mask change. Edited masks stay exactly as they are, also in later corrections. If the run
-    fails or is stopped, the results stay as they were.
+    fails or is stopped, the results stay as they were. The same call then continues after the finished frames.
 
     Args:
         clip: where the clip is now; None if it has not moved.
@@ -92,17 +104,21 @@ def correct_results(
     if changes_composite and "composite" not in outputs:
         raise GsanetError(f"{out} has no composite: `gsanet segment --resume --save composite` adds it")
     text, edits = None if background is None else str(background), stored.find_edits(behind)
-    results = _follow_shots(stored, {indices[name] for name in edited}, {indices[name] for name in corrected})
+    shots = _shots_to_follow(stored, {indices[name] for name in edited}, {indices[name] for name in corrected})
     protected = [files[name] for name in corrected]
+    mends = {str(index): encode_rle(frame.mend) for shot in shots.values() for index, frame in shot.items()}
+    tasks = _Progress(progress, sum(map(len, shots)), opened.length or 0)
     with (
         lock_folders([out]),
-        stored.rewrite(results, outputs, text, edits, progress, protected=protected) as (new, written),
+        finished_frames(out, _journal_settings(stored, shots)) as finished,
+        closing(_new_results(stored, shots, finished, tasks)) as results,
+        stored.rewrite(results, outputs, text, edits, tasks.write, protected=protected) as (new, written),
     ):
         if "ids" in written:  # the masks do not show the objects that were not chosen
             others = [item for item in summary.get("ids", ()) if not item["picked"]]
             written["ids"] = sorted((*others, *written["ids"]), key=lambda item: item["id"])
         warnings = list(dict.fromkeys((*summary.get("warnings", ()), *opened.warnings)))
-        new.update(written, corrected=corrected, warnings=warnings)
+        new.update(written, corrected=corrected, mends=summary.get("mends", {}) | mends, warnings=warnings)
     return edited
 
 
@@ -148,26 +164,65 @@ def _edited_masks(
     return [name for name, index in indices.items() if hash_mask(read_stored_mask(files[name])) != hashes.get(index)]
 
 
-def _follow_shots(stored: StoredResults, edited: Set[int], corrected: Set[int]) -> Results:
-    """New results of the shots with *edited* masks, and the stored ones of all others.
+class _Progress:
+    """Reports two tasks as one pass through the clip: following *count* frames, and writing all frames."""
+
+    def __init__(self, report: Progress | None, count: int, length: int) -> None:
+        self._report, self._count, self._length = report, count, length
+        self._followed = self._written = 0
+
+    def follow(self, done: int) -> None:
+        self._followed = done
+        self.write(self._written, self._length)
+
+    def write(self, done: int, total: int | None) -> None:
+        self._written = done
+        if self._report:
+            self._report((self._followed + done) * self._length // (self._count + self._length), total)
+
+
+def _shots_to_follow(stored: StoredResults, edited: Set[int], corrected: Set[int]) -> dict[range, CorrectedFrames]:
+    """The shots with *edited* masks that show an object, each with its corrected frames.
 
     Args:
         corrected: frames whose masks hold exactly: those in *edited*, and those of earlier corrections.
     """
-    clip, corrector = stored.clip, Corrector(stored.clip, _networks(stored), stored)
-    fields = stored.cutout_fields | ({} if (stored.folder / "ids").is_dir() else {"ids": None, "objects": ()})
-    for number, shot in enumerate(starmap(range, pairwise([0, *stored.cuts, clip.length or 0]))):
-        masks = {} if edited.isdisjoint(shot) else _given_masks(stored, shot, edited, corrected)
-        if any(mask.any() for mask in masks.values()):
-            results = corrector.follow(shot, masks)
+    shots = {}
+    for shot in filterfalse(edited.isdisjoint, stored.shots):
+        frames = _corrected_frames(stored, shot, edited, corrected)
+        if any(frame.ids.any() for frame in frames.values()):
+            shots[shot] = frames
         else:
-            results = stored.read(clip.frames_at(shot))
-            if masks:
-                clip.add_warning(
-                    "an empty mask changes only its own frame: paint the right object into a mask, or run "
-                    "`gsanet segment` with --hint or --exclude"
-                )
-        yield from (result.copy_with(shot=number, **fields) for result in results)
+            stored.clip.add_warning(
+                "an empty mask changes only its own frame: paint the right object into a mask, or run "
+                "`gsanet segment` with --hint or --exclude"
+            )
+    return shots
+
+
+def _new_results(
+    stored: StoredResults, shots: Mapping[range, CorrectedFrames], finished: FinishedFrames, progress: _Progress
+) -> Results:
+    """The results of the whole clip, after the correction of these *shots*."""
+    clip = stored.clip
+    if finished:
+        clip.add_note(f"continues a stopped correction after {len(finished)} frames")
+        progress.follow(len(finished))
+    corrector = Corrector(clip, _networks(stored), stored.probability, finished.add, finished)
+    for shot, frames in shots.items():
+        with closing(corrector.correct(shot, min(frames), frames)) as indices:
+            for _ in indices:
+                progress.follow(len(finished))
+    fields = stored.cutout_fields | ({} if (stored.folder / "ids").is_dir() else {"ids": None, "objects": ()})
+    for number, shot in enumerate(stored.shots):
+        for result in (finished if shot in shots else stored).read(clip.frames_at(shot)):
+            yield result.copy_with(shot=number, **fields)
+
+
+def _journal_settings(stored: StoredResults, shots: Mapping[range, CorrectedFrames]) -> dict[str, Any]:
+    """What decides the results of a correction."""
+    masks = {index: crc32(frame.ids.tobytes()) for frames in shots.values() for index, frame in frames.items()}
+    return {"summary": crc32(json.dumps(stored.summary).encode()), "masks": masks}
 
 
 def _networks(stored: StoredResults) -> Networks:
@@ -185,17 +240,31 @@ def _networks(stored: StoredResults) -> Networks:
     return Networks(options, stored.device, free_weights=stored.free_weights)
 
 
-def _given_masks(stored: StoredResults, shot: range, edited: Set[int], corrected: Set[int]) -> Masks:
-    """Object IDs of the *corrected* frames in a *shot*, with what the user has just removed."""
+def _corrected_frames(stored: StoredResults, shot: range, edited: Set[int], corrected: Set[int]) -> CorrectedFrames:
+    """The *corrected* frames of a *shot*, with what the user has just changed."""
     times = [round(frame.time, 3) for frame in stored.clip.frames_at([shot[0], shot[-1]])]
     main_id = np.uint16(_main_object(stored.summary, times[0], times[-1]))
     given = stored.read(stored.clip.frames_at(corrected & {*shot}))
     masks = {item.index: main_id * item.mask if item.ids is None else item.ids for item in given}
+    frames = {index: CorrectedFrame(ids, _stored_mend(stored, index)) for index, ids in masks.items()}
     unchanged = sorted((stored.mask_files.keys() & shot) - corrected)
     for index in masks.keys() & edited if unchanged else ():
-        _, nearest = stored.mask_files[min(unchanged, key=lambda other: abs(other - index))]
-        masks[index] = with_removed(masks[index], read_stored_mask(nearest))
-    return masks
+        # The edit has overwritten the old mask, so the nearest one stands for it.
+        (before,) = stored.read(stored.clip.frames_at([min(unchanged, key=lambda other: abs(other - index))]))
+        ids, mend = frames[index]
+        changed = wide_parts((ids > 0) != before.mask, SETTINGS.rim)
+        frames[index] = CorrectedFrame(with_removed(ids, before.mask), mend | changed)
+    return frames
+
+
+def _stored_mend(stored: StoredResults, index: int) -> Mask:
+    """The pixels (H,W) of a frame that earlier corrections have changed."""
+    size, where = (stored.clip.height, stored.clip.width), f"the mends in {stored.folder / SUMMARY}"
+    code = check_schema(stored.summary.get("mends", {}), where, dict[str, dict[str, Any]]).get(str(index))
+    try:
+        return decode_rle(code, *size) if code else np.zeros(size, bool)
+    except ValueError as error:
+        raise GsanetError(f"one of {where} is damaged: {error}") from None
 
 
 def _main_object(summary: Mapping[str, Any], start: float, end: float) -> int:

@@ -102,7 +102,7 @@ class Journal:
         """The state after the last valid record, and the position of its end. The *clip* gets the stored warnings."""
         record, highest_id, sightings = None, 0, []
         with self._path.open("rb") as file:
-            for record in _all_records(file):
+            for record in all_records(file):
                 for warning in record.values["warnings"]:
                     clip.add_warning(warning)
                 for item in record.objects:
@@ -120,13 +120,13 @@ class Journal:
 
     def _read(self, index: int) -> FrameResult:
         with self._path.open("rb") as file:
-            return next(islice(_all_records(file), index, None)).result()
+            return next(islice(all_records(file), index, None)).result()
 
     def _replay(self, clip: Clip, count: int, fields: Mapping[str, Any], rest: Results) -> Results:
         """Yields *count* stored results with these *fields*, and then the *rest*."""
         done = 0
         with self._path.open("rb") as file:
-            for frame, record in zip(islice(clip, count), _all_records(file), strict=False):
+            for frame, record in zip(islice(clip, count), all_records(file), strict=False):
                 yield record.result(frame).copy_with(**fields)
                 done += 1
         if done < count:
@@ -141,7 +141,7 @@ class Journal:
                 for result in results:
                     new = [line.removeprefix(f"{clip.path or clip.name}: ") for line in clip.warnings[stored_warnings:]]
                     stored_warnings += len(new)
-                    file = file or stack.enter_context(self._append(end))
+                    file = file or stack.enter_context(self.open(end))
                     file.write(encode_record(result, new))
                     file.flush()  # a killed process flushes nothing
                     yield result
@@ -151,14 +151,15 @@ class Journal:
             raise
 
     @contextmanager
-    def _append(self, end: int) -> Iterator[BinaryIO]:
+    def open(self, end: int) -> Iterator[BinaryIO]:
+        """Opens the file to read records, and to append some from the position *end*. 0 starts a new file."""
         if end:
             os.truncate(self._path, end)
         else:
             header = json.dumps({**self._settings, "format": FORMAT}, sort_keys=True)
             with atomic_write(self._path, durable=True) as new:
                 new.write_bytes(_SIGNATURE + header.encode() + b"\n")
-        with self._path.open("ab") as file:
+        with self._path.open("a+b") as file:
             yield file
 
 
@@ -167,5 +168,6 @@ def _read_header(file: BinaryIO) -> bytes:
     return file.readline()
 
 
-def _all_records(file: BinaryIO) -> Iterator[Record]:
+def all_records(file: BinaryIO) -> Iterator[Record]:
+    """Yields the valid records in the *file* of a journal."""
     return read_records(file, len(_SIGNATURE) + len(_read_header(file)))

@@ -7,6 +7,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from functools import cached_property
+from itertools import pairwise, starmap
 from pathlib import Path, PureWindowsPath
 from typing import Any
 
@@ -190,6 +191,11 @@ class StoredResults:
             return [shot.start for shot in find_shots(self.clip, Options().flow_size) if shot.start]
         indices = (self.clip.index_of(shot["first_frame"]) for shot in self.summary.get("shots", ())[1:])
         return [index for index in indices if index]
+
+    @property
+    def shots(self) -> list[range]:
+        """The frame indices of each shot."""
+        return [*starmap(range, pairwise([0, *self.cuts, self.clip.length or 0]))]
 
     def _shot_at(self, index: int) -> int:
         return bisect_right(self.cuts, index)

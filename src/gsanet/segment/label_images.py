@@ -19,6 +19,11 @@ def visible_ids(ids: NDArray[np.integer]) -> list[int]:
     return [id for id in np.flatnonzero(np.bincount(ids.ravel())).tolist() if id]
 
 
+def most_common_id(ids: NDArray[np.integer]) -> int:
+    """The ID that most of some pixels have. It is 0 only if all of them are background."""
+    return int(np.bincount(ids[ids > 0], minlength=1).argmax())
+
+
 def nearest_label(labels: Ids) -> Ids:
     """For each pixel (H,W) the nearest label that is not 0. At least one pixel must have a label."""
     _, regions = cv2.distanceTransformWithLabels(

@@ -141,11 +141,11 @@ class EngineSettings:
     same_given: float = 0.5
     """Two given masks of one frame with at least this intersection over union show the same object."""
 
-    # Corrections on the page
+    # Corrections
     rim: float = 0.006
     """Width by which two outlines of the same object may differ, relative to the frame."""
     coarse_rim: float = 0.01
-    """The same if one outline is that of a detection."""
+    """The same if one outline is that of a detection or of a stroke."""
     changed_part: float = 0.02
     """Minimum area of a changed part that is followed, relative to the largest one."""
     jump: float = 0.1

@@ -9,18 +9,11 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from gsanet.flow.dis import DISFlow
-from gsanet.flow.warping import warp
+from gsanet.results.mends import Mend
 from gsanet.segment.label_images import Ids, visible_ids
 from gsanet.segment.settings import SETTINGS
-from gsanet.serve.strokes import Painted
-from gsanet.utils.masks import distance_to, large_components, object_mask, overlapping_components, wide_parts
-from gsanet.utils.types import ImageArray
+from gsanet.utils.masks import distance_to, large_components, overlapping_components, wide_parts
 from gsanet.video.images.io import Mask
-from gsanet.video.resize import limit_size, resize
-
-_FLOW_SIDE = 640
-"""Maximum long side of the frames whose optical flow moves strokes."""
 
 
 @dataclass
@@ -61,17 +54,11 @@ class _Change:
 class ClickedChanges:
     """Tracks the changes between the object IDs (h,w) *before* and *after* the clicks, in one direction of time.
 
-    Args:
-        painted: by the strokes of this correction. Errors come and go, such as holes in dark clothes. So a stroke also
-            counts where its own frame was right.
-
     Attributes:
         removed: IDs of the objects that are gone.
     """
 
-    def __init__(self, before: Ids, after: Ids, painted: Painted | None = None) -> None:
-        self._strokes = [limit_size(mask.astype(np.float32), _FLOW_SIDE) for mask in painted or ()]
-        self._last_image: ImageArray | None = None
+    def __init__(self, before: Ids, after: Ids) -> None:
         old_ids, new_ids = {*visible_ids(before)}, {*visible_ids(after)}
         added, self.removed = [*(new_ids - old_ids)], [*(old_ids - new_ids)]
         self._changes = [_Change(True, id, int((after == id).sum()), after == id) for id in added]
@@ -81,28 +68,24 @@ class ClickedChanges:
             for part in large_components(parts, SETTINGS.changed_part):
                 self._changes.append(_Change(adds, 0, int(part.sum()), part))
 
-    def move_strokes(self, image: ImageArray) -> None:
-        """Moves the strokes along the optical flow to the next *image* (H,W,3). The first one is the clicked frame."""
-        if not self._strokes:
-            return
-        image = limit_size(image, _FLOW_SIDE)
-        if self._last_image is not None:
-            flow = DISFlow()(image, self._last_image)
-            self._strokes = [warp(own, flow) for own in self._strokes]
-        self._last_image = image
-
-    def regions(self, old: Ids, new: Ids, *, in_other_shot: bool = False) -> tuple[Mask, Mask]:
+    def regions(
+        self, old: Ids, new: Ids, mend: Mend | None = None, *, in_other_shot: bool = False
+    ) -> tuple[Mask, Mask]:
         """Where the next frame may gain pixels, and where it may lose some. Both (h,w) include the soft border.
 
         Only whole objects change *in_other_shot*. The place of a part means nothing there.
+
+        Args:
+            mend: in this frame. Errors come and go, such as holes in dark clothes. So a stroke also counts where its
+                own frame was right.
         """
         gained, lost = np.zeros(old.shape, bool), np.isin(old, self.removed) & (new == 0)
         for change in self._changes:
             if change.id or not in_other_shot:
                 region = gained if change.adds else lost
                 region |= change.find(old, new)
-        if self._strokes and not in_other_shot:
-            kept, removed = (object_mask(resize(own, old.shape[:2])) for own in self._strokes)
+        if mend and not in_other_shot:
+            kept, removed = mend
             gained |= _extended(kept, _difference(old, new, adds=True))
             lost |= _extended(removed, _difference(old, new, adds=False))
         reach = max(2, 2 * SETTINGS.rim * old.shape[1])

@@ -1,6 +1,5 @@
 """Corrects the mask of one frame by clicks and strokes, while the client waits."""
 
-from collections.abc import Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache
 from multiprocessing.connection import Connection
@@ -10,22 +9,19 @@ from typing import Any
 import numpy as np
 
 from gsanet.runtime.load import resolve_device
-from gsanet.segment.label_images import Ids
 from gsanet.segment.networks.detector import Kind
 from gsanet.segment.networks.load import Networks
-from gsanet.segment.networks.tracker import FULL_FRAME, Click, FrameFeatures, Tracker, box_around
+from gsanet.segment.networks.tracker import FULL_FRAME, FrameFeatures, Tracker, box_around
 from gsanet.segment.options import Options
-from gsanet.segment.prompts.clicks import apply_clicks
 from gsanet.segment.result import result_from_masks
-from gsanet.segment.settings import SETTINGS
 from gsanet.serve.answers import AnsweringProcess
 from gsanet.serve.correction_options import Correction
 from gsanet.serve.job import ServedJob
+from gsanet.serve.marks import corrected_ids
 from gsanet.serve.previews import PreviewFrame, decode_ids, encode_mask, read_mask
-from gsanet.serve.strokes import paint, painted_pixels
-from gsanet.serve.things import list_things, segment_things, thing_at
+from gsanet.serve.strokes import marks_in_frame, painted_pixels
+from gsanet.serve.things import list_things, segment_things
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.masks import distance_to, large_components, overlapping_components, wide_parts
 from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip, Frame
 from gsanet.video.images.io import Mask
@@ -71,8 +67,7 @@ class ClickedMasks(AnsweringProcess):
         Raises:
             RequestError: 422, the frame cannot be read, or the network finds no object at the clicks.
         """
-        index = job.views.index(frame)
-        earlier = tuple(step for own, step in job.corrections_from() if own == index)
+        earlier = marks_in_frame(job.corrections_from(), job.views.index(frame))
         return bytes(self._answer((job.folder, job.clip, frame, correction, earlier, job.free_weights)))
 
     def things(self, job: ServedJob, frame: PreviewFrame) -> Any:
@@ -117,7 +112,7 @@ def answer_clicks(pipe: Connection, device: str, free_weights: bool = False) -> 
                 pipe.send("no object was found there: choose a point in its middle")
                 continue
             result = result_from_masks(frame, (corrected > 0).astype(np.float32), corrected)
-            result.painted = painted_pixels([*earlier, correction], features.size).covered
+            result.painted = painted_pixels([*earlier, *correction.all_marks], features.size)
             pipe.send(encode_mask(result.copy_with(from_user=True, **models[is_free].matting_fields)))
             features.crop(box_around([(ids > 0).astype(np.float32)], [], features.size))  # for the next click
         except (GsanetError, OSError):
@@ -129,48 +124,3 @@ def features_for_clicks(network: Tracker, image: ImageArray) -> FrameFeatures:
     features = FrameFeatures(network.unquantized(), image, _CLICK_SIDE, _MIN_SHARE)
     features.encode(FULL_FRAME)
     return features
-
-
-def corrected_ids(frame: FrameFeatures, ids: Ids, correction: Correction, earlier: Sequence[Correction] = ()) -> Ids:
-    """The object IDs (H,W) of a *frame* after a correction. The strokes of its *earlier* corrections hold.
-
-    Strokes come before clicks. So a stroke can cut off a part, which a click then removes.
-    """
-    if correction.objects is not None:
-        ids = np.where(np.isin(ids, correction.objects), ids, np.uint16(0))
-    if correction.replace and correction.hint:
-        return paint(_clicked_ids(frame, ids, correction), correction.strokes)
-    ids = paint(ids, correction.strokes, correction.object)
-    painted = painted_pixels([*earlier, correction], frame.size)
-    return np.where(painted.covered, ids, _clicked_ids(frame, ids, correction))
-
-
-def _clicked_ids(frame: FrameFeatures, ids: Ids, correction: Correction) -> Ids:
-    """The object IDs (H,W) of a *frame* after the clicks of a correction."""
-    clicks = [Click(*point) for point in correction.hint]
-    clicks += [Click(*point, on_object=False) for point in correction.exclude if clicks or ids.any()]
-    if not correction.whole:
-        clicked = apply_clicks(frame, ids, clicks, replace=correction.replace)
-        if correction.object and not correction.replace:
-            return np.where((clicked > 0) & (ids == 0), np.uint16(correction.object), clicked)
-        return clicked if correction.replace or not ids.any() else _with_new_objects(clicked, ids)
-    ids = ids * np.uint16(not correction.replace)
-    for click in clicks:
-        if (mask := thing_at(frame, click.pixel(ids.shape))) is None:
-            continue
-        if not click.on_object:  # thin remains of its border go with it
-            is_far = distance_to(mask) > SETTINGS.removed_width * ids.shape[1]
-            stays = wide_parts((ids > 0) & ~mask, SETTINGS.coarse_rim) | is_far
-            ids = np.where(stays, ids, np.uint16(0))
-        elif 2 * np.count_nonzero(ids[mask]) < mask.sum():
-            ids = np.where(mask, np.uint16(correction.object or ids.max() + 1), ids)
-    return ids
-
-
-def _with_new_objects(ids: Ids, before: Ids) -> Ids:
-    """The *ids* (H,W) with a new one for each added region that touches no object. It is then followed by itself."""
-    ids, last = ids.copy(), int(before.max())
-    separate = (ids > 0) & ~overlapping_components(ids > 0, before > 0)
-    for id, region in enumerate(large_components(separate, 0), last + 1):
-        ids[region] = id
-    return ids

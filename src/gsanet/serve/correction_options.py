@@ -11,6 +11,8 @@ from gsanet.utils.config import NonNegativeFloat, config_dataclass
 Point = tuple[NonNegativeFloat, NonNegativeFloat]
 Points = Annotated[tuple[Point, ...], Field(max_length=100)]
 
+_MAX_CLICKS = 200
+
 _MAX_STROKE_POINTS = 5000
 """Maximum number of points in all strokes of one correction."""
 
@@ -28,6 +30,24 @@ class Stroke:
 
 
 @config_dataclass
+class Mark:
+    """A click, or a stroke of a round brush."""
+
+    points: Annotated[tuple[Point, ...], Field(min_length=1)]
+    """Its points `[x, y]`, in pixels of the frame. A click has one."""
+    width: Annotated[float, Field(ge=0, le=4000)] = 0
+    """Diameter of the brush in pixels; 0 for a click."""
+    keep: bool = True
+    """Whether it only adds pixels to the mask. Otherwise, it only removes some."""
+    fill: bool = False
+    """Whether a stroke also changes what it encloses: alone, with the mask's outline, or with the frame's border."""
+
+    def __post_init__(self) -> None:
+        if not self.width and (len(self.points) > 1 or self.fill):
+            raise ValueError("width must be above 0 for a stroke: a click has one point, and fills nothing")
+
+
+@config_dataclass
 class Correction:
     """Options of ``POST /v1/jobs/{id}/masks``: a correction of one frame."""
 
@@ -40,24 +60,40 @@ class Correction:
     objects: ObjectIds | None = None
     """IDs of the objects to keep; all if missing."""
     replace: bool = False
-    """Whether `hint` shows another object, which replaces the objects and their corrections."""
+    """Whether the clicks show another object, which replaces the objects and their corrections."""
     whole: bool = False
     """Whether each point adds or removes the whole thing at it (`POST /v1/jobs/{id}/things`)."""
     object: Annotated[int, Field(ge=0, lt=65_535)] | None = None
-    """ID of the object that gains what `hint` and `strokes` add. With 0, a separate region is a new object. If
+    """ID of the object that gains what the correction adds. With 0, a separate region is a new object. If
     missing, such a region gets a new ID, and stays wherever `objects` keeps the nearest object."""
     strokes: tuple[Stroke, ...] = ()
     """Lines of a brush, such as `{"points": [[10, 20], [40, 20]], "width": 8, "keep": false}`, with at most 5000 points
     in all. They hold exactly in this frame. A later one covers an earlier one."""
+    marks: tuple[Mark, ...] = ()
+    """Clicks and strokes in the order in which they apply, such as `{"points": [[10, 20]], "keep": false}`. They come
+    after `strokes`, `hint` and `exclude`."""
 
     def __post_init__(self) -> None:
-        if sum(len(stroke.points) for stroke in self.strokes) > _MAX_STROKE_POINTS:
+        if sum(len(mark.points) for mark in self.all_marks if mark.width) > _MAX_STROKE_POINTS:
             raise ValueError(f"strokes must hold at most {_MAX_STROKE_POINTS} points: apply some of them first")
+        if sum(not mark.width for mark in self.marks) > _MAX_CLICKS:
+            raise ValueError(f"marks must hold at most {_MAX_CLICKS} clicks: apply some of them first")
+
+    @property
+    def all_marks(self) -> list[Mark]:
+        """The clicks and strokes of all options. Where two disagree, the later one holds."""
+        clicks = [Mark((point,)) for point in self.hint] + [Mark((point,), keep=False) for point in self.exclude]
+        return [*clicks, *(Mark(stroke.points, stroke.width, stroke.keep) for stroke in self.strokes), *self.marks]
 
     @property
     def points(self) -> tuple[tuple[float, float], ...]:
         """All places that the user has marked. They must be in the frame."""
-        return (*self.hint, *self.exclude, *(point for stroke in self.strokes for point in stroke.points))
+        return tuple(point for mark in self.all_marks for point in mark.points)
+
+    @property
+    def shows_other_object(self) -> bool:
+        """Whether a click chooses an object that replaces all others."""
+        return self.replace and any(mark.keep and not mark.width for mark in self.all_marks)
 
 
 @config_dataclass
@@ -70,3 +106,6 @@ class Corrections(Correction):
     """Preset of the new job; that of the corrected job if missing."""
     keep_earlier: bool = False
     """Whether the points hold only from their frame on. Earlier frames then keep their masks."""
+    commercial: bool = False
+    """Whether to cut out the clip again with the model `free`, and to repeat all its clicks and strokes. The request
+    may choose `objects`, and has no points."""

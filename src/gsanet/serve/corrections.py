@@ -1,140 +1,143 @@
 """Applies corrections to the masks of a preview, from each clicked frame outward."""
 
-from collections.abc import Callable, Generator
-from contextlib import ExitStack, closing
+from collections.abc import Callable, Generator, Iterable
+from contextlib import closing
 from dataclasses import replace
-from heapq import merge
+from functools import partial
 from pathlib import Path
 
 import numpy as np
 
 from gsanet.results.corrector import Corrector
-from gsanet.results.two_passes import Results
-from gsanet.segment import FrameResult, Segmenter
+from gsanet.results.mends import CorrectedFrame, masks_of, with_mends
+from gsanet.results.two_passes import Progress, Results
+from gsanet.segment import FrameResult
 from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.label_images import Ids, nearest_label, visible_ids
+from gsanet.segment.networks.load import Networks
 from gsanet.segment.object_choice import ALL
 from gsanet.segment.prompts.follow import follow_objects
 from gsanet.segment.prompts.guidance import shots_with
 from gsanet.segment.prompts.user_prompts import OTHER, with_removed
-from gsanet.segment.result import result_from_masks
-from gsanet.serve.changes import ClickedChanges
-from gsanet.serve.clicks import corrected_ids, features_for_clicks
+from gsanet.serve.clicks import features_for_clicks
 from gsanet.serve.corrected_masks import read_corrected, write_corrected
 from gsanet.serve.correction_options import Correction
 from gsanet.serve.drafts import Drafts
 from gsanet.serve.job import AFTER, BEFORE, EARLIER_MASKS, MASKS, ServedJob
-from gsanet.serve.previews import decode_ids, decode_mask, mask_size
-from gsanet.serve.strokes import painted_in_frame, painted_pixels
+from gsanet.serve.local_correction import LocalCorrection
+from gsanet.serve.marks import corrected_ids, kept_objects
+from gsanet.serve.previews import decode_ids
+from gsanet.serve.repeated_corrections import repeated_corrections
+from gsanet.serve.strokes import marks_in_frame, painted_in_frame, painted_pixels
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.masks import object_mask
-from gsanet.video.clip import Clip, Frame
+from gsanet.video.clip import Clip
 from gsanet.video.images.io import Mask
-from gsanet.video.resize import resize, resize_mask
-
-_QUIET_SECONDS = 2.0
-"""A corrected part is followed until the old masks have been right for this time."""
 
 
 class JobCorrections:
     """Applies the new corrections of a *job* to its *drafts*, one after the other.
 
-    Frames without a change keep their images and mattes.
+    Frames without a change keep their images and mattes. :data:`MASKS` always fits the drafts, so the job may stop.
 
-    Attributes:
-        parts: the new entries of :attr:`ServedJob.parts`.
-        has_left_shots: whether the drafts lack shots that no correction reaches. Their source was unfinished.
+    Args:
+        on_start: called as each correction begins, with its new entries of :attr:`ServedJob.parts`.
     """
 
-    def __init__(self, segmenter: Segmenter, clip: Clip, job: ServedJob, drafts: Drafts) -> None:
-        self._clip, self._job, self._drafts = clip, job, drafts
-        self._corrector = Corrector(clip, segmenter.networks, drafts)
+    def __init__(
+        self,
+        networks: Networks,
+        clip: Clip,
+        job: ServedJob,
+        drafts: Drafts,
+        on_start: Callable[[dict[int, int]], object],
+    ) -> None:
+        self._networks = networks.with_options(object=None, hint=None, exclude=None)
+        self._clip, self._job, self._drafts, self._on_start = clip, job, drafts, on_start
         self._size, self._length = (clip.height, clip.width), clip.length or 0
-        self.parts: dict[int, int] = {}
-        self.has_left_shots = False
-        self._masks = read_corrected(Path(EARLIER_MASKS)) if job.applied else {}
+        self._corrected = read_corrected(Path(EARLIER_MASKS)) if job.applied else {}
         self._steps = job.corrections[: job.applied]
         """The corrections so far, with the running one."""
 
-    def run(self, progress: Callable[[int, int | None], None]) -> None:
-        """Applies the corrections. The object IDs (H,W) of each corrected frame are stored for the next job.
+    def run(self, progress: Progress) -> None:
+        """Applies the corrections.
 
         Raises:
             GsanetError: no object is left.
         """
-        steps = self._job.corrections[self._job.applied :]
-        for number, (index, step) in enumerate(steps):
-            if number:
-                step = replace(step, objects=None, replace=False)
+        count = len(self._job.corrections) - self._job.applied
+        for number, (index, step) in enumerate(self._new_steps()):
+            if number or not Path(AFTER).exists():
                 (frame,) = self._clip.frames_at([index])
-                before = self._stored_ids(index)
-                features = features_for_clicks(self._corrector.networks.tracker, frame.image)
-                after = corrected_ids(features, before, step, [earlier for own, earlier in self._steps if own == index])
+                before = self._drafts.ids(index, self._size)
+                features = features_for_clicks(self._networks.tracker, frame.image)
+                after = corrected_ids(features, before, step, marks_in_frame(self._steps, index))
             else:  # the mask that the client has seen
                 before, after = (decode_ids(Path(name).read_bytes(), self._size) for name in (BEFORE, AFTER))
-            self._steps.append((index, step))
-            for done in self._apply(index, step, before, after):
-                progress(max(1, (number * self._length + done) // len(steps)), self._length)
-        if steps and not any(map(np.any, self._masks.values())):
+            with closing(self._apply(index, step, before, after)) as finished:
+                for done, _ in enumerate(finished, number * self._length + 1):
+                    progress(min(max(1, done // count), self._length), self._length)
+        if count and not any(frame.ids.any() for frame in self._corrected.values()):
             remaining = next((index for index, view in self._drafts.views.items() if view.boxes), None)
             if remaining is None:
                 raise GsanetError("the correction leaves no object: undo it, and also click what should stay")
-            self._masks[remaining] = self._stored_ids(remaining)  # a later run needs an object to follow
-        write_corrected(Path(MASKS), self._masks)
+            self._hold(remaining)  # a later run needs an object to follow
+        write_corrected(Path(MASKS), self._corrected)
 
     def segment_again(self) -> Results:
         """New results of the whole clip. Shots without a correction get their subjects, unless objects were chosen."""
-        options, networks = self._job.request.options, self._corrector.networks.with_options(object=ALL)
-        parts = None if self._job.has_chosen_objects else shots_with(self._masks, self._clip, options)
-        with closing(follow_objects(self._clip, self._masks, networks, parts=parts)) as results:
+        clip, options, masks = self._clip, self._job.request.options, masks_of(self._corrected)
+        parts = None if self._job.has_chosen_objects else shots_with(masks, clip, options)
+        followed = follow_objects(clip, masks, self._networks.with_options(object=ALL), parts=parts)
+        with closing(with_mends(followed, clip, self._corrected)) as results:
             for result in results:
                 yield result.copy_with(painted=self._painted(result.index))
 
+    def _new_steps(self) -> Iterable[tuple[int, Correction]]:
+        if self._job.replaced_views:
+            return repeated_corrections(self._job, self._drafts)
+        steps = self._job.corrections[self._job.applied :]
+        return steps[:1] + [(index, replace(step, objects=None, replace=False)) for index, step in steps[1:]]
+
     def _apply(self, index: int, step: Correction, before: Ids, after: Ids) -> Generator[int, None, None]:
-        """Applies one correction, to the nearest frames first. Yields the number of finished frames."""
+        """Applies one correction. Yields the index of each finished frame."""
+        parts = {}
         if before.any() and not step.replace:
             after = after if step.object else self._with_unused_ids(after, before)
             if step.object is None and not step.whole:
-                self.parts |= _nearest_objects(after, before)
-        self._masks[index] = self._with_removed(index, after, (before > 0) | (self._masks.get(index, before) > 0))
-        ranges = [range(index, self._length)]
-        if index and self._job.keep_earlier:
-            self._masks.setdefault(index - 1, self._stored_ids(index - 1))  # for a later run of the whole clip
-        elif index:
-            ranges.append(range(index, -1, -1))
-        with ExitStack() as stack:
-            directions = [stack.enter_context(closing(self._follow(own, step, before, after))) for own in ranges]
-            for done, _ in enumerate(merge(*directions), 1):
-                yield min(done, self._length)
-        self._masks = {
-            own: self._with_removed(own, self._stored_ids(own), mask > 0) for own, mask in self._masks.items()
-        }
-
-    def _follow(self, indices: range, step: Correction, before: Ids, after: Ids) -> Generator[int, None, None]:
-        """Corrects the frames with these *indices*, from the clicked one on. Yields the distance of each from it."""
-        clicked = last_change = indices[0]
-        masks, changes = {clicked: self._masks[clicked]}, None
+                parts = _nearest_objects(after, before)
+        self._steps.append((index, step))
+        first = index if self._job.keep_earlier else 0
+        if first:
+            self._hold(first - 1)  # for a later run of the whole clip
+        self._add_corrected(index, after, before > 0, _mend(step, before, after))
+        self._on_start(parts)
+        corrected, limit = {index: self._corrected[index]}, None
         if step.points and not step.replace:
-            strokes = painted_pixels([step], self._size) if step.strokes else None
-            changes = ClickedChanges(_reduced(_only_kept(before, step)), _reduced(after), strokes)
+            limit = partial(LocalCorrection, self._drafts, step, before, after, self._painted)
         else:  # all masks are new, and earlier corrections must hold in them
-            for index in self._masks.keys() & indices[1:]:
-                masks[index] = self._with_removed(index, _only_kept(self._masks[index], step), self._masks[index] > 0)
-        may_stop = changes and not changes.has_whole_objects and step.objects is None
-        for result in self._corrector.follow(indices, masks):
-            stored, is_clicked = self._drafts.mask(result.index), result.index == clicked
-            if changes and result.shot and not stored:
-                self.has_left_shots = True
-                return
-            painted = self._painted(result.index)
-            new = _merged(result, stored, changes, step, painted, is_clicked) if changes and stored else result
-            if new is not None and (not is_clicked or indices.step > 0):
-                self._drafts.put(result.index, new.copy_with(painted=painted), is_partial=new is not result)
-                last_change = result.index
-            yield abs(result.index - clicked)
-            is_quiet = abs(result.index - last_change) > _QUIET_SECONDS * self._clip.fps
-            if may_stop and is_quiet and indices[-1] in self._drafts.views:
-                return
+            for other, (ids, mend) in self._corrected.items():
+                kept = self._with_removed(other, kept_objects(ids, step), ids > 0)
+                corrected.setdefault(other, CorrectedFrame(kept, mend))
+        store = partial(self._store, is_partial=limit is not None)
+        corrector = Corrector(self._clip, self._networks, self._drafts.probability, store)
+        yield from corrector.correct(range(first, self._length), index, corrected, limit)
+
+    def _store(self, result: FrameResult, *, is_partial: bool) -> None:
+        self._drafts.put(result.copy_with(painted=self._painted(result.index)), is_partial=is_partial)
+        if result.index in self._corrected:
+            self._hold(result.index)
+
+    def _hold(self, index: int) -> None:
+        """Lets later runs keep the present mask of a frame."""
+        nothing = np.zeros(self._size, bool)
+        self._add_corrected(index, self._drafts.ids(index, self._size), nothing, nothing)
+
+    def _add_corrected(self, index: int, ids: Ids, before: Mask, mend: Mask) -> None:
+        """Stores the new *ids* of a frame. What its earlier corrections have removed and mended stays marked."""
+        if earlier := self._corrected.get(index):
+            before, mend = before | (earlier.ids > 0), mend | earlier.mend
+        self._corrected[index] = CorrectedFrame(self._with_removed(index, ids, before), mend)
+        write_corrected(Path(MASKS), self._corrected)
 
     def _with_removed(self, index: int, ids: Ids, before: Mask) -> Ids:
         """As :func:`with_removed`, for a frame. The parts that its strokes have removed may have any width."""
@@ -144,10 +147,6 @@ class JobCorrections:
 
     def _painted(self, index: int) -> Mask | None:
         return painted_in_frame(self._steps, index, self._size)
-
-    def _stored_ids(self, index: int) -> Ids:
-        png = self._drafts.mask(index)
-        return decode_ids(png, self._size) if png else np.zeros(self._size, np.uint16)
 
     def _with_unused_ids(self, after: Ids, before: Ids) -> Ids:
         """The IDs *after* clicks. Added objects get IDs that no other frame has."""
@@ -159,40 +158,10 @@ class JobCorrections:
         return table[after]
 
 
-def _merged(
-    followed: FrameResult,
-    stored: bytes,
-    changes: ClickedChanges,
-    step: Correction,
-    painted: Mask | None,
-    is_clicked: bool,
-) -> FrameResult | None:
-    """The *stored* mask of a frame with the clicked *changes* of the *followed* one. None if it stays as it is.
-
-    Changes from other frames leave the *painted* pixels (H,W) alone, unless they remove the whole object.
-    """
-    assert followed.ids is not None
-    new_ids = _reduced(followed.ids)
-    old, nearest = decode_mask(stored)
-    changes.move_strokes(followed.image)
-    gained, lost = changes.regions(
-        _only_kept(nearest.clip(1) * object_mask(old), step), new_ids, in_other_shot=followed.shot > 0
-    )
-    new = resize(followed.low_res_probability, new_ids.shape[:2])
-    kept = old if step.objects is None else old * np.isin(nearest, step.objects)
-    probability = np.where((gained & (new > kept)) | (lost & (new < kept)), new, kept)
-    if is_clicked:  # this frame has every change that the client has seen
-        probability = np.where(object_mask(probability) == (new_ids > 0), probability, new)
-    if painted is not None:
-        is_held = resize(painted.astype(np.float32), new_ids.shape[:2]) > 0
-        probability = np.where(is_held, new if is_clicked else kept * ~np.isin(nearest, changes.removed), probability)
-    ids = np.where((new_ids > 0) & ~object_mask(kept), new_ids, nearest.clip(1))
-    if not (is_clicked and step.strokes) and np.array_equal(ids * object_mask(probability), nearest * object_mask(old)):
-        return None
-    if (labels := ids * object_mask(probability)).any():
-        ids = nearest_label(labels)
-    frame = Frame(followed.index, followed.time, followed.name, followed.image)
-    return result_from_masks(frame, probability, ids).copy_with(predicted_iou=followed.predicted_iou)
+def _mend(step: Correction, before: Ids, after: Ids) -> Mask:
+    """The pixels (H,W) that a correction has painted, and the parts that it has changed. Whole objects need no mend."""
+    parts = ((before > 0) != (after > 0)) & np.isin(np.maximum(before, after), np.intersect1d(before, after))
+    return (parts & (not step.replace)) | painted_pixels(step.all_marks, after.shape[:2])
 
 
 def _nearest_objects(after: Ids, before: Ids) -> dict[int, int]:
@@ -200,12 +169,3 @@ def _nearest_objects(after: Ids, before: Ids) -> dict[int, int]:
     kept = before * (after > 0)
     added = {*visible_ids(after)} - {*visible_ids(before)} if kept.any() else ()
     return {id: int(np.bincount(nearest_label(kept)[after == id]).argmax()) for id in added}
-
-
-def _only_kept(ids: Ids, step: Correction) -> Ids:
-    return ids if step.objects is None else ids * np.isin(ids, step.objects)
-
-
-def _reduced(ids: Ids) -> Ids:
-    """Object IDs (H,W) at the size of a stored mask."""
-    return resize_mask(ids, mask_size(ids.shape[:2]))

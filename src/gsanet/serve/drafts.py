@@ -1,19 +1,25 @@
 """Preview of a running correction, whose frames change in any order."""
 
 import shutil
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
+from contextlib import closing
 from pathlib import Path
 
+import numpy as np
+
+from gsanet.results.two_passes import Results
 from gsanet.segment import FrameResult
+from gsanet.segment.label_images import Ids
 from gsanet.serve.job import DRAFTS, EARLIER_PREVIEW, ServedJob
-from gsanet.serve.previews import PREVIEW, PreviewFrame, decode_mask, read_mask, write_frame
+from gsanet.serve.previews import PreviewFrame, decode_ids, decode_mask, read_mask, write_frame
 from gsanet.utils.types import ProbMap
 
 
 class Drafts:
     """Starts as a copy of the preview that *job* corrects, in the current folder.
 
-    It lacks the frames that this preview did not have yet. Jobs of earlier releases start without any.
+    It lacks the frames that this preview did not have yet. Jobs that change the model, and those of earlier releases,
+    start without any.
 
     Args:
         on_change: called with the index and the new position of each frame in :attr:`ServedJob.drafts` that changes.
@@ -22,6 +28,8 @@ class Drafts:
     def __init__(self, job: ServedJob, on_change: Callable[[int, PreviewFrame], object]) -> None:
         self._job, self._on_change = job, on_change
         self.views = dict(enumerate(job.drafts))
+        self.lacks_shots = False
+        """Whether the missing frames have shots that no correction reaches."""
         if job.drafts:
             shutil.copyfile(EARLIER_PREVIEW, DRAFTS)
 
@@ -33,21 +41,29 @@ class Drafts:
         """The map (h,w) in that file."""
         return decode_mask(png)[0] if (png := self.mask(index)) else None
 
-    def put(self, index: int, result: FrameResult, *, is_partial: bool = False) -> None:
-        """Replaces a frame. If the change *is_partial*, an unsure mask stays so: its other parts are as they were."""
-        with Path(DRAFTS).open("ab") as file:
-            new = write_frame(file, result.copy_with(**self._job.edges), self._job.total)
-        old = self.views.get(index) or self.views.get(index - 1) or new
-        self.views[index] = new._replace(shot=old.shot, is_unsure=new.is_unsure or (is_partial and old.is_unsure))
-        if index < len(self._job.drafts):
-            self._on_change(index, self.views[index])
+    def ids(self, index: int, size: tuple[int, int]) -> Ids:
+        """The object IDs of a frame at a *size* (H,W). They are all 0 if it has no mask."""
+        return decode_ids(png, size) if (png := self.mask(index)) else np.zeros(size, np.uint16)
 
-    def write_preview(self) -> Iterator[PreviewFrame]:
-        """Copies the frames to the preview file in their order, and yields their positions there."""
-        with Path(DRAFTS).open("rb") as drafts, Path(PREVIEW).open("wb") as preview:
-            for _, view in sorted(self.views.items()):
-                offset = preview.tell()
-                drafts.seek(view.offset)
-                preview.write(drafts.read(view.image_bytes + view.mask_bytes))
-                preview.flush()  # the page may read it immediately
-                yield view._replace(offset=offset)
+    def put(self, result: FrameResult, *, is_partial: bool) -> None:
+        """Replaces a frame. If the change *is_partial*, an unsure mask stays so: its other parts are as they were."""
+        index, new = result.index, self._append(result.copy_with(**self._job.edges))
+        shot = (self.views.get(index) or self.views.get(index - 1) or new).shot
+        is_unsure = new.is_unsure or (is_partial and self.views.get(index, new).is_unsure)
+        self._set(index, new._replace(shot=shot, is_unsure=is_unsure))
+
+    def replace_all(self, results: Results, progress: Callable[[int], object]) -> None:
+        """Takes the *results* of a run through the whole clip. *progress* gets the number of finished frames."""
+        with closing(results):
+            for result in results:
+                self._set(result.index, self._append(result))
+                progress(result.index + 1)
+
+    def _append(self, result: FrameResult) -> PreviewFrame:
+        with Path(DRAFTS).open("ab") as file:
+            return write_frame(file, result, self._job.total)
+
+    def _set(self, index: int, view: PreviewFrame) -> None:
+        self.views[index] = view
+        if index < len(self._job.drafts):
+            self._on_change(index, view)

@@ -17,7 +17,7 @@ from gsanet.serve.correction_options import Correction
 from gsanet.serve.finished_frames import FINISHED, read_finished
 from gsanet.serve.job_request import JobRequest, validate_request
 from gsanet.serve.preview_options import ExportOptions
-from gsanet.serve.previews import PREVIEW, PreviewFrame
+from gsanet.serve.previews import PREVIEW, PreviewFrame, copy_to_preview
 from gsanet.serve.probe import MediaInfo
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import atomic_write
@@ -80,7 +80,7 @@ class ServedJob:
     corrections: list[tuple[int, Correction]] = field(default_factory=list)
     """All corrections of the clip, the oldest first, each with the index of its frame."""
     applied: int = 0
-    """Number of corrections that come from earlier jobs."""
+    """Number of corrections that come from earlier jobs, or that have begun."""
     masks_start: float | None = None
     """Time of the frame that has the index 0 in :data:`MASKS`, if this file comes from a job of a shorter part."""
     parts: dict[int, int] = field(default_factory=dict)
@@ -91,6 +91,8 @@ class ServedJob:
     """Whether the whole clip is segmented again after the new corrections."""
     drafts: list[PreviewFrame] = field(default_factory=list)
     """Frames in :data:`DRAFTS` until a correction is over. At first, they are those of its source."""
+    replaced_views: list[PreviewFrame] = field(default_factory=list)
+    """Frames in :data:`EARLIER_PREVIEW`, until a job that repeats their corrections with another model is over."""
     free_weights: bool = False
     """Whether the job may only open the weights of the model ``free``."""
     model: str | None = None
@@ -150,6 +152,11 @@ class ServedJob:
         return self.kind == "correction" and bool(self.corrections)
 
     @property
+    def can_stop(self) -> bool:
+        """Whether the job runs or waits, and its frames are usable before its end."""
+        return self.watch and not self.over and (bool(self.drafts) or not self.applies_corrections)
+
+    @property
     def has_chosen_objects(self) -> bool:
         """Whether the user has said which objects the clip keeps. New shots then get no subjects of their own."""
         options = self.request.options
@@ -176,7 +183,8 @@ class ServedJob:
         elif kind == "draft":
             index, view = payload
             self.drafts[index] = view
-        elif kind == "parts":
+        elif kind == "correction":
+            self.applied += 1
             self.parts.update(*payload)
         elif kind == "done":
             self.warnings, self.notes, self.results = payload
@@ -193,22 +201,27 @@ class ServedJob:
 
     def stop(self, times: Sequence[float]) -> None:
         """Ends a preview with its finished frames. *times* are those of all frames of its clip."""
+        if self.applies_corrections:
+            self.views = copy_to_preview(self.folder / DRAFTS, self.drafts) if self.frames else []
+            self.corrections = self.corrections[: self.applied]
+        else:
+            self.views = read_finished(self.folder)
         with suppress(OSError):
             sync(self.folder / PREVIEW)
-        self.views = read_finished(self.folder)
         if self.views:
             following = bisect_right(times, self.views[-1].time + TOLERANCE)
             end = times[following] if following < len(times) else self.request.span.end
             self.set_part(self.views[0].time, end)
             self.frames = self.total = len(self.views)
         self.clip_info.pop("draft", None)
-        self.end("done" if self.views else "stopped")
+        self.state, self.error, self.ended = "done" if self.views else "stopped", None, time.time()
         self._store_end()
 
     def _store_end(self) -> None:
-        self.drafts = []
+        self.drafts, self.replaced_views = [], []
         self.save()
-        for name in (EARLIER_PREVIEW, DRAFTS, FINISHED):
+        # A client may still stop a failed job, to keep its finished frames.
+        for name in (EARLIER_PREVIEW, DRAFTS) if self.state == "failed" else (EARLIER_PREVIEW, DRAFTS, FINISHED):
             with suppress(OSError):  # only some kinds of jobs have them
                 (self.folder / name).unlink()
 

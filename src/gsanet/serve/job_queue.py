@@ -161,21 +161,22 @@ class JobQueue:
                 expires_in=round(self._seconds_kept(job)) if self._expires(job) else None,
                 media=job.media.kind,
                 part=(job.request.span.start, job.request.span.end),
-                can_stop=job.watch and not job.over and not job.applies_corrections,
+                can_stop=job.can_stop,
+                applies_corrections=job.applies_corrections,
                 corrections=[correction for _, correction in job.corrections],
             )
 
     def stop(self, job: ServedJob) -> None:
-        """End a job with a preview now. It keeps its finished frames.
+        """End a job with a preview now. It keeps its finished frames, also if it has failed.
 
         Raises:
-            RequestError: 409, the job applies corrections.
+            RequestError: 409, the job repeats corrections with another model.
         """
-        if job.applies_corrections and not job.over:
-            raise RequestError("a correction cannot end halfway: wait for it, or delete it", 409)
+        if not (job.can_stop or job.over):
+            raise RequestError("this correction cannot end halfway: wait for it, or delete it", 409)
         times = self.source.times(job)
         with self._lock:
-            if job.over:
+            if job.over and not (job.state == "failed" and read_finished(job.folder)):
                 return
             self._groups[job.kind].kill(job)
             job.stop(times)

@@ -6,10 +6,10 @@ from itertools import islice, zip_longest
 from pathlib import Path
 
 from gsanet.results.clip_warnings import NOTHING_FOUND, warn_of_unsure_times, with_warnings
+from gsanet.results.mends import CorrectedFrames, masks_of, with_mends
 from gsanet.results.summary import UnsureTimes
 from gsanet.results.two_passes import Progress, Results
 from gsanet.segment import FrameResult, Segmenter
-from gsanet.segment.label_images import Ids
 from gsanet.segment.motion.large_frames import clip_changed_error
 from gsanet.segment.object_choice import ALL
 from gsanet.segment.prompts.follow import follow_objects
@@ -87,13 +87,14 @@ class MissingFrames:
             yield from segmenter.stream(clip, resume=point)
             return
         # Without the corrected masks, a removed shadow grows back. The last frame may show little of an object.
-        masks = corrected or {view.index: view.ids for view in point.views.values() if view.ids is not None}
+        views = {view.index: view.ids for view in point.views.values() if view.ids is not None}
         parts = None if is_chosen else shots_with([point.last.index], clip, segmenter.options)
-        with closing(follow_objects(clip, masks, segmenter.networks, parts=parts, resume=point)) as results:
+        followed = follow_objects(clip, masks_of(corrected) or views, segmenter.networks, parts=parts, resume=point)
+        with closing(with_mends(followed, clip, corrected)) as results:
             yield from islice(results, 1, None)
 
-    def _corrected_masks(self, frames: Sequence[PreviewFrame]) -> dict[int, Ids]:
-        """The masks of the corrected ones of all finished *frames*, by their index in this order."""
+    def _corrected_masks(self, frames: Sequence[PreviewFrame]) -> CorrectedFrames:
+        """The corrected ones of all finished *frames*, by their index in this order."""
         if not self._job.corrections:
             return {}
         masks, by_time = read_corrected(Path(MASKS), self._job.added_before(frames)), sorted(frames)

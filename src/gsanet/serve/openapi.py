@@ -81,6 +81,7 @@ class JobStatus(BaseModel):
     expires_in: int | None = Field(description="Seconds until the job and its files are deleted.")
     media: Literal["image", "animation", "video"] = Field(description="Kind of the upload.")
     part: tuple[float, float | None] = Field(description="The options `start` and `end`, in seconds.")
+    applies_corrections: bool = Field(description="Whether the job changes the masks of an earlier one.")
     can_stop: bool = Field(description="Whether `stop` would end the job with its finished frames.")
     corrections: list[Correction] = Field(description="All corrections that the masks follow, the oldest first.")
 

@@ -2,6 +2,7 @@
 
 import struct
 import zlib
+from collections.abc import Iterable
 from contextlib import suppress
 from math import inf
 from pathlib import Path
@@ -19,6 +20,7 @@ from gsanet.segment.backdrop.surface import fill_in
 from gsanet.segment.label_images import nearest_label
 from gsanet.segment.matting.alpha import KeyedRegion, matte
 from gsanet.segment.matting.colors import cut_out
+from gsanet.utils.files import atomic_write
 from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ImageArray
 from gsanet.video.color.layer import Layer
@@ -98,6 +100,17 @@ def write_frame(file: BinaryIO, result: FrameResult, frames: int | None) -> Prev
         areas,
         result.shot_backdrop,
     )
+
+
+def copy_to_preview(source: Path, frames: Iterable[PreviewFrame]) -> list[PreviewFrame]:
+    """Write some *frames* of the file *source* as the preview beside it, and return their positions there."""
+    copied = []
+    with atomic_write(source.with_name(PREVIEW)) as temporary, source.open("rb") as old, temporary.open("wb") as new:
+        for frame in frames:
+            copied.append(frame._replace(offset=new.tell()))
+            old.seek(frame.offset)
+            new.write(old.read(frame.image_bytes + frame.mask_bytes))
+    return copied
 
 
 def write_sound(clip: str | Path, start: float, end: float) -> bool:

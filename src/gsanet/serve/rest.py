@@ -175,7 +175,10 @@ def create_routes(queue: JobQueue, option_help: Mapping[str, str]) -> APIRouter:
 
     @router.post("/jobs/{id}/stop", tags=["preview"])
     def stop_job(id: str) -> JobStatus:
-        """End a job now. It is `done`, and its `part` has only the finished frames. Without any, it is `stopped`."""
+        """End a job now. It is `done`, and its `part` has only the finished frames. Without any, it is `stopped`.
+
+        A correction keeps the old masks of its other frames. A failed job with finished frames becomes `done`, too.
+        """
         job = _found_preview(queue, id)
         queue.stop(job)
         return queue.status(job)

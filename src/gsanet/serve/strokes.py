@@ -1,67 +1,82 @@
 """Paints the strokes of a brush into the mask of a frame."""
 
-from collections.abc import Iterable, Sequence
-from typing import NamedTuple
+from collections.abc import Iterable
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
-from gsanet.segment.label_images import Ids, nearest_label
+from gsanet.segment.label_images import most_common_id
 from gsanet.segment.networks.tracker import Click
-from gsanet.serve.correction_options import Correction, Stroke
-from gsanet.utils.masks import overlapping_components
+from gsanet.serve.correction_options import Correction, Mark
+from gsanet.utils.masks import convex_hull, dilated, fill_holes, large_components, overlapping_components
 from gsanet.video.images.io import Mask
 
 _SHIFT = 4
 """Fractional bits of the coordinates that OpenCV draws."""
 
 
-class Painted(NamedTuple):
-    """The pixels (H,W) of a frame that strokes have decided. No network may change them."""
-
-    kept: Mask
-    removed: Mask
-
-    @property
-    def covered(self) -> Mask:
-        """The pixels of both signs."""
-        return self.kept | self.removed
+def paint(mask: Mask, stroke: Mark) -> Mask:
+    """A *mask* (H,W) after a *stroke*."""
+    covered = _covered(stroke, mask.shape)
+    if stroke.fill:
+        covered = fill_holes(covered) | _enclosed(mask != stroke.keep, covered)
+    return np.where(covered, stroke.keep, mask)
 
 
-def paint(ids: Ids, strokes: Sequence[Stroke], id: int | None = None) -> Ids:
-    """The object IDs (H,W) after *strokes*. A later stroke covers an earlier one.
-
-    Args:
-        id: of the added pixels. Without it, they join the object that they touch. The others form one new object.
-    """
-    mask = ids > 0
-    for stroke in strokes:
-        _draw(mask, stroke, stroke.keep)
-    kept, added = ids * mask, mask & (ids == 0)
-    painted = np.where(added, np.uint16(id or ids.max() + 1), kept)
-    if id or not (added.any() and kept.any()):
-        return painted
-    return np.where(overlapping_components(mask, kept > 0), nearest_label(kept), painted)
-
-
-def painted_pixels(corrections: Iterable[Correction], size: tuple[int, int]) -> Painted:
-    """The pixels under the strokes in the *corrections* of one frame with this *size* (H,W).
+def painted_pixels(marks: Iterable[Mark], size: tuple[int, int]) -> Mask:
+    """The pixels under the strokes and in their own loops, from the *marks* of one frame with this *size* (H,W).
 
     A later click on a painted region releases this region, if the click has the opposite sign.
     """
     kept, removed = np.zeros(size, bool), np.zeros(size, bool)
-    for correction in corrections:
-        kept, removed = _without_clicked(kept, correction.exclude), _without_clicked(removed, correction.hint)
-        for stroke in correction.strokes:
-            _draw(kept, stroke, stroke.keep)
-            _draw(removed, stroke, not stroke.keep)
-    return Painted(kept, removed)
+    for mark in marks:
+        if mark.width:
+            covered = fill_holes(_covered(mark, size)) if mark.fill else _covered(mark, size)
+            kept[covered], removed[covered] = mark.keep, not mark.keep
+        elif mark.keep:
+            removed = _without_clicked(removed, mark.points)
+        else:
+            kept = _without_clicked(kept, mark.points)
+    return kept | removed
+
+
+def marks_in_frame(corrections: Iterable[tuple[int, Correction]], index: int) -> tuple[Mark, ...]:
+    """The marks of a frame, from the *corrections* of its job."""
+    return tuple(mark for own, step in corrections if own == index for mark in step.all_marks)
 
 
 def painted_in_frame(corrections: Iterable[tuple[int, Correction]], index: int, size: tuple[int, int]) -> Mask | None:
-    """The covered :func:`painted_pixels` of a frame, from the *corrections* of its job. None if it has no strokes."""
-    steps = [step for own, step in corrections if own == index]
-    return painted_pixels(steps, size).covered if any(step.strokes for step in steps) else None
+    """The :func:`painted_pixels` of a frame. None if it has no strokes."""
+    marks = marks_in_frame(corrections, index)
+    return painted_pixels(marks, size) if any(mark.width for mark in marks) else None
+
+
+def _enclosed(area: Mask, line: Mask) -> Mask:
+    """The pieces of an *area* (H,W) that a *line* (H,W) encloses together with the area's outline.
+
+    A line around a held object also cuts off the table below it. So only its inner side counts: the pieces around which
+    it curves, and the one along which it runs longest.
+    """
+    pieces = _cut_off(area, line)
+    in_hull = np.bincount(pieces.ravel(), convex_hull(line).ravel())
+    is_inside = 2 * in_hull > np.bincount(pieces.ravel())
+    if np.array_equal(fill_holes(line), line):  # otherwise, its own loop is the inner side
+        is_inside[most_common_id(pieces[dilated(line, 1)])] = True
+    return is_inside[pieces] & (pieces > 0)
+
+
+def _cut_off(area: Mask, line: Mask) -> NDArray[np.int32]:
+    """Labels (H,W) of the pieces into which a *line* divides the regions of an *area*.
+
+    One piece of each region gets 0: the one with the most pixels outside the convex hull of the line. A region that
+    lies wholly in this hull, such as a hole of the mask, has no such piece.
+    """
+    _, pieces = cv2.connectedComponents((area & ~line).view(np.uint8), connectivity=4)
+    hull = convex_hull(line)
+    touched = overlapping_components(area, hull)
+    outer = [most_common_id(pieces[region & ~hull]) for region in large_components(touched, 0)]
+    return np.where(touched & ~np.isin(pieces, outer), pieces, 0)
 
 
 def _without_clicked(mask: Mask, points: Iterable[tuple[float, float]]) -> Mask:
@@ -72,9 +87,9 @@ def _without_clicked(mask: Mask, points: Iterable[tuple[float, float]]) -> Mask:
     return mask & ~overlapping_components(mask, clicked) if mask[clicked].any() else mask
 
 
-def _draw(mask: Mask, stroke: Stroke, value: bool) -> None:
-    """Sets the pixels of a *mask* (H,W) under a stroke."""
+def _covered(stroke: Mark, size: tuple[int, ...]) -> Mask:
+    """The pixels (H,W) under a stroke."""
     points = np.array([stroke.points[0], *stroke.points])  # a dot needs two points
     line = np.rint((points - 0.5) * 2**_SHIFT).astype(np.int32)  # OpenCV has the center of the first pixel at 0
     thickness = max(1, round(stroke.width) - 1)  # OpenCV also draws the pixels on the outline
-    cv2.polylines(mask.view(np.uint8), [line], False, int(value), thickness, shift=_SHIFT)
+    return cv2.polylines(np.zeros(size, np.uint8), [line], False, 1, thickness, shift=_SHIFT) > 0

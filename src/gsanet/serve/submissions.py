@@ -21,6 +21,7 @@ from gsanet.serve.uploads import EXAMPLE, UploadForm
 from gsanet.utils.config import parse_config
 from gsanet.video.images.io import SUFFIXES
 from gsanet.video.inputs.file_kinds import SUMMARY, check_not_raw
+from gsanet.weights.packaged import FREE
 
 _MAX_NAME_LENGTH = 120
 """Maximum length of the display name of an upload."""
@@ -64,6 +65,8 @@ def submit_part(queue: JobQueue, source: ServedJob, job: ServedJob, form: Upload
     part = parse_config(PartOptions, form.options())
     if source.id == sample.ID:
         raise RequestError("the sample has no other part", 403)
+    if source.applies_corrections and not source.over:
+        raise RequestError("a correction is running: wait for it, or stop it", 409)
     options = source.options | ({"quality": part.quality} if part.quality else {})
     job.options, job.watch = options | {"start": part.start, "end": part.end}, True
     _take_clip_and_model(job, source)
@@ -146,30 +149,52 @@ def submit_correction(queue: JobQueue, source: ServedJob, job: ServedJob, form: 
     options = with_parts(parse_config(Corrections, form.options()), source)
     first = Correction(**{field.name: getattr(options, field.name) for field in fields(Correction)})
     is_new = bool(first.points) or first.objects is not None
-    if not is_new and (options.more or not options.quality):
-        raise RequestError("hint or exclude must have a point, or strokes a stroke", 422)
-    if options.keep_earlier and options.quality:
-        raise RequestError("quality runs the whole clip again: leave it out, or keep_earlier", 422)
-    job.keep_earlier, job.runs_again = options.keep_earlier, bool(options.quality)
-    if new := [(frame_index(source, step), step) for step in (first, *options.more) if is_new]:
-        frame = source.views[new[0][0]]
-        (job.folder / BEFORE).write_bytes(read_mask(source.folder, frame))
-        (job.folder / AFTER).write_bytes(queue.clicked_masks(source, frame, first))
-        job.drafts = source.views.copy()
+    if not is_new and (options.more or not (options.quality or options.commercial)):
+        raise RequestError("hint or exclude must have a point, strokes a stroke, or marks a mark", 422)
+    new = [(frame_index(source, step), step) for step in (first, *options.more) if is_new]
+    job.options = source.options | ({"quality": options.quality} if options.quality else {})
+    job.watch, job.total = True, source.total
+    _take_clip_and_model(job, source)
+    if options.commercial:
+        _repeat_corrections(job, source, new)
+    else:
+        if options.keep_earlier and options.quality:
+            raise RequestError("quality runs the whole clip again: leave it out, or keep_earlier", 422)
+        job.keep_earlier, job.runs_again = options.keep_earlier, bool(options.quality)
+        _add_corrections(queue, job, source, new)
+    if job.corrections:
         link_or_copy(source.folder / PREVIEW, job.folder / EARLIER_PREVIEW)
-    if source.corrections and not (first.replace and first.hint):
+    if source.ended is not None:
+        source.ended = time.time()  # the client may return to it
+        source.save()
+    queue.submit(job)
+
+
+def _add_corrections(queue: JobQueue, job: ServedJob, source: ServedJob, new: list[tuple[int, Correction]]) -> None:
+    """For a job that applies *new* corrections to the masks of *source*."""
+    keeps_earlier_ones = bool(source.corrections)
+    if new:
+        index, first = new[0]
+        (job.folder / BEFORE).write_bytes(read_mask(source.folder, source.views[index]))
+        (job.folder / AFTER).write_bytes(queue.clicked_masks(source, source.views[index], first))
+        keeps_earlier_ones &= not first.shows_other_object
+    if keeps_earlier_ones:
         if not source.views:
             raise RequestError("the job has no masks yet: try again later", 409)
         _take_corrected_masks(job, source)
         job.applied, job.parts = len(source.corrections), source.parts.copy()
     job.corrections = source.corrections_from()[: job.applied] + new
-    job.options = source.options | ({"quality": options.quality} if options.quality else {})
-    job.watch, job.total = True, source.total
-    _take_clip_and_model(job, source)
-    if source.ended is not None:
-        source.ended = time.time()  # the client may return to it
-        source.save()
-    queue.submit(job)
+    job.drafts = source.views.copy() if job.corrections else []
+
+
+def _repeat_corrections(job: ServedJob, source: ServedJob, new: list[tuple[int, Correction]]) -> None:
+    """For a job that applies the corrections of *source* to masks of the model ``free``."""
+    if any(step.points for _, step in new):
+        raise RequestError("commercial only repeats earlier marks: apply the new ones in another request", 422)
+    if source.state != "done":
+        raise RequestError("commercial needs a finished job", 409)
+    job.options, job.model = job.options | {"commercial": True}, FREE
+    job.corrections, job.replaced_views = source.corrections_from() + new, source.views.copy()
 
 
 def find_job(queue: JobQueue, id: str) -> ServedJob:

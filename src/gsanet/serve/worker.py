@@ -6,24 +6,23 @@ import os
 import shutil
 import zipfile
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import closing
 from multiprocessing.connection import Connection
 from pathlib import Path
-from typing import Any, BinaryIO
+from typing import Any
 
 from gsanet.results.annotations import CocoWriter, CvatWriter
 from gsanet.results.background import check_background
 from gsanet.results.clip_folder import segment_clip
 from gsanet.results.clip_warnings import with_warnings
 from gsanet.results.jobs import ClipJob
-from gsanet.results.two_passes import Progress, Results
+from gsanet.results.two_passes import Progress
 from gsanet.results.writer import parse_outputs
 from gsanet.segment import Segmenter
 from gsanet.serve.corrections import JobCorrections
 from gsanet.serve.drafts import Drafts
-from gsanet.serve.job import RESULTS, ServedJob
+from gsanet.serve.job import DRAFTS, RESULTS, ServedJob
 from gsanet.serve.missing_frames import MissingFrames, warn_of_frames
-from gsanet.serve.previews import PREVIEW, PreviewFrame, write_frame, write_sound
+from gsanet.serve.previews import PREVIEW, PreviewFrame, copy_to_preview, write_frame, write_sound
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.sync import sync_tree
 from gsanet.video.clip import Clip
@@ -61,7 +60,7 @@ def run_jobs(pipe: Connection, run: Callable[[ServedJob], Messages]) -> None:
     """Run the jobs from *pipe*, each in its folder, until it closes.
 
     Before, the process sends ``ready``. During a job it sends ``("frames", done, total)``, ``("clip", metadata)``,
-    ``("draft", index, frame)``, ``("parts", owners)`` and ``("view", frame)``. The last message is
+    ``("draft", index, frame)``, ``("correction", parts)`` and ``("view", frame)``. The last message is
     ``("done", warnings, notes, {name of a result: bytes})`` or ``("failed", line)``.
 
     Args:
@@ -149,17 +148,18 @@ def _corrected_frames(
     pipe: Connection, segmenter: Segmenter, clip: Clip, job: ServedJob, progress: Progress
 ) -> Iterator[PreviewFrame]:
     drafts = Drafts(job, lambda index, view: pipe.send(("draft", index, view)))
-    segmenter = segmenter.with_options(object=None, hint=None, exclude=None)
-    corrections = JobCorrections(segmenter, clip, job, drafts)
+    if job.replaced_views:
+        has_ids = segmenter.options.choice or segmenter.options.has_prompts
+        results = (segmenter if has_ids else segmenter.with_options(object="all")).stream(clip)
+        drafts.replace_all(results, lambda done: progress(done, clip.length))
+    corrections = JobCorrections(segmenter.networks, clip, job, drafts, lambda parts: pipe.send(("correction", parts)))
     corrections.run(progress)
-    pipe.send(("parts", corrections.parts))
-    if job.runs_again or not job.drafts or corrections.has_left_shots:
-        with Path(PREVIEW).open("wb") as file:
-            yield from _write_frames(file, with_warnings(corrections.segment_again(), clip), clip, progress)
-        return
-    progress(len(drafts.views), clip.length)
-    warn_of_frames(clip, [*drafts.views.values()])
-    yield from drafts.write_preview()
+    if job.runs_again or drafts.lacks_shots or not (job.drafts or job.replaced_views):
+        drafts.replace_all(with_warnings(corrections.segment_again(), clip), lambda done: progress(done, clip.length))
+    else:
+        progress(len(drafts.views), clip.length)
+        warn_of_frames(clip, [*drafts.views.values()])
+    yield from copy_to_preview(Path(DRAFTS), (view for _, view in sorted(drafts.views.items())))
 
 
 def _segmented_frames(
@@ -179,13 +179,6 @@ def _send_first_frame(pipe: Connection, segmenter: Segmenter, clip: Clip) -> Non
             for result in Segmenter(segmenter.runtime, quality="fast", object="all").stream(frame.image):
                 position = write_frame(file, result, clip.length)[1:4]
                 pipe.send(("clip", {"draft": (frame.time, *position, [item.id for item in result.objects])}))
-
-
-def _write_frames(file: BinaryIO, results: Results, clip: Clip, progress: Progress) -> Iterator[PreviewFrame]:
-    with closing(results):
-        for result in results:
-            yield write_frame(file, result, clip.length)
-            progress(result.index + 1, clip.length)
 
 
 def pack(job: ServedJob, folder: Path) -> None:

@@ -16,10 +16,12 @@ from gsanet.cli.main import main
 from gsanet.results import corrector
 from gsanet.results.clip_folder import segment_clip
 from gsanet.results.correct import correct_results
+from gsanet.results.correction_journal import FinishedFrames
 from gsanet.results.jobs import plan_clips
 from gsanet.results.writer import ClipWriter
 from gsanet.segment.result import FrameResult, TrackedObject, list_objects
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.masks import eroded
 from gsanet.video.images.io import read_mask, write_ids, write_mask, write_rgb
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.inputs.fingerprint import source_fingerprint
@@ -359,3 +361,47 @@ def test_the_warning_for_a_moved_tracker_names_the_license(results):
     paint(results, 4)
     correct_results(results)
     assert any("moved.onnx" in line and "non-commercial" in line for line in json.loads(file.read_text())["warnings"])
+
+
+@pytest.mark.parametrize(("edited_again", "followed"), [(False, [7, 1, 8, 0]), (True, [4, 5, 3, 6, 2, 7, 1, 8, 0])])
+def test_a_stopped_correction_continues_unless_the_masks_have_changed(results, monkeypatch, edited_again, followed):
+    add, added = FinishedFrames.add, []
+
+    def add_and_stop(frames, result):
+        add(frames, result)
+        added.append(result.index)
+        if len(added) == 5:
+            raise KeyboardInterrupt
+
+    paint(results, 4)
+    before = masks(results)
+    monkeypatch.setattr(FinishedFrames, "add", add_and_stop)
+    with pytest.raises(KeyboardInterrupt):
+        correct_results(results)
+    assert np.array_equal(masks(results), before)
+    with (results.parent / ".film.correct").open("ab") as journal:
+        journal.write(b"half a record")
+    if edited_again:
+        paint(results, 8)
+    correct_results(results)
+    assert added[5:] == followed and [*results.parent.iterdir()] == [results]
+    assert all(overlap(mask, square_at(index)) > 0.7 for index, mask in enumerate(masks(results)[:9]))
+
+
+def test_a_filled_hole_stays_filled_in_a_later_correction(results, monkeypatch):
+    follow = corrector.follow_objects
+
+    def holed(index):
+        return square_at(index) & ~eroded(square_at(index), 11)
+
+    def with_holes(clip, given, *arguments, **options):
+        for result in follow(clip, given, *arguments, **options):
+            yield result if result.index in given else result.copy_with(probability=holed(result.index) * np.float32(1))
+
+    monkeypatch.setattr(corrector, "follow_objects", with_holes)
+    for index in range(9):
+        write_mask(results / "masks" / f"{index:05d}.png", holed(index))
+    for edited in (0, 5):
+        paint(results, edited)
+        correct_results(results, frames=[str(edited)])
+        assert all((mask == square_at(index)).all() for index, mask in enumerate(masks(results)[:9]))

@@ -12,7 +12,7 @@ from gsanet.segment.engine.tracking_pipeline import TrackingPipeline
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.saliency import SaliencyFunction
-from gsanet.segment.prompts.user_prompts import Clicks, Masks, UserPrompts
+from gsanet.segment.prompts.user_prompts import Clicks, MaskedFrame, Masks, UserPrompts
 from gsanet.segment.result import FrameResult
 from gsanet.segment.resume_point import ResumePoint
 from gsanet.segment.selection.result_buffer import ResultBuffer
@@ -34,6 +34,7 @@ def follow_objects(
     parts: Sequence[range] | None = None,
     stored: StoredMaps | None = None,
     resume: ResumePoint | None = None,
+    beyond: Sequence[MaskedFrame] = (),
     **arguments: Any,
 ) -> Generator[FrameResult, None, None]:
     """Yields a result for each frame of *clip*, in order.
@@ -42,6 +43,7 @@ def follow_objects(
 
     Args:
         parts: as for :class:`UserPrompts`. Each one has a mask, or the last frame of a stopped run.
+        beyond: as for :class:`UserPrompts`.
         stored: takes the place of GSA-Net.
         resume, arguments: of :class:`TrackingPipeline`.
 
@@ -62,14 +64,14 @@ def follow_objects(
             masks = {**_mask_after_clicks(resume, later_clicks), **masks}
             if last.index not in masks:
                 masks, resumed = {last.index: last.ids, **masks}, last.index
-    prompts = UserPrompts(networks, clip, masks, later_clicks, parts, resumed=resumed)
+    prompts = UserPrompts(networks, clip, masks, later_clicks, parts, beyond, resumed)
 
     def follow_backwards(gap: range) -> Iterator[FrameResult]:
         """The results of the frames in a *gap* before a mask, in the order of the clip."""
         indices = range(gap.stop, gap.start - 1, -1)
-        reverse, beyond = FrameRange(clip, indices), prompts.other_masks(gap.stop, backwards=True)
+        reverse, later = FrameRange(clip, indices), prompts.other_masks(gap.stop, backwards=True)
         own_clicks = {indices.index(index): own for index, own in clicks.items() if index in gap}
-        own_prompts = UserPrompts(networks, reverse, {0: masks[gap.stop]}, own_clicks, beyond=beyond)
+        own_prompts = UserPrompts(networks, reverse, {0: masks[gap.stop]}, own_clicks, beyond=later)
         pipeline = TrackingPipeline(networks, reverse, own_prompts, images=False, saliency=_saliency(stored, indices))
         with closing(ResultBuffer(clip)) as buffer, closing(pipeline.run()) as reversed_results:
             for own in islice(reversed_results, 1, None):

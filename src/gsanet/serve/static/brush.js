@@ -1,4 +1,4 @@
-// The brush: records strokes, and draws them and its cursor. A stroke is {time, adds, width, points}, in pixels of the frame.
+// The brush: records strokes, and draws them and its cursor. A stroke is {time, adds, fills, width, points}, in pixels of the frame.
 
 import { $ } from './page.js';
 import { clamp, placeAt } from './zoom.js';
@@ -28,7 +28,7 @@ export class Brush {
   begin(position) {
     const { player, preview } = this.editor;
     player.play(false);
-    this.#drawn = [{ time: preview.time(player.index), adds: this.tools.adds, width: this.#width, points: [] }];
+    this.#drawn = [{ time: preview.time(player.index), adds: this.tools.adds, fills: this.tools.fills, width: this.#width, points: [] }];
     this.extend([position]);
   }
 

@@ -26,8 +26,10 @@ const HINTS = {
 
 const isStroke = mark => 'points' in mark;
 
-/** Whether a correction of the server has clicks or strokes. */
-const hasMarks = ({ hint, exclude, strokes }) => hint.length + exclude.length + strokes.length > 0;
+/** The clicks and strokes in a correction of the server. A click has no width. */
+const marksOf = ({ hint, exclude, strokes, marks }) => [
+  ...hint.map(point => ({ points: [point], keep: true })), ...exclude.map(point => ({ points: [point], keep: false })), ...strokes, ...marks,
+];
 
 export class Corrections {
   constructor(editor) {
@@ -43,6 +45,7 @@ export class Corrections {
     Object.assign(this, { tools, zoom, brush, gestures });
     $('correct').onclick = () => this.#begin('correct');
     $('replace').onclick = () => this.#begin('replace');
+    $('brush-fills').onchange = () => this.#refill();
     $('discard').onclick = () => this.#discard();
     bindKeys(() => this.active, { escape: () => this.#discard() });
     $('apply').onclick = () => {
@@ -50,15 +53,18 @@ export class Corrections {
       this.#submit(id => submitCorrection(id, { ...first, more }));
     };
     $('separate').onclick = () => this.#submit(id => submitCorrection(id, this.#keptObjects()));
-    $('again').onclick = () => {
-      const { job: { corrections }, objects: { kept } } = editor, quality = 'best';
-      if (kept || corrections.length) this.#submit(id => submitCorrection(id, { ...this.#keptObjects(), quality }));
-      else this.#runAgain({ quality });
-    };
-    $('again-commercial').onclick = () => this.#runAgain({ commercial: true });
+    $('again').onclick = () => this.#runCorrected({ quality: 'best' });
+    $('again-commercial').onclick = () => this.#runCorrected({ commercial: true });
     $('backdrop').onchange = $('backdrop-color').onchange = () => {
       this.#runAgain({ backdrop: $('backdrop').value === 'named' ? $('backdrop-color').value : $('backdrop').value });
     };
+  }
+
+  /** Segments the clip again with another quality or model. Corrections and removed objects stay. */
+  #runCorrected(changes) {
+    const { job: { corrections }, objects: { kept } } = this.editor;
+    if (kept || corrections.length) this.#submit(id => submitCorrection(id, { ...this.#keptObjects(), ...changes }));
+    else this.#runAgain(changes);
   }
 
   /** Segments the clip again with some changed options, and without its corrections. */
@@ -146,17 +152,20 @@ export class Corrections {
   /** Adds marks as one step. */
   #add(marks) { this.editor.history.add({ clicks: [...this.#clicks, ...marks], replaces: this.mode === 'replace' }); }
 
+  /** Gives the last stroke the new choice of Fill, if its frame is shown. */
+  #refill() {
+    const last = this.#clicks.at(-1), { fills } = this.tools;
+    if (last?.time === this.#time && isStroke(last)) this.editor.history.add({ clicks: [...this.#clicks.slice(0, -1), { ...last, fills }] });
+  }
+
   #marksAt(time) { return this.#clicks.filter(mark => mark.time === time); }
 
   /** The marks of a frame as the server takes them, in pixels. */
   #options(time) {
     const { job, objects } = this.editor, marks = this.#marksAt(time), replaces = this.mode === 'replace';
-    const clicked = adds => marks.filter(mark => !isStroke(mark) && mark.adds === adds).map(({ x, y }) => [x * job.width, y * job.height]);
     return {
       time,
-      hint: clicked(true),
-      exclude: clicked(false),
-      strokes: marks.filter(isStroke).map(({ points, width, adds }) => ({ points, width, keep: adds })),
+      marks: marks.map(({ x, y, points = [[x * job.width, y * job.height]], width, adds, fills }) => ({ points, width, keep: adds, fill: fills })),
       object: 0,
       replace: replaces && marks.length > 0,
       objects: replaces ? undefined : objects.kept,
@@ -219,7 +228,7 @@ export class Corrections {
   draw() {
     const { job, preview, player } = this.editor, clicks = this.#clicks;
     $('pointing-hint').textContent = HINTS[this.advice ?? (clicks.length ? 'more' : this.mode ?? 'correct')];
-    const applied = (job?.corrections ?? []).filter(hasMarks);
+    const applied = (job?.corrections ?? []).filter(correction => marksOf(correction).length);
     const frames = [...new Set([...applied, ...clicks].map(({ time }) => preview.indexAt(time)))].sort((a, b) => a - b);
     const shown = job?.state === 'done' ? frames : [], places = `${shown} ${shown.map(index => player.percent(index))}`;
     if (this.marks !== places) { // new buttons would lose the keyboard focus
@@ -243,7 +252,7 @@ export class Corrections {
     const width = job && OUTLINE * Math.max(job.width, job.height) / Math.sqrt(this.zoom.factor); // it would hide the details
     compositor.override = active ? { ...LOOK, tint, outline: tint ? '#ffffff' : undefined, outline_width: width, dim: tint, removed } : {};
     const applied = (this.mode === 'correct' && job ? job.corrections : []).filter(({ time }) => preview.indexAt(time) === player.index)
-      .flatMap(({ hint, exclude }) => [...hint, ...exclude].map(([x, y], i) => ({ x: x / job.width, y: y / job.height, adds: i < hint.length })));
+      .flatMap(marksOf).filter(({ width }) => !width).map(({ points: [[x, y]], keep }) => ({ x: x / job.width, y: y / job.height, adds: keep }));
     $('clicks').classList.toggle('active', active);
     $('clicks').replaceChildren(...applied.map(click => dot(click, 'applied')), ...clicks.map(click => dot(click, asked ? 'asked' : '')));
     this.brush.showPending(marks.slice(this.answers.get(this.#time)?.count).filter(isStroke));

@@ -1,6 +1,6 @@
 // The editor: shows one job, and connects its playback, its look, its objects and its downloads.
 
-import { getSource } from './api.js';
+import { getSource, stopJob } from './api.js';
 import { Compositor } from './compositor.js';
 import { Corrections } from './corrections.js';
 import { Downloads } from './downloads.js';
@@ -9,7 +9,7 @@ import { History } from './history.js';
 import { Look } from './look.js';
 import { showMaps } from './maps.js';
 import { Objects } from './objects.js';
-import { $, element, mayAutoplay, notice, progressText } from './page.js';
+import { $, addsFrames, element, mayAutoplay, notice, progressText } from './page.js';
 import { Placement } from './placement.js';
 import { Player } from './player.js';
 import { Preview } from './preview.js';
@@ -102,12 +102,8 @@ export class Editor {
     const { preview } = this, source = this.source ?? new Source(await getSource(job.id));
     if (job.state !== 'waiting' && await preview.update()) this.player.redraw();
     if (this.preview !== preview || !this.id) return;
-    const { shorter } = this.history.step;
-    if (job.state === 'failed' && shorter) { // that job has the frames and the corrections from before
-      notice('files', `${job.name}: ${job.error}`);
-      return this.history.replaceJob(job.id, { id: shorter, shorter: undefined });
-    }
-    if (this.job?.can_stop && isOver(job)) this.trim.measure(job);
+    if (job.state === 'failed' && this.history.step.shorter) return this.#keepFinishedFrames(job);
+    if (addsFrames(this.job) && isOver(job)) this.trim.measure(job);
     Object.assign(this, { job, source });
     this.#showOriginal(null);
     this.compositor.frameHeight = job.height;
@@ -120,6 +116,14 @@ export class Editor {
     if (job.state === 'failed') notice('job', `${job.name}: ${job.error}`);
     if (job.state === 'done') notice('job', this.objects.ids.length ? job.warnings.map(line => `${line}.`).join(' ') : 'No object was found. Choose "Cut out something else", and click what you want.');
     this.draw();
+  }
+
+  /** Ends a failed job of a wider part with its finished frames. If they are lost, the job of the shorter part returns. */
+  async #keepFinishedFrames({ id, name, error }) {
+    const { key, step: { shorter } } = this.history, { state } = await stopJob(id);
+    notice('files', `${name}: ${error}`);
+    if (state !== 'done') this.history.replaceJob(id, { id: shorter, shorter: undefined }, key);
+    else if (this.id === id) this.reload();
   }
 
   /** Shows the progress of the job or upload, and the tools that have an effect now. */
@@ -137,7 +141,8 @@ export class Editor {
     $('pointing').hidden = !active;
     $('downloads').hidden = active || !over;
     $('downloads').inert = over && !this.trim.covered;
-    $('cancel').textContent = job?.can_stop ? 'Stop' : 'Cancel';
+    $('cancel').textContent = addsFrames(job) ? 'Stop' : 'Cancel';
+    $('stop-correction').hidden = !(job?.can_stop && job.applies_corrections && job.progress.frames);
     $('cancel').disabled = !job && !shownUpload;
     $('cut-out').inert = $('look').inert = active || !hasImage;
     $('timeline').inert = $('transport').inert = !this.source;

@@ -18,9 +18,8 @@ export class Edits {
       input.addEventListener('input', () => this.#draw());
       input.addEventListener('change', () => this.commit());
     }
-    $('title-text').addEventListener('keydown', event => { // Undo then takes back the typing, and not the step before it
-      if (event.ctrlKey || event.metaKey) this.commit();
-    });
+    $('title-text').addEventListener('input', () => this.#saveTyping());
+    $('title-text').addEventListener('change', () => { this.typing = false; });
     $('reset').onclick = () => {
       const values = this.#values;
       for (const id of [...OF_SUBJECT, ...BOXES]) delete values[id];
@@ -57,7 +56,10 @@ export class Edits {
 
   /** Sets the tools to the values of a step, or to their defaults. */
   show(values = {}) {
-    for (const id of VALUES) $(id).value = values[id] ?? $(id).defaultValue;
+    for (const id of VALUES) {
+      const value = values[id] ?? $(id).defaultValue;
+      if ($(id).value !== value) $(id).value = value; // an assignment would interrupt an input method
+    }
     for (const id of BOXES) $(id).checked = values[id] ?? false;
     for (const input of aspects()) input.checked = input.value === (values.aspect ?? '');
     this.#draw();
@@ -68,6 +70,7 @@ export class Edits {
     const { clip, step } = this.editor.history;
     this.show(step.edits ?? clip.edits);
     this.stored = JSON.stringify(this.#values);
+    this.typing = false;
   }
 
   /** Sets the size of the subject, and then its place, which `moveFor(scale)` returns. `commit` ends the change. */
@@ -80,6 +83,13 @@ export class Edits {
   /** Adds a step if the tools differ from the current one. */
   commit() {
     if (JSON.stringify(this.#values) !== this.stored) this.editor.history.add({ edits: this.#values });
+  }
+
+  /** Stores the title after each key. All keys up to the next other change are one step. */
+  #saveTyping() {
+    const { history } = this.editor, changes = { edits: this.#values };
+    if (this.typing) history.amend(changes); else history.add(changes);
+    this.typing = true;
   }
 
   #draw() {

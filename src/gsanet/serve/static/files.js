@@ -3,7 +3,7 @@
 import { deleteJob, getJobs, getLimits, stopJob, submitClip, wait } from './api.js';
 import { backgroundFiles } from './background_files.js';
 import { isOver } from './editor.js';
-import { $, clearNotices, duration, element, notice, progressText } from './page.js';
+import { $, addsFrames, clearNotices, duration, element, notice, progressText } from './page.js';
 import { newClipOptions } from './settings.js';
 import { change, clip, clipOfJob, clips, forget, jobsOf, remember } from './store.js';
 
@@ -119,7 +119,7 @@ export class Files {
   cancel() {
     const { id, job, history, trim } = this.editor;
     if (this.shownUpload) this.shownUpload.abort.abort();
-    else if (job?.can_stop) trim.stop();
+    else if (addsFrames(job)) trim.stop();
     else if (job && !history.drop(step => step.id === id)) this.#delete(history.key);
   }
 
@@ -168,7 +168,7 @@ export class Files {
   /** Marks a clip as deleted, and stops its job. Its files stay for a while, so that Undo can bring it back. */
   #delete(key) {
     const { steps, at } = clip(key), { id } = steps[at], { editor } = this;
-    if (this.statuses.get(id)?.can_stop) (editor.job?.id === id ? editor.trim.stop() : stopJob(id)).catch(() => {});
+    if (addsFrames(this.statuses.get(id))) (editor.job?.id === id ? editor.trim.stop() : stopJob(id)).catch(() => {});
     change(key, { deleted: Date.now() });
     if (key === editor.history.key) this.close();
     this.#draw();

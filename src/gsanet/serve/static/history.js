@@ -35,6 +35,12 @@ export class History {
     this.#end([...steps.slice(0, at + 1), { ...steps[at], ...changes }], key);
   }
 
+  /** Changes the current step. It replaces the steps that were undone. */
+  amend(changes) {
+    const { steps, at } = this.clip;
+    if (clip(this.key)) this.#end([...steps.slice(0, at), { ...steps[at], ...changes }]);
+  }
+
   /** Gives all steps of the job with an ID another job, which is in `changes`. Undo does not return to the first one. */
   replaceJob(id, changes, key = this.key) {
     if (!clip(key)) return;

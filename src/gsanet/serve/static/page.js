@@ -44,13 +44,16 @@ export function clock(seconds) {
   return `${minutes}:${(seconds - 60 * minutes).toFixed(2).padStart(5, '0')}`;
 }
 
-export function progressText({ state, waiting_before: before, starts_in: startsIn, progress, can_stop: canStop }) {
+/** Whether a job is cutting out new frames. Its part may change meanwhile. */
+export const addsFrames = job => Boolean(job?.can_stop) && !job.applies_corrections;
+
+export function progressText({ state, waiting_before: before, starts_in: startsIn, progress, applies_corrections: corrects }) {
   if (state === 'waiting') {
     const jobs = before ? `Waiting for ${before} other job${before > 1 ? 's' : ''}` : 'Next in the queue';
     return startsIn ? `${jobs}, starts in about ${duration(startsIn)}` : jobs;
   }
   const { frames, total, seconds_left: left } = progress;
-  if (!frames) return canStop ? 'Cutting out the object' : 'Following your corrections through the clip';
+  if (!frames) return corrects ? 'Following your corrections through the clip' : 'Cutting out the object';
   const rest = left === null ? '' : `, ${duration(left)} left`;
   return total ? `Frame ${frames} of ${total}${rest}` : `Frame ${frames}`;
 }

@@ -78,7 +78,7 @@ export class Player {
   /** Takes the new status of the job of the preview. */
   update(source, job, complete) {
     const { preview, audio } = this, [offset] = source.partOf(job.part);
-    Object.assign(this, { source, offset, complete, waits: false, corrects: !complete && !job.can_stop });
+    Object.assign(this, { source, offset, complete, waits: false, corrects: !complete && job.applies_corrections });
     this.position ??= this.chosen[0];
     $('sound').hidden = !preview.sound;
     if (preview.sound && !audio.src.endsWith(preview.sound)) audio.src = preview.sound;

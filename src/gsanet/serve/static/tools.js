@@ -1,4 +1,4 @@
-// The tool bar of a correction: Keep or Remove, click or brush, and the size of the brush.
+// The tool bar of a correction: Keep or Remove, click or brush, and the settings of the brush.
 
 import { bindKeys } from './keys.js';
 import { $ } from './page.js';
@@ -18,6 +18,7 @@ export class Tools {
     bindKeys(isActive, {
       x: () => this.#choose({ keeps: !this.#keeps }),
       b: () => this.#choose({ paints: !this.#paints }),
+      f: () => { if (this.paints) $('brush-fills').click(); },
       '[': () => this.#resize(-1),
       ']': () => this.#resize(1),
       alt: () => {}, // the browser would open its menu
@@ -34,6 +35,9 @@ export class Tools {
 
   /** Whether the next mark is a stroke. */
   get paints() { return this.#paints && !$('brush-tools').hidden; }
+
+  /** Whether the next stroke also changes what it encloses. */
+  get fills() { return $('brush-fills').checked; }
 
   /** Diameter of the brush in pixels of the window, so it gets finer with the zoom. The slider has its logarithm. */
   get size() { return 2 ** $('brush-size').valueAsNumber; }

@@ -2,7 +2,7 @@
 
 import { getLimits, stopJob, submitPart } from './api.js';
 import { bindKeys } from './keys.js';
-import { $, clock, duration, notice } from './page.js';
+import { $, addsFrames, clock, duration, notice } from './page.js';
 import { changeSettings, clip, settings, stepOf } from './store.js';
 
 const SETTLE = 1000; // milliseconds for which the handles must rest before the job changes
@@ -30,6 +30,7 @@ export class Trim {
     };
     bindKeys(() => editor.job && !editor.corrections.active && !$('timeline').hidden, { i: () => setHere(0), o: () => setHere(1) });
     $('part-only').oninput = () => editor.draw();
+    $('stop-correction').onclick = () => this.stop();
     $('continue').onclick = () => this.#submit(editor.history.key, this.options);
     $('faster').onclick = () => this.#submit(editor.history.key, { ...this.options, quality: 'fast' });
   }
@@ -79,13 +80,13 @@ export class Trim {
     $('part').style.setProperty('--to', `${100 * (last + 1) / source.length}%`);
     $('part-only').parentElement.hidden = count(part) === source.length;
     player.chosen = part;
-    const left = job.can_stop ? this.#unfinished : missing, seconds = left / this.#speed;
+    const left = addsFrames(job) ? this.#unfinished : missing, seconds = left / this.#speed;
     const work = left ? `. ${left} to go, about ${duration(seconds)}` : '';
     $('part-text').textContent = `${clock(source.seconds(first))} to ${clock(source.seconds(last + 1))}, ${count(part)} frames${work}`;
     $('part').inert = corrections.active;
     const isBusy = corrections.active || this.sending || this.dragged || this.timers.has(history.key);
     $('continue').hidden = !missing || follows || isBusy;
-    $('faster').hidden = seconds < LONG || job.options.quality === 'fast' || (follows && !job.can_stop) || isBusy;
+    $('faster').hidden = seconds < LONG || job.options.quality === 'fast' || (follows && !addsFrames(job)) || isBusy;
   }
 
   /** Frames of the part that the running job lacks. Frames before its first finished one reach the preview all at once. */
@@ -97,8 +98,8 @@ export class Trim {
 
   /** Frames per second. */
   get #speed() {
-    const { can_stop: isRunning, options: { quality }, progress } = this.editor.job;
-    return (isRunning && progress.frames_per_second) || settings().speeds?.[quality] || FIRST_GUESS[quality ?? 'balanced'];
+    const { job } = this.editor, { options: { quality }, progress } = job;
+    return (addsFrames(job) && progress.frames_per_second) || settings().speeds?.[quality] || FIRST_GUESS[quality ?? 'balanced'];
   }
 
   /** Moves the start (side 0) or the end (1). It pushes the other handle, and pulls it at the limit of the server. */
@@ -106,7 +107,7 @@ export class Trim {
     const { history, player, source, job } = this.editor;
     if (!job) return;
     if (!this.dragged) { // after Stop, only Continue starts the work again
-      this.startsJob = this.#cancelTimer(history.key) || this.sending || job.can_stop || (job.state === 'done' && this.covered === count(this.part));
+      this.startsJob = this.#cancelTimer(history.key) || this.sending || addsFrames(job) || (job.state === 'done' && this.covered === count(this.part));
     }
     let [first, last] = side ? [Math.min(this.part[0], position), position] : [position, Math.max(this.part[1], position)];
     while (first < last && source.seconds(last + 1) - source.seconds(first) > this.maxSeconds) {
@@ -124,7 +125,7 @@ export class Trim {
     if (!part || !job) return;
     this.#pin();
     history.add({ part });
-    const differs = this.sending || (job.can_stop ? `${part}` !== `${this.#ofJob}` : this.covered < count(part)), { options } = this;
+    const differs = this.sending || (addsFrames(job) ? `${part}` !== `${this.#ofJob}` : this.covered < count(part)), { options } = this;
     if (!this.startsJob || !differs) return;
     this.timers.set(key, setTimeout(() => {
       this.timers.delete(key);

@@ -1,0 +1,91 @@
+"""Merges the followed masks of a correction into a preview, only where the marks have changed something."""
+
+from collections.abc import Callable
+
+import numpy as np
+
+from gsanet.results.corrector import Limit
+from gsanet.results.mends import Mends
+from gsanet.segment.label_images import Ids, nearest_label
+from gsanet.segment.result import FrameResult, result_from_masks
+from gsanet.serve.changes import ClickedChanges
+from gsanet.serve.correction_options import Correction
+from gsanet.serve.drafts import Drafts
+from gsanet.serve.marks import kept_objects
+from gsanet.serve.previews import decode_mask, mask_size
+from gsanet.utils.masks import object_mask
+from gsanet.video.clip import Frame
+from gsanet.video.images.io import Mask
+from gsanet.video.resize import resize, resize_mask
+
+_QUIET_SECONDS = 2.0
+"""A corrected part is followed until the old masks have been right for this time."""
+
+
+class LocalCorrection(Limit):
+    """Limits a correction in the frames with these *indices*. The first one has the marks.
+
+    Args:
+        before, after: the object IDs (H,W) of that frame.
+        painted: returns the pixels (H,W) under the strokes of a frame, if it has any.
+    """
+
+    def __init__(
+        self,
+        drafts: Drafts,
+        step: Correction,
+        before: Ids,
+        after: Ids,
+        painted: Callable[[int], Mask | None],
+        indices: range,
+    ) -> None:
+        self._drafts, self._step, self._painted, self._marked = drafts, step, painted, indices.start
+        self._changes = ClickedChanges(_reduced(kept_objects(before, step)), _reduced(after))
+        self._may_end = not self._changes.has_whole_objects and step.objects is None and indices[-1] in drafts.views
+        self._last_change = step.time
+        self.is_finished = False
+
+    def apply(self, followed: FrameResult, mends: Mends) -> FrameResult | None:
+        if (stored := self._drafts.mask(followed.index)) is None:  # the corrected job was unfinished
+            if followed.shot:
+                self.is_finished = self._drafts.lacks_shots = True
+            return None if self.is_finished else followed
+        merged = self._merge(followed, stored, mends)
+        if merged is not None or followed.index == self._marked:
+            self._last_change = followed.time
+        self.is_finished = self._may_end and abs(followed.time - self._last_change) > _QUIET_SECONDS
+        return merged
+
+    def _merge(self, followed: FrameResult, stored: bytes, mends: Mends) -> FrameResult | None:
+        """The *stored* mask of a frame with the changes of the *followed* one. None if it stays as it is.
+
+        Changes from other frames leave its painted pixels alone, unless they remove the whole object.
+        """
+        assert followed.ids is not None
+        new_ids, (old, nearest) = _reduced(followed.ids), decode_mask(stored)
+        size, painted, is_marked = new_ids.shape[:2], self._painted(followed.index), followed.index == self._marked
+        old_ids = kept_objects(nearest.clip(1) * object_mask(old), self._step)
+        mend = mends.at(followed.index, size)
+        gained, lost = self._changes.regions(old_ids, new_ids, mend, in_other_shot=followed.shot > 0)
+        new = resize(followed.low_res_probability, size)
+        kept = old if self._step.objects is None else old * np.isin(nearest, self._step.objects)
+        probability = np.where((gained & (new > kept)) | (lost & (new < kept)), new, kept)
+        if is_marked:  # this frame has every change that the client has seen
+            probability = np.where(object_mask(probability) == (new_ids > 0), probability, new)
+        is_removed = np.isin(nearest, self._changes.removed)
+        if painted is not None:
+            held = new if is_marked else kept * ~is_removed
+            probability = np.where(resize(painted.astype(np.float32), size) > 0, held, probability)
+        ids = np.where((new_ids > 0) & (is_removed | ~object_mask(kept)), new_ids, nearest.clip(1))
+        labels = ids * object_mask(probability)
+        has_new_alpha = is_marked and painted is not None
+        if not has_new_alpha and np.array_equal(labels, nearest * object_mask(old)):
+            return None
+        frame = Frame(followed.index, followed.time, followed.name, followed.image)
+        merged = result_from_masks(frame, probability, nearest_label(labels) if labels.any() else ids)
+        return merged.copy_with(predicted_iou=followed.predicted_iou)
+
+
+def _reduced(ids: Ids) -> Ids:
+    """Object IDs (H,W) at the size of a stored mask."""
+    return resize_mask(ids, mask_size(ids.shape[:2]))
