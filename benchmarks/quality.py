@@ -5,8 +5,8 @@
 quality_sets.py describes the sets. The outputs of the large networks stay in `runs/quality`, so a second run computes
 only what has changed. Before each set, that folder is cut to 12 GB.
 
-Missing clips of `subjects` and `everyday` are downloaded. The last lines name all sets and clips without data. The exit
-status is 1 if one of them was requested with --sets or --clips, or belongs to these two sets.
+Missing clips of `subjects`, `mends` and `everyday` are downloaded. The last lines name all sets and clips without data.
+The exit status is 1 if one of them was requested with --sets or --clips, or belongs to these three sets.
 """
 
 from __future__ import annotations
@@ -24,6 +24,7 @@ import numpy as np
 import onnxruntime
 from belongings import Faults
 from cached_session import CachedSession, prune_cache
+from mends import print_mends
 from quality_data import HERE, RUNS
 from quality_plan import SetPlan, plan_sets
 from quality_scores import ALPHA_ERRORS, FAULTS, FLASHES, HOLDERS, KEY_GAINS, WARNINGS, Score
@@ -71,6 +72,7 @@ def print_alpha_errors() -> None:
 
 def print_statistics() -> None:
     """Prints what the sets have recorded besides their scores."""
+    print_mends()
     print_alpha_errors()
     if KEY_GAINS:
         losses = sum(gain < -1 for gain in KEY_GAINS)
@@ -115,7 +117,7 @@ def open_segmenter(name: str, arguments: argparse.Namespace) -> Segmenter:
     """The segmenter for a set. Its networks use the cache."""
     model = HELD_OUT_MODEL if name in HELD_OUT_SETS and arguments.model != FREE else arguments.model
     onnxruntime.InferenceSession = CachedSession
-    CachedSession.folder = arguments.cache / gsanet_hash(model)
+    CachedSession.folder = arguments.cache.absolute() / gsanet_hash(model)
     return Segmenter.from_pretrained(
         model, quality=arguments.quality, runtime="onnx", device="cpu", refine=arguments.model
     )

@@ -4,7 +4,8 @@ README.md says where the data comes from. The scores of quality_scores.py are:
 
 - subjects, moving, everyday: J of the labelled frames. A clip is right if no such frame has a J below 90.
   The holder of the teddy does not count. His outline covers most of the frame, so that clip mainly scores recall.
-- between: the same for frames between the key frames of `subjects`, if label_between.py has labelled them.
+- mends: J of hard clips after at most three marks on the page (mends.py).
+- between: J of frames between the key frames of `subjects`, if label_between.py has labelled them.
 - held: J with the things that subjects hold and wear, in clips from COCO (belongings.py) and in those of `subjects`.
 - every_frame: clips with true alpha in all frames. The score is the share of the cut-outs without a visible fault.
 - talkers: the same for presenters before real rooms.
@@ -38,6 +39,7 @@ from belongings import find_owners
 from cases import CASES
 from even_photos import even_photos
 from fetch_clips import read_sources
+from mends import score_mend
 from quality_data import BETWEEN, COCO, DAVIS, DUTS, HERE, LABELS, SHARED
 from quality_scores import IGNORED, IN_SCENES, Score
 from rooms import ROOMS
@@ -91,6 +93,12 @@ def public_clips(name: str) -> Clips:
     """Clips whose labels are in the repository."""
     for clip, file in public_files(name).items():
         yield labelled_clip(file, LABELS / name / clip)
+
+
+def mend_clips() -> Clips:
+    """Clips with a fault, and with the marks that correct it."""
+    for clip, file in public_files("mends").items():
+        yield Clip(clip, partial(score_mend, file, LABELS / "mends" / clip), (file,))
 
 
 def between_clips() -> Clips:
@@ -163,6 +171,7 @@ def room_clips() -> Clips:
 
 SETS: dict[str, Callable[[], Clips]] = {
     "subjects": partial(public_clips, "subjects"),
+    "mends": mend_clips,
     "between": between_clips,
     "held": held_clips,
     "every_frame": partial(alpha_clips, "every_frame"),
@@ -180,7 +189,7 @@ SETS: dict[str, Callable[[], Clips]] = {
     "davis": partial(davis_clips, scores.score_video, *((name,) for name in HELD_OUT)),
 }
 
-PUBLIC_SETS = ("subjects", "everyday")
+PUBLIC_SETS = ("subjects", "mends", "everyday")
 """The sets that every clone can score."""
 
 HELD_OUT_SETS = ("scenes", "ids", "rooms", "dissolves", "davis")

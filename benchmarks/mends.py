@@ -1,0 +1,120 @@
+"""The set `mends` of quality.py: applies recorded marks to a clip, as the page does, and scores other frames.
+
+`labels/mends/CLIP/marks.json` has the marks of one frame. Its `use` says whether the clip may `guide` decisions, or
+only serves to `report`.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import NamedTuple
+
+import cv2
+import numpy as np
+from quality_scores import IGNORED, Score
+
+from gsanet import Segmenter, open_clip
+from gsanet.evaluation import region_similarity
+from gsanet.serve.correction_options import Correction
+from gsanet.serve.corrections import JobCorrections
+from gsanet.serve.drafts import Drafts
+from gsanet.serve.job import ServedJob
+from gsanet.utils.config import parse_config
+from gsanet.utils.masks import dilated
+
+MISSING_PART, WRONG_PART = 192, 64
+"""Values in a label for the part that the marks add or remove. The rest of the subject has 255."""
+
+RIGHT_PART, MAX_LOSS = 90, 1
+"""A mend holds if this percentage of the part is right in each labelled frame, and the rest loses at most this J."""
+
+OUTLINE = 2
+"""Pixels around the part that belong neither to it nor to the rest."""
+
+
+class FrameScores(NamedTuple):
+    """Percentages, one for each labelled frame."""
+
+    j: np.ndarray
+    part: np.ndarray
+    """Share of the part that is right."""
+    rest: np.ndarray
+    """J outside the part."""
+
+
+class MendScores(NamedTuple):
+    """Of a clip, before and after its marks."""
+
+    use: str
+    before: FrameScores
+    after: FrameScores
+
+    @property
+    def loss(self) -> float:
+        """Largest loss of J outside the part."""
+        return float((self.before.rest - self.after.rest).max())
+
+    @property
+    def holds(self) -> bool:
+        """Whether the part is right in each frame, and nothing else is worse."""
+        return bool(self.after.part.min() >= RIGHT_PART and self.loss <= MAX_LOSS)
+
+
+MENDS: dict[str, MendScores] = {}
+"""By clip."""
+
+
+def score_frame(mask: np.ndarray, label: np.ndarray) -> tuple[float, float, float]:
+    """The fields of :class:`FrameScores` for one frame."""
+    mask, truth, part = mask & (label != IGNORED), label > IGNORED, np.isin(label, (MISSING_PART, WRONG_PART))
+    rest = ~dilated(part, OUTLINE)
+    right = (mask == truth)[part].mean()
+    return 100 * region_similarity(mask, truth), 100 * right, 100 * region_similarity(mask & rest, truth & rest)
+
+
+def score_drafts(drafts: Drafts, labels: Path) -> FrameScores:
+    """The scores of the frames that have a file in the folder *labels*."""
+    scores = []
+    for file in sorted(labels.glob("*.png")):
+        label = cv2.imread(str(file), cv2.IMREAD_GRAYSCALE)
+        scores.append(score_frame(drafts.ids(int(file.stem), label.shape) > 0, label))
+    return FrameScores(*np.transpose(scores))
+
+
+def score_mend(file: Path, labels: Path, segmenter: Segmenter) -> Score:
+    """J after the marks. All scores are recorded in :data:`MENDS`."""
+    recorded, clip = json.loads((labels / "marks.json").read_text()), open_clip(file.absolute())
+    correction = parse_config(Correction, {"marks": recorded["marks"], "object": 0})
+    # The server's quality only chooses the mattes here, which no score needs.
+    job = ServedJob("", Path(), options={"quality": "fast"}, corrections=[(recorded["frame"], correction)])
+    previous = Path.cwd()
+    with TemporaryDirectory() as folder:
+        os.chdir(folder)  # as the worker of a job does
+        try:
+            drafts = Drafts(job, lambda *_: None)
+            drafts.replace_all(segmenter.with_options(object="all", matting="none").stream(clip), lambda _: None)
+            before = score_drafts(drafts, labels)
+            JobCorrections(segmenter.networks, clip, job, drafts, lambda _: None).run(lambda *_: None)
+            after = score_drafts(drafts, labels)
+        finally:
+            os.chdir(previous)
+    MENDS[labels.name] = MendScores(recorded["use"], before, after)
+    return Score(float(after.j.mean()), float(after.j.min()))
+
+
+def print_mends() -> None:
+    """Prints the scores of each clip before and after its marks, and how many mends hold."""
+    for use in sorted({mend.use for mend in MENDS.values()}):
+        mends = {clip: mend for clip, mend in MENDS.items() if mend.use == use}
+        for clip, mend in mends.items():
+            _, before, after = mend
+            print(
+                f"mends, {clip}: J {before.j.mean():.1f} -> {after.j.mean():.1f}, "
+                f"part {before.part.min():.0f} -> {after.part.min():.0f} %, rest {-mend.loss:+.1f}"
+            )
+        first, last = np.mean([(mend.before.j.mean(), mend.after.j.mean()) for mend in mends.values()], axis=0)
+        holding = sum(mend.holds for mend in mends.values())
+        print(f"mends that {use}: {holding} of {len(mends)} hold, J {first:.1f} -> {last:.1f}")
