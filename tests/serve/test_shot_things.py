@@ -55,3 +55,8 @@ def test_scraps_are_left_out_and_a_passing_person_is_not(job):
 
 def test_other_shots_have_their_own_things(job):
     assert [thing["time"] for thing in shot_things(job, 1, lambda frame: [square("other", 5)])] == [30]
+
+
+def test_an_object_that_marks_have_added_is_not_listed_again_in_pieces(job):
+    job.parts, pieces = {2: 0}, [square("other", 5) | {"object": 1}, square("other", 60) | {"object": 2}]
+    assert [thing["object"] for thing in shot_things(job, 0, lambda frame: pieces)] == [1]

@@ -103,8 +103,9 @@ class JobCorrections:
         parts = {}
         if before.any() and not step.replace:
             after = after if step.object else self._with_unused_ids(after, before)
-            if step.object is None and not step.whole:
+            if not (step.object or step.whole):
                 parts = _nearest_objects(after, before)
+                parts = parts if step.object is None else dict.fromkeys(parts, 0)
         self._steps.append((index, step))
         first = index if self._job.keep_earlier else 0
         if first:

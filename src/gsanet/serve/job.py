@@ -84,7 +84,7 @@ class ServedJob:
     masks_start: float | None = None
     """Time of the frame that has the index 0 in :data:`MASKS`, if this file comes from a job of a shorter part."""
     parts: dict[int, int] = field(default_factory=dict)
-    """ID of each separate region that a click without ``object`` has added -> ID of the nearest object."""
+    """ID of each separate region that marks have added -> ID of the object with which it stays, or 0."""
     keep_earlier: bool = False
     """Whether the new corrections hold only from their frames on."""
     runs_again: bool = False
@@ -266,7 +266,7 @@ class ServedJob:
             return None
         ids = dict.fromkeys(objects)
         for part, owner in sorted(self.parts.items()):  # a part has a higher ID than its owner
-            if owner in ids:
+            if owner and owner in ids:
                 ids[part] = None
         return tuple(ids)
 

@@ -65,7 +65,7 @@ def _searched_frames(frames: Sequence[PreviewFrame], shot: int) -> list[PreviewF
 def shot_things(job: ServedJob, shot: int, things_of: Callable[[PreviewFrame], list[Thing]]) -> list[Thing]:
     """The things of a *shot* from left to right, each with the ``time`` of its largest view.
 
-    People and animals are always listed. Other things must be compact.
+    People and animals are always listed. Other things must be compact, and no piece of an object that marks have added.
     """
     tracks: list[list[_View]] = []
     for frame in (frames := _searched_frames(job.views, shot)):
@@ -75,7 +75,8 @@ def shot_things(job: ServedJob, shot: int, things_of: Callable[[PreviewFrame], l
     for track in tracks:
         best = max(track, key=lambda view: view.mask.sum() * view.solidity)
         is_rare = len(track) == 1 < len(frames)
-        if best.thing["kind"] != "other" or best.solidity >= (_MIN_SOLIDITY_ONCE if is_rare else _MIN_SOLIDITY):
+        is_compact = best.solidity >= (_MIN_SOLIDITY_ONCE if is_rare else _MIN_SOLIDITY)
+        if best.thing["kind"] != "other" or (is_compact and best.thing["object"] not in job.parts):
             things.append(best.thing)
     return sorted(things, key=lambda thing: thing["point"])
 
