@@ -41,6 +41,7 @@ INSIDE = {
         "segment.networks",
         "segment.motion",
         "segment.label_images",
+        "segment.object_choice",
         "segment.options",
         "segment.result",
         "segment.settings",

@@ -2,9 +2,15 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import numpy as np
 
+from gsanet import Options, open_clip
+from gsanet.segment.engine.plan import make_plan
 from gsanet.segment.motion.frames import FlowLink, FrameInfo, FrameState
+from gsanet.segment.networks.load import Networks
+from gsanet.segment.networks.tracker import INPUT_SIDE
 
 SHAPE = (24, 40)
 
@@ -31,3 +37,9 @@ def moving(pixels):
     flow[..., 0] = pixels
     confidence = np.ones(SHAPE, np.float32)
     return FlowLink(-flow, confidence, flow, confidence)
+
+
+def plan_for(options=None, **changes):
+    """The plan of some *options* for a short clip. It opens no network."""
+    networks = Networks((options or Options()).change({"refine_size": INPUT_SIDE}))
+    return replace(make_plan(networks, open_clip(np.zeros((2, *SHAPE, 3), np.uint8))), **changes)

@@ -7,6 +7,7 @@ from fractions import Fraction
 import cv2
 import numpy as np
 import pytest
+from states import plan_for
 
 from gsanet import GsanetError, Options, Segmenter
 from gsanet.evaluation import region_similarity
@@ -48,7 +49,9 @@ def follow(clip, network, find=iter, interval=1, waiting=Waiting.SHOTS):
     """The frames of a live clip with their maps, which are warped between key frames."""
     linker = FlowLinker(lookahead=False)
     frames = (FrameState(own.info, None, linker(own), reduced=own.current) for own in with_neighbors(clip, False, 160))
-    return follow_camera(plan_frames(frames, interval, online=True), find, network, Options(), None, FPS, waiting)
+    return follow_camera(
+        plan_frames(frames, interval, online=True), find, network, plan_for(Options()), None, FPS, waiting
+    )
 
 
 @pytest.fixture

@@ -118,7 +118,7 @@ def test_single_image_has_one_view(gsanet_alone, tiny_frames):
     """An image has no motion, so another flow method or direction would repeat the same view."""
     options = Options(flow="dis+dis-fast", flow_directions="both")
     views = [
-        len(open_pipeline(Networks.of(gsanet_alone.runtime, options), ArrayClip(tiny_frames[:count])).views)
+        len(open_pipeline(Networks.of(gsanet_alone.runtime, options), ArrayClip(tiny_frames[:count])).plan.views)
         for count in (1, 2)
     ]
     assert views == [1, 3]

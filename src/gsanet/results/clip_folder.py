@@ -1,12 +1,13 @@
 """Segments a clip into an output folder, which is written atomically."""
 
+import json
 import logging
 import os
 import platform
 import time
 from collections.abc import Callable, Generator, Iterable, Sequence
 from contextlib import closing, nullcontext
-from dataclasses import replace
+from dataclasses import asdict, replace
 from functools import partial
 from importlib import metadata
 from itertools import groupby
@@ -28,6 +29,7 @@ from gsanet.results.two_passes import Progress, find_crop
 from gsanet.results.write_loop import write_results
 from gsanet.results.writer import DEFAULT, NEED_SLOTS, NO_IMAGE, NOT_RESUMABLE, ClipWriter, parse_outputs
 from gsanet.runtime.load import runtime_version
+from gsanet.segment.engine.plan import make_plan
 from gsanet.segment.object_choice import ALL, prompt_text
 from gsanet.segment.options import OptionChanges
 from gsanet.segment.prompts.mask_frames import given_frames
@@ -129,6 +131,8 @@ def segment_clip(
                 write_results(results, clip, writer.add, progress, watch, segmenter)
             copy_tree(job.folder, folder, ignore=partial(is_output_of, summary=replaced))
             summary = _summary(segmenter, clip, job, save, writer.summary, time.perf_counter() - started) | settings
+            plan = make_plan(segmenter.networks.with_options(**tracked), clip, has_prompts=options.has_prompts)
+            summary["plan"] = json.loads(json.dumps(asdict(plan)))
             write_summary(folder, summary)
         journal.remove()
     return summary

@@ -24,7 +24,7 @@ from gsanet.results.stored_results import StoredResults
 from gsanet.results.summary import hash_mask
 from gsanet.results.two_passes import Progress, Results
 from gsanet.segment.networks.load import Networks
-from gsanet.segment.options import Options
+from gsanet.segment.options import Options, preset
 from gsanet.segment.prompts.mask_frames import frame_index
 from gsanet.segment.prompts.user_prompts import with_removed
 from gsanet.segment.settings import SETTINGS
@@ -235,8 +235,11 @@ def _networks(stored: StoredResults) -> Networks:
             f"{refine}, the tracker of the first run, is not there: the packaged one replaces it{terms}"
         )
         refine = packaged
-    following = {name: value for name, value in stored.options.items() if name in _FOLLOWING}
-    options = Options(**following, refine=refine, matting=stored.matting)
+    given = stored.summary.get("given") or {}
+    quality = given.get("quality")  # a preset also has settings that no option shows
+    following = {name: value for name, value in (given if quality else stored.options).items() if name in _FOLLOWING}
+    changes = following | {"refine": refine, "matting": stored.matting}
+    options = preset(quality, changes) if quality else Options(**changes)
     return Networks(options, stored.device, free_weights=stored.free_weights)
 
 

@@ -41,7 +41,7 @@ def crop_size(crop: Crop) -> tuple[int, int]:
     return max((height, width) for _, _, width, height in (crop if isinstance(crop, list) else [crop]))
 
 
-class Shot(NamedTuple):
+class ShotArea(NamedTuple):
     """Consecutive frames that share a path of the crop."""
 
     frames: slice
@@ -51,7 +51,7 @@ class Shot(NamedTuple):
 
 def find_shots(
     numbers: Iterable[int], size: tuple[int, int], read: Callable[[list[int]], Iterable[Pixels]]
-) -> list[Shot]:
+) -> list[ShotArea]:
     """The shots of frames with these shot *numbers* and this *size* (H,W). The middle of each shows its bars.
 
     Args:
@@ -60,7 +60,7 @@ def find_shots(
     limits = [*pairwise(accumulate((len([*own]) for _, own in groupby(numbers)), initial=0))]
     images = read([(start + end) // 2 for start, end in limits])
     areas = (scaled_place(area_between_bars(image), image.shape, size) for image in images)
-    return [Shot(slice(*own), next(areas, np.s_[0 : size[0], 0 : size[1]])) for own in limits]
+    return [ShotArea(slice(*own), next(areas, np.s_[0 : size[0], 0 : size[1]])) for own in limits]
 
 
 def widen(box: Box, ratio: float, size: tuple[int, int]) -> Box:
@@ -115,7 +115,12 @@ def following_crops(
 
 
 def crops_by_shot(
-    frames: Sequence[Sequence[Box]], shots: Iterable[Shot], ratio: float, fps: float, reach: int, stands: bool = False
+    frames: Sequence[Sequence[Box]],
+    shots: Iterable[ShotArea],
+    ratio: float,
+    fps: float,
+    reach: int,
+    stands: bool = False,
 ) -> list[Box]:
     """The :func:`following_crops` of each shot as if it were alone, and had no black bars."""
     crops = []

@@ -43,10 +43,11 @@ class EngineSettings:
     """The same with the preset ``fast``: for a bulky object, such as a talker, and for one with thin limbs."""
     thickness: float = 56
     """Between these sides, an object is scaled to about this mean thickness in pixels."""
-    warp_noise: int = 10
-    """A frame gets the warped last map if the flow leaves no cell with a larger color error, of 255."""
-    max_warps: int = 3
-    """Such frames in a row. Colors do not show the motion of a dark object before a dark wall."""
+    warps: tuple[int, int] = (10, 3)
+    """Largest color error of a cell, of 255, at which a frame gets the warped last map, and such frames in a row.
+
+    The second limit is needed because colors do not show the motion of a dark object before a dark wall.
+    """
     fast_warps: tuple[int, int] = (40, 2)
     """These two limits with the preset ``fast``, and for a camera."""
     max_doubt: float = 0.32

@@ -7,8 +7,11 @@ import pytest
 from states import SHAPE, frame_state, moving, square
 
 from gsanet import Segmenter, open_clip
+from gsanet.segment.engine.first_pass import FirstPass
 from gsanet.segment.engine.follower import Follower
+from gsanet.segment.engine.plan import Schedule
 from gsanet.segment.engine.scheduler import KeyframeScheduler
+from gsanet.segment.engine.shot import Shot, run_shots
 from gsanet.segment.networks.load import Networks
 
 
@@ -26,6 +29,11 @@ class Scripted(Follower):
         return maps if accept(maps := self.step(frame)) else None
 
 
+class Forgetful(FirstPass):
+    def _remember(self, frame):
+        return {}
+
+
 def clip(count, cuts=(0,)):
     frames = [frame_state(i, None if i in cuts else moving(0), is_keyframe=i % 4 == 0) for i in range(count)]
     for frame in frames:
@@ -33,20 +41,19 @@ def clip(count, cuts=(0,)):
     return frames
 
 
-def schedule(frames, follower=None, **options):
+def schedule(frames, follower=None, large_area=1):
     """The key frames, and those of them on which GSA-Net runs."""
-    keyframes, found = [], []
+    follower, found = follower or Scripted(), []
+    limits = Schedule(first_distance=2, longest_distance=8, longest_choice=4, tolerance=0.25, large_area=large_area)
 
     def find(frame):
         found.append(frame.info.index)
         return square(4)
 
-    scheduler = KeyframeScheduler(follower or Scripted(), find, interval=4, longest=8, tolerance=0.25, **options)
-    for frame in scheduler.schedule(frames):
-        if frame.is_keyframe:
-            (scheduler.step if frame.link else scheduler.start_shot)(frame)
-            keyframes.append(frame.info.index)
-    return keyframes, found
+    def new_shot():
+        return Shot(KeyframeScheduler(follower, find, 4, limits), first_pass=Forgetful(follower, None))
+
+    return [frame.info.index for frame in run_shots(frames, new_shot) if frame.is_keyframe], found
 
 
 def test_the_distance_grows_and_subjects_are_chosen_again_after_four_seconds():

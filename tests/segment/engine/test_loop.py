@@ -2,7 +2,7 @@
 
 import numpy as np
 import pytest
-from states import SHAPE, frame_state, moving, square
+from states import SHAPE, frame_state, moving, plan_for, square
 
 from gsanet import Options
 from gsanet.segment.engine.follower import Follower
@@ -39,7 +39,7 @@ class WholeSquare(Follower):
 
 def run(frames, follower, overlap=0, online=False):
     options = Options(keyframe_overlap=overlap, online=online)
-    return ((frame, maps[1]) for frame, maps in follow(frames, follower, options, None))
+    return ((frame, maps[1]) for frame, maps in follow(frames, follower, plan_for(options), None))
 
 
 def test_frames_between_follow_from_key_frames():
@@ -67,7 +67,7 @@ def test_objects_may_enter_and_leave():
         def step(self, frame):
             return super().step(frame) if 2 < frame.info.index < 10 else {}
 
-    followed = follow(clip(17), Changing(), Options(keyframe_overlap=0.9), None)
+    followed = follow(clip(17), Changing(), plan_for(Options(keyframe_overlap=0.9)), None)
     assert [frame.info.index for frame, maps in followed if 1 in maps and maps[1].max() > 0.4] == [*range(3, 10)]
 
 
@@ -131,7 +131,7 @@ def test_the_network_runs_before_the_warped_mask_has_drifted_too_far(overlap, se
             return maps
 
     follower = Growing()
-    list(follow(clip(9, interval=8), follower, Options(keyframe_overlap=overlap), None))
+    list(follow(clip(9, interval=8), follower, plan_for(Options(keyframe_overlap=overlap)), None))
     assert sorted(follower.frames) == segmented
 
 
@@ -142,5 +142,5 @@ def test_warped_frames_have_the_predicted_iou_of_a_segmented_one(online, ious):
             frame.predicted_iou = 0.9 if frame.info.index else 0.5
             return super().step(frame)
 
-    followed = follow(clip(5), Scoring(), Options(online=online, keyframe_overlap=0), None)
+    followed = follow(clip(5), Scoring(), plan_for(Options(online=online, keyframe_overlap=0)), None)
     assert [frame.predicted_iou for frame, _ in followed] == ious

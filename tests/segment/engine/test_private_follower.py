@@ -44,7 +44,7 @@ def shown(keyframes, object=None, light=lambda _: 1):
     def find(frame):
         return np.max([own.map for own in keyframes[frame.info.index]], axis=0)
 
-    follower = PrivateFollower(tracker, 112, find, Options(refine="lite", object=object))
+    follower = PrivateFollower(tracker, 112, find, Options(refine="lite", object=object).choice)
     for index, things in enumerate(keyframes):
         image = texture(0)
         for own in things:

@@ -2,12 +2,14 @@
 
 import numpy as np
 import pytest
-from states import SHAPE, moving, square
+from states import SHAPE, moving, plan_for, square
 
 from gsanet import GsanetError, Options
+from gsanet.segment.engine.first_pass import FirstPass
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.loop import follow
 from gsanet.segment.engine.second_pass import SecondPass
+from gsanet.segment.engine.shot import Shot, run_shots
 from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.networks.tracker import FULL_FRAME, EncodedCrop, ScoredMap, Tracker
 
@@ -51,8 +53,10 @@ def clip(count, cuts=(0,), interval=8):
 
 
 def run(frames, first_maps=None, network=None):
-    second = SecondPass(Given(first_maps or {}), network or Majority())
-    return (maps for _, maps in follow(second.read_ahead(frames), second, Options(keyframe_overlap=0), None))
+    network = network or Majority()
+    tracked = run_shots(frames, lambda: Shot(first_pass=FirstPass(Given(first_maps or {}), network)))
+    second = SecondPass(network, Follower.input_side)
+    return (maps for _, maps in follow(tracked, second, plan_for(Options(keyframe_overlap=0)), None))
 
 
 @pytest.mark.parametrize("index", [0, 16, 32])
@@ -88,7 +92,10 @@ def test_an_object_that_differs_from_its_memory_keeps_its_first_map():
 def test_the_window_is_bounded(interval):
     read = []
     frames = (read.append(frame) or frame for frame in clip(129, interval=interval))
-    assert max(len(read) - done for done, _ in enumerate(run(frames))) == 33
+    shot = Shot(first_pass=FirstPass(Given({}), network := Majority()))
+    tracked = (done for frame in frames for done in shot.step(frame, is_last=frame.info.index == 128))
+    results = follow(tracked, SecondPass(network, Follower.input_side), plan_for(max_doubt=1), None)
+    assert max(len(read) - done for done, _ in enumerate(results)) == 33
 
 
 def test_large_frames_have_a_shorter_window_after_the_first_one(monkeypatch):
@@ -112,5 +119,6 @@ def test_the_frames_before_an_error_get_their_maps():
 def test_fewer_large_frames_may_wait_at_the_start_of_a_shot(long_start, waiting, monkeypatch):
     monkeypatch.setattr("gsanet.segment.motion.keyframes._LARGE_FRAME", 0)
     frames = clip(40)
-    next(SecondPass(Given({}), Majority(), long_start).read_ahead(frames))
+    shot = Shot(first_pass=FirstPass(Given({}), Majority(), long_start))
+    next(released for frame in frames for released in shot.step(frame, is_last=False))
     assert next(frames).info.index == waiting

@@ -6,9 +6,10 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 from movers import texture
-from states import SHAPE, moving, square
+from states import SHAPE, moving, plan_for, square
 
-from gsanet.segment.engine.subjects import choose_subjects
+from gsanet.segment.engine.shot import Shot, run_shots
+from gsanet.segment.engine.subjects import SubjectChoice
 from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.networks.detector import Detection, Kind, detect
 from gsanet.segment.networks.dino_tracker import DinoTracker
@@ -37,7 +38,7 @@ def draw(things):
 
 def choose(*arguments, **options):
     """The final map of each key frame."""
-    return [frame.saliency for frame in decide(*arguments, **options)]
+    return [frame.foreground for frame in decide(*arguments, **options)]
 
 
 def decide(things, found, lookahead=1.0, kind=None, cuts=(0,), samples=True, images=None, weights=SUBJECT_WEIGHTS):
@@ -53,7 +54,8 @@ def decide(things, found, lookahead=1.0, kind=None, cuts=(0,), samples=True, ima
     def sample(after, seconds):
         return [frames[t] for time in seconds if (t := after.index + round(4 * time)) < len(frames) * samples]
 
-    return [*choose_subjects(frames, network, lookahead, kind, sample)]
+    plan = plan_for(lookahead=lookahead, kind=kind)
+    return [*run_shots(frames, lambda: Shot(choice=SubjectChoice(network, plan, sample)))]
 
 
 def shows(found, probability):
@@ -132,7 +134,8 @@ def test_background_beside_a_subject_is_left_out_if_it_is_found_only_once():
 def test_few_frames_wait_in_slow_motion():
     read = []
     frames = (FrameState(FrameInfo(t, t / 240, "", SHAPE), None, moving(0) if t else None) for t in range(240))
-    next(choose_subjects((read.append(frame) or frame for frame in frames), None, 1.0))
+    shot = Shot(choice=SubjectChoice(None, plan_for()))
+    next(chosen for frame in frames for chosen in shot.step(read.append(frame) or frame, is_last=False))
     assert len(read) < 50
 
 
@@ -164,7 +167,7 @@ def test_a_lid_gets_its_box():
     box = MAN._replace(kind=Kind.OTHER)
     frames = decide([[box]] * 3, [box.probability * (np.arange(SHAPE[0]) < 8)[:, None]] * 3)
     assert detected_kinds(frames) == [["other"]] * 3
-    np.testing.assert_array_equal(frames[0].saliency, box.probability)
+    np.testing.assert_array_equal(frames[0].foreground, box.probability)
 
 
 @pytest.mark.parametrize(("moves", "is_in"), [([0, 1, 1], True), ([0, 0, 0], False)])
@@ -258,5 +261,6 @@ def test_a_large_rejected_thing_leaves_a_saliency_that_consists_of_detections(on
     things = [MAN._replace(prominence=1), Detection(car, Kind.OTHER, 0.9, -1)]
     network = SimpleNamespace(detect=lambda _: things, subject_weights={"prominence": 1})
     frame = FrameState(FrameInfo(0, 0, "", SHAPE, draw(things)), None, saliency=MAN.probability + car)
-    (chosen,) = choose_subjects([frame], network, 0, only_things=only_things)
-    assert shows(chosen.saliency, MAN.probability) and shows(chosen.saliency, car) == stays
+    choice = SubjectChoice(network, plan_for(lookahead=0, saliency_from_detector=only_things))
+    (chosen,) = Shot(choice=choice).step(frame, is_last=True)
+    assert shows(chosen.foreground, MAN.probability) and shows(chosen.foreground, car) == stays

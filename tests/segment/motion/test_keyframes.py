@@ -9,7 +9,7 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 from bright import Bright, red_square
-from states import frame_state, moving, square
+from states import frame_state, moving, plan_for, square
 
 from gsanet.segment import Options, Segmenter
 from gsanet.segment.engine.frame_by_frame import FrameByFrame
@@ -60,7 +60,7 @@ def fill_all(positions, cuts=(0,)):
             frame.saliency = find(frame) if frame.is_keyframe else None
             yield frame
 
-    filled = list(follow(frames(), FrameByFrame(find), Options(keyframe_overlap=OVERLAP), None))
+    filled = list(follow(frames(), FrameByFrame(find), plan_for(Options(keyframe_overlap=OVERLAP)), None))
     assert [frame.info.index for frame, _ in filled] == list(range(len(positions)))
     return [maps[1] for _, maps in filled], sorted(asked)
 

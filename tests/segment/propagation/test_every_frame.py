@@ -6,6 +6,7 @@ from itertools import count
 import cv2
 import numpy as np
 import pytest
+from states import plan_for
 
 from gsanet import Options, open_clip
 from gsanet.evaluation import region_similarity
@@ -70,7 +71,9 @@ def bundled():
 def segment(frames, oracle, online=False, overlap=0):
     options = Options(keyframe_interval=8, keyframe_overlap=overlap, online=online)
     states = plan_frames(link_frames(open_clip(frames), options), 8, online=online)
-    return np.array([[maps[id] > 0.5 for id in sorted(maps)] for _, maps in follow(states, oracle, options, bundled())])
+    return np.array(
+        [[maps[id] > 0.5 for id in sorted(maps)] for _, maps in follow(states, oracle, plan_for(options), bundled())]
+    )
 
 
 @pytest.mark.parametrize(("online", "keyframes"), [(False, [0, 8]), (True, [0, 1, 8])])
@@ -125,7 +128,7 @@ def test_an_object_gets_its_map_in_the_frames_before_its_first_key_frame():
     frames, truth, _ = waving()
     options = Options(keyframe_interval=8, keyframe_overlap=0)
     states = plan_frames(link_frames(open_clip(frames), options), 8)
-    first, *_, before, last = (maps for _, maps in follow(states, Replacing(truth), options, bundled()))
+    first, *_, before, last = (maps for _, maps in follow(states, Replacing(truth), plan_for(options), bundled()))
     assert ([*first], [*last]) == ([0], [1])
     assert region_similarity(before[1] > 0.5, truth[-2, 1] > 0) > 0.9
 

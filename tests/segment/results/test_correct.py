@@ -2,7 +2,7 @@
 
 import json
 import sys
-from dataclasses import replace
+from dataclasses import asdict, replace
 from fractions import Fraction
 from pathlib import Path
 
@@ -11,7 +11,7 @@ import pytest
 from follow_network import SIZE, Network, moving_square, overlap, square_at
 from PIL import Image
 
-from gsanet import open_clip
+from gsanet import Segmenter, open_clip
 from gsanet.cli.main import main
 from gsanet.results import corrector
 from gsanet.results.clip_folder import segment_clip
@@ -19,6 +19,8 @@ from gsanet.results.correct import correct_results
 from gsanet.results.correction_journal import FinishedFrames
 from gsanet.results.jobs import plan_clips
 from gsanet.results.writer import ClipWriter
+from gsanet.segment.engine import pipeline
+from gsanet.segment.engine.plan import make_plan
 from gsanet.segment.result import FrameResult, TrackedObject, list_objects
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import eroded
@@ -405,3 +407,17 @@ def test_a_filled_hole_stays_filled_in_a_later_correction(results, monkeypatch):
         paint(results, edited)
         correct_results(results, frames=[str(edited)])
         assert all((mask == square_at(index)).all() for index, mask in enumerate(masks(results)[:9]))
+
+
+@pytest.mark.parametrize("quality", ["fast", "best"])
+def test_a_correction_has_the_plan_of_the_first_run(short_clip, tmp_path, monkeypatch, quality):
+    (job,), plans = plan_clips([short_clip], tmp_path), []
+    stored = segment_clip(Segmenter.from_pretrained(quality=quality, size=64), job, save=("masks",))["plan"]
+    monkeypatch.setattr(
+        pipeline, "make_plan", lambda *args, **more: plans.append(make_plan(*args, **more)) or plans[-1]
+    )
+    write_mask(job.folder / "masks" / "00000.png", np.eye(64, 96, dtype=bool))
+    correct_results(job.folder)
+    used = json.loads(json.dumps(asdict(plans[0])))
+    for name in ("views", "tracker_side", "propagation_sides", "interval", "max_doubt", "warps"):
+        assert used[name] == stored[name]

@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterable, Iterator
 from gsanet.segment.backdrop.finder import BackdropFinder
 from gsanet.segment.backdrop.view import KeyedFrame
 from gsanet.segment.engine.objects import ObjectManager
+from gsanet.segment.engine.plan import EnginePlan
 from gsanet.segment.engine.separate_things import SeparateThings
 from gsanet.segment.label_images import Ids, label_pixels
 from gsanet.segment.motion.frames import FrameInfo, FrameState
@@ -19,10 +20,10 @@ from gsanet.video.resize import resize_mask
 def frame_results(
     frames: Iterable[FrameState],
     networks: Networks,
+    plan: EnginePlan,
     used_ids: Iterable[int],
     image_of: Callable[[FrameInfo], Pixels | None],
     *,
-    with_ids: bool,
     is_photo: bool,
     is_live: bool,
     resumed: FrameResult | None = None,
@@ -33,9 +34,9 @@ def frame_results(
         used_ids: of prompts and stored results. Objects that only a backdrop shows get others.
         resumed: the result that a stopped run has stored for the first frame.
     """
-    options, separate = networks.options, SeparateThings(ObjectManager(used_ids))
+    separate = SeparateThings(ObjectManager(used_ids))
     finder = BackdropFinder(
-        options.backdrop, options.threshold, is_photo=is_photo, is_live=is_live, adds_things=options.kind is None
+        plan.backdrop, plan.threshold, is_photo=is_photo, is_live=is_live, adds_things=plan.kind is None
     )
     for frame in frames:
         stored = resumed if resumed and resumed.index == frame.info.index else None
@@ -47,7 +48,7 @@ def frame_results(
         if frame.info.image is not None and not frame.from_user:
             keyed = finder.key(frame.info.image, keyed.probability, frame.info.alpha)
         maps = frame.maps if frame.from_user else separate.renumber(frame.maps)
-        if options.choice and keyed.backdrop:
+        if plan.separates_subjects and keyed.backdrop:
             if stored and stored.ids is not None:
                 separate.restore(resize_mask(stored.ids, keyed.probability.shape[:2]))
             maps = separate.add_to(maps, object_mask(keyed.probability))
@@ -64,16 +65,16 @@ def frame_results(
                 frame.slots,
                 size=info.size,
                 shot=frame.shot,
-                threshold=options.threshold,
+                threshold=plan.threshold,
                 predicted_iou=keyed.corrected_iou(frame.predicted_iou),
                 backdrop=keyed.backdrop,
                 shot_backdrop=finder.shot,
-                backdrop_choice=options.backdrop if frame.from_user else NO_BACKDROP,
+                backdrop_choice=plan.backdrop if frame.from_user else NO_BACKDROP,
                 source_alpha=info.alpha,
                 from_user=frame.from_user,
                 **networks.matting_fields,
             )
-            if with_ids:
+            if plan.with_ids:
                 ids = label_pixels(result.mask, maps) if ids is None else ids
                 result.ids, result.objects = ids.copy(), list_objects(ids)
             yield result

@@ -16,9 +16,9 @@ from gsanet.flow.warping import AccumulatedFlow
 from gsanet.runtime.onnx.graph import limit_graph_threads
 from gsanet.segment.engine.cleaning import join_objects
 from gsanet.segment.engine.follower import Follower
+from gsanet.segment.engine.plan import EnginePlan
 from gsanet.segment.motion.frames import FlowLink, FrameState, ObjectMaps
 from gsanet.segment.motion.keyframes import continue_flow
-from gsanet.segment.options import Options
 from gsanet.segment.propagation.live_propagator import LateKeyframe, LivePropagator
 from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.segment.settings import SETTINGS
@@ -72,7 +72,7 @@ def follow_camera(
     frames: Iterable[FrameState],
     find: Find,
     follower: Follower,
-    options: Options,
+    plan: EnginePlan,
     network: PropagationNetwork | None,
     fps: float,
     waiting: Waiting,
@@ -81,8 +81,7 @@ def follow_camera(
 
     The other thread gets a frame if it is free, and if a key frame is due or the propagation is in doubt.
     """
-    propagator, pace = LivePropagator(network, fps, options.threshold), _FrameRateMonitor()
-    counts_seconds = network is not None and "keyframe_interval" not in options.given
+    propagator, pace = LivePropagator(network, fps, plan.threshold), _FrameRateMonitor()
     is_due = False
     with closing(_KeyframeThread(find, follower, propagator)) as keyframes:
         for frame in frames:
@@ -91,11 +90,11 @@ def follow_camera(
             keyframes.collect(wait=waits)
             keyframes.add_link(frame.link)
             probability = propagator.step(frame)
-            if counts_seconds and not is_file:
+            if plan.counts_seconds and not is_file:
                 is_due |= frame.link is None or frame.info.time >= keyframes.next_time
             else:
                 is_due |= frame.is_keyframe
-            is_due |= propagator.doubt >= 1 - options.keyframe_overlap
+            is_due |= propagator.doubt >= plan.max_doubt
             if is_due and not keyframes.is_busy:
                 keyframes.submit(frame)
                 is_due = False

@@ -9,9 +9,10 @@ from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.frame_by_frame import FrameByFrame
 from gsanet.segment.engine.loop import follow
 from gsanet.segment.engine.pipeline import Followed, Pipeline
+from gsanet.segment.engine.shot import Shot, run_shots
 from gsanet.segment.engine.smoothing import LOOKAHEAD, smooth_over_time
 from gsanet.segment.engine.subject_follower import SubjectFollower
-from gsanet.segment.engine.subjects import choose_subjects
+from gsanet.segment.engine.subjects import SubjectChoice
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.motion.planning import plan_frames
@@ -21,7 +22,6 @@ from gsanet.segment.networks.references import (
     build_reference_bank,
 )
 from gsanet.segment.result import FrameResult
-from gsanet.segment.settings import SETTINGS
 from gsanet.video.resize import limited_size, resize
 
 
@@ -29,27 +29,26 @@ class PaperPipeline(Pipeline):
     """GSA-Net sees reference frames, and its maps may be smoothed. A network for single images replaces both."""
 
     def run(self) -> Generator[FrameResult, None, None]:
-        options = self.options
-        smooths = options.smooth and not options.refine
-        linker = FlowLinker(lookahead=smooths and not options.online)
+        plan = self.plan
+        linker = FlowLinker(lookahead=plan.smooths and not plan.online)
         frames: Iterator[FrameState]
         with closing(self._segment(linker)) as frames:
-            if smooths:
+            if plan.smooths:
                 size = limited_size((self.clip.height, self.clip.width), self.flow_source.size)
-                frames = smooth_over_time(frames, size, 0 if options.online else LOOKAHEAD)
-            yield from self._results(self._with_objects(frames) if options.choice else frames)
+                frames = smooth_over_time(frames, size, 0 if plan.online else LOOKAHEAD)
+            yield from self._results(self._with_objects(frames) if plan.separates_subjects else frames)
 
     def _follower(self) -> Follower:
         return FrameByFrame(self._saliency.find, self.networks.image_refiner)
 
     def _find(self, frames: Iterable[FrameState]) -> Generator[FrameState, None, None]:
-        if not self.options.refine:
+        if not self.plan.refines:
             frames = assign_references(frames, self._references)
         return self._saliency.predict_frames(frames)
 
     def _follow(self, frames: Iterable[FrameState]) -> Followed:
         with closing(self._find(frames)) as found:
-            yield from follow(found, self._follower(), self.options, None)
+            yield from follow(found, self._follower(), self.plan, None)
 
     @cached_property
     def _references(self) -> ReferenceBank:
@@ -57,14 +56,14 @@ class PaperPipeline(Pipeline):
         runtime = self.networks.gsanet
         assert runtime is not None
         count, encode = runtime.config.references, runtime.encode_references
-        return build_reference_bank(self.clip, self.views, self.flow_source, count, encode, self.options.online)
+        return build_reference_bank(self.clip, self.plan.views, self.flow_source, count, encode, self.plan.online)
 
     def _with_objects(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
         """Gives IDs to the objects in the final maps, with the tracker. These maps stay as they are."""
-        tracker, size = self.networks.tracker, self.views[0].size
+        tracker, size = self.networks.tracker, self.plan.views[0].size
         frames = (replace(frame, saliency=resize(frame.get_probability(), size)) for frame in frames)
-        frames = plan_frames(frames, self.options.keyframe_interval)
-        follower = SubjectFollower(tracker, self.tracker_side, with_ids=True)
-        chosen = choose_subjects(frames, tracker, 0 if self.options.online else SETTINGS.lookahead)
-        for frame, maps in follow(chosen, follower, self.options, self.networks.propagation):
+        frames = plan_frames(frames, self.plan.id_interval)
+        follower = SubjectFollower(tracker, self.plan.tracker_side, with_ids=True)
+        chosen = run_shots(frames, lambda: Shot(choice=SubjectChoice(tracker, self.plan)), online=self.plan.online)
+        for frame, maps in follow(chosen, follower, self.plan, self.networks.propagation):
             yield replace(frame, maps=maps, predicted_iou=None)

@@ -13,13 +13,13 @@ from typing import Literal, TypeAlias
 
 import numpy as np
 
-from gsanet.flow.dis import DIS_METHODS
 from gsanet.runtime.allocator import give_back_freed_memory
 from gsanet.segment.engine.cleaning import join_objects, without_specks
 from gsanet.segment.engine.flicker import remove_flicker
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.frame_results import frame_results
 from gsanet.segment.engine.live import Waiting, follow_camera
+from gsanet.segment.engine.plan import make_plan, options_for
 from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
 from gsanet.segment.motion.frames import FrameInfo, FrameState, ObjectMaps
 from gsanet.segment.motion.keyframes import WINDOW, window_length
@@ -28,13 +28,11 @@ from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.motion.planning import plan_frames
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.saliency import SaliencyFunction, SaliencyPredictor
-from gsanet.segment.options import NO_BACKDROP, Options
+from gsanet.segment.options import NO_BACKDROP
 from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.segment.result import FrameResult
 from gsanet.segment.resume_point import ResumePoint
-from gsanet.segment.settings import SETTINGS
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.limits import MAX_REFINE_SIDE
 from gsanet.utils.threads import prefetch
 from gsanet.video.clip import Clip, Frame
 from gsanet.video.color.yuv import Pixels
@@ -43,9 +41,6 @@ from gsanet.video.writers.formats import LARGE
 
 CLOSE_TIMEOUT = 1.0
 """Seconds that closing a live clip waits for its next frame."""
-
-_USUAL_FPS = 30
-"""The frame rate for which the presets have their intervals."""
 
 _TRIM_INTERVAL = 8
 """Large frames leave gaps in the heap. These return to the system after this many frames."""
@@ -87,32 +82,21 @@ class Pipeline(ABC):
         saliency: SaliencyFunction | None = None,
         resume: ResumePoint | None = None,
     ) -> None:
-        options, runtime = networks.options, networks.gsanet
-        if clip.live:
-            options = options.change({"online": True})
-            if not wait and "flow_size" not in options.given:
-                options = options.change({"flow_size": SETTINGS.camera_flow_size})
-        elif options.methods and not options.online and clip.length == 1:
-            # A single image has no motion, so every method and direction would give the same view.
-            options = options.change({"flow": "none", "flow_weights": None})
-        self.networks, self.options, self.clip = networks, options, clip
-        self.views = options.views(clip.height, clip.width, networks.config)
+        self.networks, self.clip, runtime = networks, clip, networks.gsanet
+        self.options = options_for(networks.options, clip, waits=bool(wait))
+        self.plan = plan = make_plan(networks, clip, has_prompts=bool(self._given_frames), waits=bool(wait))
         precision = "float32" if runtime is None or runtime.precision == "float32" else "auto"
-        self.flow_source = open_flow_source(options, clip, runtime.device if runtime else "cpu", precision)
+        self.flow_source = open_flow_source(self.options, clip, runtime.device if runtime else "cpu", precision)
         self._threads, self._wait, self.resume = threads, wait, resume
         self._start = resume.last.index if resume else 0
         self._has_all_slots = bool(slots) and slots != "keyframes"
         self._used_ids = [resume.highest_id] if resume else []
-        self._with_ids = bool(options.choice or self._given_frames)
-        self.tracker_side = options.refine_size or min(max(self.views[0].size), MAX_REFINE_SIDE)
-        """Size of the tracker's input (:meth:`Tracker.encode`)."""
-        self._interval = _regular_interval(options, clip)
         is_large = clip.height * clip.width > LARGE and not clip.live
         self._reread_images = is_large and images
         """Whether results get their images from a second decoder."""
         self._image_side: int | None = None
-        if is_large or not (images or self._with_ids or options.refine):
-            reads_images = options.refine or self._with_ids or options.backdrop != NO_BACKDROP
+        if is_large or not (images or plan.with_ids or plan.refines):
+            reads_images = plan.refines or plan.with_ids or plan.backdrop != NO_BACKDROP
             self._image_side = NETWORK_SIDE if reads_images else 0
         self._queue_size = max(1, min(2 * batch, queue_depth("decoded", clip)))
         self._saliency = saliency or self._open_saliency(batch, slots)
@@ -121,11 +105,11 @@ class Pipeline(ABC):
         if (runtime := self.networks.gsanet) is None:
             if self._has_all_slots:
                 raise GsanetError("this model has no GSA-Net, and so no slot maps: use the model lite for them")
-            return SaliencyFunction(partial(self.networks.find_saliency, view=self.views[0]))
+            return SaliencyFunction(partial(self.networks.find_saliency, view=self.plan.views[0]))
         return SaliencyPredictor(
             runtime,
-            self.views,
-            wait=self.options.sparse and not (self.clip.live or self.options.refine),
+            self.plan.views,
+            wait=self.plan.interval > 1 and not (self.clip.live or self.plan.refines),
             slots=self._has_all_slots,
             keyframe_slots=bool(slots),
             batch=batch,
@@ -136,22 +120,13 @@ class Pipeline(ABC):
     @property
     def _propagation(self) -> PropagationNetwork | None:
         """Segments the frames between key frames. Without it, maps are warped along the flow."""
-        return None
-
-    @property
-    def _link_side(self) -> int | None:
-        """As for :func:`compute_flow`. Fine links tell similar objects apart where they cross."""
-        if self._propagation and not self._wait:
-            return SETTINGS.camera_link_side
-        if self._with_ids:
-            return self.flow_source.size
-        return self.flow_source.size // 2 if self.options.is_fast else None
+        return self.networks.propagation if self.plan.propagates else None
 
     def _follow_camera(self, frames: Iterable[FrameState]) -> Followed:
         """Like :meth:`_follow`, with the key frames in another thread."""
         waiting = Waiting.FILES if self._wait is None else Waiting.SHOTS
         find, fps = self._find_subjects, float(self.clip.fps)
-        return follow_camera(frames, find, self._follower(), self.options, self._propagation, fps, waiting)
+        return follow_camera(frames, find, self._follower(), self.plan, self._propagation, fps, waiting)
 
     def _find_subjects(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
         """Adds to the key frames what the follower needs."""
@@ -184,9 +159,9 @@ class Pipeline(ABC):
         followed = self._follow(linked) if self._wait else self._follow_camera(linked)
         with closing(linked), closing(followed):
             for frame, maps in followed:
-                frame.maps = maps if self._with_ids else {}
-                frame.render_flow = frame.get_inputs().flow_renderer(self.views[0])
-                objects = [*maps.values()] or [np.zeros(self.views[0].size, np.float32)]
+                frame.maps = maps if self.plan.with_ids else {}
+                frame.render_flow = frame.get_inputs().flow_renderer(self.plan.views[0])
+                objects = [*maps.values()] or [np.zeros(self.plan.views[0].size, np.float32)]
                 frame.finish(np.max(objects, axis=0) if frame.is_given else join_objects(objects))
                 if frame.info.index % _TRIM_INTERVAL == 0 and window_length(frame) < WINDOW:
                     give_back_freed_memory()
@@ -196,41 +171,36 @@ class Pipeline(ABC):
         """The *frames* with their links and shots. The regular key frames are marked."""
         states = compute_flow(
             frames,
-            self.views,
+            self.plan.views,
             self.flow_source,
             linker,
             image_side=self._image_side,
-            brighten=bool(self.options.refine),
-            # Maps that are warped need exact flow, but a camera cannot wait for it.
-            lazy=self.options.flow in DIS_METHODS and (self._propagation is not None or not self._wait),
-            link_side=self._link_side,
+            brighten=self.plan.refines,
+            lazy=self.plan.coarse_links,
+            link_side=self.plan.link_side,
             distinct=self._given_frames,
         )
         if self._threads:
             states = prefetch(states, self._queue_size, CLOSE_TIMEOUT if self.clip.live else None)
         with closing(states):
-            yield from plan_frames(states, self._interval, online=self.options.online)
-
-    def _clean(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
-        """Removes specks, and what flickers. That needs later frames. Without the tracker, smoothing does this job."""
-        options = self.options
-        cleaned = (replace(frame, probability=without_specks(frame, options.threshold)) for frame in frames)
-        if options.online or not options.refine:
-            return cleaned
-        radius = min(WINDOW // 2, round(SETTINGS.lookahead / 3 * float(self.clip.fps)))
-        return remove_flicker(cleaned, radius, options.threshold)
+            yield from plan_frames(states, self.plan.interval, online=self.plan.online)
 
     def _results(self, frames: Iterable[FrameState]) -> Iterator[FrameResult]:
-        frames = self._clean(frames) if self.options.clean else frames
+        """Cleans the maps of finished *frames*, and turns them into results."""
+        plan = self.plan
+        if plan.removes_specks:
+            frames = (replace(frame, probability=without_specks(frame, plan.threshold)) for frame in frames)
+        if plan.flicker_radius is not None:
+            frames = remove_flicker(frames, plan.flicker_radius, plan.threshold)
         with (
             reread_images(self.clip, self._start) if self._reread_images else nullcontext(self._kept_image) as image_of
         ):
             yield from frame_results(
                 frames,
                 self.networks,
+                plan,
                 self._used_ids,
                 image_of,
-                with_ids=self._with_ids,
                 is_photo=self.clip.length == 1,
                 is_live=self.clip.live,
                 resumed=self.resume.last if self.resume else None,
@@ -238,11 +208,3 @@ class Pipeline(ABC):
 
     def _kept_image(self, info: FrameInfo) -> Pixels | None:
         return info.image if self._image_side is None else None
-
-
-def _regular_interval(options: Options, clip: Clip) -> int:
-    """Frames from one regular key frame to the next. Unless the user sets it, a high frame rate adds no key frames."""
-    if not options.sparse:
-        return 1
-    factor = 1 if "keyframe_interval" in options.given else max(1, round(clip.fps / _USUAL_FPS))
-    return min(WINDOW, factor * options.keyframe_interval)

@@ -19,7 +19,7 @@ from gsanet.segment.motion.camera import CameraTracker
 from gsanet.segment.motion.frames import DetectedSubject, FrameState, ObjectMaps
 from gsanet.segment.networks.detector import Detection, Kind, find_living
 from gsanet.segment.networks.tracker import FrameFeatures, Tracker
-from gsanet.segment.options import Options
+from gsanet.segment.object_choice import ObjectChoice
 from gsanet.segment.propagation.background import MaskedImage, align_plate
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import THRESHOLD, iou_at_least, large_components, object_mask
@@ -56,14 +56,14 @@ class PrivateFollower(SubjectFollower):
 
     Args:
         find: runs GSA-Net.
-        options: their ``object`` is a kind, the largest subject, or all subjects at any distance.
+        choice: a kind, the largest subject, or all subjects at any distance.
     """
 
     def __init__(
-        self, network: Tracker, input_side: int, find: Callable[[FrameState], ProbMap], options: Options
+        self, network: Tracker, input_side: int, find: Callable[[FrameState], ProbMap], choice: ObjectChoice | None
     ) -> None:
         super().__init__(network, input_side)
-        self._find, self._choice, self._kind = find, options.choice, options.kind
+        self._find, self._choice, self._kind = find, choice, choice.kind if choice else None
 
     def start_shot(self, frame: FrameState) -> ObjectMaps:
         self._last: _Keyframe | None = None
@@ -76,7 +76,7 @@ class PrivateFollower(SubjectFollower):
     def step(self, frame: FrameState) -> ObjectMaps:
         time, size = frame.info.time, frame.get_reduced().shape[:2]
         frame.detections = self._choose(frame)
-        frame.saliency = frame.subjects = _sum_maps([own.probability for own in frame.detections], size)
+        frame.foreground = frame.subjects = _sum_maps([own.probability for own in frame.detections], size)
         chosen = object_mask(frame.subjects)
         for item in self._objects:
             if time - self._chosen_at[item] > SETTINGS.resting_time:

@@ -25,11 +25,11 @@ class PrivatePipeline(TrackingPipeline):
     """Its results have no IDs. A backdrop is keyed only if it is named, because a key adds the things before it."""
 
     def __init__(self, networks: Networks, clip: Clip) -> None:
-        self._given_options = options = networks.options
+        options, self._choice = networks.options, networks.options.choice
         backdrop = NO_BACKDROP if options.backdrop == AUTO else options.backdrop
         super().__init__(networks.with_options(object=None, backdrop=backdrop), clip, threads=False, wait=False)
 
     def _follow_camera(self, frames: Iterable[FrameState]) -> Followed:
-        follower = PrivateFollower(self._tracker, self.tracker_side, self._saliency.find, self._given_options)
+        follower = PrivateFollower(self._tracker, self.plan.tracker_side, self._saliency.find, self._choice)
         fps = float(self.clip.fps)
-        return follow_camera(frames, iter, follower, self.options, self._propagation, fps, Waiting.NONE)
+        return follow_camera(frames, iter, follower, self.plan, self._propagation, fps, Waiting.NONE)

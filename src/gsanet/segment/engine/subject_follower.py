@@ -89,7 +89,7 @@ class SubjectFollower(ObjectFollower):
 
     def _segment_keyframe(self, frame: FrameState) -> MapsByObject:
         """The map of each object in a key frame."""
-        found = frame.get_saliency()
+        found = frame.get_foreground()
         expected = {item: frame.from_keyframe(resize(item.probability, found.shape[:2])) for item in self._objects}
         if not (expected or object_mask(found).any()):
             frame.predicted_iou = 1.0  # the shot has no object yet
@@ -115,7 +115,7 @@ class SubjectFollower(ObjectFollower):
         self, frame: FrameState, crop: EncodedCrop, expected: MapsByObject
     ) -> tuple[Predictions, Masks]:
         """Segments the followed objects and the new ones. Also returns the region of each subject that was found."""
-        foreground, detections = object_mask(frame.get_saliency()), frame.detections
+        foreground, detections = object_mask(frame.get_foreground()), frame.detections
         subjects = {item: object_mask(own) for item, own in expected.items()}
         recalled: Predictions = {}
         if len(detections) > 1 or not _follows_flow([*subjects.values()], foreground):  # the memory says who is where
@@ -189,7 +189,7 @@ def _subject_hint(frame: FrameState, item: ClipObject, region: Mask) -> Hint:
     A thing does not get the detector's map, which would leave out a hand or a person that it has missed.
     The interior of that map is set to 1. The decoder opens real gaps, but would keep a false one at a print.
     """
-    found, detected = frame.get_saliency() * region, None
+    found, detected = frame.get_foreground() * region, None
     if frame.subjects is not None:
         detected = frame.subjects * (region & (item.role is not Role.THING))
         outside = ~fill_holes(object_mask(detected))
@@ -234,7 +234,7 @@ def _follows_flow(expected: Sequence[Mask], foreground: Mask) -> bool:
 
 def _plan_crop(frame: FrameState, expected: MapsByObject) -> tuple[list[ProbMap], Maps | None]:
     """The maps that the crop of a key frame covers, and those that are nearly final. The frame may have none."""
-    found, foreground = frame.get_saliency(), object_mask(frame.get_saliency())
+    found, foreground = frame.get_foreground(), object_mask(frame.get_foreground())
     known = [found, *(thing.probability for thing in frame.detections)]
     known += [own for own in expected.values() if share_in(object_mask(own), foreground) < THRESHOLD]
     together = np.max([0 * found, *expected.values()], axis=0)

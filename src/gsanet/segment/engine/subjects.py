@@ -6,9 +6,9 @@ leaves a doubt, samples from the rest of the shot vote, too.
 """
 
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
-from itertools import islice, takewhile
+from itertools import takewhile
 from typing import NamedTuple, TypeAlias
 
 import numpy as np
@@ -17,14 +17,13 @@ from gsanet.flow.warping import AccumulatedFlow
 from gsanet.segment.backdrop.surface import border_of
 from gsanet.segment.engine.association import around, lacks_parts, match_masks, share_in
 from gsanet.segment.engine.evidence import Evidence
-from gsanet.segment.motion.frames import DetectedSubject, FlowLink, FrameInfo, FrameState
-from gsanet.segment.motion.keyframes import WINDOW, continue_flow
+from gsanet.segment.engine.plan import EnginePlan
+from gsanet.segment.motion.frames import DetectedSubject, FrameInfo, FrameState
 from gsanet.segment.motion.links import CUT
 from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.networks.tracker import Tracker
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import CERTAIN, THRESHOLD, distance_to, large_components, object_mask
-from gsanet.utils.threads import DeferredErrors
 from gsanet.utils.types import ProbMap
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize, resize_mask
@@ -60,8 +59,8 @@ class Votes:
     @classmethod
     def of_stored(cls, thing: Detection, mask: Mask) -> "Votes":
         """Stands for the votes of a stopped run, which has chosen the things in this *mask* (H,W)."""
-        own = object_mask(thing.probability)
-        vote = SETTINGS.nearly_sure * (1 if share_in(own, resize_mask(mask, own.shape[:2])) > THRESHOLD else -1)
+        pixels = object_mask(thing.probability)
+        vote = SETTINGS.nearly_sure * (1 if share_in(pixels, resize_mask(mask, pixels.shape[:2])) > THRESHOLD else -1)
         return cls(total=vote * SETTINGS.remembered, count=SETTINGS.remembered, is_reviewed=True)
 
     @property
@@ -93,18 +92,19 @@ class _KeyFrame(NamedTuple):
                 votes.total -= max(0, vote)
 
 
-class _Shot:
-    """Links the things of a shot from key frame to key frame. Arguments: see :func:`choose_subjects`."""
+class SubjectChoice:
+    """Links the things of one shot from key frame to key frame, and chooses its subjects by their votes.
 
-    def __init__(
-        self, network: Tracker, lookahead: float, kind: int | None, sample: Sampler, only_things: bool
-    ) -> None:
-        self._only_things = only_things
-        self._network, self._kind, self._sample = network, kind, sample
-        self._keeps_decisions = kind is None and lookahead > 0  # online, the first ones have too little evidence
+    Args:
+        sample: reads later frames of the clip. Without it, the frames that wait decide alone.
+    """
+
+    def __init__(self, network: Tracker, plan: EnginePlan, sample: Sampler = lambda *_: ()) -> None:
+        self._network, self._plan, self._kind, self._sample = network, plan, plan.kind, sample
+        self._keeps_decisions = plan.kind is None and plan.lookahead > 0  # online, the first have too little evidence
         self._recent: deque[_KeyFrame] = deque(maxlen=2)
-        self._links: deque[FlowLink] = deque(maxlen=WINDOW)
-        """Of the frames since the last key frame. A more distant key frame brings its own flow."""
+        self._undecided: dict[int, _KeyFrame] = {}
+        """The key frames between :meth:`vote` and :meth:`choose`, by their index."""
         self._flow: AccumulatedFlow | None = None
         """From the last key frame to the last one with votes, if they differ."""
         self._clearest: list[Evidence] = []
@@ -112,16 +112,13 @@ class _Shot:
         self._samples: list[Evidence] = []
         self._sampled = -np.inf
 
-    def add(self, frame: FrameState) -> _KeyFrame | None:
-        """Adds the next frame. Returns None unless it is a key frame with saliency."""
-        self._links += [frame.link] if frame.link else []
+    def vote(self, frame: FrameState) -> None:
+        """Counts the votes of the next frame, if it is a key frame with saliency."""
         if not frame.is_keyframe:
-            return None
-        flow = frame.to_keyframe or continue_flow(None, self._links)
-        self._flow = flow.then(self._flow) if flow else None
-        self._links.clear()
+            return
+        self._flow = frame.to_keyframe.then(self._flow) if frame.to_keyframe else None
         if frame.saliency is None:
-            return None
+            return
         evidence = Evidence(frame, self._network)
         linked = self._link_things(replace(frame, to_keyframe=self._flow), evidence.things)
         if frame.stored_mask is not None:
@@ -130,10 +127,21 @@ class _Shot:
             votes.total += vote if self._kind is None else (thing.kind == self._kind) - 0.5
             votes.count += 1
             votes.apart += len(_separate_pieces(thing)) > 1
-        self._clearest = [max([*self._clearest, evidence], key=lambda own: own.strength)]
+        self._clearest = [max([*self._clearest, evidence], key=lambda seen: seen.strength)]
         self._recent.append(_KeyFrame(evidence, linked))
-        self._flow = None
-        return self._recent[-1]
+        self._undecided[frame.info.index], self._flow = self._recent[-1], None
+
+    def can_choose(self, waiting: Sequence[FrameState]) -> bool:
+        """Whether the frames after the oldest *waiting* one say enough about it."""
+        oldest, now, lookahead = waiting[0], waiting[-1].info.time, self._plan.lookahead
+        if not lookahead or len(waiting) > _MAX_WAITING:
+            return True
+        if oldest.link is None:  # at the start of a shot, all is new, and a second key frame shows what rests
+            return bool(self._undecided.keys() - {oldest.info.index}) and now - oldest.info.time >= lookahead
+        key = self._undecided.get(oldest.info.index)
+        things = zip(key.evidence.things, key.votes, strict=True) if key else ()
+        in_doubt = (votes for thing, votes in things if thing.kind != Kind.OTHER or votes.score > -SETTINGS.nearly_sure)
+        return all(now - votes.since >= lookahead for votes in in_doubt)
 
     def _link_things(self, frame: FrameState, things: Sequence[Detection]) -> list[Votes]:
         """For each of the *things* in the next key frame, the votes of the thing that the flow leads to it."""
@@ -151,10 +159,10 @@ class _Shot:
         has_subject = any(_is_owner(things[number], votes) for number, votes in known.items())
         return [known.get(number) or Votes(frame.info.time, has_subject) for number in range(len(things))]
 
-    def with_subjects(self, frame: FrameState, key: _KeyFrame | None) -> FrameState:
-        """The frame with its detections, and without what other frames show to be a passer-by or background."""
-        if key is None:
-            return frame
+    def choose(self, frame: FrameState) -> None:
+        """Sets the subjects of a frame that has voted. Passers-by and known background leave its foreground."""
+        if (key := self._undecided.pop(frame.info.index, None)) is None:
+            return
         evidence, neighbor = key.evidence, self._neighbor(key.evidence)
         found, subjects = evidence.saliency, np.zeros_like(evidence.saliency)
         things = [
@@ -173,13 +181,15 @@ class _Shot:
                 subjects = np.minimum(subjects + thing.probability, 1)
                 has_owner |= thing.is_living
         # A thing that only one of several key frames shows may be an error, unless it is a reliable person or animal.
-        confirmed = [(own, votes) for own, votes in things if votes.count > 1 or own.is_living or neighbor is None]
+        confirmed = [
+            (thing, votes) for thing, votes in things if votes.count > 1 or thing.is_living or neighbor is None
+        ]
         belongings, detections = _belongings_and_subjects(confirmed, evidence.time, subjects)
         subjects = np.minimum(sum(belongings, subjects), 1)  # their maximum would have seams
-        subjects = np.max([subjects, *(own.probability for own in detections)], axis=0)
-        if self._only_things and subjects.any():
-            rejected = (own.probability for own, votes in things if votes.score <= 0)
-            found = np.min([found, *(1 - own for own in rejected if own.sum() > subjects.sum())], axis=0)
+        subjects = np.max([subjects, *(thing.probability for thing in detections)], axis=0)
+        if self._plan.saliency_from_detector and subjects.any():  # a smaller rejected thing may be held
+            rejected = (thing.probability for thing, votes in things if votes.score <= 0)
+            found = np.min([found, *(1 - pixels for pixels in rejected if pixels.sum() > subjects.sum())], axis=0)
         difference = None if neighbor is None else evidence.difference(neighbor)
         background = np.zeros_like(found)
         if self._kind is not None:
@@ -189,12 +199,13 @@ class _Shot:
             key.withdraw_votes()
         elif subjects.any():
             active = found if difference is None else np.maximum(found, difference)
-            objects = [*belongings, *(own.probability for own in detections if not own.is_living)]
-            beside_objects = np.all([own < CERTAIN for own in objects], axis=0)  # a chosen bowl rests, and stays whole
+            objects = [*belongings, *(thing.probability for thing in detections if not thing.is_living)]
+            # A chosen bowl rests, and stays whole.
+            beside_objects = np.all([probability < CERTAIN for probability in objects], axis=0)
             background = self._find_background(evidence, subjects * beside_objects, active) * beside_objects
-        found, subjects = np.maximum(found, subjects) * (1 - background), subjects * (1 - background)
-        detections = [own for own in detections if _is_found(own, found)]
-        return replace(frame, saliency=found, detections=detections, subjects=subjects, frame_difference=difference)
+        frame.foreground = foreground = np.maximum(found, subjects) * (1 - background)
+        frame.subjects, frame.frame_difference = subjects * (1 - background), difference
+        frame.detections = [thing for thing in detections if _is_found(thing, foreground)]
 
     def _find_background(self, evidence: Evidence, subjects: ProbMap, active: ProbMap) -> ProbMap:
         """The pixels (h,w) of a key frame that other frames show as background.
@@ -213,7 +224,7 @@ class _Shot:
             if votes not in visible:
                 votes.passes_until = now.time
                 return
-            for later in self._sample_shot(SETTINGS.samples[:1]):
+            for later in self._sample_shot(self._plan.samples[:1]):
                 if later.strength and not later.votes_for(now, visible.index(votes), 0):
                     votes.passes_until = later.time
         elif -SETTINGS.nearly_sure < votes.score <= 0 and votes in visible:
@@ -241,8 +252,8 @@ class _Shot:
     def _current_samples(self) -> list[Evidence]:
         """Samples of the shot. New ones are taken when the last one is reached."""
         now = self._recent[-1].evidence.time
-        if now >= self._sampled + max(SETTINGS.samples, default=0):
-            self._samples, self._sampled = self._sample_shot(SETTINGS.samples), now
+        if now >= self._sampled + max(self._plan.samples, default=0):
+            self._samples, self._sampled = self._sample_shot(self._plan.samples), now
         return self._samples
 
     def _sample_shot(self, seconds: Sequence[float]) -> list[Evidence]:
@@ -250,39 +261,6 @@ class _Shot:
         now = self._recent[-1].evidence
         frames = takewhile(lambda frame: now.overlap(frame) >= CUT, self._sample(now.info, seconds))
         return [Evidence(frame, self._network) for frame in frames]
-
-
-def choose_subjects(
-    frames: Iterable[FrameState],
-    network: Tracker,
-    lookahead: float,
-    kind: int | None = None,
-    sample: Sampler = lambda *_: (),
-    only_things: bool = False,
-) -> Iterator[FrameState]:
-    """Adds the whole subjects to what GSA-Net has found in each key frame.
-
-    Args:
-        lookahead: seconds for which a new thing is watched, while its frames wait. Online, it is 0.
-        kind: all things of this :class:`Kind` are the subjects, and nothing else is.
-        sample: reads later frames of the clip. Without it, the frames that wait decide alone.
-        only_things: whether the saliency consists of the detections. A rejected one then leaves it, if it is larger
-            than the subjects. A smaller one may be held, which the decoder decides.
-    """
-    waiting: deque[tuple[FrameState, _KeyFrame | None]] = deque()
-    shot = _Shot(network, lookahead, kind, sample, only_things)
-    source = DeferredErrors(frames)
-    for frame in source:
-        if frame.link is None:
-            while waiting:
-                yield shot.with_subjects(*waiting.popleft())
-            shot = _Shot(network, lookahead, kind, sample, only_things)
-        waiting.append((frame, shot.add(frame)))
-        while waiting and _has_waited(waiting, lookahead):
-            yield shot.with_subjects(*waiting.popleft())
-    while waiting:
-        yield shot.with_subjects(*waiting.popleft())
-    source.raise_deferred()
 
 
 def _belongings_and_subjects(
@@ -302,7 +280,7 @@ def _belongings_and_subjects(
             belongings.append(thing.probability)
         else:
             maps = _separate_pieces(thing) if votes.stays_apart else [thing.probability]
-            subjects += [DetectedSubject(own, is_living) for own in maps]
+            subjects += [DetectedSubject(probability, is_living) for probability in maps]
     return belongings, subjects
 
 
@@ -312,7 +290,7 @@ def _separate_pieces(thing: Detection) -> list[ProbMap]:
     Pieces at the border may be connected outside the frame, as two hands are. They stay one map.
     """
     pieces = large_components(object_mask(thing.probability), SETTINGS.similar_area)
-    if thing.kind == Kind.OTHER or len(pieces) < 2 or any(own[border_of(own.shape)].any() for own in pieces):
+    if thing.kind == Kind.OTHER or len(pieces) < 2 or any(piece[border_of(piece.shape)].any() for piece in pieces):
         return [thing.probability]
     nearest = np.argmin([*map(distance_to, pieces)], axis=0)
     return [thing.probability * (nearest == number) for number in range(len(pieces))]
@@ -326,16 +304,3 @@ def _is_owner(thing: Detection, votes: Votes) -> bool:
 def _is_found(thing: DetectedSubject, found: ProbMap) -> bool:
     """Whether most of a *thing* lies in what was *found* (h,w)."""
     return share_in(object_mask(thing.probability), object_mask(found)) > THRESHOLD
-
-
-def _has_waited(waiting: Sequence[tuple[FrameState, _KeyFrame | None]], lookahead: float) -> bool:
-    """Whether the frames after the oldest *waiting* one say enough about it."""
-    (oldest, key), (newest, _) = waiting[0], waiting[-1]
-    if not lookahead or len(waiting) > _MAX_WAITING:
-        return True
-    if oldest.link is None:  # at the start of a shot, all is new, and a second key frame shows what rests
-        has_neighbor = any(later for _, later in islice(waiting, 1, None))
-        return has_neighbor and newest.info.time - oldest.info.time >= lookahead
-    things = zip(key.evidence.things, key.votes, strict=True) if key else ()
-    undecided = (votes for thing, votes in things if thing.kind != Kind.OTHER or votes.score > -SETTINGS.nearly_sure)
-    return all(newest.info.time - votes.since >= lookahead for votes in undecided)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
-from typing import NamedTuple, TypeAlias
+from typing import Any, NamedTuple, TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
@@ -24,6 +24,9 @@ References: TypeAlias = Sequence[Sequence[Reference]]
 
 ObjectMaps: TypeAlias = dict[int, ProbMap]
 """The map (h,w) of each object in a frame, by its ID. All have one size. An absent object may have none."""
+
+Remembered: TypeAlias = dict[int, dict[int, Any]]
+"""Entries for the memory of the tracker, by the index of a key frame and by the ID of an object."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,16 +124,22 @@ class FrameState:
     """Object IDs (H,W), if a stopped run has ended with this frame. Its objects continue."""
     references: References = ()
     saliency: ProbMap | None = None
-    """What GSA-Net finds, if it was asked, with the chosen subjects."""
+    """What GSA-Net finds, if it was asked."""
+    foreground: ProbMap | None = None
+    """The saliency with the chosen subjects, and without known background. None if no choice was made."""
     detections: Sequence[DetectedSubject] = ()
     subjects: ProbMap | None = None
     """The chosen things with their belongings, also unsure ones without a detection. None if no choice was made."""
     frame_difference: ProbMap | None = None
     """The pixels that have another color in a neighboring key frame, after the camera's motion. None without one."""
+    first_maps: ObjectMaps = field(default_factory=dict)
+    """Of the objects in a key frame, from the first pass."""
+    neighbors: Remembered = field(default_factory=dict)
+    """This key frame and the nearest ones, for the second pass."""
     next_keyframe: FrameState | None = None
     """Of the first frame of a shot, with the maps of the first pass."""
     maps: ObjectMaps = field(default_factory=dict)
-    """Of its objects, if the results have IDs. Until then, a key frame has those of the first pass."""
+    """The final maps of its objects, if the results have IDs."""
     probability: ProbMap | None = None
     """The final map of all objects together."""
     predicted_iou: float | None = None
@@ -186,10 +195,11 @@ class FrameState:
         assert self.reduced is not None, "this frame has no reduced copy"
         return self.reduced
 
-    def get_saliency(self) -> ProbMap:
-        """:attr:`saliency` of a key frame. Only valid before :meth:`finish`."""
-        assert self.saliency is not None, "GSA-Net has not seen this frame"
-        return self.saliency
+    def get_foreground(self) -> ProbMap:
+        """:attr:`foreground` of a key frame, or its saliency without a choice. Only valid before :meth:`finish`."""
+        foreground = self.saliency if self.foreground is None else self.foreground
+        assert foreground is not None, "GSA-Net has not seen this frame"
+        return foreground
 
     def get_inputs(self) -> FrameInputs:
         """The network inputs. Only valid before :meth:`finish`."""
@@ -205,5 +215,6 @@ class FrameState:
         """Stores the map and frees what only further predictions would need."""
         self.probability = probability
         self.inputs = self.saliency = self.subjects = self.frame_difference = self.to_keyframe = None
-        self.features = self._camera = self.next_keyframe = None
+        self.first_maps, self.neighbors = {}, {}
+        self.foreground = self.features = self._camera = self.next_keyframe = None
         self.references = self.detections = ()

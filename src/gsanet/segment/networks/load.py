@@ -1,7 +1,6 @@
 """Owns the networks of a run, and their device."""
 
 import logging
-from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import cache, cached_property
 from pathlib import Path
@@ -23,7 +22,6 @@ from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.networks.detector import prominence_map
 from gsanet.segment.networks.dino_tracker import DinoTracker, QuantizedDinoTracker
 from gsanet.segment.networks.image_network import ImageNetwork
-from gsanet.segment.networks.saliency import with_mask_of
 from gsanet.segment.networks.tracker import FrameFeatures, Tracker
 from gsanet.segment.options import InputView, Options
 from gsanet.segment.propagation.network import PropagationNetwork
@@ -101,11 +99,9 @@ class Networks:
         return resize(prominence_map(things) if things else self.find_prominent(frame), view.size)
 
     @property
-    def choice(self) -> Callable[[Iterable[FrameState]], Iterator[FrameState]] | None:
-        """Adds the subjects to key frames. None if they are chosen by votes (:mod:`gsanet.segment.engine.subjects`)."""
-        if isinstance(refiner := self.image_refiner, ImageNetwork):
-            return lambda frames: (with_mask_of(frame, lambda own: refiner(own.image)) for frame in frames)
-        return None
+    def photo_network(self) -> ImageNetwork | None:
+        """The network of the option ``refine``, if it finds the subject of a photograph by itself."""
+        return self.image_refiner if isinstance(self.image_refiner, ImageNetwork) else None
 
     @cached_property
     def tracker(self) -> Tracker:

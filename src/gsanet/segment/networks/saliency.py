@@ -113,12 +113,11 @@ class SaliencyFunction:
             yield frame
 
 
-def with_mask_of(frame: FrameState, find: Callable[[FrameState], ProbMap]) -> FrameState:
+def average_saliency(frame: FrameState, find: Callable[[FrameState], ProbMap]) -> None:
     """Averages what GSA-Net has found in a key frame with the map of another network that needs no motion."""
     if frame.is_keyframe and frame.saliency is not None:
         other = find(frame)
         frame.saliency = np.mean([resize(frame.saliency, (other.shape[0], other.shape[1])), other], axis=0)
-    return frame
 
 
 @timed("resize")

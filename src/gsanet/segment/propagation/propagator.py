@@ -45,7 +45,7 @@ class Propagator:
     Args:
         first: the frame before them.
         min_side: a bulky object may get a smaller side, down to this one.
-        is_fast: whether more frames get a warped map.
+        warps: as the setting of this name.
     """
 
     def __init__(
@@ -55,9 +55,9 @@ class Propagator:
         side: int,
         min_side: int | None = None,
         *,
-        is_fast: bool = False,
+        warps: tuple[int, int] = SETTINGS.warps,
     ) -> None:
-        self._noise, self._max_warps = SETTINGS.fast_warps if is_fast else (SETTINGS.warp_noise, SETTINGS.max_warps)
+        self._noise, self._max_warps = warps
         self._network, self._side, self._side_limits = network, side, (min_side or side, side)
         self._scale = math.inf
         self._last = self._plate = first

@@ -1,0 +1,189 @@
+"""Resolves options, preset, model and clip into the one record that the engine reads. ``summary.json`` stores it."""
+
+from dataclasses import dataclass
+
+from gsanet.flow.dis import DIS_METHODS
+from gsanet.segment.motion.keyframes import WINDOW
+from gsanet.segment.networks.load import Networks
+from gsanet.segment.options import InputView, Options
+from gsanet.segment.settings import SETTINGS
+from gsanet.utils.limits import MAX_REFINE_SIDE
+from gsanet.video.clip import Clip
+
+_USUAL_FPS = 30
+"""The frame rate for which the presets have their intervals."""
+
+
+@dataclass(frozen=True)
+class Schedule:
+    """Limits for skipping regular key frames. Distances count in intervals between these."""
+
+    first_distance: int
+    """Between key frames, until the tracker has segmented the first one of a shot."""
+    longest_distance: int
+    longest_choice: float
+    """Seconds after which a key frame has its subjects chosen again."""
+    tolerance: float
+    """Scales the errors and changes that need a key frame."""
+    large_area: float
+    """Share of the frame above which objects tolerate no larger change beside them."""
+
+
+@dataclass(frozen=True)
+class EnginePlan:
+    """The networks, sizes and tolerances of one run. Sides are in pixels."""
+
+    # Networks
+    refines: bool
+    """Whether another network follows GSA-Net."""
+    propagates: bool
+    """Whether the propagation network segments every frame. Otherwise, maps are warped along the flow."""
+    saliency_from_detector: bool
+    """Whether the detections take the place of GSA-Net's map."""
+
+    # Sizes
+    views: tuple[InputView, ...]
+    """The inputs of GSA-Net for one frame."""
+    tracker_side: int
+    propagation_sides: tuple[int, int]
+    """Of the propagation network's input: for a bulky object, and for one with thin limbs."""
+    coarse_links: bool
+    """Whether only key frames get exact flow."""
+    link_side: int | None
+    """Long side of the coarse flow between frames. None: it has half the pixels of the exact flow."""
+
+    # Key frames
+    online: bool
+    """Whether no frame waits for a later one."""
+    interval: int
+    """Frames from one regular key frame to the next."""
+    id_interval: int
+    """Frames from one run of the tracker to the next, if it only adds IDs to the maps of GSA-Net."""
+    counts_seconds: bool
+    """Whether the longest distance between key frames is a time, and not a number of intervals."""
+    schedule: Schedule | None
+    """None if all regular key frames stay."""
+    second_pass: bool
+    keeps_images: bool
+    """Whether large frames wait with their images. Otherwise, more of them may wait, and they are decoded again."""
+
+    # Subjects
+    kind: int | None
+    """The kind of which all objects are chosen, such as people. None if the subjects are."""
+    separates_subjects: bool
+    """Whether each subject has its own ID."""
+    lookahead: float
+    """Seconds for which a new object is watched before it is chosen."""
+    samples: tuple[float, ...]
+    """Seconds ahead at which single frames may help to choose."""
+
+    # Frames between key frames
+    max_doubt: float
+    """Uncertain share of a propagated mask from which the tracker checks it."""
+    warps: tuple[int, int]
+    """Largest color error, of 255, at which a frame gets the warped last map, and the most such frames in a row."""
+
+    # Results
+    with_ids: bool
+    threshold: float
+    smooths: bool
+    removes_specks: bool
+    flicker_radius: int | None
+    """Frames on each side that vote on a loose piece or a hole. None without a vote."""
+    backdrop: str
+
+
+def uses_tracker(networks: Networks, clip: Clip) -> bool:
+    """Whether the tracker gives the masks of a *clip* without prompts."""
+    if networks.image_refiner is None:
+        return networks.options.refine is not None
+    # In a video, a network for photographs only helps to choose the subjects.
+    return networks.photo_network is not None and clip.length != 1
+
+
+def options_for(options: Options, clip: Clip, *, waits: bool) -> Options:
+    """The *options* with the changes that a live *clip* or a photograph needs."""
+    if clip.live:
+        keeps_size = waits or "flow_size" in options.given
+        return options.change({"online": True, **({} if keeps_size else {"flow_size": SETTINGS.camera_flow_size})})
+    if options.methods and not options.online and clip.length == 1:
+        # A single image has no motion, so every method and direction would give the same view.
+        return options.change({"flow": "none", "flow_weights": None})
+    return options
+
+
+def make_plan(networks: Networks, clip: Clip, *, has_prompts: bool = False, waits: bool = True) -> EnginePlan:
+    """The plan for a *clip*.
+
+    Args:
+        waits: whether its frames wait for the large networks. Those of a camera do not.
+    """
+    options = options_for(networks.options, clip, waits=waits)
+    is_fast, online, fps = options.is_fast, options.online, float(clip.fps)
+    tracks = has_prompts or uses_tracker(networks, clip)
+    propagates = tracks and networks.propagation is not None
+    with_ids = has_prompts or options.choice is not None
+    views = options.views(clip.height, clip.width, networks.config)
+    side = options.refine_size or min(max(views[0].size), MAX_REFINE_SIDE)
+    bulky, thin = SETTINGS.fast_propagation_scales if is_fast else (SETTINGS.propagation_scale,) * 2
+    interval, counts_seconds = _regular_interval(options, fps), propagates and "keyframe_interval" not in options.given
+    schedule = _schedule(options, fps, interval, counts_seconds=counts_seconds, with_ids=with_ids)
+    votes_on_flicker = options.clean and options.refine and not online  # without the tracker, smoothing does this job
+    return EnginePlan(
+        refines=bool(options.refine),
+        propagates=propagates,
+        saliency_from_detector=networks.free_weights,
+        views=tuple(views),
+        tracker_side=side,
+        propagation_sides=(round(bulky * side), round(thin * side)),
+        # Maps that are warped need exact flow, but a camera cannot wait for it.
+        coarse_links=options.flow in DIS_METHODS and (propagates or not waits),
+        link_side=SETTINGS.camera_link_side if propagates and not waits else _link_side(options, with_ids=with_ids),
+        online=online,
+        interval=interval,
+        id_interval=options.keyframe_interval,
+        counts_seconds=counts_seconds,
+        schedule=schedule if tracks and options.sparse and not online else None,
+        second_pass=tracks and not online and clip.length != 1,
+        # The preset fast has no matting network, and spends that memory to decode each frame once.
+        keeps_images=is_fast and SETTINGS.lookahead * fps <= WINDOW,
+        kind=options.kind,
+        separates_subjects=options.choice is not None,
+        lookahead=0 if online else SETTINGS.lookahead,
+        samples=() if online else SETTINGS.samples[:: 2 if is_fast else 1],
+        max_doubt=1 - options.keyframe_overlap,
+        warps=SETTINGS.fast_warps if is_fast else SETTINGS.warps,
+        with_ids=with_ids,
+        threshold=options.threshold,
+        smooths=options.smooth and not (options.refine or tracks),
+        removes_specks=options.clean,
+        flicker_radius=min(WINDOW // 2, round(SETTINGS.lookahead / 3 * fps)) if votes_on_flicker else None,
+        backdrop=options.backdrop,
+    )
+
+
+def _regular_interval(options: Options, fps: float) -> int:
+    """Unless the user sets the interval, a high frame rate adds no key frames."""
+    if not options.sparse:
+        return 1
+    factor = 1 if "keyframe_interval" in options.given else max(1, round(fps / _USUAL_FPS))
+    return min(WINDOW, factor * options.keyframe_interval)
+
+
+def _schedule(options: Options, fps: float, interval: int, *, counts_seconds: bool, with_ids: bool) -> Schedule:
+    factor = SETTINGS.fast_tolerance if options.is_fast else 1
+    longest_in_time = max(1, round(factor * SETTINGS.longest_distance * fps / interval))
+    return Schedule(
+        first_distance=1 if with_ids else 2,  # objects may cross while the subjects of a shot are chosen
+        longest_distance=longest_in_time if counts_seconds else SETTINGS.longest_skip,
+        longest_choice=factor * SETTINGS.longest_choice,
+        tolerance=(1 - options.keyframe_overlap) * factor,
+        large_area=1 if options.kind is None else SETTINGS.large_area,
+    )
+
+
+def _link_side(options: Options, *, with_ids: bool) -> int | None:
+    """Fine links tell similar objects apart where they cross."""
+    if with_ids:
+        return options.flow_size
+    return options.flow_size // 2 if options.is_fast else None
