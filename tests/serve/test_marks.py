@@ -87,3 +87,9 @@ def test_a_region_between_two_objects_is_not_split():
 def test_wrong_marks(marks, message):
     with pytest.raises(ConfigError, match=message):
         parse_config(Correction, {"marks": marks})
+
+
+@pytest.mark.parametrize("point", [(8, 30), (50, 30)])
+@pytest.mark.parametrize("keep", [True, False])
+def test_a_click_takes_back_an_earlier_one_at_its_place(point, keep):
+    assert bool(marked(Mark((point,), keep=not keep), Mark((point,), keep=keep))[point[::-1]]) == keep

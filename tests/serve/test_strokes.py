@@ -145,3 +145,8 @@ def test_a_stroke_overrules_the_tracker_also_in_a_better_run(source, correct, mo
         monkeypatch.setattr(f"gsanet.{module}.follow_objects", with_hole)
     job = correct(with_holes, marks=[stroke(SQUARE, width=14)])
     assert shown(job) == shown(correct(job, quality="best")) == {SQUARE, SMALL}
+
+
+def test_separate_strokes_form_one_new_object(source, correct):
+    ids = ids_of(correct(source, strokes=[stroke(ADDED), stroke((80, 50))]), 0)
+    assert ids[ADDED[::-1]] == ids[50, 80] == 5

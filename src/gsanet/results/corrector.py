@@ -52,6 +52,7 @@ class Corrector:
             start: one of the *corrected* frames.
             limit: called with the frames of each direction. Without it, all masks are replaced.
         """
+        corrected = {index: frame for index, frame in corrected.items() if index in frames}
         forwards, backwards = range(start, frames.stop), range(start, frames.start - 1, -1)
         with closing(Mends(self.clip, corrected)) as mends, ExitStack() as stack:
             directions = []

@@ -1,6 +1,7 @@
 """Applies the clicks and strokes of a correction to the object IDs of one frame."""
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 import numpy as np
 
@@ -19,7 +20,7 @@ from gsanet.video.images.io import Mask
 def corrected_ids(frame: FrameFeatures, ids: Ids, correction: Correction, earlier: Sequence[Mark] = ()) -> Ids:
     """The object IDs (H,W) of a *frame* after a correction. The strokes in its *earlier* marks hold."""
     if correction.shows_other_object:
-        ids, earlier = np.zeros_like(ids), ()
+        ids, earlier, correction = np.zeros_like(ids), (), replace(correction, object=None)
     marks = correction.all_marks
     unordered = marks[: len(marks) - len(correction.marks)]
     ids = _apply_together(frame, kept_objects(ids, correction), unordered, correction, earlier)
@@ -39,15 +40,23 @@ def _apply_in_order(frame: FrameFeatures, before: Ids, correction: Correction, e
         if mark.width:
             changed = paint(mask, mark)
         else:
-            # The network also sees the earlier clicks that still hold.
             clicks = [*(click for click in clicks if mask[click.pixel(frame.size)] == click.on_object), _click(mark)]
-            clicked = _clicked_ids(frame, ids, clicks[-1:] if correction.whole else clicks, correction)
+            clicked = _after_last_click(frame, ids, clicks, correction)
             painted = painted_pixels([*earlier, *correction.marks[:count]], frame.size)
             changed = np.where(painted | (mask == mark.keep), mask, clicked > 0)
             if correction.whole:  # a whole thing is an object, also where it touches another one
                 before = clicked
         ids = _with_ids(changed, before, correction.object)
     return ids
+
+
+def _after_last_click(frame: FrameFeatures, ids: Ids, clicks: Sequence[Click], correction: Correction) -> Ids:
+    """The network also sees the earlier *clicks*, unless they would undo the last one."""
+    if len(clicks) > 1 and not correction.whole:
+        clicked = _clicked_ids(frame, ids, clicks, correction)
+        if bool(clicked[clicks[-1].pixel(frame.size)]) == clicks[-1].on_object:
+            return clicked
+    return _clicked_ids(frame, ids, clicks[-1:], correction)
 
 
 def _apply_together(
@@ -61,6 +70,8 @@ def _apply_together(
     for stroke in (mark for mark in marks if mark.width):
         mask = paint(mask, stroke)
     painted = _with_ids(mask, ids, correction.object)
+    if not correction.object:  # their separate regions form one new object
+        painted = np.minimum(painted, ids.max() + 1)
     clicks = [_click(mark) for mark in marks if not mark.width]
     clicked = _clicked_ids(frame, ids if correction.shows_other_object else painted, clicks, correction)
     return np.where(painted_pixels([*earlier, *marks], frame.size), painted, clicked)
@@ -75,7 +86,7 @@ def _clicked_ids(frame: FrameFeatures, ids: Ids, clicks: Sequence[Click], correc
     if not (ids.any() or any(click.on_object for click in clicks)):
         return ids
     if not correction.whole:
-        return _with_ids(apply_clicks(frame, ids, clicks) > 0, ids, None if correction.replace else correction.object)
+        return _with_ids(apply_clicks(frame, ids, clicks) > 0, ids, correction.object)
     for click in clicks:
         if (mask := thing_at(frame, click.pixel(ids.shape))) is None:
             continue
