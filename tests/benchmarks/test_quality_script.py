@@ -14,17 +14,18 @@ from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import Mock
 
+import cv2
 import numpy as np
 import pytest
 
-from gsanet import open_clip
+from gsanet import Segmenter, open_clip
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import try_lock
 from gsanet.video import VideoWriter
 from gsanet.video.images.io import write_mask
 
 SCRIPTS = Path(__file__).parents[2] / "benchmarks"
-MODULES = ("quality_data", "fetch_clips", "quality_scores", "quality_sets", "quality_plan", "quality")
+MODULES = ("quality_data", "fetch_clips", "quality_scores", "mends", "quality_sets", "quality_plan", "quality")
 """The modules that depend on the location of the clone."""
 
 
@@ -60,7 +61,7 @@ def clone(tmp_path, monkeypatch, upstream):
     shutil.copytree(SCRIPTS, folder, ignore=shutil.ignore_patterns("*.safetensors", "*.json", "labels"))
     label = np.zeros((64, 96), bool)
     label[20:44, 30:54] = True
-    for name in ("subjects/small", "everyday/whole"):
+    for name in ("subjects/small", "everyday/whole", "mends/marked"):
         (folder / "labels" / name).mkdir(parents=True)
         write_mask(folder / "labels" / name / "00000.png", label)
 
@@ -68,7 +69,9 @@ def clone(tmp_path, monkeypatch, upstream):
         reduction = {"frames": "2", "step": "2", "size": "96x64", "fps": "24"}
         small = {"set": "subjects", "clip": "small"} | upstream | reduction | changes
         whole = {"set": "everyday", "clip": "whole"} | upstream | dict.fromkeys(reduction, "-")
-        (folder / "labels/sources.tsv").write_text("\n".join(map("\t".join, (small, small.values(), whole.values()))))
+        marked = whole | {"set": "mends", "clip": "marked"}
+        rows = small, small.values(), whole.values(), marked.values()
+        (folder / "labels/sources.tsv").write_text("\n".join(map("\t".join, rows)))
 
     write_sources()
     monkeypatch.delenv("GSANET_SHARED", raising=False)
@@ -87,6 +90,7 @@ def quality(clone, monkeypatch, capsys):
     """Runs quality.py without networks. Returns its exit status, and its lines about missing data."""
     monkeypatch.setattr(clone.quality, "open_segmenter", Mock())
     monkeypatch.setattr(clone.quality_scores, "score_labelled", lambda *_: clone.quality.Score(95, 90))
+    monkeypatch.setattr(clone.quality_sets, "score_mend", lambda *_: clone.quality.Score(95, 90))
 
     def run(*words):
         monkeypatch.setattr(sys, "argv", ["quality.py", *words])
@@ -97,7 +101,7 @@ def quality(clone, monkeypatch, capsys):
 
 def fetch(clone):
     """Downloads both clips. Returns their paths and the failures."""
-    sources = clone.fetch_clips.read_sources()
+    sources = [source for source in clone.fetch_clips.read_sources() if source.set != "mends"]
     return *(source.file for source in sources), clone.fetch_clips.fetch_clips(sources)
 
 
@@ -107,7 +111,7 @@ def test_sources_labels_and_stored_scores_name_the_same_clips(monkeypatch):
     stored = json.loads((SCRIPTS / "quality.json").read_text())
     clips = {(source.set, source.clip) for source in sources}
     assert clips == {file.parts[-3:-1] for file in SCRIPTS.glob("labels/*/*/*.png")}
-    assert clips == {(name, clip) for name in ("subjects", "everyday") for clip in stored[name]}
+    assert clips == {(name, clip) for name in ("subjects", "mends", "everyday") for clip in stored[name]}
     for source in sources:
         assert (len(source.commit), len(source.sha256)) == (40, 64)
         last = max(SCRIPTS.glob(f"labels/{source.set}/{source.clip}/*.png"))
@@ -186,7 +190,7 @@ def test_shared_clips_need_no_git(quality, tmp_path, monkeypatch):
 def test_missing_sets_are_named_and_fail_only_on_request(clone, quality):
     status, gaps = quality("--store")
     scored = json.loads((clone.folder / "quality.json").read_text()).keys()
-    assert status == 0 and scored == {"subjects", "everyday"}
+    assert status == 0 and scored == {"subjects", "mends", "everyday"}
     assert {gap.partition(": there is no ")[0] for gap in gaps} == clone.quality.SETS.keys() - scored
     status, (gap,) = quality("--sets", "subjects,fur")
     assert status == 1 and gap.startswith("fur: ") and "GSANET_SHARED" in gap
@@ -280,3 +284,18 @@ def test_two_runs_prune_and_the_last_used_output_stays(cache, outputs, monkeypat
     delete_before(monkeypatch, Path, step, outputs[2])
     cache.prune_cache(tmp_path)
     assert list(outputs[0].parent.iterdir()) == outputs[:1]
+
+
+@pytest.mark.fake_networks
+@pytest.mark.parametrize(("width", "holds"), [(30, True), (8, False), (60, False)], ids=["right", "thin", "too wide"])
+def test_a_mend_holds_if_its_part_is_right_and_the_rest_is_no_worse(clone, tmp_path, width, holds):
+    labels, label = clone.folder / "labels/mends/marked", np.zeros((128, 192), np.uint8)
+    label[40:88, 60:108] = 255
+    with VideoWriter(tmp_path / "square.mp4", Fraction(24)) as writer:
+        for _ in range(2):
+            writer.write(np.dstack([label] * 3))
+    cv2.imwrite(str(labels / "00000.png"), cv2.circle(label, (150, 64), 14, clone.mends.MISSING_PART, cv2.FILLED))
+    marks = [{"points": [[150.5, 64.5]], "width": width}]
+    (labels / "marks.json").write_text(json.dumps({"use": "guide", "frame": 1, "marks": marks}))
+    clone.mends.score_mend(tmp_path / "square.mp4", labels, Segmenter.from_pretrained())
+    assert clone.mends.MENDS["marked"].before.part == 0 and clone.mends.MENDS["marked"].holds == holds
