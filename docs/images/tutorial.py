@@ -36,7 +36,7 @@ CORRECTED = 50
 """The frame of the correction."""
 STONE, BESIDE_STONE = (80, 255), (60, 270)
 STROKE = (88, 194), (86, 160), (88, 148), (98, 152)
-"""Pixels of the clip, from the hole in the upper stone to the notch at its top."""
+"""Pixels of the clip, from the middle of the upper stone to the notch at its top."""
 
 IN_BLENDER = [(8, 912, 1544, 953), (184, 855, 1544, 896), (1576, 556, 1810, 636)]
 """The background, the cut-out and its blend mode in Blender's window."""
