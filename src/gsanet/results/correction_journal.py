@@ -8,7 +8,7 @@ from typing import Any, BinaryIO
 
 from gsanet.results.folders import journal_path
 from gsanet.results.journal import Journal, all_records
-from gsanet.results.journal_records import encode_record, read_records
+from gsanet.results.journal_records import Record, encode_record, read_records
 from gsanet.segment.result import FrameResult
 from gsanet.utils.errors import GsanetError, Interrupted, RetryableError
 from gsanet.video.clip import Frame
@@ -30,10 +30,16 @@ class FinishedFrames(Mapping[int, FrameResult]):
 
     def read(self, frames: Iterable[Frame]) -> Iterator[FrameResult]:
         """The results of some *frames*, with their images."""
-        return (self[frame.index].copy_with(image=frame.pixels, source_alpha=frame.alpha) for frame in frames)
+        return (self._record(frame.index).result(frame) for frame in frames)
+
+    def _record(self, index: int) -> Record:
+        return next(read_records(self._file, self._starts[index]))
 
     def __getitem__(self, index: int) -> FrameResult:
-        return next(read_records(self._file, self._starts[index])).result()
+        return self._record(index).result()
+
+    def __contains__(self, index: object) -> bool:
+        return index in self._starts  # that of Mapping would decode the frame
 
     def __iter__(self) -> Iterator[int]:
         return iter(self._starts)

@@ -21,7 +21,7 @@ from gsanet.video.clip import Clip
 from gsanet.video.frame_range import FrameRange
 
 
-class Limit(Protocol):
+class ResultFilter(Protocol):
     """Says how much of the followed results replaces the stored ones, in one direction of time."""
 
     is_finished: bool
@@ -44,7 +44,11 @@ class Corrector:
     """What a stopped run of the same correction has stored."""
 
     def correct(
-        self, frames: range, start: int, corrected: CorrectedFrames, limit: Callable[[range], Limit] | None = None
+        self,
+        frames: range,
+        start: int,
+        corrected: CorrectedFrames,
+        limit: Callable[[range], ResultFilter] | None = None,
     ) -> Generator[int, None, None]:
         """Corrects some *frames*, those near *start* first. Yields the index of each one when it is finished.
 
@@ -65,7 +69,7 @@ class Corrector:
                 yield index
 
     def _correct(
-        self, indices: range, corrected: CorrectedFrames, mends: Mends, limit: Limit | None
+        self, indices: range, corrected: CorrectedFrames, mends: Mends, limit: ResultFilter | None
     ) -> Generator[tuple[int, FrameResult | None], None, None]:
         """Index and new result of each frame in one direction. Only the forward one yields their common first frame."""
         with closing(self._follow(indices, corrected)) as results:

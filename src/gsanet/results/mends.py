@@ -15,7 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.flow.dis import DISFlow
-from gsanet.flow.warping import photometric_similarity, warp, warp_labels
+from gsanet.flow.warping import AccumulatedFlow, photometric_similarity, warp, warp_labels
 from gsanet.results.two_passes import Results
 from gsanet.segment.label_images import Ids, nearest_label
 from gsanet.segment.motion.links import CUT
@@ -71,7 +71,7 @@ class Mends:
 
     def __init__(self, clip: Clip, corrected: CorrectedFrames) -> None:
         self._corrected = corrected
-        self._directions = _Direction(clip, corrected, 1), _Direction(clip, corrected, -1)
+        self._directions = _MendPropagator(clip, corrected, 1), _MendPropagator(clip, corrected, -1)
 
     def close(self) -> None:
         """Closes the decoders."""
@@ -106,7 +106,7 @@ def with_mends(results: Results, clip: Clip, corrected: CorrectedFrames) -> Resu
         yield from map(mends.apply, results)
 
 
-class _Direction:
+class _MendPropagator:
     """Carries the mends forwards (*step* 1) or backwards (-1), as far as frames are requested."""
 
     def __init__(self, clip: Clip, corrected: CorrectedFrames, step: int) -> None:
@@ -155,15 +155,14 @@ def _carry(signs: _Signs, clip: Clip) -> Iterator[_Signs]:
     if not signs.any():
         return
     images = (resized_rgb(frame.pixels, signs.shape[:2]) for frame in clip)
-    to_first, is_tracked = np.zeros((*signs.shape, 2), np.float32), np.ones(signs.shape, np.float32)
+    to_first: AccumulatedFlow | None = None
     for previous, image in pairwise(images):
         backward, forward = DISFlow()(image, previous), DISFlow()(previous, image)
         similarity = photometric_similarity(image, previous, backward)
         # The two flows disagree where a pixel is covered or uncovered (Sundaram et al., ECCV 2010).
         returns = np.linalg.norm(backward + warp(forward, backward), axis=2) < _ROUND_TRIP
-        is_tracked = warp(is_tracked, backward) * (object_mask(similarity) & returns)
-        to_first = backward + warp(to_first, backward)
-        carried = warp_labels(signs, to_first) * object_mask(is_tracked)
+        to_first = AccumulatedFlow(backward, (object_mask(similarity) & returns).astype(np.float32)).then(to_first)
+        carried = warp_labels(signs, to_first.flow) * object_mask(to_first.confidence)
         if similarity.mean() < CUT or not carried.any():
             return
         yield carried

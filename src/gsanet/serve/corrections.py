@@ -13,7 +13,7 @@ from gsanet.results.mends import CorrectedFrame, masks_of, with_mends
 from gsanet.results.two_passes import Progress, Results
 from gsanet.segment import FrameResult
 from gsanet.segment.engine.objects import ObjectManager
-from gsanet.segment.label_images import Ids, nearest_label, visible_ids
+from gsanet.segment.label_images import Ids, most_common_id, nearest_label, visible_ids
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.object_choice import ALL
 from gsanet.segment.prompts.follow import follow_objects
@@ -169,4 +169,4 @@ def _nearest_objects(after: Ids, before: Ids) -> dict[int, int]:
     """ID of each object that clicks have added -> ID of the nearest one that was there *before* and is still there."""
     kept = before * (after > 0)
     added = {*visible_ids(after)} - {*visible_ids(before)} if kept.any() else ()
-    return {id: int(np.bincount(nearest_label(kept)[after == id]).argmax()) for id in added}
+    return {id: most_common_id(nearest_label(kept)[after == id]) for id in added}

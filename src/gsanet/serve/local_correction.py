@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 import numpy as np
 
-from gsanet.results.corrector import Limit
+from gsanet.results.corrector import ResultFilter
 from gsanet.results.mends import Mends
 from gsanet.segment.label_images import Ids, nearest_label
 from gsanet.segment.result import FrameResult, result_from_masks
@@ -22,7 +22,7 @@ _QUIET_SECONDS = 2.0
 """A corrected part is followed until the old masks have been right for this time."""
 
 
-class LocalCorrection(Limit):
+class LocalCorrection(ResultFilter):
     """Limits a correction in the frames with these *indices*. The first one has the marks.
 
     Args:

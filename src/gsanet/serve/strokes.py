@@ -58,22 +58,22 @@ def _enclosed(area: Mask, line: Mask) -> Mask:
     A line around a held object also cuts off the table below it. So only its inner side counts: the pieces around which
     it curves, and the one along which it runs longest.
     """
-    pieces = _cut_off(area, line)
-    in_hull = np.bincount(pieces.ravel(), convex_hull(line).ravel())
+    hull = convex_hull(line)
+    pieces = _cut_off(area, line, hull)
+    in_hull = np.bincount(pieces.ravel(), hull.ravel())
     is_inside = 2 * in_hull > np.bincount(pieces.ravel())
     if np.array_equal(fill_holes(line), line):  # otherwise, its own loop is the inner side
         is_inside[most_common_id(pieces[dilated(line, 1)])] = True
     return is_inside[pieces] & (pieces > 0)
 
 
-def _cut_off(area: Mask, line: Mask) -> NDArray[np.int32]:
+def _cut_off(area: Mask, line: Mask, hull: Mask) -> NDArray[np.int32]:
     """Labels (H,W) of the pieces into which a *line* divides the regions of an *area*.
 
-    One piece of each region gets 0: the one with the most pixels outside the convex hull of the line. A region that
+    One piece of each region gets 0: the one with the most pixels outside the convex *hull* of the line. A region that
     lies wholly in this hull, such as a hole of the mask, has no such piece.
     """
     _, pieces = cv2.connectedComponents((area & ~line).view(np.uint8), connectivity=4)
-    hull = convex_hull(line)
     touched = overlapping_components(area, hull)
     outer = [most_common_id(pieces[region & ~hull]) for region in large_components(touched, 0)]
     return np.where(touched & ~np.isin(pieces, outer), pieces, 0)
