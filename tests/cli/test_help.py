@@ -55,6 +55,11 @@ def help_page(gsanet):
     return page
 
 
+def test_options_that_commands_share_are_described_once():
+    texts = [parameter.help or "" for command in COMMANDS.values() for parameter in command.params]
+    assert not [text for text in texts if re.match(r"(.{10,})\1", text)]
+
+
 def test_every_command_is_in_a_group():
     grouped = [name for names in GROUPS.values() for name in names]
     assert sorted(grouped) == sorted(

@@ -54,8 +54,9 @@ def parameters_of(function: Callable[..., Any]) -> list[inspect.Parameter]:
     section = (inspect.getdoc(function) or "").partition(_ARGS)[2].partition("\n\n")[0]
     _, *texts = re.split(r"^ {4}(\w+): ", section, flags=re.M)
     for name, text in zip(texts[::2], texts[1::2], strict=True):
-        option = parameters[name].annotation.__metadata__[0]
-        option.help = " ".join(text.split()) + (option.help or "")  # it may have the meanings of its choices
+        option, description = parameters[name].annotation.__metadata__[0], " ".join(text.split())
+        # Its help may have the meanings of its choices, and the description if another command shares the option.
+        option.help = description + (option.help or "").removeprefix(description)
     return [*parameters.values()]
 
 

@@ -130,6 +130,9 @@ def refiner(
     Reads DUTS_train and DUTS_val in the folder --data. The same command resumes a stopped run. `gsanet export` converts
     best.safetensors in the folder of the run for `gsanet segment --refine`.
 
+    This tracker has no detector, and does not learn what a subject holds or wears. `gsanet recipes lite-refiner` prints
+    its settings, and how to train it for clicks.
+
     Args:
         image_model: Weights of a `gsanet pretrain`. The network learns to correct masks of that model.
         pretrained: Weights to start from, of another `gsanet refiner`, or lite for those in the package.
@@ -166,10 +169,10 @@ def _run_stage(run: Callable[..., Path], out: Path, quiet: bool, **arguments: An
 
 
 def loading_progress(quiet: bool) -> Callable[[int, int], None]:
-    """Returns the progress function for decoding into the cache. It prints a line on stderr every 2048 images or so."""
+    """Returns the progress function for decoding into the cache. It prints a line on stderr every 2048 images."""
 
     def show(done: int, total: int) -> None:
-        if not quiet and (done == total or done % 2048 < 256):
+        if not quiet and (done == total or done % 2048 == 1):
             typer.echo(f"decoding images into the cache (only once): {done}/{total}", err=True)
 
     return show
