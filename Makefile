@@ -108,16 +108,16 @@ fast: $(READY)
 
 # TRIAL="--sets subjects" passes options to the script.
 quality: $(LIGHT)
-	$(BIN)/python benchmarks/quality.py $(TRIAL)
+	$(BIN)/python -m benchmarks.quality.run $(TRIAL)
 
 results: $(LIGHT)
-	$(BIN)/python benchmarks/davis.py $(or $(DATA),DATA)/DAVIS_test
-	$(BIN)/python benchmarks/quality.py $(TRIAL)
+	$(BIN)/python -m benchmarks.paper.davis $(or $(DATA),DATA)/DAVIS_test
+	$(BIN)/python -m benchmarks.quality.run $(TRIAL)
 
 performance: $(READY)
-	OMP_NUM_THREADS=1 $(BIN)/python benchmarks/long_clips.py $(or $(CLIP),src/gsanet/assets/bunny.mp4)
-	OMP_NUM_THREADS=1 $(BIN)/python benchmarks/speed.py $(or $(CLIP),src/gsanet/assets/bunny.mp4) --phone
-	$(BIN)/python benchmarks/live.py --stream
+	OMP_NUM_THREADS=1 $(BIN)/python -m benchmarks.speed.long_clips $(or $(CLIP),src/gsanet/assets/bunny.mp4)
+	OMP_NUM_THREADS=1 $(BIN)/python -m benchmarks.speed.short_clips $(or $(CLIP),src/gsanet/assets/bunny.mp4) --phone
+	$(BIN)/python -m benchmarks.speed.live --stream
 
 format: $(READY)
 	$(BIN)/ruff format .

@@ -18,15 +18,15 @@ import cv2
 import numpy as np
 import pytest
 
+from benchmarks.quality import cached_session as cache
+from benchmarks.quality.fetch_clips import read_sources
 from gsanet import Segmenter, open_clip
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import try_lock
 from gsanet.video import VideoWriter
 from gsanet.video.images.io import write_mask
 
-SCRIPTS = Path(__file__).parents[2] / "benchmarks"
-MODULES = ("quality_data", "fetch_clips", "quality_scores", "mends", "quality_sets", "quality_plan", "quality")
-"""The modules that depend on the location of the clone."""
+SCRIPTS = Path(__file__).parents[2] / "benchmarks/quality"
 
 
 def git(folder, *words):
@@ -57,8 +57,8 @@ def upstream(tmp_path_factory):
 @pytest.fixture
 def clone(tmp_path, monkeypatch, upstream):
     """A copy of the scripts without ``../shared``, and its modules. Each public set has one clip."""
-    folder = tmp_path / "clone/benchmarks"
-    shutil.copytree(SCRIPTS, folder, ignore=shutil.ignore_patterns("*.safetensors", "*.json", "labels"))
+    folder = tmp_path / "clone/benchmarks/quality"
+    shutil.copytree(SCRIPTS.parent, folder.parent, ignore=shutil.ignore_patterns("*.safetensors", "*.json", "labels"))
     label = np.zeros((64, 96), bool)
     label[20:44, 30:54] = True
     for name in ("subjects/small", "everyday/whole", "mends/marked"):
@@ -76,25 +76,31 @@ def clone(tmp_path, monkeypatch, upstream):
     write_sources()
     monkeypatch.delenv("GSANET_SHARED", raising=False)
     monkeypatch.setenv("GIT_ALLOW_PROTOCOL", "file")
-    monkeypatch.syspath_prepend(folder)
-    for name in MODULES:
-        monkeypatch.delitem(sys.modules, name, raising=False)
-    modules = {name: importlib.import_module(name) for name in MODULES}
-    yield SimpleNamespace(folder=folder, write_sources=write_sources, **modules)
-    for name in MODULES:
-        del sys.modules[name]
+    monkeypatch.syspath_prepend(folder.parents[1])
+    originals = forget_benchmarks()
+    names = ("fetch_clips", "scores", "mends", "sets", "run")
+    modules = {name: importlib.import_module(f"benchmarks.quality.{name}") for name in names}
+    yield SimpleNamespace(root=folder.parents[1], folder=folder, write_sources=write_sources, **modules)
+    forget_benchmarks()
+    sys.modules.update(originals)
+
+
+def forget_benchmarks():
+    """Removes the imported modules of the package, and returns them."""
+    return {name: sys.modules.pop(name) for name in [*sys.modules] if name.partition(".")[0] == "benchmarks"}
 
 
 @pytest.fixture
 def quality(clone, monkeypatch, capsys):
-    """Runs quality.py without networks. Returns its exit status, and its lines about missing data."""
-    monkeypatch.setattr(clone.quality, "open_segmenter", Mock())
-    monkeypatch.setattr(clone.quality_scores, "score_labelled", lambda *_: clone.quality.Score(95, 90))
-    monkeypatch.setattr(clone.quality_sets, "score_mend", lambda *_: clone.quality.Score(95, 90))
+    """Runs run.py without networks. Returns its exit status, and its lines about missing data."""
+    monkeypatch.setattr(clone.run, "open_segmenter", Mock())
+    monkeypatch.setattr(clone.scores, "score_labelled", lambda *_: clone.run.Score(95, 90))
+    monkeypatch.setattr(clone.scores, "score_photo", lambda *_: clone.run.Score(95, 90))
+    monkeypatch.setattr(clone.sets, "score_mend", lambda *_: clone.run.Score(95, 90))
 
     def run(*words):
-        monkeypatch.setattr(sys, "argv", ["quality.py", *words])
-        return clone.quality.main(), re.findall("Not scored: (.*)", capsys.readouterr().out)
+        monkeypatch.setattr(sys, "argv", ["run.py", *words])
+        return clone.run.main(), re.findall("Not scored: (.*)", capsys.readouterr().out)
 
     return run
 
@@ -105,10 +111,9 @@ def fetch(clone):
     return *(source.file for source in sources), clone.fetch_clips.fetch_clips(sources)
 
 
-def test_sources_labels_and_stored_scores_name_the_same_clips(monkeypatch):
-    monkeypatch.syspath_prepend(SCRIPTS)
-    sources = importlib.import_module("fetch_clips").read_sources()
-    stored = json.loads((SCRIPTS / "quality.json").read_text())
+def test_sources_labels_and_stored_scores_name_the_same_clips():
+    sources = read_sources()
+    stored = json.loads((SCRIPTS / "lite.json").read_text())
     clips = {(source.set, source.clip) for source in sources}
     assert clips == {file.parts[-3:-1] for file in SCRIPTS.glob("labels/*/*/*.png")}
     assert clips == {(name, clip) for name in ("subjects", "mends", "everyday") for clip in stored[name]}
@@ -121,15 +126,24 @@ def test_sources_labels_and_stored_scores_name_the_same_clips(monkeypatch):
 @pytest.mark.process
 def test_fresh_clone(clone, monkeypatch):
     """The second run needs no download, reads the cache, and compares itself with the first one."""
-    command = [sys.executable, clone.folder / "quality.py", "--sets", "subjects", "--store", "--set", "refine_size=112"]
+    command = [
+        sys.executable,
+        "-m",
+        "benchmarks.quality.run",
+        "--sets",
+        "subjects",
+        "--store",
+        "--set",
+        "refine_size=112",
+    ]
     rows = []
     for protocol in ("file", "none"):
         monkeypatch.setenv("GIT_ALLOW_PROTOCOL", protocol)
-        line = subprocess.check_output(command, text=True).splitlines()[2]
+        line = subprocess.check_output(command, text=True, cwd=clone.root).splitlines()[2]
         rows.append([cell.strip() for cell in line.split("|")[1:]])
     first, second = rows
     assert first[:2] == ["subjects", "small"] and float(first[2]) > 80
-    assert (first[4], float(second[4])) == ("", 0) and any(clone.folder.parent.glob("runs/quality/*/*"))
+    assert (first[4], float(second[4])) == ("", 0) and any(clone.root.glob("runs/quality/*/*"))
 
 
 def test_clips_are_reduced_or_copied(clone, upstream):
@@ -163,7 +177,7 @@ def test_a_failed_clip_leaves_no_file_and_stops_no_other(clone, changes, message
     clone.write_sources(**changes)
     small, whole, failures = fetch(clone)
     assert message in failures[small] and "\n" not in failures[small]
-    assert list(clone.folder.parent.glob("runs/clips/*/*")) == [whole]
+    assert list(clone.root.glob("runs/clips/*/*")) == [whole]
 
 
 def test_a_stopped_download_continues(clone, monkeypatch):
@@ -189,15 +203,15 @@ def test_shared_clips_need_no_git(quality, tmp_path, monkeypatch):
 
 def test_missing_sets_are_named_and_fail_only_on_request(clone, quality):
     status, gaps = quality("--store")
-    scored = json.loads((clone.folder / "quality.json").read_text()).keys()
-    assert status == 0 and scored == {"subjects", "mends", "everyday"}
-    assert {gap.partition(": there is no ")[0] for gap in gaps} == clone.quality.SETS.keys() - scored
+    scored = json.loads((clone.folder / "lite.json").read_text()).keys()
+    assert status == 0 and scored == {"subjects", "photos", "mends", "everyday"}
+    assert {gap.partition(": there is no ")[0] for gap in gaps} == clone.run.SETS.keys() - scored
     status, (gap,) = quality("--sets", "subjects,fur")
     assert status == 1 and gap.startswith("fur: ") and "GSANET_SHARED" in gap
 
 
 def test_missing_clips_are_named(clone, quality):
-    (clone.folder / "quality.json").write_text('{"subjects": {"gone": [1, 1]}, "fur": {"toy": [1, 1]}}')
+    (clone.folder / "lite.json").write_text('{"subjects": {"gone": [1, 1]}, "fur": {"toy": [1, 1]}}')
     (clone.folder / "labels/subjects/small/00000.png").unlink()
     status, gaps = quality("--sets", "subjects")
     assert status == 1 and [gap.split(":")[0] for gap in gaps] == ["subjects (gone)", "subjects (small)"]
@@ -210,18 +224,18 @@ def test_missing_clips_are_named(clone, quality):
 def test_typos_are_refused_before_any_download(clone, quality, words):
     with pytest.raises(GsanetError, match="typo"):
         quality(*words.split())
-    assert not (clone.folder.parent / "runs").exists()
+    assert not (clone.root / "runs").exists()
 
 
 def test_a_clip_that_ends_before_its_labels_is_refused(clone):
     segmenter = SimpleNamespace(stream=lambda _: (result for result in ()))
     with pytest.raises(GsanetError, match="ends before its labelled frame 0"):
-        clone.quality_scores.score_labelled(Path("short.mp4"), clone.folder / "labels/subjects/small", segmenter)
+        clone.scores.score_labelled(Path("short.mp4"), clone.folder / "labels/subjects/small", segmenter)
 
 
 def test_store_keeps_the_scores_of_another_run(clone, quality, tmp_path, monkeypatch):
     """The other run holds the lock, and writes while this one is blocked."""
-    stored = clone.folder / "quality.json"
+    stored = clone.folder / "lite.json"
     with (tmp_path / "store.lock").open("ab") as lock:
         assert try_lock(lock, inherited=True)
 
@@ -229,15 +243,9 @@ def test_store_keeps_the_scores_of_another_run(clone, quality, tmp_path, monkeyp
             stored.write_text('{"subjects": {"other": [2, 1]}}')
             lock.close()
 
-        monkeypatch.setattr(clone.quality, "time", SimpleNamespace(sleep=finish_other_run))
+        monkeypatch.setattr(clone.run, "time", SimpleNamespace(sleep=finish_other_run))
         quality("--sets", "subjects", "--store", "--cache", str(tmp_path))
     assert json.loads(stored.read_text()) == {"subjects": {"other": [2, 1], "small": [95, 90]}}
-
-
-@pytest.fixture
-def cache(monkeypatch):
-    monkeypatch.syspath_prepend(SCRIPTS)
-    return importlib.import_module("cached_session")
 
 
 @pytest.fixture
@@ -264,7 +272,7 @@ def delete_before(monkeypatch, owner, name, file):
 
 
 @pytest.mark.parametrize("step", [(os, "utime"), (Path, "read_bytes")], ids=["touch", "read"])
-def test_an_output_is_pruned_while_it_is_used(cache, outputs, monkeypatch, step):
+def test_an_output_is_pruned_while_it_is_used(outputs, monkeypatch, step):
     with monkeypatch.context() as patch:
         delete_before(patch, *step, outputs[0])
         assert cache.cached(outputs[0], lambda: "computed") == "computed"
@@ -272,13 +280,13 @@ def test_an_output_is_pruned_while_it_is_used(cache, outputs, monkeypatch, step)
 
 
 @pytest.mark.parametrize("length", [0, 14])
-def test_a_damaged_output_is_computed_again(cache, outputs, length):
+def test_a_damaged_output_is_computed_again(outputs, length):
     os.truncate(outputs[0], length)
     assert cache.cached(outputs[0], lambda: "computed") == "computed"
 
 
 @pytest.mark.parametrize("step", ["stat", "unlink"])
-def test_two_runs_prune_and_the_last_used_output_stays(cache, outputs, monkeypatch, tmp_path, step):
+def test_two_runs_prune_and_the_last_used_output_stays(outputs, monkeypatch, tmp_path, step):
     monkeypatch.setattr(cache, "CACHE_BYTES", outputs[0].stat().st_size)
     assert cache.cached(outputs[0], pytest.fail) == "stored"
     delete_before(monkeypatch, Path, step, outputs[2])

@@ -102,7 +102,7 @@ class EngineSettings:
 
     # IDs
     same_appearance: float = 0.7
-    """Minimum similarity of two views of one object. ``benchmarks/recognition.py`` counts the errors."""
+    """Minimum similarity of two views of one object."""
     recognized: int = 50
     """Objects that are away, at most. With more, a stranger would too often resemble one of them."""
     min_component: float = 0.05

@@ -1,6 +1,6 @@
 """Scores the bundled weights on DAVIS-2016 val with the commands of users. `make results` calls this.
 
-    python benchmarks/davis.py DATA/DAVIS_test [--rows best mask]
+    python -m benchmarks.paper.davis DATA/DAVIS_test [--rows best mask]
 
 The row `mask` follows the true mask of the first frame. The others get no prompt.
 """
@@ -11,8 +11,7 @@ import argparse
 import tempfile
 from pathlib import Path
 
-from command import run_gsanet
-
+from benchmarks.paper.command import run_gsanet
 from gsanet.data.layout import sequences
 from gsanet.evaluation import evaluate
 

@@ -1,6 +1,6 @@
 """J, F and J&F of the paper's ablation: trains five variants of the model from several seeds.
 
-    python benchmarks/ablation.py DATA -o runs/ablation [--seeds 0,1,2] [--recipe ablation]
+    python -m benchmarks.paper.ablation DATA -o runs/ablation [--seeds 0,1,2] [--recipe ablation]
 
 DATA is a folder in the data layout. The table has one row per variant. Scores are percentages on the sequences that the
 recipe holds out: the mean over the seeds, with the lowest and the highest value.
@@ -29,8 +29,8 @@ from functools import cache
 from pathlib import Path
 
 import torch
-from command import SCORES_FILE, run_gsanet, train_and_score
 
+from benchmarks.paper.command import SCORES_FILE, run_gsanet, train_and_score
 from gsanet.model import GSANet, GSANetConfig
 from gsanet.runtime.cost import model_cost
 from gsanet.training.config import TrainingConfig, load_config

@@ -1,6 +1,6 @@
 """Effect of each correction of the published code: the measurements for the table in docs/paper.md.
 
-    python benchmarks/corrections.py [--weights FILE]
+    python -m benchmarks.paper.corrections [--weights FILE]
 
 Each row gives one value for the published behavior and one for gsanet. The published behavior is reimplemented here.
 The inputs are synthetic images and the clip inside the package. The script takes about a minute on two CPU cores.

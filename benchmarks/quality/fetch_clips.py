@@ -1,9 +1,9 @@
 """Downloads the clips of the sets `subjects` and `everyday` with git, and reduces them into `runs/clips`.
 
-    python benchmarks/fetch_clips.py
+    python -m benchmarks.quality.fetch_clips
 
 labels/sources.tsv lists the clips. Those that are in `runs/clips`, or in `../shared` or GSANET_SHARED, are skipped,
-so a stopped run continues. quality.py downloads the clips that it lacks in the same way.
+so a stopped run continues. `make quality` downloads the clips that it lacks in the same way.
 """
 
 from __future__ import annotations
@@ -25,8 +25,8 @@ from typing import NamedTuple
 
 import av
 import cv2
-from quality_data import FETCHED, LABELS, SHARED
 
+from benchmarks.quality.folders import FETCHED, LABELS, SHARED
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import TempFolder, atomic_write
 

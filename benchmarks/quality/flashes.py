@@ -1,6 +1,6 @@
 """Counts the loose pieces that flash beside a subject, before and after the engine removes flicker.
 
-    python benchmarks/flashes.py CLIP... --out runs/flashes
+    python -m benchmarks.quality.flashes CLIP... --out runs/flashes
 
 The count needs no labels, and does not use the engine's flow. ``--out`` gets sheets of all removed pieces, all filled
 holes and all remaining flashes. Only a look at them tells a scrap from a foot.

@@ -1,47 +1,27 @@
-"""Measures how well objects keep their IDs, on rendered clips with known objects.
-
-    python benchmarks/objects.py DATA/DAVIS_train [--clips 2] [--only front,post]
+"""Renders clips with several known objects, and scores their IDs.
 
 Each clip shows one sequence of a data folder. The objects of other sequences are pasted into it with their ground truth
 masks. They stay beside the sequence's own object, pass in front of it or behind it, touch it, enter late, or leave for
 0.8 seconds. In the scene `post`, a post passes in front of the only object. In the scenes `hidden`, `passing` and
-`twins`, objects walk through a still image: behind a wide post, past each other, and past their own mirror image. Only
-sequences whose object is a single connected component inside the frame are used.
-
-Each clip is segmented as by `gsanet segment --object all`.
-
-The table has means over the clips of a scene:
-
-- correct ID: percentage of the objects' pixels with the correct ID. Pixels without an ID do not count. Each object has
-  one correct ID, and two objects never have the same;
-- ID switches: how often the ID of most pixels of an object changes, per object;
-- IDs: number of assigned IDs per object. 1 is best.
+`twins`, objects walk through a still image: behind a wide post, past each other, and past their own mirror image.
 """
 
 from __future__ import annotations
 
-import argparse
 from collections import Counter
 from collections.abc import Callable, Sequence
-from pathlib import Path
 from typing import NamedTuple
-from zlib import crc32
 
 import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet import Segmenter
-from gsanet.data.layout import Video, sequences
+from gsanet.data.layout import Video
 from gsanet.data.mask_rules import read_mask_annotation
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import read_rgb
-from gsanet.video.open_clip import open_clip
 
 FRAMES, FPS = 60, 24
-
-MIN_PIXELS = 100
-"""Minimum number of an object's pixels with an ID. In frames with fewer, ID switches are not counted."""
 
 POST_COLOR = (120, 90, 60)
 
@@ -126,20 +106,6 @@ SCENES: dict[str, list[tuple[Trajectory, bool]]] = {
 
 WALKERS = {"hidden": 1, "passing": 2, "twins": 1}
 """Number of objects that walk through a still image. The other twin is a mirror image."""
-
-
-def is_usable(sequence: Video) -> bool:
-    """Checks every tenth frame: the object must be one connected component that does not touch the frame's edges."""
-    for frame in sequence.frames[:FRAMES:10]:
-        mask = read_mask_annotation(frame.gt)
-        height, width = mask.shape
-        _, _, stats, _ = cv2.connectedComponentsWithStats(mask.view(np.uint8))
-        components = stats[1:].tolist()  # without the background
-        x, y, w, h, area = max(components, key=lambda component: component[cv2.CC_STAT_AREA], default=[0] * 5)
-        inside = x > 0 and y > 0 and x + w < width and y + h < height
-        if area < 0.98 * mask.sum() or not inside:
-            return False
-    return True
 
 
 def load_sequence(sequence: Video) -> ObjectSequence:
@@ -248,57 +214,22 @@ def render_scene(
     return render_clip(scene, base, others, rng)
 
 
-def score(truths: list[Labels], tracked: list[NDArray[np.uint16]]) -> tuple[float, float, float]:
-    """Fraction of pixels with the correct ID, ID switches per object, and assigned IDs per object.
+def correct_share(truths: list[Labels], tracked: list[NDArray[np.uint16]]) -> float:
+    """Share of the objects' pixels with the correct ID. Pixels without an ID do not count.
 
     Args:
         tracked: ID at each pixel of each frame, 0 for none, (H,W).
     """
     pixels: Counter[tuple[int, int]] = Counter()
     """Number of pixels for each object and ID."""
-    latest_ids: dict[int, int] = {}
-    switches = 0
     for truth, ids in zip(truths, tracked, strict=True):
         for number in range(1, int(truth.max()) + 1):
             counts = np.bincount(ids[truth == number], minlength=1)
             counts[0] = 0
             pixels.update({(number, int(track_id)): int(counts[track_id]) for track_id in np.flatnonzero(counts)})
-            if counts.sum() >= MIN_PIXELS:
-                main_id = int(counts.argmax())
-                switches += latest_ids.get(number, main_id) != main_id
-                latest_ids[number] = main_id
     # The pair with the most pixels comes first. Each object gets one ID, and each ID one object.
     correct_ids: dict[int, int] = {}
     for (number, track_id), _ in pixels.most_common():
         if number not in correct_ids and track_id not in correct_ids.values():
             correct_ids[number] = track_id
-    correct = sum(pixels[pair] for pair in correct_ids.items())
-    assigned_ids = {track_id for ids in tracked for track_id in np.flatnonzero(np.bincount(ids.ravel())).tolist()} - {0}
-    return correct / sum(pixels.values()), switches / len(latest_ids), len(assigned_ids) / len(latest_ids)
-
-
-def main() -> None:
-    """Prints one row per scene."""
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("data", type=Path)
-    parser.add_argument("--clips", type=int, default=2, help="number of clips per scene")
-    parser.add_argument("--only", default=",".join([*SCENES, *WALKERS]), help="scenes, separated by commas")
-    parser.add_argument("--model", default="lite")
-    arguments = parser.parse_args()
-    segmenter = Segmenter.from_pretrained(arguments.model, object="all")
-    usable = [
-        load_sequence(video) for video in sequences(arguments.data, need_gt=True, check_sizes=False) if is_usable(video)
-    ]
-    print("| scene | correct ID, % | ID switches | IDs |\n|---|---|---|---|")
-    for scene in arguments.only.split(","):
-        scores = []
-        for number in range(arguments.clips):
-            rng = np.random.default_rng(crc32(f"{scene} {number}".encode()))
-            frames, truths = render_scene(scene, rng, usable)
-            scores.append(score(truths, [result.ids for result in segmenter.stream(open_clip(frames, fps=FPS))]))
-        correct, switches, ids = np.mean(scores, axis=0)
-        print(f"| {scene} | {100 * correct:.1f} | {switches:.1f} | {ids:.1f} |", flush=True)
-
-
-if __name__ == "__main__":
-    main()
+    return sum(pixels[pair] for pair in correct_ids.items()) / sum(pixels.values())

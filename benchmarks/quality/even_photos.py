@@ -1,4 +1,4 @@
-"""Finds real photographs with even backgrounds in DUTS, for quality.py. A key must do no harm there."""
+"""Finds real photographs with even backgrounds in DUTS. A key must do no harm there."""
 
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,17 +1,18 @@
-"""The sets of quality.py: their clips, and the files that each clip needs.
+"""The sets of `make quality`: their clips, and the files that each clip needs.
 
-README.md says where the data comes from. The scores of quality_scores.py are:
+README.md says where the data comes from. The scores of scores.py are:
 
 - subjects, moving, everyday: J of the labelled frames. A clip is right if no such frame has a J below 90.
   The holder of the teddy does not count. His outline covers most of the frame, so that clip mainly scores recall.
+- photos: J of one frame of each clip in `subjects`, as a photograph.
 - mends: J of hard clips after at most three marks on the page (mends.py).
-- between: J of frames between the key frames of `subjects`, if label_between.py has labelled them.
 - held: J with the things that subjects hold and wear, in clips from COCO (belongings.py) and in those of `subjects`.
 - every_frame: clips with true alpha in all frames. The score is the share of the cut-outs without a visible fault.
 - talkers: the same for presenters before real rooms.
 - plain: the same for things on plain backdrops.
 - fur: photographs with true alpha, set in motion (fur.py). The score is 100 minus the error of their edges in percent.
 - cases: J in the labelled boxes of clips that once went wrong (cases.py).
+- live: the same in private live sessions (private_sessions.py).
 - even: J of 60 photographs of DUTS with even backgrounds (even_photos.py), also against `--backdrop none`.
 - scenes: rendered clips with a second object (objects.py). In `entering`, there is no prompt, and both objects count.
   In the others, the pasted object is followed from its true first mask. J is of all frames together.
@@ -19,35 +20,36 @@ README.md says where the data comes from. The scores of quality_scores.py are:
 - rooms: rendered clips in which a person enters late, returns, rests, passes by or leaves luggage (rooms.py). J as
   for scenes.
 - dissolves: J after one video has dissolved into another one.
+- prompted: J of 40 frames of DAVIS train after a true mask. In every second video, its halves are two objects.
 - davis: J&F of 15 videos of DAVIS train.
 
-The last five use networks that have not seen these videos.
+The last six use networks that have not seen these videos.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from functools import partial
-from itertools import islice, pairwise, product
+from itertools import cycle, islice, pairwise, product
 from pathlib import Path
 from typing import NamedTuple
 
 import cv2
-import objects
-import quality_scores as scores
-from belongings import find_owners
-from cases import CASES
-from even_photos import even_photos
-from fetch_clips import read_sources
-from mends import score_mend
-from quality_data import BETWEEN, COCO, DAVIS, DUTS, HERE, LABELS, SHARED
-from quality_scores import IGNORED, IN_SCENES, Score
-from rooms import ROOMS
 
+from benchmarks.quality import objects, scores
+from benchmarks.quality.belongings import find_owners
+from benchmarks.quality.cases import CASES
+from benchmarks.quality.even_photos import even_photos
+from benchmarks.quality.fetch_clips import read_sources
+from benchmarks.quality.folders import COCO, DAVIS, DUTS, HERE, LABELS, SHARED
+from benchmarks.quality.mends import score_mend
+from benchmarks.quality.private_sessions import SESSIONS, score_session
+from benchmarks.quality.rooms import ROOMS
+from benchmarks.quality.scores import IGNORED, IN_SCENES, Score
 from gsanet import Segmenter
 from gsanet.utils.errors import GsanetError
 
-HELD_OUT_MODEL = str(HERE / "lite-fold1.safetensors")
+HELD_OUT_MODEL = str(HERE.parent / "lite-fold1.safetensors")
 HELD_OUT = sorted(
     [*IN_SCENES, "bmx-bumps", "breakdance-flare", "dog-agility", "horsejump-low", "scooter-gray", "train"]
 )
@@ -95,18 +97,16 @@ def public_clips(name: str) -> Clips:
         yield labelled_clip(file, LABELS / name / clip)
 
 
+def photo_clips() -> Clips:
+    """The first labelled frame of each clip in `subjects`."""
+    for name, _, files in public_clips("subjects"):
+        yield Clip(name, partial(scores.score_photo, *files), files)
+
+
 def mend_clips() -> Clips:
     """Clips with a fault, and with the marks that correct it."""
     for clip, file in public_files("mends").items():
         yield Clip(clip, partial(score_mend, file, LABELS / "mends" / clip), (file,))
-
-
-def between_clips() -> Clips:
-    """The clips of `subjects` with other labels."""
-    require(BETWEEN, "*/*.png", "run benchmarks/label_between.py")
-    for clip, file in public_files("subjects").items():
-        if (BETWEEN / clip).is_dir():  # the user deletes wrong labels
-            yield labelled_clip(file, BETWEEN / clip)
 
 
 def moving_clips() -> Clips:
@@ -147,6 +147,13 @@ def case_clips() -> Clips:
         yield Clip(name, partial(scores.score_case, case), (SHARED / "cases" / f"{case.clip}.mp4",))
 
 
+def live_clips() -> Clips:
+    """Speakers before a camera."""
+    require(SHARED / "cases")
+    for name, session in SESSIONS.items():
+        yield Clip(name, partial(score_session, session), (SHARED / "cases" / session.clip,))
+
+
 def even_clips() -> Clips:
     """Real photographs before the sky, water, walls and studio sweeps."""
     require(DUTS, "RGB")
@@ -171,14 +178,15 @@ def room_clips() -> Clips:
 
 SETS: dict[str, Callable[[], Clips]] = {
     "subjects": partial(public_clips, "subjects"),
+    "photos": photo_clips,
     "mends": mend_clips,
-    "between": between_clips,
     "held": held_clips,
     "every_frame": partial(alpha_clips, "every_frame"),
     "talkers": partial(alpha_clips, "talkers"),
     "plain": partial(alpha_clips, "plain"),
     "fur": fur_clips,
     "cases": case_clips,
+    "live": live_clips,
     "even": even_clips,
     "moving": moving_clips,
     "everyday": partial(public_clips, "everyday"),
@@ -186,11 +194,12 @@ SETS: dict[str, Callable[[], Clips]] = {
     "ids": partial(davis_clips, scores.score_ids, *((scene,) for scene in (*objects.SCENES, *objects.WALKERS))),
     "rooms": room_clips,
     "dissolves": partial(davis_clips, scores.score_dissolve, *pairwise(DISSOLVED)),
+    "prompted": partial(davis_clips, scores.score_prompted, *zip(HELD_OUT, cycle((1, 2)))),
     "davis": partial(davis_clips, scores.score_video, *((name,) for name in HELD_OUT)),
 }
 
-PUBLIC_SETS = ("subjects", "mends", "everyday")
+PUBLIC_SETS = ("subjects", "photos", "mends", "everyday")
 """The sets that every clone can score."""
 
-HELD_OUT_SETS = ("scenes", "ids", "rooms", "dissolves", "davis")
+HELD_OUT_SETS = ("scenes", "ids", "rooms", "dissolves", "prompted", "davis")
 """The sets that need :data:`HELD_OUT_MODEL`."""

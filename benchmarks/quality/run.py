@@ -1,12 +1,12 @@
 """Scores the masks of all clips with labels, and compares each clip with a stored run. `make quality` calls this.
 
-    python benchmarks/quality.py [--sets subjects,moving] [--set online=true] [--model free] [--store]
+    python -m benchmarks.quality.run [--sets subjects,moving] [--set online=true] [--model free] [--store]
 
-quality_sets.py describes the sets. The outputs of the large networks stay in `runs/quality`, so a second run computes
+sets.py describes the sets. The outputs of the large networks stay in `runs/quality`, so a second run computes
 only what has changed. Before each set, that folder is cut to 12 GB.
 
-Missing clips of `subjects`, `mends` and `everyday` are downloaded. The last lines name all sets and clips without data.
-The exit status is 1 if one of them was requested with --sets or --clips, or belongs to these three sets.
+Missing clips of the public sets are downloaded. The last lines name all sets and clips without data.
+The exit status is 1 if one of them was requested with --sets or --clips, or belongs to a public set.
 """
 
 from __future__ import annotations
@@ -22,14 +22,14 @@ from typing import Any
 
 import numpy as np
 import onnxruntime
-from belongings import Faults
-from cached_session import CachedSession, prune_cache
-from mends import print_mends
-from quality_data import HERE, RUNS
-from quality_plan import SetPlan, plan_sets
-from quality_scores import ALPHA_ERRORS, FAULTS, FLASHES, HOLDERS, KEY_GAINS, WARNINGS, Score
-from quality_sets import HELD_OUT_MODEL, HELD_OUT_SETS, PUBLIC_SETS, SETS
 
+from benchmarks.quality.belongings import Faults
+from benchmarks.quality.cached_session import CachedSession, prune_cache
+from benchmarks.quality.folders import HERE, RUNS
+from benchmarks.quality.mends import print_mends
+from benchmarks.quality.plan import SetPlan, plan_sets
+from benchmarks.quality.scores import ALPHA_ERRORS, FAULTS, FLASHES, HOLDERS, KEY_GAINS, WARNINGS, Score
+from benchmarks.quality.sets import HELD_OUT_MODEL, HELD_OUT_SETS, PUBLIC_SETS, SETS
 from gsanet import Segmenter
 from gsanet.evaluation.compare import bootstrap
 from gsanet.segment.settings import SETTINGS
@@ -37,7 +37,7 @@ from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import make_folder, try_lock, write_text
 from gsanet.weights.packaged import FREE, find_weights
 
-STORED = {"lite": HERE / "quality.json", FREE: HERE / "quality_free.json"}
+STORED = {"lite": HERE / "lite.json", FREE: HERE / "free.json"}
 
 RIGHT, BAD = 90, 80
 
@@ -118,9 +118,8 @@ def open_segmenter(name: str, arguments: argparse.Namespace) -> Segmenter:
     model = HELD_OUT_MODEL if name in HELD_OUT_SETS and arguments.model != FREE else arguments.model
     onnxruntime.InferenceSession = CachedSession
     CachedSession.folder = arguments.cache.absolute() / gsanet_hash(model)
-    return Segmenter.from_pretrained(
-        model, quality=arguments.quality, runtime="onnx", device="cpu", refine=arguments.model
-    )
+    quality = "fast" if name == "live" else arguments.quality  # the preset of `gsanet live`
+    return Segmenter.from_pretrained(model, quality=quality, runtime="onnx", device="cpu", refine=arguments.model)
 
 
 def score_set(

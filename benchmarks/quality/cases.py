@@ -1,4 +1,4 @@
-"""Clips that once went wrong, for quality.py. Model-labelled boxes mark the subject and the background in one frame."""
+"""Clips that once went wrong. Model-labelled boxes mark the subject and the background in one frame."""
 
 from contextlib import closing
 from itertools import islice
@@ -25,6 +25,7 @@ class Case(NamedTuple):
     background: list[Box]
     hint: str | None = None
     masks: tuple[str, ...] = ()
+    object: str | None = None
 
 
 _BOTH_TALKERS = [(15, 82, 40, 99), (60, 65, 80, 99)]
@@ -57,6 +58,15 @@ CASES = {
     "hard-shadow": Case("119_hard_shadow/clip", 0, [(47, 73, 51, 79)], [(52.5, 70, 65, 90)]),
     "curtain": Case("125_effects_on_green/curtain", 2, [(0, 0, 25, 100), (75, 0, 100, 100)], [(40, 0, 60, 100)]),
     "tent": Case("131_tent_behind/clip", 10, [(54, 55, 62, 85)], [(76, 0, 100, 100)]),
+    "stripes": Case("82_print_on_shirt/stripes", 0, [(48, 77, 65, 96)], []),
+    "seam": Case("94_seam_between_files/two", 6, [(36, 68, 44, 75)], [], object="all"),
+    "one-cat": Case("118_two_cats/clip", 0, [(68, 40, 80, 80)], [(0, 0, 45, 100)], object="largest"),
+    "stranger": Case("127_mask_takes_stranger/cuts", 11, [], [EVERYWHERE], masks=("00000.png",)),
+    "grass": Case("132_scrap_flashes/kitten", 23, [(40, 50, 60, 70)], [(0, 0, 18, 100)]),
+    "shelf": Case("132_scrap_flashes/robot", 22, [(43, 27, 50, 38)], [(0, 0, 35, 100), (58, 52, 100, 100)]),
+    "newcomer": Case("135_newcomer_late/guest", 120, [(18, 64, 21, 75)], [], object="people"),
+    "fade": Case("141_fade_from_black/fade", 3, [(55, 25, 66, 55)], [(0, 0, 45, 68), (75, 0, 100, 72)]),
+    "time-lapse": Case("142_time_lapse/lapse", 3, [(30, 30, 36, 62)], [(42, 45, 100, 100)]),
 }
 
 
@@ -64,13 +74,15 @@ def case_j(folder: Path, case: Case, segmenter: Segmenter) -> float:
     """J of the pixels in the boxes, in percent."""
     clip = folder / f"{case.clip}.mp4"
     masks = [str(clip.parent / name) for name in case.masks]
+    segmenter = segmenter.with_options(object=case.object) if case.object else segmenter
     with closing(segmenter.stream(clip, hint=case.hint, masks=masks)) as results:
         mask = next(islice(results, case.frame, None)).mask
-    subject, background = (_draw(boxes, mask.shape) for boxes in (case.subject, case.background))
+    subject, background = (draw_boxes(boxes, mask.shape) for boxes in (case.subject, case.background))
     return 100 * region_similarity(mask & (subject | background), subject)
 
 
-def _draw(boxes: list[Box], size: tuple[int, int]) -> np.ndarray:
+def draw_boxes(boxes: list[Box], size: tuple[int, int]) -> np.ndarray:
+    """The mask (H,W) of some *boxes*."""
     mask = np.zeros(size, bool)
     for box in boxes:
         left, top, right, bottom = np.rint(np.multiply(box, size[::-1] * 2) / 100).astype(int)

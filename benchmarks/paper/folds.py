@@ -1,8 +1,8 @@
 """J&F of a stage-2 recipe by cross-validation: each sequence is segmented by a model that was trained without it.
 
     W=benchmarks/lite-stage1.safetensors
-    python benchmarks/folds.py DATA -o runs/folds --pretrained $W [--set train.steps=300 ...]
-    python benchmarks/folds.py DATA -o runs/folds-b --pretrained $W [...] --compare runs/folds
+    python -m benchmarks.paper.folds DATA -o runs/folds --pretrained $W [--set train.steps=300 ...]
+    python -m benchmarks.paper.folds DATA -o runs/folds-b --pretrained $W [...] --compare runs/folds
 
 DATA is a folder in the data layout. Its training sequences are sorted by name. With N folds, fold K holds out every Nth
 sequence, starting with sequence K. The script trains one model per fold, and the model segments the held-out sequences.
@@ -23,8 +23,7 @@ import argparse
 import json
 from pathlib import Path
 
-from command import SCORES_FILE, run_gsanet, train_and_score
-
+from benchmarks.paper.command import SCORES_FILE, run_gsanet, train_and_score
 from gsanet.data.layout import sequences
 
 

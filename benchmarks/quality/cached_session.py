@@ -1,4 +1,4 @@
-"""Sessions of ONNX Runtime that store their outputs, so that a second run of quality.py is quick.
+"""Sessions of ONNX Runtime that store their outputs, so that a second run of `make quality` is quick.
 
 Several runs may share a cache, so each of its files can vanish at any time.
 """

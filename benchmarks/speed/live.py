@@ -1,6 +1,6 @@
 """Time of the steps of a live session whose frames come at the rate of a camera, and what not waiting costs.
 
-    python benchmarks/live.py [CLIP] [--fps 30]
+    python -m benchmarks.speed.live [CLIP] [--fps 30]
 
 A frame is late if its step ends after the next frame has come. The first frame is left out: it opens the networks. IoU
 compares the masks with those of the default preset, which sees the whole clip.
@@ -8,7 +8,7 @@ compares the masks with those of the default preset, which sees the whole clip.
 ``--stream`` measures `gsanet live` instead, from the arrival of a frame until it is read from the socket. It starts
 with the first frame that shows a subject. A clip of `talkers` also gets the MAD of the streamed alpha.
 
-    python benchmarks/live.py CLIP --stream [--revision ec5dfeec] [--seconds 60 --rows 10]
+    python -m benchmarks.speed.live CLIP --stream [--revision ec5dfeec] [--seconds 60 --rows 10]
 """
 
 import argparse
@@ -26,8 +26,8 @@ from pathlib import Path
 import av
 import cv2
 import numpy as np
-from speed import export_revision
 
+from benchmarks.speed.short_clips import export_revision
 from gsanet import Segmenter, open_clip, sample_clip
 from gsanet.evaluation import region_similarity
 from gsanet.serve.live import cut_out_live
@@ -92,9 +92,8 @@ def measure_revision(revision: str, file: Path, seconds: float) -> None:
     print(revision, flush=True)
     with tempfile.TemporaryDirectory() as folder:
         environment = os.environ | {"PYTHONPATH": str(export_revision(revision, Path(folder)))}
-        subprocess.run(
-            [sys.executable, __file__, file, "--stream", f"--seconds={seconds}"], env=environment, check=True
-        )
+        command = [sys.executable, "-m", "benchmarks.speed.live", file, "--stream", f"--seconds={seconds}"]
+        subprocess.run(command, env=environment, check=True)
     print("\nthis version")
 
 

@@ -1,7 +1,7 @@
 """Time and memory of the whole command that cuts out a clip, beside another revision and MediaPipe.
 
-    python benchmarks/speed.py ../shared/subjects/clips/{office,skater}.mp4 --revision 2815c0c9 --stages
-    python benchmarks/speed.py ../shared/subjects/clips/striped_shirt.mp4 --phone --revision 4d278477
+    python -m benchmarks.speed.short_clips ../shared/subjects/clips/{office,skater}.mp4 --revision 2815c0c9 --stages
+    python -m benchmarks.speed.short_clips ../shared/subjects/clips/striped_shirt.mp4 --phone --revision 4d278477
 
 ``--phone`` measures 48 frames of each clip as phones store them, a download from the page, and the demo.
 Otherwise, each clip is enlarged to each height. Revisions take turns, so that they share the state of the machine.
@@ -24,13 +24,13 @@ from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
-from phone_clips import write_phone_clip
 
+from benchmarks.speed.phone_clips import write_phone_clip
 from gsanet import open_clip, sample_clip
 from gsanet.video import VideoWriter
 from gsanet.video.resize import resize
 
-ROOT = Path(__file__).parents[1]
+ROOT = Path(__file__).parents[2]
 
 FORMATS = {"webm": [], "mp4": ["--background", "white"], "mov": []}
 """Options that give a cut-out in each format."""

@@ -1,4 +1,4 @@
-"""Clips in which held and worn things count, for quality.py: people of COCO with their things, moved and shaken."""
+"""Clips in which held and worn things count: people of COCO with their things, moved and shaken."""
 
 import json
 from collections.abc import Iterator

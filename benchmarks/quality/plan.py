@@ -1,4 +1,4 @@
-"""Finds the clips that a run of quality.py can score, and a reason for each of the others."""
+"""Finds the clips that a run of `make quality` can score, and a reason for each of the others."""
 
 from __future__ import annotations
 
@@ -7,9 +7,8 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from fetch_clips import fetch_clips, read_sources
-from quality_sets import SETS, Clip
-
+from benchmarks.quality.fetch_clips import fetch_clips, read_sources
+from benchmarks.quality.sets import SETS, Clip
 from gsanet.utils.errors import GsanetError
 
 
@@ -40,7 +39,7 @@ def plan_sets(names: list[str], only: list[str], stored: Mapping[str, Collection
     known = {clip.name for clip in clips}.union(*(stored.get(name, ()) for name in names))
     if unknown := [name for name in only if name not in known]:
         raise GsanetError(
-            f"found no clip {', '.join(unknown)} in {', '.join(names)}: benchmarks/quality.json has the names"
+            f"found no clip {', '.join(unknown)} in {', '.join(names)}: benchmarks/quality/lite.json has the names"
         )
     files = {file for clip in clips for file in clip.files}
     failures = fetch_clips(source for source in read_sources() if source.file in files)

@@ -1,4 +1,4 @@
-"""Writes a clip as phones store it, for speed.py."""
+"""Writes a clip as phones store it, for short_clips.py."""
 
 import struct
 from itertools import islice

@@ -1,6 +1,6 @@
 """Time and memory for a minute of video, from real clips. It can compare the presets with another revision.
 
-    python benchmarks/long_clips.py talker.mp4 --revision ec5dfeec --out runs/long
+    python -m benchmarks.speed.long_clips talker.mp4 --revision ec5dfeec --out runs/long
 
 Each run cuts out the first 20 seconds as a WebM. Its time includes the start, and is scaled to a minute. With a
 revision, the last columns compare each run with that revision's ``balanced``. ``--out`` then gets an image with the
@@ -18,8 +18,8 @@ from pathlib import Path
 import av
 import numpy as np
 from PIL import Image
-from speed import GSANET, ROOT, export_revision, measure
 
+from benchmarks.speed.short_clips import GSANET, ROOT, export_revision, measure
 from gsanet import open_clip
 from gsanet.evaluation import region_similarity
 

@@ -1,4 +1,4 @@
-"""The set `mends` of quality.py: applies recorded marks to a clip, as the page does, and scores other frames.
+"""The set `mends` of `make quality`: applies recorded marks to a clip, as the page does, and scores other frames.
 
 `labels/mends/CLIP/marks.json` has the marks of one frame. Its `use` says whether the clip may `guide` decisions, or
 only serves to `report`.
@@ -14,8 +14,8 @@ from typing import NamedTuple
 
 import cv2
 import numpy as np
-from quality_scores import IGNORED, Score
 
+from benchmarks.quality.scores import IGNORED, Score
 from gsanet import Segmenter, open_clip
 from gsanet.evaluation import region_similarity
 from gsanet.serve.correction_options import Correction

@@ -1,4 +1,4 @@
-"""Renders clips whose subjects only the whole shot tells, for quality.py: people of DAVIS in rooms of COCO."""
+"""Renders clips whose subjects only the whole shot tells: people of DAVIS in rooms of COCO."""
 
 import json
 from collections.abc import Callable, Sequence
@@ -6,8 +6,8 @@ from pathlib import Path
 
 import cv2
 import numpy as np
-from objects import ObjectSequence
 
+from benchmarks.quality.objects import ObjectSequence
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask, read_rgb
 from gsanet.video.resize import resize

@@ -1,4 +1,4 @@
-"""Functions that score one clip of a set in quality_sets.py, and the statistics that they record."""
+"""Functions that score one clip of a set in sets.py, and the statistics that they record."""
 
 from __future__ import annotations
 
@@ -12,27 +12,28 @@ from zlib import crc32
 
 import cv2
 import numpy as np
-import objects
-from belongings import Label, find_faults, render_owner
-from cases import Case, case_j
-from edges import edge_error
-from flashes import find_flashes
-from fur import render_fur
-from objects import ObjectSequence, load_sequence, render_clip
-from quality_data import COCO, DAVIS, SHARED
-from rooms import FPS, render_room, room_files
 
+from benchmarks.quality import objects
+from benchmarks.quality.belongings import Label, find_faults, render_owner
+from benchmarks.quality.cases import Case, case_j
+from benchmarks.quality.flashes import find_flashes
+from benchmarks.quality.folders import COCO, DAVIS, SHARED
+from benchmarks.quality.fur import edge_error, render_fur
+from benchmarks.quality.objects import ObjectSequence, load_sequence, render_clip
+from benchmarks.quality.rooms import FPS, render_room, room_files
 from gsanet import FrameResult, Segmenter, open_clip
 from gsanet.data.layout import Video, sequences
 from gsanet.data.mask_rules import read_mask_annotation
 from gsanet.evaluation import boundary_accuracy, region_similarity
 from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import read_rgb
+from gsanet.video.resize import resize
 
 IN_SCENES = ["car-turn", "elephant", "hike", "lucia", "mallard-water", "motorbike", "rhino", "stroller", "swing"]
 
 FAULT_DISTANCE, FAULT_AREA = 4, 40
 """A frame has a fault if more wrong pixels than this area lie at this distance from the true outline, or further."""
+PROMPTED_FRAMES = 41
 IGNORED = 128
 """Value of pixels in a label that do not count."""
 
@@ -103,6 +104,14 @@ def score_labelled(clip: Path, labels: Path, segmenter: Segmenter) -> Score:
         for result, mask, label in labelled_frames(clip, labels, segmenter)
     ]
     return Score(float(np.mean(scores)), min(scores))
+
+
+def score_photo(clip: Path, label_file: Path, segmenter: Segmenter) -> Score:
+    """J of one labelled frame without the others."""
+    (frame,) = open_clip(clip).frames_at([int(label_file.stem)])
+    label = cv2.imread(str(label_file), cv2.IMREAD_GRAYSCALE)
+    masks = segmenter.segment([resize(frame.image, label.shape)])
+    return score_together(masks & (label != IGNORED), label[None] == 255)
 
 
 FAULTS: list[np.ndarray] = []
@@ -203,6 +212,17 @@ def score_video(name: str, segmenter: Segmenter) -> Score:
     return Score(float(np.mean(scores[1:-1])), min(scores[1:-1]))
 
 
+def score_prompted(name: str, parts: int, segmenter: Segmenter) -> Score:
+    """J of the start of a video, from its true first mask. That mask is cut into *parts* with their own IDs."""
+    frames = davis_videos()[name].frames[:PROMPTED_FRAMES]
+    truths = [read_mask_annotation(frame.gt) for frame in frames]
+    ids = np.zeros(truths[0].shape, np.uint8)
+    ids[truths[0]] = np.linspace(1, 1 + parts, np.count_nonzero(truths[0]), endpoint=False)
+    masks = segmenter.segment([read_rgb(frame.rgb) for frame in frames], masks={0: ids})
+    scores = [100 * score for score in map(region_similarity, masks[1:], truths[1:])]
+    return Score(float(np.mean(scores)), min(scores))
+
+
 @cache
 def scene_objects() -> list[ObjectSequence]:
     """The videos of which scenes are made."""
@@ -228,7 +248,7 @@ def score_ids(scene: str, segmenter: Segmenter) -> Score:
     """Share of the objects' pixels in the masks that have the correct ID."""
     frames, truths = objects.render_scene(scene, np.random.default_rng(crc32(scene.encode())), scene_objects())
     results = segmenter.stream(open_clip(frames, fps=objects.FPS), object="all")
-    correct, _, _ = objects.score(truths, [result.ids for result in results])
+    correct = objects.correct_share(truths, [result.ids for result in results])
     return Score(100 * correct, 100 * correct)
 
 

@@ -1,0 +1,1 @@
+"""Scripts that measure gsanet. README.md explains them. They are not installed."""

@@ -1,0 +1,1 @@
+"""Scores the masks of labelled clips. `make quality` runs this."""

@@ -1,0 +1,1 @@
+"""Measures what each rule and each shortcut of the engine gains."""

@@ -1,0 +1,136 @@
+"""The hand-written rules of the engine, for gains.py. docs/engine.md explains them."""
+
+from benchmarks.rules.switches import Rule
+
+_CHOICE = "engine.subjects:SubjectChoice"
+_FOLLOWER = "engine.subject_follower:SubjectFollower"
+_PROMPTS = "engine.prompt_follower:PromptFollower"
+_SCHEDULER = "engine.scheduler:KeyframeScheduler"
+_PRIVATE = "engine.private_follower:PrivateFollower"
+
+RULES = (
+    # Subjects
+    Rule("large rejected detection", f"{_CHOICE}.choose", "np.min([found", "found"),
+    Rule(
+        "background elsewhere",
+        f"{_CHOICE}.choose",
+        "self._find_background(",
+        "background",
+        "np.maximum(found, subjects) * (1 - value * beside_objects)",
+    ),
+    Rule("resting bowl", f"{_CHOICE}.choose", "np.all(", "True", "subjects * value"),
+    Rule("empty room", f"{_CHOICE}.choose", "self._is_furniture(", "False"),
+    Rule("withdrawn votes", "engine.subjects:_KeyFrame.withdraw_votes", "max(0, vote)", "0"),
+    Rule(
+        "two sightings",
+        f"{_CHOICE}.choose",
+        "votes.count > 1",
+        "True",
+        "not (value or thing.is_living or neighbor is None) and votes.score > 0",
+    ),
+    Rule("passer-by", f"{_CHOICE}._review", "votes.is_newcomer and", "False"),
+    Rule("resting person", f"{_CHOICE}._review", "max(0, sum(", "0"),
+    Rule(
+        "first rejection",
+        "engine.subjects:Votes.score",
+        "bool(self.is_rejected)",
+        "0",
+        "(self.total - SETTINGS.nearly_sure * value) / self.count + self.later > 0",
+    ),
+    Rule("belongings", "engine.subjects:_belongings_and_subjects", "not is_living and", "False"),
+    Rule(
+        "split twins",
+        "engine.subjects:_belongings_and_subjects",
+        "_separate_pieces(",
+        "[thing.probability]",
+        "len(value)",
+    ),
+    Rule("tent", "engine.evidence:correct_kinds", "is_scenery(thing)", "False", "value and thing.is_candidate"),
+    Rule("motion in photographs", "engine.subject_features:subject_features", "flow is None or", "False"),
+    Rule(
+        "averaged photograph",
+        "engine.tracking_pipeline:TrackingPipeline._prepare",
+        "self.clip.length == 1 and",
+        "False",
+    ),
+    # Objects
+    Rule("hidden object", "engine.follower:ObjectFollower._predict", "found.hidden()", "found", "value.probability"),
+    Rule(
+        "resting piece",
+        "engine.subject_follower:_drop_loose_pieces",
+        "difference is not None and",
+        "False",
+        "value * piece.sum() / area",
+    ),
+    Rule("large piece", "engine.subject_follower:_drop_loose_pieces", "role is Role.LIVING and", "False"),
+    Rule("filled interior", "engine.subject_follower:_subject_hint", "np.maximum(detected, region", "detected"),
+    Rule(
+        "withheld detection",
+        "engine.subject_follower:_subject_hint",
+        "item.role is not Role.THING",
+        "True",
+        "frame.subjects * (value | ~region)",
+    ),
+    Rule("waiting", f"{_FOLLOWER}._predict_keyframe", "self._are_gone(", "True", "value and foreground.any()"),
+    Rule("copies", f"{_FOLLOWER}._end_objects", "is_copy or", "objects[item].iou < minimum"),
+    Rule(
+        "unsure object",
+        f"{_FOLLOWER}._end_objects",
+        "objects[item].iou < minimum",
+        "False",
+        "objects[item].probability * value",
+    ),
+    Rule("retired unknown", f"{_FOLLOWER}._end_objects", "regions and item.role", "False", "bool(value)"),
+    Rule("parts", "engine.association:associate", "not is_part", "True"),
+    Rule(
+        "no unknown beside people",
+        "engine.association:unknown_objects",
+        "any((item.role",
+        "False",
+        "value * sum(piece.sum() for piece in large_components(foreground, SETTINGS.min_component)"
+        " if not any(mask[piece].any() for mask in seeds.values())) / max(1, foreground.sum())",
+    ),
+    Rule(
+        "second pass",
+        "engine.second_pass:SecondPass.step",
+        "_split_by_id(",
+        "frame.first_maps",
+        "segmented.crop.take(sum(value.values()))",
+    ),
+    Rule(
+        "empty first frame",
+        "engine.second_pass:SecondPass.step",
+        "self.segment_between(",
+        "frame.first_maps",
+        "any((probability > 0.5).any() for probability in value.values())",
+    ),
+    # Prompts
+    Rule("full-frame search", f"{_PROMPTS}._segment_or_search", "max(segmented", "segmented", "value is searched"),
+    Rule("stranger", f"{_PROMPTS}._predict", "all((view.similarity", "False"),
+    Rule("mixed saliency", f"{_PROMPTS}.step", "_expect(", "probability"),
+    Rule("touching objects", f"{_PROMPTS}._predict", "self._share_union(", "{}", "len(value)"),
+    # Key frames
+    Rule(
+        "unreliable flow",
+        f"{_SCHEDULER}.schedule",
+        "self._is_uncertain(",
+        "False",
+        "value or self._has_new_content(frame, {})",
+    ),
+    Rule("lost flow", f"{_SCHEDULER}.schedule", "self._is_lost(", "False"),
+    Rule("new content", f"{_SCHEDULER}._has_new_content", "bool(np.mean(", "False"),
+    Rule("small newcomer", f"{_SCHEDULER}._has_new_content", "self._limits.large_area", "1"),
+    Rule("doubtful frame", "engine.every_frame:Interpolator.extrapolate", "all((propagator.doubt", "True"),
+    # Cleaning
+    Rule("seams", "engine.cleaning:join_objects", "np.where(between", "total"),
+    Rule("specks", "engine.pipeline:Pipeline._results", "without_specks(", "frame.probability"),
+    Rule("flicker vote", "engine.flicker:_SlidingWindow.release", "_clean(", "frame.probability"),
+    Rule("round logo", "backdrop.pictures:round_picture_with_title", "eroded(disk, 1)", "None", "value is None"),
+    # Private sessions
+    Rule("timeout", f"{_PRIVATE}.step", "time - self._chosen_at[item] >", "False"),
+    Rule("repeated motion", f"{_PRIVATE}._choose", "self._had_motion or", "True", "value and bool(moving)"),
+    Rule("incumbent", f"{_PRIVATE}._choose", "1 + np.any(", "1", "np.max(value)"),
+    Rule("distance", f"{_PRIVATE}._choose", "self._nearest(", "living", "len(value)"),
+    Rule("portrait", f"{_PRIVATE}._choose", "_is_alive(", "True"),
+    Rule("coat", f"{_PRIVATE}._choose", "self._largest / 2", "0"),
+)

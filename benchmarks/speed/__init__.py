@@ -1,0 +1,1 @@
+"""Measures time and memory of whole commands. `make performance` runs this."""

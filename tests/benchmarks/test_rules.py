@@ -1,0 +1,60 @@
+"""The switches for the rules of the engine, and the table of their gains."""
+
+from collections import defaultdict
+from types import SimpleNamespace
+
+import numpy as np
+import pytest
+
+from benchmarks.quality.plan import SetPlan
+from benchmarks.quality.scores import Score
+from benchmarks.quality.sets import Clip
+from benchmarks.rules import gains
+from benchmarks.rules.places import RULES
+from benchmarks.rules.switches import Rule, switchable
+from gsanet import GsanetError
+from gsanet.segment.engine.cleaning import remove_specks
+
+SPECKS = Rule("specks", "engine.cleaning:remove_specks", "_clean(", "probability[place]")
+
+
+def stray_pixels(count):
+    """The number of specks beside a square of 1,600 pixels that remain after the cleaning."""
+    probability = np.zeros((64, 64), np.float32)
+    probability[:40, :40] = probability[50, : 2 * count : 2] = 1
+    return int(remove_specks(probability, 0.5).sum()) - 1600
+
+
+def test_each_rule_is_still_in_the_code():
+    with switchable(RULES):
+        assert stray_pixels(3) == 0
+
+
+def test_a_switch_records_the_effect_turns_the_rule_off_and_leaves_no_trace():
+    with switchable([SPECKS]) as switches:
+        switches.effects = defaultdict(float)
+        assert stray_pixels(3) == 0 and switches.effects == {"specks": pytest.approx(3 / 1603)}
+        switches.off = "specks"
+        assert stray_pixels(3) == 3
+    assert stray_pixels(3) == 0
+
+
+@pytest.mark.parametrize("start", ["gone(", "probability"], ids=["missing", "ambiguous"])
+def test_a_rule_needs_one_place(start):
+    with pytest.raises(GsanetError, match="exactly once"), switchable([SPECKS._replace(start=start)]):
+        pass
+
+
+def test_only_the_most_affected_clips_run_again_and_a_second_run_repeats_none(tmp_path, monkeypatch):
+    runs = []
+
+    def clip(count):
+        return Clip(str(count), lambda _: runs.append(count) or Score(100 - stray_pixels(count), 0))
+
+    monkeypatch.setattr(gains, "RULES", [SPECKS])
+    monkeypatch.setattr(gains, "open_segmenter", lambda *_: None)
+    plans = [SetPlan("set", [*map(clip, (0, 5, 1, 2))])]
+    for _ in range(2):
+        gains.measure(gains.Records(tmp_path), plans, SimpleNamespace(rules=["specks"], most=2, cache=tmp_path))
+    assert runs == [0, 5, 1, 2, 5, 2]
+    assert gains.table_row(gains.Records(tmp_path), "specks") == "| specks | 2 of 3 | +3.5 | set/5 5.0, set/2 2.0 |  |"
