@@ -3,7 +3,7 @@
     python -m bundled_weights DATA -o runs/lite
     python -m bundled_weights DATA -o runs/free --recipe bundled_weights/free.toml
 
-docs/training.md lists the data sets in DATA. The folder `weights` of the run then has the files for the package.
+README.md lists the data sets in DATA. The folder `weights` of the run then has the files for the package.
 Ctrl-C or SIGTERM stops the run, and the same command continues it.
 """
 

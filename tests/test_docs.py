@@ -15,7 +15,7 @@ RECIPES = ROOT / "src" / "gsanet" / "recipes"
 CHANGELOGS = {"CHANGELOG.md"}
 """Pages about earlier versions. Their commands may no longer exist."""
 
-FOLDERS = ("", "docs/", "benchmarks/", "integrations/**/", "src/gsanet/**/")
+FOLDERS = ("", "docs/", "benchmarks/**/", "bundled_weights/", "integrations/**/", "src/gsanet/**/")
 PAGES = sorted(page for folder in FOLDERS for page in ROOT.glob(f"{folder}*.md"))
 GUIDES = [*(page for page in PAGES if page.name not in CHANGELOGS), *sorted(RECIPES.glob("*.toml"))]
 
@@ -131,7 +131,7 @@ def test_options_outside_of_commands_exist(page):
     for command in root.commands.values():
         for subcommand in (command, *getattr(command, "commands", {}).values()):
             known |= {name for parameter in subcommand.params for name in (*parameter.opts, *parameter.secondary_opts)}
-    scripts = " ".join(file.read_text() for file in (ROOT / "benchmarks").glob("*.py"))
+    scripts = " ".join(file.read_text() for file in (ROOT / "benchmarks").rglob("*.py"))
     for option in re.findall(r"`(--[a-z][a-z-]*)", page.read_text()):
         assert option in known or f'"{option}"' in scripts, f"{name_of(page)}: no command has {option}"
 

@@ -75,7 +75,7 @@ def image_file(data: Path, source: str, name: str) -> Path:
     """The image of a *source* with this *name* and any extension. Raises a GsanetError if *data* lacks it."""
     folder = data / FOLDERS[source]
     if name not in _files_by_name(folder):
-        raise GsanetError(f"{folder} lacks the image {name}: docs/training.md lists the data sets")
+        raise GsanetError(f"{folder} lacks the image {name}: bundled_weights/README.md lists the data sets")
     return _files_by_name(folder)[name]
 
 
@@ -164,7 +164,7 @@ def street_labels(data: Path) -> list[Path]:
 def _list_files(folder: Path, pattern: str) -> list[Path]:
     if files := sorted(folder.glob(pattern)):
         return files
-    raise GsanetError(f"{folder} has no files {pattern}: docs/training.md lists the data sets")
+    raise GsanetError(f"{folder} has no files {pattern}: bundled_weights/README.md lists the data sets")
 
 
 def _room_jobs(data: Path) -> list[Job]:

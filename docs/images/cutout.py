@@ -1,4 +1,4 @@
-"""Draws cutout.webp, the animation in recipes.md, from the sample clip: `python docs/images/cutout.py [RESULTS]`.
+"""Draws cutout.webp, the animation in the README, from the sample clip: `python docs/images/cutout.py [RESULTS]`.
 
 RESULTS is a folder with the cut-outs of an earlier run. The frames were chosen by eye: look at them after new weights.
 """

@@ -50,7 +50,7 @@ def main() -> None:
     parser.add_argument("--only", choices=NAMES, action="append", help="may be given several times")
     names = parser.parse_args().only or NAMES
     if "demo" in names:
-        results = gsanet.Segmenter.from_pretrained().stream(sample_clip(), slots=True)
+        results = gsanet.Segmenter.from_pretrained(quality="plain").stream(sample_clip(), slots=True)
         write("demo", panel(next(result for result in results if result.index == DEMO)))
     if "serve" in names:
         page()

@@ -31,8 +31,6 @@ NOT_RUN = {
     r"prepare (davis17|ytvos|fbms|youtube-objects|segtrack2|davsod)": "official download; see tests/prepare",
     r"DATA/FBMS_test": "needs the official download; tests/evaluation/test_evaluator.py",
     r"prepare coco export.zip": "export of CVAT; tests/prepare has a small one",
-    r"score runs/half": "needs benchmarks/folds.py before it",
-    r"score benchmarks/": "needs DAVIS, and takes a quarter of an hour",
     r"bench loader": "tests/training/test_loader_profile.py",
     r"--method raft|--flow (gmflow|raft)": "needs a GPU or downloaded weights",
     r"rtsp:|segment 0 |s3:|SLURM|segment - ": "needs a camera, a pipe, a network or a cluster",
