@@ -18,11 +18,11 @@ from gsanet.results.journal_records import Record, encode_record, read_records
 from gsanet.results.two_passes import Results
 from gsanet.segment.motion.large_frames import clip_changed_error
 from gsanet.segment.result import FrameResult
-from gsanet.segment.resume_point import ResumePoint, largest_views
+from gsanet.segment.resume_point import ResumePoint, Sighting, resume_after
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError, RetryableError
 from gsanet.utils.files import atomic_write
-from gsanet.video.clip import Clip
+from gsanet.video.clip import Clip, Frame
 
 log = logging.getLogger("gsanet")
 
@@ -100,27 +100,20 @@ class Journal:
 
     def _resume_point(self, clip: Clip) -> tuple[ResumePoint | None, int]:
         """The state after the last valid record, and the position of its end. The *clip* gets the stored warnings."""
-        record, highest_id, sightings = None, 0, []
+        starts, end, sightings = [], 0, []
         with self._path.open("rb") as file:
-            for record in all_records(file):
+            for index, record in enumerate(all_records(file)):
                 for warning in record.values["warnings"]:
                     clip.add_warning(warning)
-                for item in record.objects:
-                    highest_id = max(highest_id, item.id)
-                    if item.picked:
-                        sightings.append((item.id, item.area, record.start))
-            if record is None:
-                return None, 0
-            starts = largest_views(sightings)
-            results = {start: next(read_records(file, start)).result() for start in {*starts.values()}}
-        if not (frames := [*clip.frames_at([record.values["index"]])]):
-            raise clip_changed_error(clip, record.values["index"])
-        views = {id: results[start] for id, start in starts.items()}
-        return ResumePoint(record.result(frames[0]), views, highest_id, self._read), record.end
+                sightings += [Sighting(index, item.id, item.area, item.picked) for item in record.objects]
+                starts.append(record.start)
+                end = record.end
 
-    def _read(self, index: int) -> FrameResult:
-        with self._path.open("rb") as file:
-            return next(islice(all_records(file), index, None)).result()
+        def stored(frame: Frame) -> FrameResult:
+            with self._path.open("rb") as file:
+                return next(read_records(file, starts[frame.index])).result(frame)
+
+        return resume_after(clip, len(starts), sightings, stored) if starts else None, end
 
     def _replay(self, clip: Clip, count: int, fields: Mapping[str, Any], rest: Results) -> Results:
         """Yields *count* stored results with these *fields*, and then the *rest*."""

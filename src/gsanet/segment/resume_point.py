@@ -2,9 +2,12 @@
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
+from typing import NamedTuple
 
-from gsanet.segment.result import FrameResult
+from gsanet.segment.motion.large_frames import clip_changed_error
+from gsanet.segment.result import FrameResult, no_image
 from gsanet.segment.settings import SETTINGS
+from gsanet.video.clip import Clip, Frame
 
 
 @dataclass(frozen=True)
@@ -23,13 +26,39 @@ class ResumePoint:
     """Returns the finished frame with an index. That of a click shows the corrected objects."""
 
 
-def largest_views(sightings: Iterable[tuple[int, int, int]]) -> dict[int, int]:
-    """Chooses the frames of :attr:`ResumePoint.views`. Returns ID -> position of its frame.
+class Sighting(NamedTuple):
+    """An object in a finished frame."""
+
+    frame: int
+    id: int
+    area: int
+    is_picked: bool = True
+
+
+def resume_after(
+    clip: Clip, count: int, sightings: Iterable[Sighting], stored: Callable[[Frame], FrameResult]
+) -> ResumePoint:
+    """The state after the first *count* frames of a *clip*, for a journal and for a job of the app.
 
     Args:
-        sightings: ID, area and position of the frame, for each picked object in each frame, in their order.
+        sightings: of all objects in these frames, in the order of the frames.
+        stored: returns the finished result of a frame.
+
+    Raises:
+        GsanetError: the clip no longer has these frames.
     """
+
+    def read(index: int) -> FrameResult:
+        if not (frames := [*clip.frames_at([index])]):
+            raise clip_changed_error(clip, index)
+        return stored(frames[0])
+
+    highest_id = 0
     largest: dict[int, tuple[int, int]] = {}
-    for id, area, position in sightings:
-        largest[id] = max(largest.pop(id, (0, 0)), (area, position))
-    return {id: position for id, (_, position) in [*largest.items()][-SETTINGS.recognized :]}
+    for index, id, area, is_picked in sightings:
+        highest_id = max(highest_id, id)
+        if is_picked:
+            largest[id] = max(largest.pop(id, (0, 0)), (area, index))
+    indices = {id: index for id, (_, index) in [*largest.items()][-SETTINGS.recognized :]}
+    views = {index: read(index).copy_with(image=no_image, backdrop=None) for index in {*indices.values()}}
+    return ResumePoint(read(count - 1), {id: views[index] for id, index in indices.items()}, highest_id, read)

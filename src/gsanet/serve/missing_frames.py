@@ -10,17 +10,16 @@ from gsanet.results.mends import CorrectedFrames, masks_of, with_mends
 from gsanet.results.summary import UnsureTimes
 from gsanet.results.two_passes import Progress, Results
 from gsanet.segment import FrameResult, Segmenter
-from gsanet.segment.motion.large_frames import clip_changed_error
 from gsanet.segment.object_choice import ALL
 from gsanet.segment.prompts.follow import follow_objects
 from gsanet.segment.prompts.guidance import shots_with
 from gsanet.segment.result import result_from_masks
-from gsanet.segment.resume_point import ResumePoint, largest_views
+from gsanet.segment.resume_point import ResumePoint, Sighting, resume_after
 from gsanet.serve.corrected_masks import read_corrected
 from gsanet.serve.finished_frames import append_finished, read_finished, write_finished
 from gsanet.serve.job import MASKS, ServedJob
 from gsanet.serve.previews import PREVIEW, PreviewFrame, decode_mask, read_mask, write_frame
-from gsanet.video.clip import Clip
+from gsanet.video.clip import Clip, Frame
 from gsanet.video.frame_range import ReversedClip
 from gsanet.video.trim import index_at
 
@@ -122,19 +121,16 @@ def _rewrite_finished() -> list[PreviewFrame]:
 def _resume_point(clip: Clip, frames: Sequence[PreviewFrame], *, from_user: bool) -> ResumePoint:
     """The state after the first *frames* of a *clip*."""
 
-    def stored(index: int) -> FrameResult:
-        frame = next(clip.frames_at([index]), None)
-        if frame is None:
-            raise clip_changed_error(clip, index)
-        return result_from_masks(frame, *decode_mask(read_mask(Path(), frames[index])))
+    def stored(frame: Frame) -> FrameResult:
+        preview = frames[frame.index]
+        result = result_from_masks(frame, *decode_mask(read_mask(Path(), preview)))
+        return result.copy_with(shot=preview.shot, shot_backdrop=preview.shot_backdrop)
 
-    sightings = [
-        (id, area or 0, index)  # jobs of early releases have no areas
+    sightings = (
+        Sighting(index, id, area or 0)  # jobs of early releases have no areas
         for index, frame in enumerate(frames)
         for (id, _), area in zip_longest(frame.boxes, frame.areas)
-    ]
-    views = {id: stored(index) for id, index in largest_views(sightings).items()}
-    last = stored(len(frames) - 1).copy_with(
-        shot=frames[-1].shot, shot_backdrop=frames[-1].shot_backdrop, from_user=from_user
     )
-    return ResumePoint(last, views, max((id for id, _, _ in sightings), default=0), stored)
+    point = resume_after(clip, len(frames), sightings, stored)
+    point.last.from_user = from_user
+    return point
