@@ -17,7 +17,7 @@ import numpy as np
 from PIL import Image, ImageDraw
 
 from gsanet import FrameResult, Segmenter, open_clip
-from gsanet.segment.engine.flicker import remove_flicker
+from gsanet.segment.engine.flicker import FlickerVote
 from gsanet.segment.motion.frames import FrameState
 from gsanet.utils.masks import dilated, large_components
 from gsanet.video.images.io import Mask
@@ -66,10 +66,11 @@ def segment(segmenter: Segmenter, file: Path, seconds: float) -> tuple[list[Mask
             masks[frame.info.index] = frame.probability > segmenter.options.threshold
             yield frame
 
-    def stage(frames: Iterable[FrameState], radius: int, threshold: float) -> Iterator[FrameState]:
-        return record(remove_flicker(record(frames, before), radius, threshold), after)
+    class RecordedVote(FlickerVote):
+        def step(self, frame: FrameState, *, is_last: bool) -> Iterator[FrameState]:
+            return record(super().step(*record([frame], before), is_last=is_last), after)
 
-    with patch("gsanet.segment.engine.pipeline.remove_flicker", stage):
+    with patch("gsanet.segment.engine.cleaning.FlickerVote", RecordedVote):
         results = [own for own in segmenter.stream(open_clip(file, end=seconds)) if own.index in before]
     return [*before.values()], [*after.values()], results
 

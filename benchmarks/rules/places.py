@@ -120,11 +120,11 @@ RULES = (
     Rule("lost flow", f"{_SCHEDULER}.schedule", "self._is_lost(", "False"),
     Rule("new content", f"{_SCHEDULER}._has_new_content", "bool(np.mean(", "False"),
     Rule("small newcomer", f"{_SCHEDULER}._has_new_content", "self._limits.large_area", "1"),
-    Rule("doubtful frame", "engine.every_frame:Interpolator.extrapolate", "all((propagator.doubt", "True"),
+    Rule("doubtful frame", "engine.every_frame:Interpolator._step", "all((propagator.doubt", "True"),
     # Cleaning
     Rule("seams", "engine.cleaning:join_objects", "np.where(between", "total"),
-    Rule("specks", "engine.pipeline:Pipeline._results", "without_specks(", "frame.probability"),
-    Rule("flicker vote", "engine.flicker:_SlidingWindow.release", "_clean(", "frame.probability"),
+    Rule("specks", "engine.cleaning:Cleaner.step", "without_specks(", "frame.probability"),
+    Rule("flicker vote", "engine.flicker:FlickerVote.step", "_clean(", "frame.probability"),
     Rule("round logo", "backdrop.pictures:round_picture_with_title", "eroded(disk, 1)", "None", "value is None"),
     # Private sessions
     Rule("timeout", f"{_PRIVATE}.step", "time - self._chosen_at[item] >", "False"),

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from itertools import chain
 
 import numpy as np
 
 from gsanet import Options, open_clip
+from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.plan import make_plan
+from gsanet.segment.engine.shot import Shot, run_shots
 from gsanet.segment.motion.frames import FlowLink, FrameInfo, FrameState
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.tracker import INPUT_SIDE
@@ -43,3 +46,20 @@ def plan_for(options=None, **changes):
     """The plan of some *options* for a short clip. It opens no network."""
     networks = Networks((options or Options()).change({"refine_size": INPUT_SIDE}))
     return replace(make_plan(networks, open_clip(np.zeros((2, *SHAPE, 3), np.uint8))), **changes)
+
+
+class NoObjects(Follower):
+    def step(self, frame):
+        return {}
+
+    def segment_between(self, frame, expected):
+        return {}
+
+
+def empty_shot(**parts):
+    """A shot whose final maps are empty, for tests of its other *parts*."""
+    return Shot(NoObjects(), plan_for(), **parts)
+
+
+def through_shots(frames, new_shot):
+    return chain.from_iterable(run_shots(frames, new_shot))

@@ -71,10 +71,10 @@ def test_masks_follow_the_flow_while_the_network_is_busy(session):
     step, network = session
     for index in range(2 * FPS):
         image, mask = moving_square(index)
-        frame, maps = step(image)
+        frame = step(image)
         assert (frame.info.index, frame.info.time) == (index, pytest.approx(index / FPS))
         np.testing.assert_array_equal(frame.image, image)
-        assert region_similarity(maps[1] > 0.5, mask) > 0.9
+        assert region_similarity(frame.maps[1] > 0.5, mask) > 0.9
     assert network.times == [0]
 
 
@@ -83,7 +83,7 @@ def test_a_cut_waits_for_the_network(session):
     network.released.set()
     for index in range(3 * FPS):
         step(moving_square(index)[0])
-    assert step(moving_square(0, seed=1)[0])[0].link is None
+    assert step(moving_square(0, seed=1)[0]).link is None
     assert network.times[-1] == pytest.approx(3)
 
 
@@ -109,7 +109,7 @@ def test_without_waiting_a_shot_is_empty_until_its_own_key_frame_is_ready(instan
     network.released.set()
     for index in range(6):
         clip.push(moving_square(index, seed=index // 3)[0])
-    has_mask = [maps[1].any() for _, maps in follow(clip, network, waiting=Waiting.NONE)]
+    has_mask = [frame.maps[1].any() for frame in follow(clip, network, waiting=Waiting.NONE)]
     assert has_mask == [False, True, True] * 2
 
 
@@ -119,7 +119,7 @@ def test_a_key_frame_from_before_a_cut_is_dropped(instant_keyframes):
     instant_keyframes.late = 1
     for index in range(5):
         clip.push(moving_square(index, seed=min(1, index))[0])
-    assert [maps[1].any() for _, maps in follow(clip, network, waiting=Waiting.NONE)] == [False] * 4 + [True]
+    assert [frame.maps[1].any() for frame in follow(clip, network, waiting=Waiting.NONE)] == [False] * 4 + [True]
 
 
 def test_the_large_networks_rest_until_a_key_frame_is_due(instant_keyframes):

@@ -102,7 +102,7 @@ MOVED = {
     "gsanet.segment.inference.neighbors": "gsanet.segment.motion.neighbors",
     "gsanet.segment.inference.other_objects": "gsanet.segment.prompts.other_objects",
     "gsanet.segment.inference.predictor": "gsanet.segment.networks.saliency",
-    "gsanet.segment.inference.propagation": "gsanet.segment.engine.loop",
+    "gsanet.segment.inference.propagation": "gsanet.segment.engine.shot",
     "gsanet.segment.inference.references": "gsanet.segment.networks.references",
     "gsanet.segment.inference.refinement": "gsanet.segment.networks.load",
     "gsanet.segment.inference.sam2_network": "gsanet.segment.networks.sam2",

@@ -135,7 +135,7 @@ class Options:
     keyframes: bool = True
     """Run the large networks on key frames only, and a small one on the others: much faster.
 
-    With ``online``, this needs the tracker (:mod:`gsanet.segment.engine.loop`)."""
+    With ``online``, this needs the tracker (:mod:`gsanet.segment.engine.shot`)."""
     keyframe_interval: Annotated[int, Field(ge=2, le=32)] = 4
     """Every N-th frame is a key frame: the networks run on it, unless the scene is quiet.
 

@@ -2,8 +2,10 @@
 
 import numpy as np
 import pytest
+from states import plan_for
 
-from gsanet.segment.engine.flicker import remove_flicker
+from gsanet.segment.engine.cleaning import Cleaner
+from gsanet.segment.engine.shot import run_shots
 from gsanet.segment.motion.frames import FlowLink, FrameInfo, FrameState
 from gsanet.utils.errors import GsanetError
 
@@ -28,8 +30,12 @@ def clip(masks, truths=(BODY,) * LENGTH, pan=0, **fields):
         yield FrameState(info, None, link, reduced=image, probability=np.float32(mask), **fields)
 
 
+def remove_flicker(frames, online=False):
+    return run_shots(frames, lambda: Cleaner(plan_for(removes_specks=False, flicker_radius=RADIUS)), online=online)
+
+
 def cleaned(frames):
-    return [frame.probability > 0.5 for frame in remove_flicker(frames, RADIUS, 0.5)]
+    return [frame.probability > 0.5 for frame in remove_flicker(frames)]
 
 
 def flashing(piece, times):
@@ -56,7 +62,7 @@ def test_a_flash_is_removed_where_the_subject_drags_the_flow():
 def test_the_soft_rim_of_a_piece_goes_with_it():
     frames = [*clip(flashing(PIECE, [9]))]
     frames[9].probability[box(88, 18, 12) & ~PIECE] = 0.4
-    np.testing.assert_array_equal([*remove_flicker(frames, RADIUS, 0.5)][9].probability, BODY)
+    np.testing.assert_array_equal([*remove_flicker(frames)][9].probability, BODY)
 
 
 REAL = {
@@ -86,7 +92,7 @@ def test_another_shot_does_not_vote():
 
 def test_only_a_frame_with_a_piece_waits():
     frames = iter([*clip(flashing(PIECE, [1]))])
-    results = remove_flicker(frames, RADIUS, 0.5)
+    results = remove_flicker(frames, online=True)  # does not read ahead for the end of the shot
     unread = [frames.__length_hint__() for _ in zip(range(2), results, strict=False)]
     assert unread == [LENGTH - 1, LENGTH - 2 - RADIUS]
 
@@ -98,5 +104,5 @@ def test_waiting_frames_come_before_an_error():
 
     frames = []
     with pytest.raises(GsanetError, match="damaged"):
-        frames.extend(remove_flicker(damaged(), RADIUS, 0.5))
+        frames.extend(remove_flicker(damaged()))
     assert len(frames) == LENGTH

@@ -4,14 +4,13 @@ from itertools import pairwise
 
 import numpy as np
 import pytest
-from states import SHAPE, frame_state, moving, square
+from states import SHAPE, empty_shot, frame_state, moving, square, through_shots
 
 from gsanet import Segmenter, open_clip
 from gsanet.segment.engine.first_pass import FirstPass
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.plan import Schedule
 from gsanet.segment.engine.scheduler import KeyframeScheduler
-from gsanet.segment.engine.shot import Shot, run_shots
 from gsanet.segment.networks.load import Networks
 
 
@@ -51,9 +50,9 @@ def schedule(frames, follower=None, large_area=1):
         return square(4)
 
     def new_shot():
-        return Shot(KeyframeScheduler(follower, find, 4, limits), first_pass=Forgetful(follower, None))
+        return empty_shot(scheduler=KeyframeScheduler(follower, find, 4, limits), first_pass=Forgetful(follower, None))
 
-    return [frame.info.index for frame in run_shots(frames, new_shot) if frame.is_keyframe], found
+    return [frame.info.index for frame in through_shots(frames, new_shot) if frame.is_keyframe], found
 
 
 def test_the_distance_grows_and_subjects_are_chosen_again_after_four_seconds():
@@ -88,11 +87,11 @@ def test_only_a_change_beside_the_subject_needs_a_decision(place, found):
 def test_distances_count_in_seconds_unless_the_user_sets_the_interval(monkeypatch, fps, options, longest):
     keyframes = []
 
-    def record(frames, *_):
+    def record(_, frames, ends_shot):
         keyframes.extend(frame.info.index for frame in frames if frame.is_keyframe)
         return ()
 
-    monkeypatch.setattr("gsanet.segment.engine.tracking_pipeline.follow", record)
+    monkeypatch.setattr("gsanet.segment.engine.shot.Shot._segment", record)
     monkeypatch.setattr(Networks, "propagation", object())
     frames = np.full((6 * fps, 48, 64, 3), 110, np.uint8)
     frames[:, 12:36, 20:44] = 240

@@ -2,14 +2,13 @@
 
 import numpy as np
 import pytest
-from states import SHAPE, moving, plan_for, square
+from states import SHAPE, empty_shot, moving, plan_for, square, through_shots
 
-from gsanet import GsanetError, Options
+from gsanet import GsanetError
 from gsanet.segment.engine.first_pass import FirstPass
 from gsanet.segment.engine.follower import Follower
-from gsanet.segment.engine.loop import follow
 from gsanet.segment.engine.second_pass import SecondPass
-from gsanet.segment.engine.shot import Shot, run_shots
+from gsanet.segment.engine.shot import Shot
 from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.networks.tracker import FULL_FRAME, EncodedCrop, ScoredMap, Tracker
 
@@ -52,11 +51,13 @@ def clip(count, cuts=(0,), interval=8):
         yield FrameState(info, None, link, is_keyframe=link is None or index % interval == 0)
 
 
+def new_shot(first_maps, network):
+    first, second = FirstPass(Given(first_maps), network), SecondPass(network, Follower.input_side)
+    return Shot(second, plan_for(max_doubt=1), first_pass=first)
+
+
 def run(frames, first_maps=None, network=None):
-    network = network or Majority()
-    tracked = run_shots(frames, lambda: Shot(first_pass=FirstPass(Given(first_maps or {}), network)))
-    second = SecondPass(network, Follower.input_side)
-    return (maps for _, maps in follow(tracked, second, plan_for(Options(keyframe_overlap=0)), None))
+    return (frame.maps for frame in through_shots(frames, lambda: new_shot(first_maps or {}, network or Majority())))
 
 
 @pytest.mark.parametrize("index", [0, 16, 32])
@@ -92,9 +93,8 @@ def test_an_object_that_differs_from_its_memory_keeps_its_first_map():
 def test_the_window_is_bounded(interval):
     read = []
     frames = (read.append(frame) or frame for frame in clip(129, interval=interval))
-    shot = Shot(first_pass=FirstPass(Given({}), network := Majority()))
-    tracked = (done for frame in frames for done in shot.step(frame, is_last=frame.info.index == 128))
-    results = follow(tracked, SecondPass(network, Follower.input_side), plan_for(max_doubt=1), None)
+    shot = new_shot({}, Majority())
+    results = (done for frame in frames for part in shot.step(frame, is_last=frame.info.index == 128) for done in part)
     assert max(len(read) - done for done, _ in enumerate(results)) == 33
 
 
@@ -119,6 +119,6 @@ def test_the_frames_before_an_error_get_their_maps():
 def test_fewer_large_frames_may_wait_at_the_start_of_a_shot(long_start, waiting, monkeypatch):
     monkeypatch.setattr("gsanet.segment.motion.keyframes._LARGE_FRAME", 0)
     frames = clip(40)
-    shot = Shot(first_pass=FirstPass(Given({}), Majority(), long_start))
+    shot = empty_shot(first_pass=FirstPass(Given({}), Majority(), long_start))
     next(released for frame in frames for released in shot.step(frame, is_last=False))
     assert next(frames).info.index == waiting

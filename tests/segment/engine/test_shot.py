@@ -6,7 +6,7 @@ from states import SHAPE, frame_state, moving, plan_for, square
 
 from gsanet import Options
 from gsanet.segment.engine.follower import Follower
-from gsanet.segment.engine.loop import follow
+from gsanet.segment.engine.shot import follow
 from gsanet.segment.motion.planning import plan_frames
 
 SPEED = 1
@@ -39,7 +39,7 @@ class WholeSquare(Follower):
 
 def run(frames, follower, overlap=0, online=False):
     options = Options(keyframe_overlap=overlap, online=online)
-    return ((frame, maps[1]) for frame, maps in follow(frames, follower, plan_for(options), None))
+    return ((frame, frame.maps[1]) for frame in follow(frames, follower, plan_for(options), None))
 
 
 def test_frames_between_follow_from_key_frames():
@@ -68,7 +68,7 @@ def test_objects_may_enter_and_leave():
             return super().step(frame) if 2 < frame.info.index < 10 else {}
 
     followed = follow(clip(17), Changing(), plan_for(Options(keyframe_overlap=0.9)), None)
-    assert [frame.info.index for frame, maps in followed if 1 in maps and maps[1].max() > 0.4] == [*range(3, 10)]
+    assert [frame.info.index for frame in followed if np.max(frame.maps.get(1, 0)) > 0.4] == [*range(3, 10)]
 
 
 def test_shots_of_one_frame():
@@ -118,7 +118,7 @@ def test_online_the_network_runs_where_the_flow_loses_the_object(overlap, segmen
 def test_frames_far_from_the_next_key_frame_do_not_wait_for_it():
     read, follower = [], WholeSquare()
     frames = (read.append(frame) or frame for frame in clip(101, interval=100))
-    assert max(len(read) - done for done, _ in enumerate(run(frames, follower))) == 32
+    assert max(len(read) - done for done, _ in enumerate(run(frames, follower))) == 32 + 1  # one may show a cut
     assert follower.frames == [0, 100]
 
 
@@ -143,4 +143,4 @@ def test_warped_frames_have_the_predicted_iou_of_a_segmented_one(online, ious):
             return super().step(frame)
 
     followed = follow(clip(5), Scoring(), plan_for(Options(online=online, keyframe_overlap=0)), None)
-    assert [frame.predicted_iou for frame, _ in followed] == ious
+    assert [frame.predicted_iou for frame in followed] == ious

@@ -6,9 +6,8 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 from movers import texture
-from states import SHAPE, moving, plan_for, square
+from states import SHAPE, empty_shot, moving, plan_for, square, through_shots
 
-from gsanet.segment.engine.shot import Shot, run_shots
 from gsanet.segment.engine.subjects import SubjectChoice
 from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.networks.detector import Detection, Kind, detect
@@ -55,7 +54,7 @@ def decide(things, found, lookahead=1.0, kind=None, cuts=(0,), samples=True, ima
         return [frames[t] for time in seconds if (t := after.index + round(4 * time)) < len(frames) * samples]
 
     plan = plan_for(lookahead=lookahead, kind=kind)
-    return [*run_shots(frames, lambda: Shot(choice=SubjectChoice(network, plan, sample)))]
+    return [*through_shots(frames, lambda: empty_shot(choice=SubjectChoice(network, plan, sample)))]
 
 
 def shows(found, probability):
@@ -134,7 +133,7 @@ def test_background_beside_a_subject_is_left_out_if_it_is_found_only_once():
 def test_few_frames_wait_in_slow_motion():
     read = []
     frames = (FrameState(FrameInfo(t, t / 240, "", SHAPE), None, moving(0) if t else None) for t in range(240))
-    shot = Shot(choice=SubjectChoice(None, plan_for()))
+    shot = empty_shot(choice=SubjectChoice(None, plan_for()))
     next(chosen for frame in frames for chosen in shot.step(read.append(frame) or frame, is_last=False))
     assert len(read) < 50
 
@@ -262,5 +261,5 @@ def test_a_large_rejected_thing_leaves_a_saliency_that_consists_of_detections(on
     network = SimpleNamespace(detect=lambda _: things, subject_weights={"prominence": 1})
     frame = FrameState(FrameInfo(0, 0, "", SHAPE, draw(things)), None, saliency=MAN.probability + car)
     choice = SubjectChoice(network, plan_for(lookahead=0, saliency_from_detector=only_things))
-    (chosen,) = Shot(choice=choice).step(frame, is_last=True)
+    ((chosen,),) = empty_shot(choice=choice).step(frame, is_last=True)
     assert shows(chosen.foreground, MAN.probability) and shows(chosen.foreground, car) == stays

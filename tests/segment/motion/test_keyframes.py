@@ -9,12 +9,11 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 from bright import Bright, red_square
-from states import frame_state, moving, plan_for, square
+from states import empty_shot, frame_state, moving, plan_for, square
 
 from gsanet.segment import Options, Segmenter
 from gsanet.segment.engine.frame_by_frame import FrameByFrame
-from gsanet.segment.engine.loop import follow
-from gsanet.segment.motion.keyframes import split_at_keyframes
+from gsanet.segment.engine.shot import follow, run_shots
 from gsanet.segment.motion.planning import plan_frames
 
 pytestmark = pytest.mark.fake_networks
@@ -30,8 +29,8 @@ def numbered(count, cuts=(0,)):
 
 
 def test_intervals_end_with_a_keyframe_or_the_shot():
-    intervals = split_at_keyframes(numbered(15, cuts=(0, 7, 9, 10)), lambda frame: frame.is_keyframe)
-    indices = [[frame.info.index for frame in interval] for interval, _ in intervals]
+    intervals = run_shots(numbered(15, cuts=(0, 7, 9, 10)), empty_shot)
+    indices = [[frame.info.index for frame in interval] for interval in intervals]
     assert indices == [[0], [1, 2, 3, 4], [5, 6], [7], [8], [9], [10], [11, 12], [13, 14]]
 
 
@@ -40,8 +39,8 @@ def test_frames_before_an_error_are_kept():
         yield from numbered(6)
         raise OSError("the disk")
 
-    intervals = split_at_keyframes(broken(), lambda frame: frame.is_keyframe)
-    assert [next(intervals)[0][-1].info.index for _ in range(3)] == [0, 4, 5]
+    intervals = run_shots(broken(), empty_shot)
+    assert [[*next(intervals)][-1].info.index for _ in range(3)] == [0, 4, 5]
     with pytest.raises(OSError, match="the disk"):
         next(intervals)
 
@@ -61,8 +60,8 @@ def fill_all(positions, cuts=(0,)):
             yield frame
 
     filled = list(follow(frames(), FrameByFrame(find), plan_for(Options(keyframe_overlap=OVERLAP)), None))
-    assert [frame.info.index for frame, _ in filled] == list(range(len(positions)))
-    return [maps[1] for _, maps in filled], sorted(asked)
+    assert [frame.info.index for frame in filled] == list(range(len(positions)))
+    return [frame.maps[1] for frame in filled], sorted(asked)
 
 
 def test_only_uncertain_frames_are_predicted():

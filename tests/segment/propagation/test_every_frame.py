@@ -11,7 +11,7 @@ from states import plan_for
 from gsanet import Options, open_clip
 from gsanet.evaluation import region_similarity
 from gsanet.segment.engine.follower import Follower
-from gsanet.segment.engine.loop import follow
+from gsanet.segment.engine.shot import follow
 from gsanet.segment.motion.flow_source import ZeroFlow, compute_flow
 from gsanet.segment.motion.keyframes import continue_flow
 from gsanet.segment.motion.links import FlowLinker
@@ -72,7 +72,10 @@ def segment(frames, oracle, online=False, overlap=0):
     options = Options(keyframe_interval=8, keyframe_overlap=overlap, online=online)
     states = plan_frames(link_frames(open_clip(frames), options), 8, online=online)
     return np.array(
-        [[maps[id] > 0.5 for id in sorted(maps)] for _, maps in follow(states, oracle, plan_for(options), bundled())]
+        [
+            [frame.maps[id] > 0.5 for id in sorted(frame.maps)]
+            for frame in follow(states, oracle, plan_for(options), bundled())
+        ]
     )
 
 
@@ -128,7 +131,7 @@ def test_an_object_gets_its_map_in_the_frames_before_its_first_key_frame():
     frames, truth, _ = waving()
     options = Options(keyframe_interval=8, keyframe_overlap=0)
     states = plan_frames(link_frames(open_clip(frames), options), 8)
-    first, *_, before, last = (maps for _, maps in follow(states, Replacing(truth), plan_for(options), bundled()))
+    first, *_, before, last = (frame.maps for frame in follow(states, Replacing(truth), plan_for(options), bundled()))
     assert ([*first], [*last]) == ([0], [1])
     assert region_similarity(before[1] > 0.5, truth[-2, 1] > 0) > 0.9
 
@@ -166,7 +169,7 @@ def with_late_keyframe(frames, first, late):
     propagator.step(states[1])
     keyframe = propagator.start_keyframe()(states[1], late.astype(np.float32))
     *_, before = map(propagator.step, states[2:4])
-    propagator.renew(keyframe, continue_flow(None, [state.link for state in states[2:4]]))
+    propagator.renew(keyframe, continue_flow(states[2].link.backward, states[3].link))
     return [cv2.resize(own, (WIDTH, HEIGHT)) > 0.5 for own in (before, propagator.step(states[4]))]
 
 

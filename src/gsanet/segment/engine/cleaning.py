@@ -1,10 +1,13 @@
-"""Removes specks from the masks, and fills small holes and the seams between objects."""
+"""Joins the objects of a frame into one map, and removes its seams, specks, small holes and flicker."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
 
 import cv2
 import numpy as np
 
+from gsanet.segment.engine.flicker import FlickerVote
+from gsanet.segment.engine.plan import EnginePlan
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import bounding_box, dilated, object_mask
@@ -13,6 +16,29 @@ from gsanet.utils.types import ProbMap
 
 _SEAM = 1 / 320
 """Half the width of a seam, relative to the long side."""
+
+
+class Cleaner:
+    """Cleans the finished frames of one shot as far as the *plan* says."""
+
+    def __init__(self, plan: EnginePlan) -> None:
+        self._plan = plan
+        self._vote = None if plan.flicker_radius is None else FlickerVote(plan.flicker_radius, plan.threshold)
+
+    def step(self, frame: FrameState, *, is_last: bool) -> Iterable[FrameState]:
+        """Adds the next frame, and returns the frames that are clean. No other frame votes on the objects of a user."""
+        if self._plan.removes_specks:
+            frame = replace(frame, probability=without_specks(frame, self._plan.threshold))
+        return self._vote.step(frame, is_last=is_last) if self._vote and not frame.from_user else [frame]
+
+
+def finish_frame(frame: FrameState, plan: EnginePlan) -> FrameState:
+    """Gives a *frame* the joined map of its objects, and frees what its result does not need."""
+    objects = [*frame.maps.values()] or [np.zeros(plan.views[0].size, np.float32)]
+    frame.maps = frame.maps if plan.with_ids else {}
+    frame.render_flow = frame.get_inputs().flow_renderer(plan.views[0])
+    frame.finish(np.max(objects, axis=0) if frame.is_given else join_objects(objects))
+    return frame
 
 
 def join_objects(maps: Sequence[ProbMap]) -> ProbMap:

@@ -1,7 +1,7 @@
 """Segments every frame with the propagation network, key frames included (docs/engine.md)."""
 
 from collections import deque
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
 import numpy as np
 
@@ -22,8 +22,28 @@ class Interpolator:
 
     def __init__(self, follower: Follower, plan: EnginePlan, network: PropagationNetwork | None) -> None:
         self._follower, self._plan, self._network = follower, plan, network
+        self._last_iou: float | None = None
 
-    def start(self, frame: FrameState, maps: ObjectMaps) -> ObjectMaps:
+    def propagate(self, frames: deque[FrameState], key_maps: ObjectMaps | None) -> Iterator[FrameState]:
+        """Removes each of the next *frames* from the queue, and yields it with its maps.
+
+        Args:
+            key_maps: the follower's maps of the last frame. Without them, only the last key frame is known.
+        """
+        last = frames[-1]
+        if key_maps is not None and last.link:
+            self._set_keyframe(last, key_maps)
+        while frames:
+            frame = frames.popleft()
+            if key_maps is None or frame is not last:
+                frame.predicted_iou = self._last_iou if key_maps is None else last.predicted_iou
+                frame.maps = self._step(frame)
+            else:
+                frame.maps = self._finish_keyframe(frame, key_maps) if frame.link else self._start(frame, key_maps)
+            self._last_iou = frame.predicted_iou
+            yield frame
+
+    def _start(self, frame: FrameState, maps: ObjectMaps) -> ObjectMaps:
         """Begins a shot. If the next key frame has maps, it takes the place of the frame before this one."""
         following = frame.next_keyframe
         later = following if self._network and following and following.first_maps else None
@@ -32,23 +52,17 @@ class Interpolator:
         self._propagators = {id: self._new_propagator(probability) for id, probability in last_maps.items()}
         self._size = next((probability.shape[:2] for probability in maps.values()), frame.info.size)
         """Of the maps of the last key frame."""
-        return next(self.interpolate([frame], maps)) if later else maps
+        if later is None:
+            return maps
+        self._set_keyframe(frame, maps)
+        return self._finish_keyframe(frame, maps)
 
-    def interpolate(self, frames: Sequence[FrameState], maps: ObjectMaps) -> Iterator[ObjectMaps]:
-        """Segments the next *frames*. The last of them is a key frame with these *maps*.
+    def _finish_keyframe(self, frame: FrameState, maps: ObjectMaps) -> ObjectMaps:
+        """Segments the key frame with these *maps*. An object without a map has left since the last one."""
+        self._propagators, self._last = {id: self._propagators[id] for id in maps}, frame.info
+        return self._separate({id: propagator.finish_keyframe() for id, propagator in self._propagators.items()})
 
-        An object without a map in it leaves during the frames.
-        """
-        keyframe = frames[-1]
-        self._set_keyframe(keyframe, maps)
-        frames = deque(frames)  # a finished frame is released
-        while (frame := frames.popleft()) is not keyframe:
-            frame.predicted_iou = keyframe.predicted_iou
-            yield self.extrapolate(frame)
-        self._propagators, self._last = {id: self._propagators[id] for id in maps}, keyframe.info
-        yield self._separate({id: propagator.finish_keyframe() for id, propagator in self._propagators.items()})
-
-    def extrapolate(self, frame: FrameState) -> ObjectMaps:
+    def _step(self, frame: FrameState) -> ObjectMaps:
         """Segments the next frame. If more is uncertain than the plan allows, the follower corrects it."""
         frame.restore_image()
         self._last = frame.info

@@ -19,7 +19,6 @@ from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.motion.keyframes import window_length
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import distance_to, object_mask
-from gsanet.utils.threads import DeferredErrors
 from gsanet.utils.timing import timed
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import Mask
@@ -52,21 +51,8 @@ class _Voter(NamedTuple):
         return cls(image, levels, flow, np.median(flow[::16, ::16], axis=(0, 1)))
 
 
-def remove_flicker(frames: Iterable[FrameState], radius: int, threshold: float) -> Iterator[FrameState]:
-    """Cleans the maps of finished *frames*. One with a loose piece or a hole waits for up to *radius* later ones."""
-    shot, source = _SlidingWindow(radius, threshold), DeferredErrors(frames)
-    for frame in source:
-        if frame.link is None or frame.from_user:
-            yield from shot.release(has_ended=True)
-            shot = _SlidingWindow(radius, threshold)
-        shot.add(frame)
-        yield from shot.release(has_ended=frame.from_user)  # alone in its shot, a user's mask gets no other vote
-    yield from shot.release(has_ended=True)
-    source.raise_deferred()
-
-
-class _SlidingWindow:
-    """The newest frames of a shot."""
+class FlickerVote:
+    """Cleans the maps of one shot. A frame with a loose piece or a hole waits for up to *radius* later ones."""
 
     def __init__(self, radius: int, threshold: float) -> None:
         self._radius, self._threshold = radius, threshold
@@ -74,21 +60,18 @@ class _SlidingWindow:
         self._waiting: deque[tuple[FrameState, bool]] = deque()
         """Frames, and whether each has a loose piece or a hole."""
 
-    def add(self, frame: FrameState) -> None:
-        """Adds the next frame."""
+    def step(self, frame: FrameState, *, is_last: bool) -> Iterator[FrameState]:
+        """Adds the next finished frame, and yields the frames that need no further vote."""
         self._voters.append(_Voter.of(frame))
         self._waiting.append((frame, _has_small_outline(object_mask(frame.get_probability(), self._threshold))))
-
-    def release(self, *, has_ended: bool) -> Iterator[FrameState]:
-        """Yields the frames that need no further vote."""
         while self._waiting:
             frame, has_pieces = self._waiting[0]
             later = min(self._radius, window_length(frame) // 3)  # these frames wait with their images
-            if has_pieces and not has_ended and len(self._waiting) <= later:
+            if has_pieces and not is_last and len(self._waiting) <= later:
                 return
             if has_pieces and len(self._voters) > 1:
-                voters, own = [*self._voters], len(self._voters) - len(self._waiting)
-                past, future = voters[own::-1][: self._radius + 1], voters[own:]
+                voters, position = [*self._voters], len(self._voters) - len(self._waiting)
+                past, future = voters[position::-1][: self._radius + 1], voters[position:]
                 frame.probability = _clean(frame.get_probability(), self._threshold, past, future)
             self._waiting.popleft()
             yield frame

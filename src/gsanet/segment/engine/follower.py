@@ -33,7 +33,7 @@ _MAP_SIDES = (640, 1024)
 
 
 class Follower(Protocol):
-    """Gives the maps of the frames of a clip. :func:`gsanet.segment.engine.loop.follow` calls it."""
+    """Gives the maps of the frames of a clip. :class:`gsanet.segment.engine.shot.Shot` calls it."""
 
     input_side: int = INPUT_SIDE
     """Of the tracker's input (:meth:`Tracker.encode`)."""

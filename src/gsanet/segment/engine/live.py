@@ -17,7 +17,7 @@ from gsanet.runtime.onnx.graph import limit_graph_threads
 from gsanet.segment.engine.cleaning import join_objects
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.plan import EnginePlan
-from gsanet.segment.motion.frames import FlowLink, FrameState, ObjectMaps
+from gsanet.segment.motion.frames import FlowLink, FrameState
 from gsanet.segment.motion.keyframes import continue_flow
 from gsanet.segment.propagation.live_propagator import LateKeyframe, LivePropagator
 from gsanet.segment.propagation.network import PropagationNetwork
@@ -76,8 +76,8 @@ def follow_camera(
     network: PropagationNetwork | None,
     fps: float,
     waiting: Waiting,
-) -> Generator[tuple[FrameState, ObjectMaps], None, None]:
-    """Like :func:`gsanet.segment.engine.loop.follow` online, but with one map for all objects.
+) -> Generator[FrameState, None, None]:
+    """Like :func:`gsanet.segment.engine.shot.follow` online, but with one map for all objects.
 
     The other thread gets a frame if it is free, and if a key frame is due or the propagation is in doubt.
     """
@@ -100,9 +100,9 @@ def follow_camera(
                 is_due = False
                 if waits and (keyframe := keyframes.collect(wait=True)):
                     probability = keyframe.probability
-            frame.predicted_iou = keyframes.predicted_iou
+            frame.maps, frame.predicted_iou = {1: probability}, keyframes.predicted_iou
             pace.restart_clock()
-            yield frame, {1: probability}
+            yield frame
 
 
 class _KeyframeThread:
@@ -129,7 +129,7 @@ class _KeyframeThread:
 
     def add_link(self, link: FlowLink | None) -> None:
         """Call it with the *link* of each frame."""
-        self._flow = continue_flow(self._flow, [link])
+        self._flow = continue_flow(self._flow, link)
         self._has_cut |= link is None
 
     def submit(self, frame: FrameState) -> None:

@@ -1,52 +1,51 @@
 """The pipeline of the paper: the map of GSA-Net is the result. It serves ``plain`` and ``--refine none``."""
 
-from collections.abc import Generator, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import closing
 from dataclasses import replace
 from functools import cached_property
 
+from gsanet.segment.engine.cleaning import Cleaner, finish_frame
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.frame_by_frame import FrameByFrame
-from gsanet.segment.engine.loop import follow
-from gsanet.segment.engine.pipeline import Followed, Pipeline
-from gsanet.segment.engine.shot import Shot, run_shots
+from gsanet.segment.engine.pipeline import FrameStream, Pipeline
+from gsanet.segment.engine.shot import Shot, follow, run_shots
 from gsanet.segment.engine.smoothing import LOOKAHEAD, smooth_over_time
 from gsanet.segment.engine.subject_follower import SubjectFollower
 from gsanet.segment.engine.subjects import SubjectChoice
 from gsanet.segment.motion.frames import FrameState
-from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.motion.planning import plan_frames
 from gsanet.segment.networks.references import (
     ReferenceBank,
     assign_references,
     build_reference_bank,
 )
-from gsanet.segment.result import FrameResult
 from gsanet.video.resize import limited_size, resize
 
 
 class PaperPipeline(Pipeline):
     """GSA-Net sees reference frames, and its maps may be smoothed. A network for single images replaces both."""
 
-    def run(self) -> Generator[FrameResult, None, None]:
+    def _segment(self, frames: Iterable[FrameState]) -> FrameStream:
         plan = self.plan
-        linker = FlowLinker(lookahead=plan.smooths and not plan.online)
-        frames: Iterator[FrameState]
-        with closing(self._segment(linker)) as frames:
+        with closing(self._follow(frames) if self._wait else self._follow_camera(frames)) as followed:
+            frames = (finish_frame(frame, plan) for frame in followed)
             if plan.smooths:
                 size = limited_size((self.clip.height, self.clip.width), self.flow_source.size)
                 frames = smooth_over_time(frames, size, 0 if plan.online else LOOKAHEAD)
-            yield from self._results(self._with_objects(frames) if plan.separates_subjects else frames)
+            if plan.separates_subjects:
+                frames = self._with_objects(frames)
+            yield from run_shots(frames, lambda: Cleaner(plan), online=plan.flicker_radius is None)
 
     def _follower(self) -> Follower:
         return FrameByFrame(self._saliency.find, self.networks.image_refiner)
 
-    def _find(self, frames: Iterable[FrameState]) -> Generator[FrameState, None, None]:
+    def _find(self, frames: Iterable[FrameState]) -> FrameStream:
         if not self.plan.refines:
             frames = assign_references(frames, self._references)
         return self._saliency.predict_frames(frames)
 
-    def _follow(self, frames: Iterable[FrameState]) -> Followed:
+    def _follow(self, frames: Iterable[FrameState]) -> FrameStream:
         with closing(self._find(frames)) as found:
             yield from follow(found, self._follower(), self.plan, None)
 
@@ -64,6 +63,9 @@ class PaperPipeline(Pipeline):
         frames = (replace(frame, saliency=resize(frame.get_probability(), size)) for frame in frames)
         frames = plan_frames(frames, self.plan.id_interval)
         follower = SubjectFollower(tracker, self.plan.tracker_side, with_ids=True)
-        chosen = run_shots(frames, lambda: Shot(choice=SubjectChoice(tracker, self.plan)), online=self.plan.online)
-        for frame, maps in follow(chosen, follower, self.plan, self.networks.propagation):
-            yield replace(frame, maps=maps, predicted_iou=None)
+
+        def new_shot() -> Shot:
+            return Shot(follower, self.plan, self.networks.propagation, choice=SubjectChoice(tracker, self.plan))
+
+        for interval in run_shots(frames, new_shot, online=self.plan.online):
+            yield from (replace(frame, predicted_iou=None) for frame in interval)

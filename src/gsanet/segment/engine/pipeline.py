@@ -1,27 +1,21 @@
 """The inference pipeline of one clip: frames in, probability maps out.
 
-A :class:`FrameState` passes through all stages of :meth:`Pipeline.run`. Each stage is a generator over the one before
-it and fills in its own fields.
+It decodes and links the frames, has a subclass segment them, and turns them into results.
 """
 
 from abc import ABC, abstractmethod
 from collections.abc import Container, Generator, Iterable, Iterator
 from contextlib import closing, nullcontext
-from dataclasses import replace
 from functools import partial
 from typing import Literal, TypeAlias
 
-import numpy as np
-
 from gsanet.runtime.allocator import give_back_freed_memory
-from gsanet.segment.engine.cleaning import join_objects, without_specks
-from gsanet.segment.engine.flicker import remove_flicker
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.frame_results import frame_results
 from gsanet.segment.engine.live import Waiting, follow_camera
 from gsanet.segment.engine.plan import make_plan, options_for
 from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
-from gsanet.segment.motion.frames import FrameInfo, FrameState, ObjectMaps
+from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.motion.keyframes import WINDOW, window_length
 from gsanet.segment.motion.large_frames import NETWORK_SIDE, frames_from, reread_images
 from gsanet.segment.motion.links import FlowLinker
@@ -45,8 +39,7 @@ CLOSE_TIMEOUT = 1.0
 _TRIM_INTERVAL = 8
 """Large frames leave gaps in the heap. These return to the system after this many frames."""
 
-Followed: TypeAlias = Generator[tuple[FrameState, ObjectMaps], None, None]
-"""Frames with the maps of their objects."""
+FrameStream: TypeAlias = Generator[FrameState, None, None]
 
 
 class Pipeline(ABC):
@@ -122,8 +115,8 @@ class Pipeline(ABC):
         """Segments the frames between key frames. Without it, maps are warped along the flow."""
         return self.networks.propagation if self.plan.propagates else None
 
-    def _follow_camera(self, frames: Iterable[FrameState]) -> Followed:
-        """Like :meth:`_follow`, with the key frames in another thread."""
+    def _follow_camera(self, frames: Iterable[FrameState]) -> FrameStream:
+        """Gives all *frames* their maps. The key frames are segmented in another thread."""
         waiting = Waiting.FILES if self._wait is None else Waiting.SHOTS
         find, fps = self._find_subjects, float(self.clip.fps)
         return follow_camera(frames, find, self._follower(), self.plan, self._propagation, fps, waiting)
@@ -137,37 +130,27 @@ class Pipeline(ABC):
         """Gives the maps of the key frames."""
 
     @abstractmethod
-    def _follow(self, frames: Iterable[FrameState]) -> Followed:
-        """All *frames* with the maps of their objects."""
+    def _segment(self, frames: Iterable[FrameState]) -> FrameStream:
+        """All *frames*, finished and clean."""
 
     def run(self) -> Generator[FrameResult, None, None]:
         """Yields the results in frame order. Closing this generator stops all threads and closes the clip."""
-        with closing(self._segment(FlowLinker(lookahead=False))) as frames:
-            yield from self._results(frames)
+        linker = FlowLinker(lookahead=self.plan.smooths and not self.plan.online)
+        linker.shot = self.resume.last.shot if self.resume else 0
+        with (
+            closing(self._link(frames_from(self.clip, self._start), linker)) as linked,
+            closing(self._segment(linked)) as segmented,
+        ):
+            yield from self._results(map(_trim_heap, segmented))
 
-    def find(self, frames: Iterable[Frame]) -> Generator[FrameState, None, None]:
+    def find(self, frames: Iterable[Frame]) -> FrameStream:
         """Consecutive *frames*, with the saliency of the regular key frames."""
         return self._find(self._link(frames, FlowLinker(lookahead=False)))
 
-    def _find(self, frames: Iterable[FrameState]) -> Generator[FrameState, None, None]:
+    def _find(self, frames: Iterable[FrameState]) -> FrameStream:
         return self._saliency.predict_frames(frames)
 
-    def _segment(self, linker: FlowLinker) -> Generator[FrameState, None, None]:
-        """The frames with their final maps, and with those of their objects if the results have IDs."""
-        linker.shot = self.resume.last.shot if self.resume else 0
-        linked = self._link(frames_from(self.clip, self._start), linker)
-        followed = self._follow(linked) if self._wait else self._follow_camera(linked)
-        with closing(linked), closing(followed):
-            for frame, maps in followed:
-                frame.maps = maps if self.plan.with_ids else {}
-                frame.render_flow = frame.get_inputs().flow_renderer(self.plan.views[0])
-                objects = [*maps.values()] or [np.zeros(self.plan.views[0].size, np.float32)]
-                frame.finish(np.max(objects, axis=0) if frame.is_given else join_objects(objects))
-                if frame.info.index % _TRIM_INTERVAL == 0 and window_length(frame) < WINDOW:
-                    give_back_freed_memory()
-                yield frame
-
-    def _link(self, frames: Iterable[Frame], linker: FlowLinker) -> Generator[FrameState, None, None]:
+    def _link(self, frames: Iterable[Frame], linker: FlowLinker) -> FrameStream:
         """The *frames* with their links and shots. The regular key frames are marked."""
         states = compute_flow(
             frames,
@@ -186,19 +169,13 @@ class Pipeline(ABC):
             yield from plan_frames(states, self.plan.interval, online=self.plan.online)
 
     def _results(self, frames: Iterable[FrameState]) -> Iterator[FrameResult]:
-        """Cleans the maps of finished *frames*, and turns them into results."""
-        plan = self.plan
-        if plan.removes_specks:
-            frames = (replace(frame, probability=without_specks(frame, plan.threshold)) for frame in frames)
-        if plan.flicker_radius is not None:
-            frames = remove_flicker(frames, plan.flicker_radius, plan.threshold)
         with (
             reread_images(self.clip, self._start) if self._reread_images else nullcontext(self._kept_image) as image_of
         ):
             yield from frame_results(
                 frames,
                 self.networks,
-                plan,
+                self.plan,
                 self._used_ids,
                 image_of,
                 is_photo=self.clip.length == 1,
@@ -208,3 +185,9 @@ class Pipeline(ABC):
 
     def _kept_image(self, info: FrameInfo) -> Pixels | None:
         return info.image if self._image_side is None else None
+
+
+def _trim_heap(frame: FrameState) -> FrameState:
+    if frame.info.index % _TRIM_INTERVAL == 0 and window_length(frame) < WINDOW:
+        give_back_freed_memory()
+    return frame

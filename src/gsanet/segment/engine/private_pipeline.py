@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 
 from gsanet.segment.engine.live import Waiting, follow_camera
-from gsanet.segment.engine.pipeline import Followed
+from gsanet.segment.engine.pipeline import FrameStream
 from gsanet.segment.engine.private_follower import PrivateFollower
 from gsanet.segment.engine.tracking_pipeline import TrackingPipeline
 from gsanet.segment.motion.frames import FrameState
@@ -29,7 +29,7 @@ class PrivatePipeline(TrackingPipeline):
         backdrop = NO_BACKDROP if options.backdrop == AUTO else options.backdrop
         super().__init__(networks.with_options(object=None, backdrop=backdrop), clip, threads=False, wait=False)
 
-    def _follow_camera(self, frames: Iterable[FrameState]) -> Followed:
+    def _follow_camera(self, frames: Iterable[FrameState]) -> FrameStream:
         follower = PrivateFollower(self._tracker, self.plan.tracker_side, self._saliency.find, self._choice)
         fps = float(self.clip.fps)
         return follow_camera(frames, iter, follower, self.plan, self._propagation, fps, Waiting.NONE)

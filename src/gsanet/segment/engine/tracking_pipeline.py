@@ -9,14 +9,14 @@ from typing import Any
 
 import numpy as np
 
+from gsanet.segment.engine.cleaning import Cleaner, finish_frame
 from gsanet.segment.engine.first_pass import FirstPass
-from gsanet.segment.engine.loop import follow
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, Role
-from gsanet.segment.engine.pipeline import Followed, Pipeline
+from gsanet.segment.engine.pipeline import FrameStream, Pipeline
 from gsanet.segment.engine.prompt_follower import PromptFollower, Prompts
 from gsanet.segment.engine.scheduler import KeyframeScheduler
 from gsanet.segment.engine.second_pass import SecondPass
-from gsanet.segment.engine.shot import Shot, run_shots
+from gsanet.segment.engine.shot import Shot, follow, run_shots
 from gsanet.segment.engine.subject_follower import SubjectFollower
 from gsanet.segment.engine.subjects import SubjectChoice
 from gsanet.segment.motion.frames import FrameInfo, FrameState, ObjectMaps, Reread
@@ -53,44 +53,62 @@ class TrackingPipeline(Pipeline):
         with_ids = self.plan.separates_subjects
         return SubjectFollower(self._tracker, self.plan.tracker_side, with_ids=with_ids, objects=self._objects)
 
-    def _follow(self, frames: Iterable[FrameState]) -> Followed:
+    def _segment(self, frames: Iterable[FrameState]) -> FrameStream:
+        if not self._wait:
+            yield from self._finish_each(self._follow_camera(frames))
+            return
         with reread_images(self.clip, self._start) as reread:
             yield from self._follow_sections(self._with_stored_mask(frames), reread)
 
-    def _follow_sections(self, frames: Iterable[FrameState], reread: Reread) -> Followed:
+    def _finish_each(self, frames: FrameStream) -> FrameStream:
+        """Finishes and cleans *frames* that wait for no later ones."""
+        cleaner = Cleaner(self.plan)
+        with closing(frames):
+            for frame in frames:
+                yield from cleaner.step(finish_frame(frame, self.plan), is_last=True)
+
+    def _follow_sections(self, frames: Iterable[FrameState], reread: Reread) -> FrameStream:
         if (prompts := self._prompts) is None:
             yield from self._follow_subjects(frames, reread)
             return
         for (is_covered, _), group in groupby(frames, lambda frame: prompts.section(frame.info.index)):
             first, rest = next(group), group  # noqa: B031 - the rest follows the first frame
-            if not is_covered:
-                yield from self._follow_subjects(chain([replace(first, link=None)], rest), reread)
-                continue
-            for frame, maps in self._follow_prompt(first, rest, prompts):
-                frame.from_user, self._last_maps = True, maps
-                yield frame, maps
+            if is_covered:
+                yield from self._finish_each(self._as_users(self._follow_prompt(first, rest, prompts)))
+            else:
+                yield from self._follow_subjects(chain([replace(first, link=None, is_keyframe=True)], rest), reread)
 
-    def _follow_subjects(self, frames: Iterable[FrameState], reread: Reread) -> Followed:
-        """The shots schedule, choose and track in one thread. The loop revises and propagates in this one."""
-        plan, follower = self.plan, self._follower()
+    def _as_users(self, frames: Iterable[FrameState]) -> FrameStream:
+        """Marks the objects of the *frames* as those of the user."""
+        for frame in frames:
+            frame.from_user, self._last_maps = True, frame.maps
+            yield frame
+
+    def _follow_subjects(self, frames: Iterable[FrameState], reread: Reread) -> FrameStream:
+        """The shots schedule, choose and track in another thread. They revise, propagate and clean in this one."""
+        plan = self.plan
         with ExitStack() as stack:
             if plan.schedule is None or self._has_all_slots:  # otherwise, the scheduler runs GSA-Net
                 frames = stack.enter_context(closing(self._find(frames)))
-            shots = run_shots(frames, partial(self._new_shot, follower, reread), online=plan.online)
-            frames = stack.enter_context(closing(shots))
+            intervals = run_shots(frames, partial(self._new_shot, self._follower(), reread), online=plan.online)
+            stack.callback(intervals.close)
             if self._threads and not self.clip.live:
-                frames = stack.enter_context(closing(prefetch(frames, queue_depth("found", self.clip))))
-            last_pass = SecondPass(self._tracker, plan.tracker_side) if plan.second_pass else follower
-            yield from follow(frames, last_pass, plan, self._propagation)
+                depth = queue_depth("found", self.clip) // (1 if plan.online else plan.interval)
+                intervals = stack.enter_context(closing(prefetch(intervals, depth)))
+            yield from chain.from_iterable(intervals)
 
     def _new_shot(self, follower: SubjectFollower, reread: Reread) -> Shot:
-        plan = self.plan
+        plan, tracker, find = self.plan, self._tracker, self._saliency.find
         return Shot(
-            KeyframeScheduler(follower, self._saliency.find, plan.interval, plan.schedule) if plan.schedule else None,
-            self._new_choice(),
+            SecondPass(tracker, plan.tracker_side) if plan.second_pass else follower,
+            plan,
+            self._propagation,
+            scheduler=KeyframeScheduler(follower, find, plan.interval, plan.schedule) if plan.schedule else None,
+            choice=self._new_choice(),
             # FFmpeg never frees the buffers of the most frames that have waited.
-            FirstPass(follower, self._tracker, long_start=not plan.keeps_images) if plan.second_pass else None,
-            partial(self._prepare, reread=None if plan.keeps_images else reread),
+            first_pass=FirstPass(follower, tracker, long_start=not plan.keeps_images) if plan.second_pass else None,
+            cleaner=Cleaner(plan),
+            prepare=partial(self._prepare, reread=None if plan.keeps_images else reread),
         )
 
     def _new_choice(self) -> SubjectChoice | None:
@@ -124,7 +142,7 @@ class TrackingPipeline(Pipeline):
                 frame.stored_mask = last.mask.astype(np.uint16) if last.ids is None else last.ids
             yield frame
 
-    def _follow_prompt(self, first: FrameState, rest: Iterable[FrameState], prompts: Prompts) -> Followed:
+    def _follow_prompt(self, first: FrameState, rest: Iterable[FrameState], prompts: Prompts) -> FrameStream:
         """Applies the prompt of the *first* frame, and follows its objects. Without a prompt, there are none yet."""
         index, maps = first.info.index, {}
         if index in prompts.frames:
@@ -133,8 +151,8 @@ class TrackingPipeline(Pipeline):
             maps = prompts.apply(first, maps)
             first = replace(first, link=None, is_keyframe=True, is_given=True, predicted_iou=1.0)
         if not (maps and prompts.is_followed(index)):
-            finished = (replace(frame, is_keyframe=False) for frame in chain([first], rest))
-            yield from ((frame, maps) for frame in self._find(finished))  # for the slot maps
+            finished = (replace(frame, is_keyframe=False, maps=maps) for frame in chain([first], rest))
+            yield from self._find(finished)  # for the slot maps
             return
         first.saliency = self._saliency.find(first)
         self._prompt_follower = PromptFollower([*maps], self._tracker, prompts.memory(first), self.plan.tracker_side)
@@ -143,9 +161,15 @@ class TrackingPipeline(Pipeline):
             yield from follow(found, self._prompt_follower, self.plan, self._propagation)
 
     def _find_subjects(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
-        return run_shots(
-            self._find(frames), lambda: Shot(choice=self._new_choice(), prepare=self._prepare), online=True
-        )
+        choice = None
+        for frame in self._find(frames):
+            self._prepare(frame)
+            if frame.link is None:
+                choice = self._new_choice()
+            if choice:
+                choice.vote(frame)
+                choice.choose(frame)
+            yield frame
 
     def _sample(self, after: FrameInfo, times: Sequence[float]) -> Iterator[FrameState]:
         """The frames at these *times* in seconds *after* one, with what GSA-Net finds."""

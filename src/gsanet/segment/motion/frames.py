@@ -139,7 +139,7 @@ class FrameState:
     next_keyframe: FrameState | None = None
     """Of the first frame of a shot, with the maps of the first pass."""
     maps: ObjectMaps = field(default_factory=dict)
-    """The final maps of its objects, if the results have IDs."""
+    """The final maps of its objects. A finished frame keeps them only if the results have IDs."""
     probability: ProbMap | None = None
     """The final map of all objects together."""
     predicted_iou: float | None = None
