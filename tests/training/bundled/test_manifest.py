@@ -4,6 +4,7 @@ import json
 from pathlib import Path
 
 import bundled_weights
+from bundled_weights.labels.credits import CREDITS_PAGE, format_credits
 from bundled_weights.labels.free_images import CREDITS
 from bundled_weights.samples import sha256
 from bundled_weights.training_data import FreeData
@@ -28,3 +29,9 @@ def test_every_input_of_the_model_free_allows_commercial_use():
     trained = {*folder.glob("*.onnx"), *folder.glob("*.json")} - {PACKAGED_ENCODER}
     logged = {name: digest for name, digest in manifest["files"].items() if name.startswith("weights/")}
     assert {f"weights/{file.name}": sha256(file) for file in trained} == logged
+
+
+def test_the_package_credits_each_photograph_of_the_model_free():
+    page = CREDITS_PAGE.read_text(encoding="utf-8")
+    assert page == format_credits(), "run python -m bundled_weights.labels.credits"
+    assert "| train2017/000000000030 | CC BY 2.0 | <https://www.flickr.com/photo.gne?id=3573516590> |" in page
