@@ -12,7 +12,6 @@ from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.motion.inputs import FrameInputs
 from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.options import FlowKey
-from gsanet.segment.settings import SUBJECT_WEIGHTS
 
 SIZE = (160, 240)
 
@@ -37,7 +36,7 @@ def motion_votes(flows, in_pixels=True):
     maps[0, 50:110, 30:90] = maps[1, 50:110, 150:210] = 1
     network = SimpleNamespace(
         detect=lambda _: [Detection(own, Kind.PERSON, 0.9, 0) for own in maps],
-        subject_weights=dict.fromkeys(SUBJECT_WEIGHTS, 0) | {"motion": 1},
+        subject_weights={"motion": 1},
     )
     info = FrameInfo(0, 0, "", SIZE, texture(0, SIZE, 0, 160))
     return Evidence(FrameState(info, FrameInputs({}, flows, in_pixels), saliency=maps.max(0)), network).votes
@@ -80,7 +79,7 @@ def test_a_scrap_that_gsanet_finds_does_not_lower_a_vote(score, vote):
     person[50:110, 30:90] = other[50:110, 150:210] = 1
     network = SimpleNamespace(
         detect=lambda _: [Detection(person, Kind.PERSON, 0.9, 0), Detection(other, Kind.OTHER, score, 0)],
-        subject_weights=dict.fromkeys(SUBJECT_WEIGHTS, 0) | {"other_found": -1},
+        subject_weights={"other_found": -1},
     )
     info = FrameInfo(0, 0, "", SIZE, texture(0, SIZE, 0, 160))
     assert Evidence(FrameState(info, None, saliency=other), network).votes[0] == pytest.approx(vote, abs=0.01)
@@ -94,7 +93,7 @@ def vote_beside_a_sharp_square(found):
     image[50:110:2, 150:210] = 255
     network = SimpleNamespace(
         detect=lambda _: [Detection(person, Kind.PERSON, 0.9, 0), Detection(square, Kind.OTHER, 0.9, 0)],
-        subject_weights=dict.fromkeys(SUBJECT_WEIGHTS, 0) | {"sharpness_beside_main": 1},
+        subject_weights={"sharpness_beside_main": 1},
     )
     frame = FrameState(FrameInfo(0, 0, "", SIZE, image), None, saliency=found(person, square))
     return Evidence(frame, network).votes[0]

@@ -8,14 +8,17 @@ import pytest
 from movers import texture
 from states import SHAPE, empty_shot, moving, plan_for, square, through_shots
 
+from gsanet.compat.segment_subject_weights import SUBJECT_WEIGHTS
+from gsanet.runtime.onnx.metadata import subject_weights_file
 from gsanet.segment.engine.subjects import SubjectChoice
 from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.networks.detector import Detection, Kind, detect
 from gsanet.segment.networks.dino_tracker import DinoTracker
 from gsanet.segment.networks.recognition import Appearance
-from gsanet.segment.settings import SUBJECT_WEIGHTS
 from gsanet.utils.errors import GsanetError
+from gsanet.weights.packaged import find_refiner
 
+WEIGHTS = json.loads(subject_weights_file(find_refiner("lite")).read_text())
 NOTHING = np.zeros(SHAPE, np.float32)
 MAN, WOMAN = (Detection(square(left), Kind.PERSON, 0.9, 3) for left in (8, 26))
 CUSHION = np.roll(square(17), 10, 0)
@@ -40,7 +43,7 @@ def choose(*arguments, **options):
     return [frame.foreground for frame in decide(*arguments, **options)]
 
 
-def decide(things, found, lookahead=1.0, kind=None, cuts=(0,), samples=True, images=None, weights=SUBJECT_WEIGHTS):
+def decide(things, found, lookahead=1.0, kind=None, cuts=(0,), samples=True, images=None, weights=WEIGHTS):
     """The key frames with their detections. They are a quarter of a second apart."""
     images = images or [*map(draw, things)]
     frames = [
@@ -72,7 +75,7 @@ def test_a_head_chooses_with_the_weights_beside_it(tmp_path):
         return DinoTracker(session, None, file=tmp_path / "own.onnx").subject_weights
 
     assert weights() == SUBJECT_WEIGHTS
-    (tmp_path / "own.things.json").write_text(json.dumps(SUBJECT_WEIGHTS | {"bias": -99}))
+    (tmp_path / "own.things.json").write_text(json.dumps(WEIGHTS | {"bias": -99}))
     head = MAN.probability * (np.arange(SHAPE[0]) < 8)[:, None]
     np.testing.assert_array_equal(choose([[MAN]], [head], weights=weights()), [head])
     (tmp_path / "own.things.json").write_text('{"found": 1}')
@@ -83,12 +86,12 @@ def test_a_head_chooses_with_the_weights_beside_it(tmp_path):
 @pytest.mark.parametrize(("lookahead", "cuts", "is_in"), [(1, (0,), True), (0, (0,), False), (1, (0, 1), False)])
 def test_a_subject_is_in_the_mask_before_it_moves(lookahead, cuts, is_in):
     found = [NOTHING, *[MAN.probability] * 3]
-    assert choose([[MAN._replace(prominence=0)]] * 4, found, lookahead, cuts=cuts, samples=False)[0].any() == is_in
+    assert choose([[MAN._replace(prominence=-10)]] * 4, found, lookahead, cuts=cuts, samples=False)[0].any() == is_in
 
 
 @pytest.mark.parametrize(("samples", "acts", "is_in"), [(True, True, True), (True, False, False), (False, True, False)])
 def test_somebody_who_acts_later_in_the_shot_is_a_subject_from_its_start(samples, acts, is_in):
-    things = [[MAN, WOMAN._replace(prominence=2)]] * 30
+    things = [[MAN, WOMAN._replace(prominence=-4)]] * 30
     found = [MAN.probability + WOMAN.probability * (acts and t > 9) for t in range(30)]
     assert shows(choose(things, found, samples=samples)[0], WOMAN.probability) == is_in
 
@@ -233,7 +236,7 @@ def test_the_furniture_of_an_empty_room_does_not_join_a_person_who_enters():
     cushion = Detection(CUSHION, Kind.OTHER, 0.9, 3)
     things, found = [[cushion]] * 16 + [[MAN, cushion]] * 8, [CUSHION] * 16 + [MAN.probability] * 8
     images = [draw(own[:-1]) for own in things]
-    maps = choose(things, found, images=images, weights=SUBJECT_WEIGHTS | {"bias": -7})
+    maps = choose(things, found, images=images)
     assert shows(maps[16], MAN.probability) and not any(shows(own, CUSHION) for own in maps)
 
 

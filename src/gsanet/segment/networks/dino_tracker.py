@@ -12,6 +12,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet.compat.segment_subject_weights import SUBJECT_WEIGHTS
 from gsanet.data.prompts import draw_clicks
 from gsanet.model.input_size import REFINER_MULTIPLE
 from gsanet.model.refiner_task import DETECTED_INPUT, TASK_INPUT, Task
@@ -31,7 +32,6 @@ from gsanet.segment.networks.tracker import (
     ScoredMap,
     Tracker,
 )
-from gsanet.segment.settings import SUBJECT_WEIGHTS
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.processes import thread_count
 from gsanet.utils.text_files import read_json

@@ -8,12 +8,12 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet.compat.segment_subject_weights import SUBJECT_WEIGHTS
 from gsanet.data.prompts import add_click
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.crops import covers, crop_around, object_box, paste_crop
 from gsanet.segment.networks.detector import Detection
-from gsanet.segment.settings import SUBJECT_WEIGHTS
 from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.color.yuv import Pixels, as_rgb
