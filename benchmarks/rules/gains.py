@@ -3,7 +3,7 @@
     python -m benchmarks.rules.gains [--sets subjects,cases] [--rules 'tent,second pass'] [--most 10]
 
 A first run of each clip records how much each rule of places.py changes in it. Each rule is then switched off for
-the clips in which it changes most. The labels have no part in this choice.
+the clips in which it changes most, until it has gained on three. The labels have no part in this order.
 
 All sets take some hours on one core. A stopped run continues from `runs/rules`. Delete that folder when the engine
 has changed.
@@ -13,7 +13,7 @@ import argparse
 import json
 import sys
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
@@ -30,6 +30,9 @@ from gsanet.utils.files import write_text
 
 MIN_GAIN = 1
 """A smaller change of a clip's score is neither a gain nor a loss."""
+
+ENOUGH_GAINS = 3
+"""A rule that gains on this many clips stays."""
 
 
 @dataclass
@@ -62,9 +65,22 @@ def affected_clips(records: Mapping[str, Record], rule: str) -> list[str]:
     return sorted(names, key=lambda name: (-records[name].effects[rule], name))
 
 
+def gains_of(records: Mapping[str, Record], rule: str) -> dict[str, float]:
+    """By the clips that were scored without a *rule*."""
+    return {name: record.score - record.without[rule] for name, record in records.items() if rule in record.without}
+
+
+def next_clip(records: Mapping[str, Record], rule: str, most: int) -> str | None:
+    """The clip to score without a *rule*. None after enough gains, or after the *most* affected clips."""
+    gains = gains_of(records, rule)
+    if sum(gain >= MIN_GAIN for gain in gains.values()) >= ENOUGH_GAINS:
+        return None
+    return next((name for name in affected_clips(records, rule)[:most] if name not in gains), None)
+
+
 def table_row(records: Mapping[str, Record], rule: str) -> str:
     """The clips that gain and lose by a *rule*, as Markdown."""
-    gains = {name: record.score - record.without[rule] for name, record in records.items() if rule in record.without}
+    gains = gains_of(records, rule)
     ordered = sorted(gains.items(), key=lambda item: -abs(item[1]))
     better, worse = (
         ", ".join(f"{name} {sign * gain:.1f}" for name, gain in ordered if sign * gain >= MIN_GAIN) for sign in (1, -1)
@@ -73,30 +89,32 @@ def table_row(records: Mapping[str, Record], rule: str) -> str:
     return f"| {rule} | {len(gains)} of {len(affected_clips(records, rule))} | {mean} | {better} | {worse} |"
 
 
-def open_clips(plans: Sequence[SetPlan], arguments: argparse.Namespace) -> Iterator[tuple[str, Clip, Segmenter]]:
-    """Each clip with its full name and its segmenter."""
+def open_clips(
+    plans: Sequence[SetPlan], names: Container[str | None], arguments: argparse.Namespace
+) -> Iterator[tuple[str, Clip, Segmenter]]:
+    """The clips with these full *names*, each with its segmenter."""
     for plan in plans:
-        prune_cache(arguments.cache)
-        segmenter = open_segmenter(plan.name, arguments)
-        yield from ((f"{plan.name}/{clip.name}", clip, segmenter) for clip in plan.clips)
+        if clips := [clip for clip in plan.clips if f"{plan.name}/{clip.name}" in names]:
+            prune_cache(arguments.cache)
+            segmenter = open_segmenter(plan.name, arguments)
+            yield from ((f"{plan.name}/{clip.name}", clip, segmenter) for clip in clips)
 
 
 def measure(records: Records, plans: Sequence[SetPlan], arguments: argparse.Namespace) -> None:
-    """Adds the measurements that the *records* lack."""
+    """Adds the measurements that the *records* lack. The rules take turns, so a stopped run has some of each."""
+    names = {f"{plan.name}/{clip.name}" for plan in plans for clip in plan.clips}
     with switchable(RULES) as switches:
-        for name, clip, segmenter in open_clips(plans, arguments):
-            if name not in records:
-                switches.effects = defaultdict(float)
-                records[name] = Record(clip.score(segmenter).mean, dict(switches.effects))
-                records.save(name)
-                print(f"{name}: {records[name].score:.1f}", file=sys.stderr)
+        for name, clip, segmenter in open_clips(plans, names - records.keys(), arguments):
+            switches.effects = defaultdict(float)
+            records[name] = Record(clip.score(segmenter).mean, dict(switches.effects))
+            records.save(name)
+            print(f"{name}: {records[name].score:.1f}", file=sys.stderr)
         switches.effects = None
-        names = [f"{plan.name}/{clip.name}" for plan in plans for clip in plan.clips]
         selected = {name: records[name] for name in names}
-        chosen = {rule: affected_clips(selected, rule)[: arguments.most] for rule in arguments.rules}
-        for name, clip, segmenter in open_clips(plans, arguments):
-            for rule in arguments.rules:
-                if name in chosen[rule] and rule not in records[name].without:
+        for _ in range(arguments.most):
+            chosen = {rule: next_clip(selected, rule, arguments.most) for rule in arguments.rules}
+            for name, clip, segmenter in open_clips(plans, chosen.values(), arguments):
+                for rule in (rule for rule in chosen if chosen[rule] == name):
                     switches.off = rule
                     records[name].without[rule] = score = clip.score(segmenter).mean
                     records.save(name)
@@ -117,7 +135,7 @@ def main() -> None:
     parser.add_argument("--sets", type=split_names, default=[*SETS], help=f"only some of {', '.join(SETS)}")
     parser.add_argument("--clips", type=split_names, default=[], help="only these, separated by commas")
     parser.add_argument("--rules", type=parse_rules, default=[rule.name for rule in RULES], help="likewise")
-    parser.add_argument("--most", type=int, default=10, help="clips to score without each rule")
+    parser.add_argument("--most", type=int, default=10, help="clips to score without each rule, at most")
     parser.add_argument("--model", choices=STORED, default="lite")
     parser.add_argument("--cache", type=Path, default=RUNS / "quality")
     parser.add_argument("-o", "--out", type=Path, default=RUNS / "rules")

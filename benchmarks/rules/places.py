@@ -1,4 +1,4 @@
-"""The hand-written rules of the engine, for gains.py. docs/engine.md explains them."""
+"""The hand-written rules of the engine, and its shortcuts. docs/engine.md explains them."""
 
 from benchmarks.rules.switches import Rule
 
@@ -134,3 +134,20 @@ RULES = (
     Rule("portrait", f"{_PRIVATE}._choose", "_is_alive(", "True"),
     Rule("coat", f"{_PRIVATE}._choose", "self._largest / 2", "0"),
 )
+
+_LARGE_NETWORKS = ("flow", "prepare", "network", "things", "refine")
+
+SHORTCUTS = {
+    Rule("skipped key frames", f"{_SCHEDULER}.schedule", "self._is_due(", "True"): _LARGE_NETWORKS,
+    Rule("confirmed key frames", f"{_SCHEDULER}._add_keyframe", "self._has_agreed and", "False"): _LARGE_NETWORKS,
+    Rule("merged patches", "networks.dino_tracker:DinoTracker.encode", "expected is None", "True"): ("refine",),
+    Rule("reused crops", "networks.tracker:FrameFeatures.crop", "self._cached_crop(", "None"): ("refine",),
+    Rule("located by flow", f"{_FOLLOWER}._predict_keyframe", "_follows_flow(", "False"): ("refine",),
+    Rule("warped maps", "propagation.propagator:Propagator.step", "self._warps_left and", "False"): ("propagate",),
+    Rule("reused link", "propagation.propagator:_align", "link is None", "True"): ("propagate",),
+    Rule("still camera", "propagation.inputs:Context.inputs", "self._camera.is_still(", "False"): ("propagate",),
+    Rule("outline test", "engine.cleaning:_clean", "len(outlines) == 1 or", "False"): ("smooth",),
+    Rule("coarse edges", "matting.alpha:estimate_alpha", "max(scale, min(", "scale"): ("write",),
+    Rule("kept tiles", "matting.alpha:estimate_alpha", "tiles and", "False"): ("write",),
+}
+"""Code that only saves time, with the stages of `gsanet bench` that it affects."""

@@ -10,7 +10,8 @@ from benchmarks.quality.plan import SetPlan
 from benchmarks.quality.scores import Score
 from benchmarks.quality.sets import Clip
 from benchmarks.rules import gains
-from benchmarks.rules.places import RULES
+from benchmarks.rules.places import RULES, SHORTCUTS
+from benchmarks.rules.savings import saving
 from benchmarks.rules.switches import Rule, switchable
 from gsanet import GsanetError
 from gsanet.segment.engine.cleaning import remove_specks
@@ -26,7 +27,7 @@ def stray_pixels(count):
 
 
 def test_each_rule_is_still_in_the_code():
-    with switchable(RULES):
+    with switchable([*RULES, *SHORTCUTS]):
         assert stray_pixels(3) == 0
 
 
@@ -58,3 +59,16 @@ def test_only_the_most_affected_clips_run_again_and_a_second_run_repeats_none(tm
         gains.measure(gains.Records(tmp_path), plans, SimpleNamespace(rules=["specks"], most=2, cache=tmp_path))
     assert runs == [0, 5, 1, 2, 5, 2]
     assert gains.table_row(gains.Records(tmp_path), "specks") == "| specks | 2 of 3 | +3.5 | set/5 5.0, set/2 2.0 |  |"
+
+
+def test_a_rule_with_three_gains_needs_no_further_clip():
+    records = {name: gains.Record(90, {"specks": 1}, {"specks": 80}) for name in "ab"}
+    records |= {name: gains.Record(90, {"specks": 0.5}) for name in "cde"}
+    records["c"].without["specks"] = 89.5
+    assert gains.next_clip(records, "specks", most=10) == "d"
+    records["d"].without["specks"] = 89
+    assert gains.next_clip(records, "specks", most=10) is None
+
+
+def test_a_saving_is_a_share_of_the_run_without_the_shortcut():
+    assert saving({"flow": 10, "write": 65}, {"flow": 35, "write": 99}, ["flow"]) == 0.25

@@ -1,0 +1,46 @@
+"""Measures the share of the CPU time that each shortcut of the engine saves in a cut-out as WebM.
+
+    OMP_NUM_THREADS=1 python -m benchmarks.rules.savings talker.mp4 [--frames 96] [--only 'warped maps']
+
+Each clip is cut out once with all shortcuts, and once without each of them. Only the stages that a shortcut affects are
+compared, because the noise of the others would hide a small saving.
+"""
+
+import argparse
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+
+from benchmarks.rules.places import SHORTCUTS
+from benchmarks.rules.switches import switchable
+from gsanet import Segmenter
+from gsanet.results.profile import profile_stages
+
+
+def saving(times: Mapping[str, float], without: Mapping[str, float], stages: Iterable[str]) -> float:
+    """The saved share of the whole run, from the *times* of its stages with a shortcut and *without* it."""
+    saved = sum(without[stage] - times[stage] for stage in stages)
+    return saved / (sum(times.values()) + saved)
+
+
+def main() -> None:
+    """Prints a row for each clip and shortcut."""
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("clips", type=Path, nargs="+")
+    parser.add_argument("--frames", type=int, default=96)
+    parser.add_argument("--only", nargs="+", choices=[rule.name for rule in SHORTCUTS])
+    arguments = parser.parse_args()
+    segmenter = Segmenter.from_pretrained(runtime="onnx", device="cpu")
+    print("| clip | shortcut | saved time |\n|---|---|---|")
+    for clip in arguments.clips:
+        profile_stages(segmenter, clip, save=["alpha"], frames=2)  # opens the networks
+        times = profile_stages(segmenter, clip, save=["alpha"], frames=arguments.frames)
+        for rule, stages in SHORTCUTS.items():
+            if arguments.only is None or rule.name in arguments.only:
+                with switchable([rule]) as switches:
+                    switches.off = rule.name
+                    without = profile_stages(segmenter, clip, save=["alpha"], frames=arguments.frames)
+                print(f"| {clip.stem} | {rule.name} | {saving(times, without, stages):.1%} |", flush=True)
+
+
+if __name__ == "__main__":
+    main()
