@@ -100,7 +100,8 @@ def unknown_objects(seeds: Masks, foreground: Mask) -> dict[ClipObject, Mask]:
     if any(item.role is Role.LIVING for item in seeds):
         return {}
     pieces = large_components(foreground, SETTINGS.min_component)
-    return {ClipObject(Role.UNKNOWN): own for own in pieces if not any(mask[own].any() for mask in seeds.values())}
+    unexplained = (piece for piece in pieces if not any(mask[piece].any() for mask in seeds.values()))
+    return {ClipObject(Role.UNKNOWN): piece for piece in unexplained}
 
 
 def divide_frame(seeds: Masks) -> dict[ClipObject, Mask]:

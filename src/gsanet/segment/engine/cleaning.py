@@ -47,7 +47,8 @@ def join_objects(maps: Sequence[ProbMap]) -> ProbMap:
         return maps[0]
     total = np.minimum(np.sum(maps, axis=0), 1)
     radius = max(1, round(_SEAM * max(total.shape)))
-    between = np.sum([dilated(object_mask(own), 2 * radius) for own in maps], axis=0, dtype=np.uint16) > 1
+    surroundings = [dilated(object_mask(probability), 2 * radius) for probability in maps]
+    between = np.sum(surroundings, axis=0, dtype=np.uint16) > 1
     closed = cv2.morphologyEx(total, cv2.MORPH_CLOSE, np.ones((2 * radius + 1,) * 2, np.uint8))
     return np.where(between, closed, total)
 
@@ -57,7 +58,7 @@ def without_specks(frame: FrameState, threshold: float) -> ProbMap:
     if frame.is_given:
         return frame.get_probability()
     if frame.from_user and frame.maps:  # a small object of the user is no speck beside a large one
-        return join_objects([remove_specks(own, threshold) for own in frame.maps.values()])
+        return join_objects([remove_specks(probability, threshold) for probability in frame.maps.values()])
     return remove_specks(frame.get_probability(), threshold)
 
 
@@ -77,7 +78,7 @@ def _clean(probability: ProbMap, threshold: float) -> ProbMap:
     mask = object_mask(probability, threshold)
     outlines, _ = cv2.findContours(mask.view(np.uint8), cv2.RETR_LIST, cv2.CHAIN_APPROX_SIMPLE)
     # The outline of a hole runs through the pixels around it.
-    smallest = min(cv2.contourArea(own) - cv2.arcLength(own, closed=True) for own in outlines)
+    smallest = min(cv2.contourArea(outline) - cv2.arcLength(outline, closed=True) for outline in outlines)
     if len(outlines) == 1 or smallest > max(SETTINGS.max_speck, SETTINGS.max_hole) * np.count_nonzero(mask):
         return probability
     _, labels, stats, _ = cv2.connectedComponentsWithStats(mask.view(np.uint8), connectivity=8)

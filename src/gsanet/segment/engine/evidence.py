@@ -40,9 +40,10 @@ class Evidence:
         self._is_living = np.array([thing.kind != Kind.OTHER for thing in self.things], bool)
         self.strength = float(self.votes[self._is_living].clip(0).sum())
         # Somebody who rests in this frame may be a subject by the votes of other frames.
-        may_be_subject = (self._is_living & (self.votes > 0)) | np.array([own.is_living for own in self.things], bool)
+        is_reliable = np.array([thing.is_living for thing in self.things], bool)
+        may_be_subject = (self._is_living & (self.votes > 0)) | is_reliable
         subjects = (thing.probability for thing in compress(self.things, may_be_subject))
-        self._foreground = reduce(np.maximum, (resize(own, size) > CERTAIN for own in subjects), self.saliency)
+        self._foreground = reduce(np.maximum, (resize(subject, size) > CERTAIN for subject in subjects), self.saliency)
         """What was found, with all that may be a part of a subject, (h,w)."""
         self._camera = frame.camera(self._foreground)
 
@@ -55,17 +56,17 @@ class Evidence:
 
     def votes_for(self, other: "Evidence", number: int, minimum: float) -> list[float]:
         """Votes of the things that resemble thing *number* of an *other* frame most, with this *minimum* similarity."""
-        return [vote for own, vote in enumerate(self.votes) if self._resembles(own, other, number, minimum)]
+        return [vote for candidate, vote in enumerate(self.votes) if self._resembles(candidate, other, number, minimum)]
 
     def may_vote_for(self, other: "Evidence", number: int, minimum: float) -> bool:
         """Whether any of :meth:`votes_for` is positive. This needs fewer appearances."""
-        return any(self._resembles(own, other, number, minimum) for own, vote in enumerate(self.votes) if vote > 0)
+        return any(self._resembles(candidate, other, number, minimum) for candidate in np.flatnonzero(self.votes > 0))
 
-    def _resembles(self, own: int, other: "Evidence", number: int, minimum: float) -> bool:
+    def _resembles(self, candidate: int, other: "Evidence", number: int, minimum: float) -> bool:
         def similarity(to: int) -> float:
-            return self._appearance(own).similarity(other._appearance(to))
+            return self._appearance(candidate).similarity(other._appearance(to))
 
-        if self._is_living[own] != other._is_living[number]:
+        if self._is_living[candidate] != other._is_living[number]:
             return False
         best = similarity(number)
         return best >= minimum and all(similarity(rival) <= best for rival in range(len(other.things)))
@@ -110,7 +111,7 @@ def correct_kinds(things: Sequence[Detection], saliency: ProbMap) -> list[Detect
     def is_scenery(thing: Detection) -> bool:
         if thing.kind != Kind.PERSON or not thing.may_be_other or is_found(thing):
             return False
-        sure = (own for own in things if own.kind != Kind.OTHER and not own.may_be_other)
-        return any(is_found(own) and own.probability.sum() < thing.probability.sum() for own in sure)
+        sure = (other for other in things if other.kind != Kind.OTHER and not other.may_be_other)
+        return any(is_found(other) and other.probability.sum() < thing.probability.sum() for other in sure)
 
     return [thing._replace(kind=Kind.OTHER) if is_scenery(thing) else thing for thing in things]

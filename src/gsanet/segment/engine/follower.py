@@ -145,13 +145,13 @@ class ObjectFollower(Follower):
             is_wide: whether the first crop leaves room for missing parts.
         """
         features = FrameFeatures.of(frame, self._network)
-        if not any(object_mask(own).any() for own in known):
+        if not any(object_mask(probability).any() for probability in known):
             certain = None
         for margin in (WIDE_MARGIN if is_wide else MARGIN, WIDE_MARGIN):
             box = on_grid(box_around(known, (), features.size, margin))
             crop = features.crop(box, self.input_side, certain)
             objects = predict(crop)
-            maps = [own.probability for item, own in objects.items() if item.role is not Role.DISTRACTOR]
+            maps = [found.probability for item, found in objects.items() if item.role is not Role.DISTRACTOR]
             if not any(touches_crop_edge(probability, crop.box) for probability in maps):
                 break
             if margin == WIDE_MARGIN:  # the second crop has the same margin, but around a larger object
@@ -164,7 +164,7 @@ class ObjectFollower(Follower):
         for item, hint in hints.items():
             memory = item.memory.read(frame.info.index)
             if hint.is_lost:  # it may be anywhere, but hardly in the place of another one
-                others = (1 - crop.take(own.mask) for other, own in hints.items() if other is not item)
+                others = (1 - crop.take(rival.mask) for other, rival in hints.items() if other is not item)
                 mask = reduce(np.minimum, others, np.full(crop.rgb.shape[:2], 0.5, np.float32))
                 found, minimum = self._network.predict(crop, mask, memory=memory), SETTINGS.returned
             else:

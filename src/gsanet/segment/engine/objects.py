@@ -53,7 +53,7 @@ class ObjectMemory:
 
     def read(self, index: int) -> list[Any]:
         """The memory for the frame with this *index*: all others."""
-        return [*self.given, *(frame for own, frame in self._frames.items() if own != index)]
+        return [*self.given, *(frame for stored, frame in self._frames.items() if stored != index)]
 
     def clear(self) -> None:
         """Forgets all frames that were not given."""
@@ -121,7 +121,7 @@ class ObjectManager:
 
     def restore(self, id: int) -> ClipObject:
         """Follows an object of a stopped run again, and returns it."""
-        item = next((own for own in self._away if own.id == id), None) or ClipObject(Role.THING, id)
+        item = next((away for away in self._away if away.id == id), None) or ClipObject(Role.THING, id)
         self._away = [other for other in self._away if other is not item]
         return self.add(item)
 

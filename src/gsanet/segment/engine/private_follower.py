@@ -37,7 +37,7 @@ class _Keyframe(NamedTuple):
     @property
     def covered(self) -> ProbMap:
         """Their map (h,w)."""
-        return _sum_maps([own.probability for own in self.living], self.image.shape[:2])
+        return _sum_maps([thing.probability for thing in self.living], self.image.shape[:2])
 
     def changes_since(self, last: "_Keyframe", foreground: ProbMap) -> Mask:
         """The pixels (h,w) that have changed, unless the camera's motion explains it, or somebody has uncovered them.
@@ -76,7 +76,7 @@ class PrivateFollower(SubjectFollower):
     def step(self, frame: FrameState) -> ObjectMaps:
         time, size = frame.info.time, frame.get_reduced().shape[:2]
         frame.detections = self._choose(frame)
-        frame.foreground = frame.subjects = _sum_maps([own.probability for own in frame.detections], size)
+        frame.foreground = frame.subjects = _sum_maps([subject.probability for subject in frame.detections], size)
         chosen = object_mask(frame.subjects)
         for item in self._objects:
             if time - self._chosen_at[item] > SETTINGS.resting_time:
@@ -91,18 +91,19 @@ class PrivateFollower(SubjectFollower):
     def _choose(self, frame: FrameState) -> list[DetectedSubject]:
         size, kind = frame.get_reduced().shape[:2], self._kind
         things = FrameFeatures.of(frame, self._network).things
-        living = [own._replace(probability=resize(own.probability, size)) for own in things if own.kind != Kind.OTHER]
-        living = [own for own in living if own.score >= SETTINGS.candidate]
+        living = [thing for thing in things if thing.kind != Kind.OTHER and thing.score >= SETTINGS.candidate]
+        living = [thing._replace(probability=resize(thing.probability, size)) for thing in living]
         now = _Keyframe(frame.get_reduced(), living)
         last, self._last = self._last or now, now
         changed = now.changes_since(last, now.covered)
         followed = [object_mask(resize(item.probability, size)) for item in self._objects if item.role is Role.LIVING]
-        living = [own for own in living if kind in (None, own.kind)]
-        self._largest = max([self._largest, *(object_mask(own.probability).mean() for own in living if own.is_living)])
+        living = [thing for thing in living if kind in (None, thing.kind)]
+        areas = [object_mask(thing.probability).mean() for thing in living if thing.is_living]
+        self._largest = max([self._largest, *areas])
         resting_area = max(SETTINGS.resting_area, self._largest / 2)
-        living = [own for own in living if _is_alive(own, changed, followed, resting_area)]
+        living = [thing for thing in living if _is_alive(thing, changed, followed, resting_area)]
         moving = [] if living or kind is not None else self._moving_things(frame, now, last)
-        subjects = [DetectedSubject(own.probability, is_living=True) for own in self._nearest(living, followed)]
+        subjects = [DetectedSubject(thing.probability, is_living=True) for thing in self._nearest(living, followed)]
         # A screen that lights up changes only once.
         if self._had_motion or any(item.role is Role.THING for item in self._objects):
             subjects += moving
@@ -110,7 +111,7 @@ class PrivateFollower(SubjectFollower):
         if self._choice and self._choice.is_largest:
             # Followed pixels count twice, so that two similar people do not take turns.
             weight = 1 + np.any([np.zeros(size, bool), *followed], axis=0)
-            return sorted(subjects, key=lambda own: float((weight * own.probability).sum()))[-1:]
+            return sorted(subjects, key=lambda subject: float((weight * subject.probability).sum()))[-1:]
         return subjects
 
     def _moving_things(self, frame: FrameState, now: _Keyframe, last: _Keyframe) -> list[DetectedSubject]:
@@ -120,7 +121,7 @@ class PrivateFollower(SubjectFollower):
         found = resize(self._find(frame), now.image.shape[:2])
         changed = now.changes_since(last, found)
         pieces = large_components(object_mask(found), SETTINGS.min_component)
-        return [DetectedSubject(found * own, is_living=False) for own in pieces if _is_moving(own, changed)]
+        return [DetectedSubject(found * piece, is_living=False) for piece in pieces if _is_moving(piece, changed)]
 
     def _nearest(self, living: list[Detection], followed: list[Mask]) -> list[Detection]:
         """Leaves out people who are far behind another subject. The detector may have missed a *followed* one.
@@ -129,9 +130,9 @@ class PrivateFollower(SubjectFollower):
         """
         if self._choice and self._choice.is_all:
             return living
-        largest = max([0, *(_area(own.probability) for own in living), *(int(own.sum()) for own in followed)])
+        largest = max([0, *(_area(thing.probability) for thing in living), *(int(mask.sum()) for mask in followed)])
         min_area = SETTINGS.near_area * largest
-        return [own for own in living if own.kind == Kind.ANIMAL or _area(own.probability) >= min_area]
+        return [thing for thing in living if thing.kind == Kind.ANIMAL or _area(thing.probability) >= min_area]
 
 
 def _is_moving(mask: Mask, changed: Mask) -> bool:
@@ -147,7 +148,7 @@ def _is_alive(thing: Detection, changed: Mask, followed: list[Mask], resting_are
     """
     mask = object_mask(thing.probability)
     is_obvious = thing.is_living and mask.mean() >= resting_area
-    is_followed = any(iou_at_least(mask, own, SETTINGS.same_object) for own in followed)
+    is_followed = any(iou_at_least(mask, other, SETTINGS.same_object) for other in followed)
     return bool(is_obvious or is_followed or _is_moving(mask, changed))
 
 

@@ -95,7 +95,7 @@ class PromptFollower(ObjectFollower):
                 self._remember_given(image, [*maps, distractors])
         self._has_started = False
         self._views = {
-            item: [_View(own.image, object_mask(own.maps[number])) for own in given if own.maps[number].any()]
+            item: [_View(known.image, object_mask(known.maps[number])) for known in given if known.maps[number].any()]
             for number, item in enumerate(self._given)
         }
         self._last_views: dict[ClipObject, _View] = {}
@@ -141,7 +141,7 @@ class PromptFollower(ObjectFollower):
         hints = {item: Hint(probability) for item, probability in last.items()}
         if frame.saliency is not None:
             for item, probability in last.items():
-                others = np.any([object_mask(own) for other, own in last.items() if other is not item], axis=0)
+                others = np.any([object_mask(warped) for other, warped in last.items() if other is not item], axis=0)
                 hints[item] = Hint(_expect(probability, resize(frame.saliency, probability.shape[:2]) * ~others))
         maps = self._finish_keyframe(frame, self._segment_or_search(frame, hints))
         for item in self._given:
@@ -179,7 +179,7 @@ class PromptFollower(ObjectFollower):
         if segmented.crop.box == FULL_FRAME or all(is_sure[item] for item in self._given):
             return segmented
         searched = self._segment(frame, {item: Hint(hint.mask * is_sure[item]) for item, hint in hints.items()})
-        return max(segmented, searched, key=lambda own: sum(own.objects[item].iou for item in self._given))
+        return max(segmented, searched, key=lambda attempt: sum(attempt.objects[item].iou for item in self._given))
 
 
 def _touching(items: Sequence[ClipObject]) -> list[ClipObject]:

@@ -34,7 +34,7 @@ class SeparateThings:
         """
         for id in sorted(maps.keys() - self._renumbered.keys()):
             self._renumbered[id] = self._new_id() if id in self._own_ids else self._objects.reserve(id)
-        return {self._renumbered[id]: own for id, own in maps.items()}
+        return {self._renumbered[id]: probability for id, probability in maps.items()}
 
     def _new_id(self) -> int:
         self._own_ids.add(id := self._objects.new_id())
@@ -50,14 +50,14 @@ class SeparateThings:
 
     def add_to(self, maps: ObjectMaps, mask: Mask) -> ObjectMaps:
         """The *maps* of the next frame with one more for each separate thing in its keyed *mask* (h,w)."""
-        visible = {self._earlier_ids.get(id, id) for id, own in maps.items() if object_mask(own).any()}
-        self._last |= {id: own for id, own in self._last_followed.items() if id not in visible}
+        visible = {self._earlier_ids.get(id, id) for id, probability in maps.items() if object_mask(probability).any()}
+        self._last |= {id: region for id, region in self._last_followed.items() if id not in visible}
         followed, band = self._followed(maps, mask, visible), band_width(mask.shape)
-        self._last_followed = {id: dilated(object_mask(own), band) for id, own in followed.items() if id in visible}
+        self._last_followed = {id: dilated(object_mask(followed[id]), band) for id in followed if id in visible}
         known = np.any([np.zeros_like(mask), *map(object_mask, followed.values())], axis=0)
         rest, attached = mask & ~known, overlapping_components(mask, dilated(known, band))
-        for own in self._last.values():  # a thing stays separate while an object touches it
-            attached &= ~overlapping_components(rest & ~dilated(known, 2), own)
+        for region in self._last.values():  # a thing stays separate while an object touches it
+            attached &= ~overlapping_components(rest & ~dilated(known, 2), region)
         rest &= ~attached
         count, groups = cv2.connectedComponents(dilated(rest, band).view(np.uint8))
         things: dict[int, Mask] = {}
@@ -77,17 +77,17 @@ class SeparateThings:
         """
         followed: ObjectMaps = {}
         for id, probability in maps.items():
-            own = resize(probability, (mask.shape[0], mask.shape[1]))
-            if id not in self._seen and (pixels := object_mask(own) & mask).any():
+            resized = resize(probability, (mask.shape[0], mask.shape[1]))
+            if id not in self._seen and (pixels := object_mask(resized) & mask).any():
                 self._seen.add(id)
                 if (earlier := self._last_id_at(pixels)) and earlier not in visible:
                     visible.add(earlier)
                     self._earlier_ids[id] = earlier
             kept_id = self._earlier_ids.get(id, id)
-            followed[kept_id] = np.maximum(followed.get(kept_id, 0), own)
+            followed[kept_id] = np.maximum(followed.get(kept_id, 0), resized)
         return followed
 
     def _last_id_at(self, pixels: Mask) -> int:
         """The thing of the last frame in whose surroundings a third of the *pixels* lie, or more; 0 without one."""
-        shares = {id: float(own[pixels].mean()) for id, own in self._last.items()}
+        shares = {id: float(region[pixels].mean()) for id, region in self._last.items()}
         return max((id for id in shares if shares[id] > 1 / 3), key=shares.__getitem__, default=0)

@@ -105,8 +105,8 @@ class SubjectFollower(ObjectFollower):
         is_wide = not any(item.memory for item in expected)
         segmented = self._segment_around(frame, known, predict, certain, is_wide=is_wide)
         self._end_objects(frame.info.time, segmented.objects, regions)
-        for item, own in segmented.objects.items():
-            if item not in expected and object_mask(own.probability).any():
+        for item, prediction in segmented.objects.items():
+            if item not in expected and object_mask(prediction.probability).any():
                 self._objects.add(item).last_seen = frame.info.time
         followed = {item: segmented.objects[item] for item in self._objects if item in segmented.objects}
         return self._finish_keyframe(frame, segmented._replace(objects=followed))
@@ -116,13 +116,13 @@ class SubjectFollower(ObjectFollower):
     ) -> tuple[Predictions, Masks]:
         """Segments the followed objects and the new ones. Also returns the region of each subject that was found."""
         foreground, detections = object_mask(frame.get_foreground()), frame.detections
-        subjects = {item: object_mask(own) for item, own in expected.items()}
+        subjects = {item: object_mask(probability) for item, probability in expected.items()}
         recalled: Predictions = {}
         if len(detections) > 1 or not _follows_flow([*subjects.values()], foreground):  # the memory says who is where
             known = {item: Hint(less_certain(expected[item])) for item in subjects if item.memory}
             recalled = self._predict(frame, crop, known)
-            maps = compete({item: own.probability for item, own in recalled.items()})
-            subjects |= {item: object_mask(crop.paste(own, foreground.shape[:2])) for item, own in maps.items()}
+            maps = compete({item: prediction.probability for item, prediction in recalled.items()})
+            subjects |= {item: object_mask(crop.paste(part, foreground.shape[:2])) for item, part in maps.items()}
         seeds = associate(subjects, detections, foreground)
         if not any(item.memory for item in subjects) or (not seeds and self._are_gone(recalled, frame.info.time)):
             seeds |= unknown_objects(seeds, foreground)
@@ -139,14 +139,14 @@ class SubjectFollower(ObjectFollower):
             for item, region in regions.items():
                 detected = crop.take(frame.subjects * region)
                 objects[item] = _drop_loose_pieces(objects[item], item.role, detected, difference)
-        for item, own in recalled.items():
+        for item, prediction in recalled.items():
             if objects[item].iou:  # the mask of a subject gets a low score if it leaves out other subjects
-                objects[item] = objects[item]._replace(iou=max(own.iou, objects[item].iou))
+                objects[item] = objects[item]._replace(iou=max(prediction.iou, objects[item].iou))
         return objects, regions
 
     def _are_gone(self, recalled: Predictions, time: float) -> bool:
         """Whether an unknown object may follow the *recalled* subjects. A person or an animal may only be hidden."""
-        may_stay = any(own.iou >= SETTINGS.certain or item.role is Role.LIVING for item, own in recalled.items())
+        may_stay = any(found.iou >= SETTINGS.certain or item.role is Role.LIVING for item, found in recalled.items())
         return not may_stay or time - self._last_found >= SETTINGS.searched
 
     def _end_objects(self, time: float, objects: Predictions, regions: Masks) -> None:
@@ -173,8 +173,8 @@ class SubjectFollower(ObjectFollower):
         """Gives IDs to the new subjects in the *maps* of a key frame, the largest one first."""
         if not self._with_ids:
             return
-        time, masks = frame.info.time, {item: object_mask(own) for item, own in maps.items()}
-        for item in sorted(masks, key=lambda own: -np.count_nonzero(masks[own])):
+        time, masks = frame.info.time, {item: object_mask(probability) for item, probability in maps.items()}
+        for item in sorted(masks, key=lambda item: -np.count_nonzero(masks[item])):
             if masks[item].any() and (not item.id or time - item.arrived <= SETTINGS.searched):
                 view = Appearance.of(frame.image, _without_belongings(frame, masks[item]), self._network)
                 self._objects.identify(item, view, time)
@@ -223,7 +223,7 @@ def _drop_loose_pieces(found: ScoredMap, role: Role, detected: ProbMap, differen
 def _without_belongings(frame: FrameState, mask: Mask) -> Mask:
     """The part of a subject's *mask* (h,w) that its detection shows, if it has one. Belongings change between shots."""
     things = [resize(thing.probability, mask.shape[:2]) for thing in frame.detections]
-    detected = mask & np.any([object_mask(own) for own in things], axis=0)
+    detected = mask & np.any([object_mask(probability) for probability in things], axis=0)
     return detected if share_in(mask, detected) >= SETTINGS.same_object else mask
 
 
@@ -236,7 +236,7 @@ def _plan_crop(frame: FrameState, expected: MapsByObject) -> tuple[list[ProbMap]
     """The maps that the crop of a key frame covers, and those that are nearly final. The frame may have none."""
     found, foreground = frame.get_foreground(), object_mask(frame.get_foreground())
     known = [found, *(thing.probability for thing in frame.detections)]
-    known += [own for own in expected.values() if share_in(object_mask(own), foreground) < THRESHOLD]
+    known += [warped for warped in expected.values() if share_in(object_mask(warped), foreground) < THRESHOLD]
     together = np.max([0 * found, *expected.values()], axis=0)
     if iou_at_least(object_mask(together), foreground, SETTINGS.same_object):
         return known, np.stack([np.float32(0.5) * (together + found), *[*expected.values()][1:]])
