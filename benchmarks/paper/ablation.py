@@ -1,140 +1,90 @@
-"""J, F and J&F of the paper's ablation: trains five variants of the model from several seeds.
+"""Repeats the paper's Table 2: trains five variants of GSA-Net from three seeds, and prints their held-out scores.
 
-    python -m benchmarks.paper.ablation DATA -o runs/ablation [--seeds 0,1,2] [--recipe ablation]
+    python -m benchmarks.paper.ablation DATA [--seeds 0,1,2] [-o runs/ablation] [--scores FILE]
 
-DATA is a folder in the data layout. The table has one row per variant. Scores are percentages on the sequences that the
-recipe holds out: the mean over the seeds, with the lowest and the highest value.
+DATA is a folder in the data layout. All runs learn from the same samples. Their frozen backbones come from stage 1,
+which has no slots, and all other layers start from random weights.
 
-All variants go through both training stages of the recipe. The model of stage 1 has no slots, so variants of the same
-width share it. The seeds only affect stage 2.
-
-Finished runs in the output folder are kept, and interrupted runs continue. Once the runs of stage 1 are finished,
-several processes with different seeds can share the work. `--seeds ""` only prints the table.
-
-The baseline without slots is wider, so that it has as many parameters as the full method. At some widths, such as 52,
-oneDNN's bfloat16 gradients of dilated convolutions are NaN on CPUs (PyTorch 2.14). The baseline therefore trains in
-float32.
-
-Models are scored with `--quality plain`: one forward pass per frame, as in the paper.
+The scores of each finished run are added to ablation.json, and such a run is not repeated. Pass a new file as
+`--scores` to repeat all runs. A stopped run continues. `--seeds ""` only prints the table.
 """
 
-from __future__ import annotations
-
 import argparse
-import itertools
+import csv
 import json
-import statistics
-from dataclasses import replace
-from functools import cache
+from collections import defaultdict
 from pathlib import Path
+from statistics import mean
 
-import torch
+from benchmarks.paper.command import run_gsanet
+from gsanet.utils.files import write_text
 
-from benchmarks.paper.command import SCORES_FILE, run_gsanet, train_and_score
-from gsanet.model import GSANet, GSANetConfig
-from gsanet.runtime.cost import model_cost
-from gsanet.training.config import TrainingConfig, load_config
+HERE = Path(__file__).resolve().parent
+BACKBONES = HERE.parent / "lite-stage1.safetensors"
 
-ROWS: dict[str, dict[str, object]] = {
-    "no slots, as many parameters": {"slot_attention": False},
-    "slots from learned Gaussians": {"slot_init": "random", "knn_filter": False, "aggregation": "standard"},
+VARIANTS: dict[str, dict[str, object]] = {
+    "no slots": {"slot_attention": False},
+    "random slots": {"slot_init": "random", "knn_filter": False, "aggregation": "standard"},
     "guided slots": {"knn_filter": False, "aggregation": "standard"},
     "guided slots, KNN filter": {"aggregation": "standard"},
-    "guided slots, KNN filter, FAT (full method)": {},
+    "guided slots, KNN filter, FAT": {},
 }
-"""Label of each variant -> its changes to the model settings of the recipe. :func:`changes_of` adds the width."""
+"""The changes to the model of the recipe."""
+
+Validations = dict[str, dict[str, float]]
+"""J and F of one run in percent, by the step. The last step comes last."""
+
+Scores = dict[str, dict[str, Validations]]
+"""By variant and seed."""
 
 
-def parameters(config: GSANetConfig) -> int:
-    """Number of parameters of a model."""
-    with torch.device("meta"):
-        return sum(tensor.numel() for tensor in GSANet(config).parameters())
+def train_variant(variant: str, seed: str, arguments: argparse.Namespace) -> Validations:
+    """Trains one variant from one seed."""
+    folder = arguments.out / f"{list(VARIANTS).index(variant)}-seed{seed}"
+    changes = [f"seed={seed}", f"backbone_weights={BACKBONES}"]
+    changes += [f"model.{name}={json.dumps(value)}" for name, value in VARIANTS[variant].items()]
+    options = [f"--set={change}" for change in changes]
+    run_gsanet("train", "--config", arguments.recipe, "--data", arguments.data, "-o", folder, *options)
+    return read_validations(folder / "metrics.csv")
 
 
-@cache
-def changes_of(row: str, config: GSANetConfig) -> dict[str, object]:
-    """Changes to the model settings *config* of the recipe. Without slots, the model gets as many parameters."""
-    changes = ROWS[row]
-    if changes.get("slot_attention", True):
-        return changes
-    full = parameters(config)
-    widths = itertools.count(config.channels)
-    return {
-        **changes,
-        "channels": next(w for w in widths if parameters(replace(config, **changes, channels=w)) >= full),
-    }
+def read_validations(file: Path) -> Validations:
+    """From the log of a run."""
+    measures, validations = {"val/score": "J", "val/F": "F"}, defaultdict(dict)
+    for row in csv.DictReader(file.read_text(encoding="utf-8").splitlines()):
+        if measure := measures.get(row["name"]):
+            validations[row["step"]][measure] = round(100 * float(row["value"]), 2)
+    return dict(validations)
 
 
-def set_options(changes: dict[str, object]) -> list[str]:
-    """Command-line options that apply changes to the model settings."""
-    options = ["--set", "precision=float32"] if "channels" in changes else []
-    for name, value in changes.items():
-        options += ["--set", f"model.{name}={json.dumps(value)}"]
-    return options
-
-
-def pretrained_weights(recipe: str, data: Path, out: Path, changes: dict[str, object]) -> Path:
-    """Weights of stage 1 for a variant. If they do not exist yet, train them."""
-    width = {name: value for name, value in changes.items() if name == "channels"}
-    folder = out / "-".join(["pretrain", *map(str, width.values())])
-    weights = folder / "last.safetensors"
-    if not weights.is_file():
-        run_gsanet("pretrain", "--config", recipe, "--data", data, "-o", folder, *set_options(width))
-    return weights
-
-
-def train_variant(recipe: str, data: Path, out: Path, row: str, seed: int, config: TrainingConfig) -> None:
-    """Train and evaluate one variant from one seed, unless its scores exist."""
-    scores_file = scores_path(out, row, seed)
-    if scores_file.is_file():
-        return
-    changes = changes_of(row, config.model)
-    pretrained = pretrained_weights(recipe, data, out, changes)
-    print(f"{row}, seed {seed}", flush=True)
-    train_arguments = ["--pretrained", pretrained, "--set", f"seed={seed}", *set_options(changes)]
-    long_side = max(config.train.sizes[0])
-    score_arguments = ["--sequences", ",".join(config.train.held_out), "--size", long_side, "--quality", "plain"]
-    train_and_score(scores_file.parent, recipe, data, train_arguments, score_arguments)
-
-
-def scores_path(out: Path, row: str, seed: int) -> Path:
-    """Path of the scores of one variant and seed."""
-    return out / f"{list(ROWS).index(row)}-seed{seed}" / SCORES_FILE
-
-
-def format_table(out: Path, config: TrainingConfig) -> list[str]:
-    """Lines of a Markdown table with the mean and the range over the seeds. Variants without scores are left out."""
-    lines = ["| model | parameters | GFLOPs per frame | seeds | J | F | J&F |", "|---|---|---|---|---|---|---|"]
-    for index, row in enumerate(ROWS):
-        files = sorted(out.glob(f"{index}-seed*/{SCORES_FILE}"))
-        scores_by_seed = [json.loads(file.read_text())["overall"] for file in files]
-        if not scores_by_seed:
-            continue
-        model_config: GSANetConfig = replace(config.model, **changes_of(row, config.model))  # type: ignore[arg-type]
-        height, width = config.train.sizes[0]
-        cost = model_cost(model_config, (height, width))
-        cells = [row, f"{cost.parameters / 1e6:.2f} M", f"{cost.frame_flops / 1e9:.2f}", str(len(scores_by_seed))]
-        for measure in ("J", "F", "J&F"):
-            values = [100 * scores[measure] for scores in scores_by_seed]
-            value_range = f" ({min(values):.1f} to {max(values):.1f})" if len(values) > 1 else ""
-            cells.append(f"{statistics.mean(values):.1f}{value_range}")
-        lines.append(f"| {' | '.join(cells)} |")
-    return lines
+def table_row(variant: str, runs: list[Validations]) -> str:
+    """The mean and the range of the final J&F, and its mean at each validation."""
+    curves = [[mean(scores.values()) for scores in run.values()] for run in runs]
+    final = [curve[-1] for curve in curves]
+    spread = f" ({min(final):.1f} to {max(final):.1f})" if len(final) > 1 else ""
+    progress = ", ".join(f"{mean(scores):.1f}" for scores in zip(*curves, strict=True))
+    return f"| {variant} | {len(runs)} | {mean(final):.1f}{spread} | {progress} |"
 
 
 def main() -> None:
-    """Train the missing variants, then print the table."""
+    """Trains the missing runs, and prints the table."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("data", type=Path)
-    parser.add_argument("-o", "--out", type=Path, required=True)
+    parser.add_argument("-o", "--out", type=Path, default=Path("runs/ablation"))
     parser.add_argument("--seeds", default="0,1,2")
     parser.add_argument("--recipe", default="ablation", metavar="NAME|FILE")
+    parser.add_argument("--scores", type=Path, default=HERE / "ablation.json")
     arguments = parser.parse_args()
-    config = load_config(arguments.recipe)
-    for seed in (int(text) for text in arguments.seeds.split(",") if text.strip()):
-        for row in ROWS:
-            train_variant(arguments.recipe, arguments.data, arguments.out, row, seed, config)
-    print("\n".join(format_table(arguments.out, config)))
+    scores: Scores = json.loads(arguments.scores.read_text()) if arguments.scores.is_file() else {}
+    for seed in arguments.seeds.replace(",", " ").split():
+        for variant in VARIANTS:
+            if seed not in scores.get(variant, {}):
+                print(f"{variant}, seed {seed}", flush=True)
+                scores.setdefault(variant, {})[seed] = train_variant(variant, seed, arguments)
+                write_text(arguments.scores, json.dumps(scores, indent=1) + "\n")
+    print("| variant | seeds | J&F | at each validation |\n|---|---|---|---|")
+    for variant, runs in scores.items():
+        print(table_row(variant, [*runs.values()]))
 
 
 if __name__ == "__main__":

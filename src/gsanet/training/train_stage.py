@@ -14,7 +14,7 @@ from gsanet.data.datasets import DistractorSet, MixedDataset, SaliencyDataset, S
 from gsanet.data.flow_info import describe_flow, dis_methods, flow_command, method_of
 from gsanet.data.layout import FLOW, GT, Video, image_pairs, sequences
 from gsanet.data.sample import FlowVariation, Sample, SampleSpec, collate
-from gsanet.evaluation.metrics import region_similarity
+from gsanet.evaluation.metrics import boundary_accuracy, region_similarity
 from gsanet.flow.dis import DIS_METHODS
 from gsanet.model.network import GSANet
 from gsanet.segment.networks.references import reference_indices
@@ -135,12 +135,13 @@ class TrainStage(Stage):
         return total_loss(output.float(), mask, self.config.outline, self.config.loss_stride)
 
     def validate_part(self, model: GSANet, part: int) -> dict[str, float]:
-        """Mean J of one held-out sequence at the input size, over evenly spaced frames."""
+        """Mean J and F of one held-out sequence at the input size, over evenly spaced frames. J is the score."""
         frames = self.validation_set.masked_of[part]
         frames_per_video = max(1, self.config.validate_frames // self.validation_parts)
         predictions = self._predict(model, frames, frames[:: max(1, len(frames) // frames_per_video)])
-        mean = float(np.mean([region_similarity(object_mask(p), gt) for _, _, p, gt, _ in predictions]))
-        return {"score": mean, self.validation_set.names[part]: mean}
+        pairs = [(object_mask(probability), truth) for _, _, probability, truth, _ in predictions]
+        j, f = (float(np.mean([metric(*pair) for pair in pairs])) for metric in (region_similarity, boundary_accuracy))
+        return {"score": j, "F": f, self.validation_set.names[part]: j}
 
     def image_grid(self, model: GSANet) -> ImageArray:
         """Image grid with two frames of each of four videos.
