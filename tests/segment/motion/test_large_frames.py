@@ -152,12 +152,12 @@ def test_background_writer_without_a_queue():
 def test_frames_between_key_frames_are_segmented_from_reduced_images(tiny_runtime, tiny_frames, large, monkeypatch):
     sizes = []
 
-    def extrapolate(self, frame):
+    def step(self, frame):
         sizes.append(frame.image.shape[:2])
         return {1: np.zeros((32, 48), np.float32)}
 
     monkeypatch.setattr("gsanet.segment.engine.pipeline.NETWORK_SIDE", 48)
-    monkeypatch.setattr("gsanet.segment.engine.every_frame.Interpolator.extrapolate", extrapolate)
+    monkeypatch.setattr("gsanet.segment.engine.every_frame.Interpolator._step", step)
     results = list(Segmenter(tiny_runtime, refine="lite", refine_size=64, keyframe_interval=4).stream(tiny_frames[:5]))
     assert sizes == [(32, 48)] * 3
     np.testing.assert_array_equal([result.image for result in results], tiny_frames[:5])
