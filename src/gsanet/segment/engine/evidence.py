@@ -60,7 +60,8 @@ class Evidence:
 
     def may_vote_for(self, other: "Evidence", number: int, minimum: float) -> bool:
         """Whether any of :meth:`votes_for` is positive. This needs fewer appearances."""
-        return any(self._resembles(candidate, other, number, minimum) for candidate in np.flatnonzero(self.votes > 0))
+        positive = (candidate for candidate, vote in enumerate(self.votes) if vote > 0)
+        return any(self._resembles(candidate, other, number, minimum) for candidate in positive)
 
     def _resembles(self, candidate: int, other: "Evidence", number: int, minimum: float) -> bool:
         def similarity(to: int) -> float:
