@@ -51,7 +51,7 @@ def test_train_starts_from_pretrained_and_records_its_recipe(pretrained, trained
     kind, config, info = read_header(trained)
     assert kind == "gsanet" and config.clusters == 6
     assert info["recipe"]["train"]["held_out"] == ["left"]
-    assert set(info["scores"]) == {"score", "left"}
+    assert set(info["scores"]) == {"score", "F", "left"}
     # The RGB stream of stage 1 is copied to both streams, the decoder once.
     source = load_saliency(pretrained).state_dict()
     expected = sum(2 if name.startswith("rgb.") else 1 for name in source)
