@@ -1,4 +1,4 @@
-"""The hand-written rules of the engine, and its shortcuts. docs/engine.md explains them."""
+"""The hand-written rules of the engine, and its shortcuts. README.md explains them."""
 
 from benchmarks.rules.switches import Rule
 
@@ -19,7 +19,7 @@ RULES = (
         "np.maximum(found, subjects) * (1 - value * beside_objects)",
     ),
     Rule("resting bowl", f"{_CHOICE}.choose", "np.all(", "True", "subjects * value"),
-    Rule("empty room", f"{_CHOICE}.choose", "self._is_furniture(", "False"),
+    Rule("empty scene", f"{_CHOICE}.choose", "self._is_furniture(", "False"),
     Rule("withdrawn votes", "engine.subjects:_KeyFrame.withdraw_votes", "max(0, vote)", "0"),
     Rule(
         "two sightings",
@@ -125,7 +125,6 @@ RULES = (
     Rule("seams", "engine.cleaning:join_objects", "np.where(between", "total"),
     Rule("specks", "engine.cleaning:Cleaner.step", "without_specks(", "frame.probability"),
     Rule("flicker vote", "engine.flicker:FlickerVote.step", "_clean(", "frame.probability"),
-    Rule("round logo", "backdrop.pictures:round_picture_with_title", "eroded(disk, 1)", "None", "value is None"),
     # Private sessions
     Rule("timeout", f"{_PRIVATE}.step", "time - self._chosen_at[item] >", "False"),
     Rule("repeated motion", f"{_PRIVATE}._choose", "self._had_motion or", "True", "value and bool(moving)"),
