@@ -72,7 +72,6 @@ RULES = (
         "frame.subjects * (value | ~region)",
     ),
     Rule("waiting", f"{_FOLLOWER}._predict_keyframe", "self._are_gone(", "True", "value and foreground.any()"),
-    Rule("copies", f"{_FOLLOWER}._end_objects", "is_copy or", "objects[item].iou < minimum"),
     Rule(
         "unsure object",
         f"{_FOLLOWER}._end_objects",
@@ -81,7 +80,6 @@ RULES = (
         "objects[item].probability * value",
     ),
     Rule("retired unknown", f"{_FOLLOWER}._end_objects", "regions and item.role", "False", "bool(value)"),
-    Rule("parts", "engine.association:associate", "not is_part", "True"),
     Rule(
         "no unknown beside people",
         "engine.association:unknown_objects",

@@ -9,7 +9,7 @@ from gsanet.segment.engine.objects import ClipObject, Role
 from gsanet.segment.label_images import nearest_label
 from gsanet.segment.motion.frames import DetectedSubject
 from gsanet.segment.settings import SETTINGS
-from gsanet.utils.masks import THRESHOLD, distance_to, iou_at_least, large_components, object_mask, wide_parts
+from gsanet.utils.masks import distance_to, iou_at_least, large_components, object_mask, wide_parts
 from gsanet.utils.types import ProbMap
 from gsanet.video.images.io import Mask
 
@@ -71,14 +71,11 @@ def associate(expected: Masks, subjects: Sequence[DetectedSubject], foreground: 
     """
     followed, masks = [*expected], [object_mask(thing.probability) for thing in subjects]
     matches = match_masks([*expected.values()], masks, with_parts=True)
-    in_things = np.any([np.zeros_like(foreground), *masks], axis=0)
-    seeds: dict[ClipObject, Mask] = {}
-    for number, item in enumerate(followed):
-        # The detector may see two people as one thing. Any other object inside a thing is a part of it.
-        is_part = item.role is not Role.LIVING and share_in(expected[item], in_things) > THRESHOLD
-        is_found = share_in(expected[item], foreground) >= SETTINGS.same_object
-        if number in matches.values() or (is_found and not is_part):
-            seeds[item] = expected[item]
+    seeds = {
+        item: expected[item]
+        for number, item in enumerate(followed)
+        if number in matches.values() or share_in(expected[item], foreground) >= SETTINGS.same_object
+    }
     taken = np.any([np.zeros_like(foreground), *seeds.values()], axis=0)
     for number, (thing, mask) in enumerate(zip(subjects, masks, strict=True)):
         item = followed[matches[number]] if number in matches else ClipObject(Role.THING)

@@ -150,17 +150,15 @@ class SubjectFollower(ObjectFollower):
         return not may_stay or time - self._last_found >= SETTINGS.searched
 
     def _end_objects(self, time: float, objects: Predictions, regions: Masks) -> None:
-        """Hides the *objects* that were not found, if they are unsure or copies. Stops following those that are gone.
+        """Hides the *objects* that were not found, if they are unsure. Stops following those that are gone.
 
         While no subject is found, the search for all objects goes on.
         """
-        found = np.any([object_mask(objects[item].probability) for item in regions], axis=0)
         self._last_found = time if regions else self._last_found
         for item in self._objects:
             if item in objects and item not in regions:
-                is_copy = share_in(object_mask(objects[item].probability), found) > THRESHOLD
                 minimum = SETTINGS.min_score if item.role is Role.UNKNOWN else SETTINGS.certain
-                if is_copy or objects[item].iou < minimum:
+                if objects[item].iou < minimum:
                     objects[item] = objects[item].hidden()
             if regions and item.role is Role.UNKNOWN and item not in regions:
                 self._objects.retire(item)  # only GSA-Net has spoken for it
