@@ -26,6 +26,7 @@ NAMES = {
     "src/gsanet/assets/bunny.mp4": "bunny.mp4",
     "integrations/comfyui/README.md": "comfyui.md",
     "benchmarks/README.md": "benchmarks.md",
+    "benchmarks/rules/README.md": "rules.md",
     "bundled_weights/README.md": "bundled-weights.md",
     "examples/cutout.ipynb": "cutout.md",
     "examples/finetune.ipynb": "finetune.md",
