@@ -8,8 +8,8 @@ from typing import get_args
 
 import numpy as np
 import pytest
-from test_memory import Counting, EmptyRuntime
 
+from counted_frames import Counting, EmptyRuntime
 from gsanet import Options
 from gsanet.segment import Segmenter
 from gsanet.segment.motion.frames import FrameInfo, FrameState
