@@ -3,11 +3,11 @@
     OMP_NUM_THREADS=1 python -m benchmarks.rules.savings talker.mp4 [--frames 96] [--only 'warped maps']
 
 Each clip is cut out once with all shortcuts, and once without each of them. Only the stages that a shortcut affects are
-compared, because the noise of the others would hide a small saving.
+compared. The other stages do the same work in both runs, so they show how much the machine's speed has changed.
 """
 
 import argparse
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Mapping
 from pathlib import Path
 
 from benchmarks.rules.places import SHORTCUTS
@@ -16,9 +16,11 @@ from gsanet import Segmenter
 from gsanet.results.profile import profile_stages
 
 
-def saving(times: Mapping[str, float], without: Mapping[str, float], stages: Iterable[str]) -> float:
+def saving(times: Mapping[str, float], without: Mapping[str, float], stages: Collection[str]) -> float:
     """The saved share of the whole run, from the *times* of its stages with a shortcut and *without* it."""
-    saved = sum(without[stage] - times[stage] for stage in stages)
+    others = times.keys() - set(stages)
+    slowdown = sum(without[stage] for stage in others) / sum(times[stage] for stage in others)
+    saved = sum(without[stage] / slowdown - times[stage] for stage in stages)
     return saved / (sum(times.values()) + saved)
 
 

@@ -71,4 +71,8 @@ def test_a_rule_with_three_gains_needs_no_further_clip():
 
 
 def test_a_saving_is_a_share_of_the_run_without_the_shortcut():
-    assert saving({"flow": 10, "write": 65}, {"flow": 35, "write": 99}, ["flow"]) == 0.25
+    assert saving({"flow": 10, "write": 65}, {"flow": 35, "write": 65}, ["flow"]) == 0.25
+
+
+def test_a_slower_machine_changes_no_saving():
+    assert saving({"flow": 10, "write": 65}, {"flow": 70, "write": 130}, ["flow"]) == 0.25
