@@ -12,10 +12,9 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
-import cv2
 import numpy as np
 
-from benchmarks.quality.scores import IGNORED, Score
+from benchmarks.quality.scores import IGNORED, Score, labelled_j, read_labels
 from gsanet import Segmenter, open_clip
 from gsanet.evaluation import region_similarity
 from gsanet.serve.correction_options import Correction
@@ -77,10 +76,7 @@ def score_frame(mask: np.ndarray, label: np.ndarray) -> tuple[float, float, floa
 
 def score_drafts(drafts: Drafts, labels: Path) -> FrameScores:
     """The scores of the frames that have a file in the folder *labels*."""
-    scores = []
-    for file in sorted(labels.glob("*.png")):
-        label = cv2.imread(str(file), cv2.IMREAD_GRAYSCALE)
-        scores.append(score_frame(drafts.ids(int(file.stem), label.shape) > 0, label))
+    scores = [score_frame(drafts.ids(index, label.shape) > 0, label) for index, label in read_labels(labels).items()]
     return FrameScores(*np.transpose(scores))
 
 
@@ -103,6 +99,17 @@ def score_mend(file: Path, labels: Path, segmenter: Segmenter) -> Score:
             os.chdir(previous)
     MENDS[labels.name] = MendScores(recorded["use"], before, after)
     return Score(float(after.j.mean()), float(after.j.min()))
+
+
+def score_split(file: Path, folder: Path, segmenter: Segmenter) -> Score:
+    """J of the later labelled frames, after the first one as a mask. The right half of its part is a second object."""
+    labels = read_labels(folder)
+    first = labels.pop(0)
+    ids, part = (first > IGNORED).astype(np.uint8), first == MISSING_PART
+    ids.T[part.T] = np.linspace(1, 3, np.count_nonzero(part), endpoint=False)
+    masks = segmenter.segment(file, masks={0: ids})
+    scores = [labelled_j(masks[index], label) for index, label in labels.items()]
+    return Score(float(np.mean(scores)), min(scores))
 
 
 def print_mends() -> None:

@@ -106,12 +106,24 @@ def score_labelled(clip: Path, labels: Path, segmenter: Segmenter) -> Score:
     return Score(float(np.mean(scores)), min(scores))
 
 
-def score_photo(clip: Path, label_file: Path, segmenter: Segmenter) -> Score:
-    """J of one labelled frame without the others."""
-    (frame,) = open_clip(clip).frames_at([int(label_file.stem)])
-    label = cv2.imread(str(label_file), cv2.IMREAD_GRAYSCALE)
-    masks = segmenter.segment([resize(frame.image, label.shape)])
-    return score_together(masks & (label != IGNORED), label[None] == 255)
+def read_labels(folder: Path) -> dict[int, np.ndarray]:
+    """The labels of a clip, by the index of their frame."""
+    return {int(file.stem): cv2.imread(str(file), cv2.IMREAD_GRAYSCALE) for file in sorted(folder.glob("*.png"))}
+
+
+def labelled_j(mask: np.ndarray, label: np.ndarray) -> float:
+    """J of a *mask* in the pixels that its *label* does not ignore, in percent."""
+    return 100 * region_similarity(mask & (label != IGNORED), label > IGNORED)
+
+
+def score_photos(clip: Path, folder: Path, segmenter: Segmenter) -> Score:
+    """J of the frames with a label in a *folder*. Each is segmented without the others."""
+    labels, scores = read_labels(folder), []
+    for frame in open_clip(clip).frames_at(labels):
+        label = labels[frame.index]
+        (mask,) = segmenter.segment([resize(frame.image, label.shape)])
+        scores.append(labelled_j(mask, label))
+    return Score(float(np.mean(scores)), min(scores))
 
 
 FAULTS: list[np.ndarray] = []

@@ -4,8 +4,9 @@ README.md says where the data comes from. The scores of scores.py are:
 
 - subjects, moving, everyday: J of the labelled frames. A clip is right if no such frame has a J below 90.
   The holder of the teddy does not count. His outline covers most of the frame, so that clip mainly scores recall.
-- photos: J of one frame of each clip in `subjects`, as a photograph.
+- photos: J of the labelled frames of `subjects`, each as a photograph.
 - mends: J of hard clips after at most three marks on the page (mends.py).
+- split: J of four of these clips after a true mask, in which two objects share the missing part.
 - held: J with the things that subjects hold and wear, in clips from COCO (belongings.py) and in those of `subjects`.
 - every_frame: clips with true alpha in all frames. The score is the share of the cut-outs without a visible fault.
 - talkers: the same for presenters before real rooms.
@@ -42,7 +43,7 @@ from benchmarks.quality.cases import CASES
 from benchmarks.quality.even_photos import even_photos
 from benchmarks.quality.fetch_clips import read_sources
 from benchmarks.quality.folders import COCO, DAVIS, DUTS, HERE, LABELS, SHARED
-from benchmarks.quality.mends import score_mend
+from benchmarks.quality.mends import score_mend, score_split
 from benchmarks.quality.private_sessions import SESSIONS, score_session
 from benchmarks.quality.rooms import ROOMS
 from benchmarks.quality.scores import IGNORED, IN_SCENES, Score
@@ -56,6 +57,7 @@ HELD_OUT = sorted(
 SCENES, CLIPS_PER_SCENE = ("touching", "front", "behind", "leaving", "entering"), 3
 
 DISSOLVED = ("hike", "car-turn", "train", "scooter-gray", "rhino")
+SPLIT = ("cups", "eucalyptus", "florist", "lilies")
 
 
 class Clip(NamedTuple):
@@ -98,15 +100,22 @@ def public_clips(name: str) -> Clips:
 
 
 def photo_clips() -> Clips:
-    """The first labelled frame of each clip in `subjects`."""
-    for name, _, files in public_clips("subjects"):
-        yield Clip(name, partial(scores.score_photo, *files), files)
+    """The labelled frames of each clip in `subjects`."""
+    for name, _, (file, first_label) in public_clips("subjects"):
+        yield Clip(name, partial(scores.score_photos, file, first_label.parent), (file, first_label))
 
 
 def mend_clips() -> Clips:
     """Clips with a fault, and with the marks that correct it."""
     for clip, file in public_files("mends").items():
         yield Clip(clip, partial(score_mend, file, LABELS / "mends" / clip), (file,))
+
+
+def split_clips() -> Clips:
+    """Clips of `mends` with a large missing part."""
+    for clip, file in public_files("mends").items():
+        if clip in SPLIT:
+            yield Clip(clip, partial(score_split, file, LABELS / "mends" / clip), (file,))
 
 
 def moving_clips() -> Clips:
@@ -180,6 +189,7 @@ SETS: dict[str, Callable[[], Clips]] = {
     "subjects": partial(public_clips, "subjects"),
     "photos": photo_clips,
     "mends": mend_clips,
+    "split": split_clips,
     "held": held_clips,
     "every_frame": partial(alpha_clips, "every_frame"),
     "talkers": partial(alpha_clips, "talkers"),
@@ -198,7 +208,7 @@ SETS: dict[str, Callable[[], Clips]] = {
     "davis": partial(davis_clips, scores.score_video, *((name,) for name in HELD_OUT)),
 }
 
-PUBLIC_SETS = ("subjects", "photos", "mends", "everyday")
+PUBLIC_SETS = ("subjects", "photos", "mends", "split", "everyday")
 """The sets that every clone can score."""
 
 HELD_OUT_SETS = ("scenes", "ids", "rooms", "dissolves", "prompted", "davis")

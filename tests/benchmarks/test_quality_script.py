@@ -95,8 +95,10 @@ def quality(clone, monkeypatch, capsys):
     """Runs run.py without networks. Returns its exit status, and its lines about missing data."""
     monkeypatch.setattr(clone.run, "open_segmenter", Mock())
     monkeypatch.setattr(clone.scores, "score_labelled", lambda *_: clone.run.Score(95, 90))
-    monkeypatch.setattr(clone.scores, "score_photo", lambda *_: clone.run.Score(95, 90))
+    monkeypatch.setattr(clone.scores, "score_photos", lambda *_: clone.run.Score(95, 90))
     monkeypatch.setattr(clone.sets, "score_mend", lambda *_: clone.run.Score(95, 90))
+    monkeypatch.setattr(clone.sets, "score_split", lambda *_: clone.run.Score(95, 90))
+    monkeypatch.setattr(clone.sets, "SPLIT", ("marked",))
 
     def run(*words):
         monkeypatch.setattr(sys, "argv", ["run.py", *words])
@@ -204,7 +206,7 @@ def test_shared_clips_need_no_git(quality, tmp_path, monkeypatch):
 def test_missing_sets_are_named_and_fail_only_on_request(clone, quality):
     status, gaps = quality("--store")
     scored = json.loads((clone.folder / "lite.json").read_text()).keys()
-    assert status == 0 and scored == {"subjects", "photos", "mends", "everyday"}
+    assert status == 0 and scored == {"subjects", "photos", "mends", "split", "everyday"}
     assert {gap.partition(": there is no ")[0] for gap in gaps} == clone.run.SETS.keys() - scored
     status, (gap,) = quality("--sets", "subjects,fur")
     assert status == 1 and gap.startswith("fur: ") and "GSANET_SHARED" in gap
@@ -307,3 +309,14 @@ def test_a_mend_holds_if_its_part_is_right_and_the_rest_is_no_worse(clone, tmp_p
     (labels / "marks.json").write_text(json.dumps({"use": "guide", "frame": 1, "marks": marks}))
     clone.mends.score_mend(tmp_path / "square.mp4", labels, Segmenter.from_pretrained())
     assert clone.mends.MENDS["marked"].before.part == 0 and clone.mends.MENDS["marked"].holds == holds
+
+
+def test_two_objects_share_the_part_of_a_split_mask(clone, tmp_path):
+    label = np.zeros((8, 12), np.uint8)
+    label[:4, :4], label[4:, 4:] = 255, clone.mends.MISSING_PART
+    for index in (0, 2):
+        cv2.imwrite(str(tmp_path / f"{index:05d}.png"), label)
+    segmenter = Mock(**{"segment.return_value": [label > 0, label > 0, label == 255]})
+    assert clone.mends.score_split(Path("clip.mp4"), tmp_path, segmenter).mean == pytest.approx(100 / 3)
+    ids = segmenter.segment.call_args.kwargs["masks"][0]
+    assert ((ids > 0) == (label > 0)).all() and (ids[4:, 8:] == 2).all() and np.count_nonzero(ids == 2) == 16
