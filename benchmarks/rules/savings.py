@@ -1,6 +1,6 @@
 """Measures the share of the CPU time that each shortcut of the engine saves in a cut-out as WebM.
 
-    OMP_NUM_THREADS=1 python -m benchmarks.rules.savings talker.mp4 [--frames 96] [--only 'warped maps']
+    OMP_NUM_THREADS=1 python -m benchmarks.rules.savings talker.mp4 [--frames 96] [--quality fast] [--only 'warped maps']
 
 Each clip is cut out once with all shortcuts, and once without each of them. Only the stages that a shortcut affects are
 compared. The other stages do the same work in both runs, so they show how much the machine's speed has changed.
@@ -29,9 +29,10 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("clips", type=Path, nargs="+")
     parser.add_argument("--frames", type=int, default=96)
+    parser.add_argument("--quality", default="balanced")
     parser.add_argument("--only", nargs="+", choices=[rule.name for rule in SHORTCUTS])
     arguments = parser.parse_args()
-    segmenter = Segmenter.from_pretrained(runtime="onnx", device="cpu")
+    segmenter = Segmenter.from_pretrained(quality=arguments.quality, runtime="onnx", device="cpu")
     print("| clip | shortcut | saved time |\n|---|---|---|")
     for clip in arguments.clips:
         profile_stages(segmenter, clip, save=["alpha"], frames=2)  # opens the networks
