@@ -1,6 +1,6 @@
 """Measures the share of the CPU time that each shortcut of the engine saves in a cut-out as WebM.
 
-    OMP_NUM_THREADS=1 python -m benchmarks.rules.savings talker.mp4 [--frames 96] [--quality fast] [--only 'warped maps']
+    OMP_NUM_THREADS=1 python -m benchmarks.rules.savings talker.mp4 [--quality fast] [--only 'warped maps']
 
 Each clip is cut out once with all shortcuts, and once without each of them. Only the stages that a shortcut affects are
 compared. The other stages do the same work in both runs, so they show how much the machine's speed has changed.
