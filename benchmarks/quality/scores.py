@@ -78,23 +78,27 @@ def stream(segmenter: Segmenter, clip: Path | list[np.ndarray]) -> Generator[Fra
         FLASHES.append(sum(1 for _ in find_flashes(masks)))
 
 
+def read_labels(folder: Path) -> dict[int, np.ndarray]:
+    """The labels of a clip, by the index of their frame."""
+    return {int(file.stem): cv2.imread(str(file), cv2.IMREAD_GRAYSCALE) for file in sorted(folder.glob("*.png"))}
+
+
 def labelled_frames(
     clip: Path, labels: Path, segmenter: Segmenter
 ) -> Iterator[tuple[FrameResult, np.ndarray, np.ndarray]]:
     """Result, mask and label of the frames that have a file in the folder *labels*."""
-    files = {int(file.stem): file for file in labels.glob("*.png")}
+    remaining = read_labels(labels)
     with closing(stream(segmenter, clip)) as results:
         for result in results:
-            if file := files.pop(result.index, None):
-                label = cv2.imread(str(file), cv2.IMREAD_GRAYSCALE)
+            if (label := remaining.pop(result.index, None)) is not None:
                 if holder := HOLDERS.get(labels.name):
                     corners = np.rint(np.multiply(holder, label.shape[::-1]) / 100).astype(np.int32)
                     label = np.maximum(label, cv2.fillPoly(np.zeros_like(label), [corners], IGNORED))
                 mask = cv2.resize(result.mask.view(np.uint8), label.shape[::-1], interpolation=cv2.INTER_NEAREST) > 0
                 yield result, mask, label
-            if not files:
+            if not remaining:
                 return
-    raise GsanetError(f"{clip} ends before its labelled frame {min(files)}: delete or replace the clip")
+    raise GsanetError(f"{clip} ends before its labelled frame {min(remaining)}: delete or replace the clip")
 
 
 def score_labelled(clip: Path, labels: Path, segmenter: Segmenter) -> Score:
@@ -106,11 +110,6 @@ def score_labelled(clip: Path, labels: Path, segmenter: Segmenter) -> Score:
     return Score(float(np.mean(scores)), min(scores))
 
 
-def read_labels(folder: Path) -> dict[int, np.ndarray]:
-    """The labels of a clip, by the index of their frame."""
-    return {int(file.stem): cv2.imread(str(file), cv2.IMREAD_GRAYSCALE) for file in sorted(folder.glob("*.png"))}
-
-
 def labelled_j(mask: np.ndarray, label: np.ndarray) -> float:
     """J of a *mask* in the pixels that its *label* does not ignore, in percent."""
     return 100 * region_similarity(mask & (label != IGNORED), label > IGNORED)
@@ -119,8 +118,7 @@ def labelled_j(mask: np.ndarray, label: np.ndarray) -> float:
 def score_photos(clip: Path, folder: Path, segmenter: Segmenter) -> Score:
     """J of the frames with a label in a *folder*. Each is segmented without the others."""
     labels, scores = read_labels(folder), []
-    for frame in open_clip(clip).frames_at(labels):
-        label = labels[frame.index]
+    for frame, label in zip(open_clip(clip).frames_at(labels), labels.values(), strict=True):
         (mask,) = segmenter.segment([resize(frame.image, label.shape)])
         scores.append(labelled_j(mask, label))
     return Score(float(np.mean(scores)), min(scores))

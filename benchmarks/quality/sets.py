@@ -35,8 +35,6 @@ from itertools import cycle, islice, pairwise, product
 from pathlib import Path
 from typing import NamedTuple
 
-import cv2
-
 from benchmarks.quality import objects, scores
 from benchmarks.quality.belongings import find_owners
 from benchmarks.quality.cases import CASES
@@ -128,7 +126,7 @@ def held_clips() -> Clips:
     """Clips whose subjects hold, wear or ride something. The public ones come first, since COCO may be missing."""
     for clip, file in public_files("subjects").items():
         labels = LABELS / "subjects" / clip
-        if any(IGNORED in cv2.imread(str(label), cv2.IMREAD_GRAYSCALE) for label in labels.glob("*.png")):
+        if any(IGNORED in label for label in scores.read_labels(labels).values()):
             yield Clip(clip, partial(scores.score_ignored, file, labels), (file,))
     require(COCO, "instances.json")
     for number, (file, label) in enumerate(find_owners(COCO)):
