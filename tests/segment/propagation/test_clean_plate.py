@@ -40,9 +40,3 @@ def test_the_plate_shows_what_an_earlier_frame_had_behind_the_object():
     never_seen, seen = np.s_[45:85, 42:60], np.s_[45:85, 70:90]
     assert plate.probability[never_seen].all() and not plate.probability[seen].any()
     assert cv2.absdiff(plate.image[seen], WALL[:, 6:][seen]).mean() < 3
-
-
-@pytest.mark.parametrize(("shift", "is_still"), [(0, True), (1, False)])
-def test_a_still_camera_is_told_from_a_moving_one(shift, is_still):
-    keyframe = frame(0, 20)
-    assert CameraTracker(*keyframe).is_still(keyframe.image, frame(shift, 24).image) == is_still

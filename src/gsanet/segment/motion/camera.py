@@ -19,9 +19,6 @@ _SIDE = 384
 
 _CORNERS, _MIN_CORNERS = 80, 8
 
-_NOISE = 3
-"""Difference of gray levels, of 255, up to which a corner has not moved."""
-
 _HALO = np.ones((7, 7), np.uint8)
 """Neighborhood of an object that may have its colors."""
 
@@ -46,17 +43,6 @@ class CameraTracker:
     @cached_property
     def _corners(self) -> NDArray[np.float32] | None:
         return cv2.goodFeaturesToTrack(self._gray, _CORNERS, 0.005, max(self._size) / 24, mask=self._background)
-
-    def is_still(self, keyframe: ImageArray, image: ImageArray) -> bool:
-        """Whether most corners look the same in the *keyframe* and in another *image* (h,w,3) of its size.
-
-        A corner changes with the smallest motion in any direction.
-        """
-        if self._corners is None:
-            return True
-        x, y = (self._corners[:, 0] * np.divide(image.shape[:2], self._size)[::-1]).astype(np.intp).T
-        difference = cv2.cvtColor(cv2.absdiff(keyframe, image), cv2.COLOR_RGB2GRAY)
-        return bool(np.quantile(cv2.blur(difference, (3, 3))[y, x], 0.75) <= _NOISE)
 
     def homography(self, image: ImageArray) -> Homography:
         """From the key frame to an *image* of any size, both in the pixels of that image.

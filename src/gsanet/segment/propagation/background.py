@@ -23,14 +23,12 @@ class MaskedImage(NamedTuple):
         """Image and map with *size* (h,w)."""
         return MaskedImage(resize(self.image, size), resize(self.probability, size))
 
-    def align(self, homography: Homography | None, place: Place) -> "MaskedImage":
+    def align(self, homography: Homography, place: Place) -> "MaskedImage":
         """This frame as a *place* of another one shows it. Beyond its border, the map is 1: no background is known.
 
         Args:
-            homography: from the pixels of this frame to those of the other one. None for a still camera.
+            homography: from the pixels of this frame to those of the other one.
         """
-        if homography is None:
-            return MaskedImage(self.image[place], self.probability[place])
         rows, columns = place
         matrix = np.array([[1, 0, -columns.start], [0, 1, -rows.start], [0, 0, 1]]) @ homography
         size = (columns.stop - columns.start, rows.stop - rows.start)

@@ -85,7 +85,7 @@ class Context:
             to_key = Alignment(np.zeros_like(to_last.flow), crop)
         else:
             to_key = Alignment.of(crop, self.keyframe.image[place])
-        homography = None if self._camera.is_still(self.keyframe.image, image) else self._camera.homography(image)
+        homography = self._camera.homography(image)
         colors = cv2.cvtColor(crop, cv2.COLOR_RGB2YCrCb)
         planes = [
             *cv2.split(crop),
