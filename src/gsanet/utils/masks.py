@@ -59,10 +59,19 @@ def distance_to(mask: NDArray[np.bool_]) -> NDArray[np.float32]:
     return cv2.distanceTransform((~mask).view("uint8"), cv2.DIST_L2, cv2.DIST_MASK_5)
 
 
+def label_components(mask: NDArray[np.bool_], connectivity: int = 8) -> tuple[NDArray[np.int32], NDArray[np.intp]]:
+    """The label of each pixel's connected component in *mask* (h,w), and the area of each label. 0 is the background.
+
+    ``connectedComponentsWithStats`` takes three times as long, because it also computes boxes and centroids.
+    """
+    _, labels = cv2.connectedComponents(mask.view(np.uint8), connectivity=connectivity)
+    return labels, np.bincount(labels.ravel())
+
+
 def large_components(mask: NDArray[np.bool_], min_area: float) -> list[NDArray[np.bool_]]:
     """The connected components of *mask* (h,w) with this area relative to the largest one, or more. Largest first."""
-    _, labels, stats, _ = cv2.connectedComponentsWithStats(mask.view("uint8"))
-    areas = stats[1:, cv2.CC_STAT_AREA]
+    labels, areas = label_components(mask)
+    areas = areas[1:]
     return [labels == index + 1 for index in (-areas).argsort(kind="stable") if areas[index] >= min_area * areas.max()]
 
 

@@ -10,7 +10,7 @@ from gsanet.segment.engine.flicker import FlickerVote
 from gsanet.segment.engine.plan import EnginePlan
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.settings import SETTINGS
-from gsanet.utils.masks import bounding_box, dilated, object_mask
+from gsanet.utils.masks import bounding_box, dilated, label_components, object_mask
 from gsanet.utils.timing import timed
 from gsanet.utils.types import ProbMap
 
@@ -81,16 +81,15 @@ def _clean(probability: ProbMap, threshold: float) -> ProbMap:
     smallest = min(cv2.contourArea(outline) - cv2.arcLength(outline, closed=True) for outline in outlines)
     if len(outlines) == 1 or smallest > max(SETTINGS.max_speck, SETTINGS.max_hole) * np.count_nonzero(mask):
         return probability
-    _, labels, stats, _ = cv2.connectedComponentsWithStats(mask.view(np.uint8), connectivity=8)
-    areas = stats[:, cv2.CC_STAT_AREA]
+    labels, areas = label_components(mask)
     largest = areas[1:].max(initial=0)  # label 0 is the background
     specks = (areas < SETTINGS.max_speck * largest).take(labels) & mask
 
     background = ~mask | specks  # a hole may have specks in it
-    _, labels, stats, _ = cv2.connectedComponentsWithStats(background.view(np.uint8), connectivity=4)
-    left, top, width, height, areas = stats.T
-    is_inside = (left > 0) & (top > 0) & (left + width < mask.shape[1]) & (top + height < mask.shape[0])
-    holes = (is_inside & (areas < SETTINGS.max_hole * largest)).take(labels) & background
+    labels, areas = label_components(background, connectivity=4)
+    is_hole = areas < SETTINGS.max_hole * largest
+    is_hole[labels[[0, -1]]] = is_hole[labels[:, [0, -1]]] = False  # a gap at the border is no hole
+    holes = is_hole.take(labels) & background
 
     changed = (specks & ~holes) | (holes & ~mask)
     if not changed.any():

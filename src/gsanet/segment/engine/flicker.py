@@ -18,7 +18,7 @@ from gsanet.flow.warping import COLOR_DIFFERENCE
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.motion.keyframes import window_length
 from gsanet.segment.settings import SETTINGS
-from gsanet.utils.masks import distance_to, object_mask
+from gsanet.utils.masks import distance_to, label_components, object_mask
 from gsanet.utils.timing import timed
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import Mask
@@ -103,8 +103,8 @@ def _clean(probability: ProbMap, threshold: float, past: Sequence[_Voter], futur
 
 def _small_components(mask: Mask, max_area: float, is_object: bool) -> Iterator[Mask]:
     """The small pieces of a *mask* (h,w). A gap at the border is no hole."""
-    _, labels, stats, _ = cv2.connectedComponentsWithStats(mask.view(np.uint8), connectivity=8 if is_object else 4)
-    areas = stats[1:, cv2.CC_STAT_AREA]
+    labels, areas = label_components(mask, connectivity=8 if is_object else 4)
+    areas = areas[1:]
     for index in np.flatnonzero(areas < min(max_area, areas.max(initial=0))):
         piece = labels == index + 1
         if is_object or not (piece[[0, -1]].any() or piece[:, [0, -1]].any()):
