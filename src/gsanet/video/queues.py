@@ -12,8 +12,8 @@ Queue = Literal["decoded", "found", "results", "rendered"]
 _SHARES: dict[Queue, tuple[float, int]] = {
     "decoded": (0.2, 16),
     "found": (0.35, 4),
-    "results": (0.2, 2),
-    "rendered": (0.25, 2),
+    "results": (0.2, 1),
+    "rendered": (0.25, 1),
 }
 """Share of the budget, and the number of frames above which a queue gains no speed."""
 

@@ -129,7 +129,7 @@ def test_closed_stream_closes_the_second_reader(tiny_runtime, tiny_clip, large):
     assert not open_readers
 
 
-@pytest.mark.parametrize(("height", "expected"), [(720, [11, 4, 2, 2]), (2160, [1, 2, 1, 1]), (4320, [0, 0, 0, 0])])
+@pytest.mark.parametrize(("height", "expected"), [(720, [11, 4, 1, 1]), (2160, [1, 2, 1, 1]), (4320, [0, 0, 0, 0])])
 def test_all_queues_fit_into_one_budget(height, expected):
     clip = SimpleNamespace(width=height * 16 // 9, height=height)
     depths = [queue_depth(queue, clip) for queue in get_args(Queue)]

@@ -214,3 +214,11 @@ def test_an_object_that_enters_far_from_its_place_in_the_key_frame_is_found_at_o
     frames = np.where(truth[:, 0, ..., None], texture(2, (60, 70, 190)), texture(0, (90, 130, 90)))
     masks = segment(frames, Oracle(truth), overlap=0.5)[:, 0]
     assert masks.any((1, 2)).tolist() == [False] + [True] * 8
+
+
+def test_only_key_frames_wait_with_the_confidence_of_their_flow():
+    frames, masks, _ = waving()
+    options = Options(keyframe_interval=4)
+    states = plan_frames(link_frames(open_clip(frames), options), 4)
+    _, *later = follow(states, Oracle(masks), plan_for(options), bundled())
+    assert [frame.info.index for frame in later if frame.link.backward_confidence is not None] == [4, 8]

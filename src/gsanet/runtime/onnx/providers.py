@@ -123,6 +123,8 @@ def new_session(source: str | bytes, name: str, threads: int = 1, device: str = 
     options.add_session_config_entry("session.intra_op.allow_spinning", "0")
     # Memory patterns of each input size, and an arena for each session, take memory and save no time.
     options.enable_mem_pattern = options.enable_cpu_mem_arena = False
+    # A run would keep each buffer for a later tensor of its size. The arena can give it to any tensor at once.
+    options.enable_mem_reuse = False
     try:
         if session_providers(device) == [CPU]:
             _create_shared_arena()

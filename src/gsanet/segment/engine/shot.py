@@ -46,7 +46,7 @@ class Shot:
         cleaner: Cleaner | None = None,
         prepare: Callable[[FrameState], None] = lambda frame: None,
     ) -> None:
-        self._plan = plan
+        self._plan, self._network = plan, network
         self._scheduler, self._choice, self._first_pass, self._prepare = scheduler, choice, first_pass, prepare
         self._frames: deque[FrameState] = deque()
         self._tracked = 0
@@ -81,7 +81,15 @@ class Shot:
             self._scheduler.schedule(frame, self._flow, is_last=is_last)
         if frame.is_keyframe or is_last:
             frame.to_keyframe, self._flow = self._flow, None
+        else:
+            self._release_flow(frame)
         self._prepare(frame)
+
+    def _release_flow(self, frame: FrameState) -> None:
+        """Saves memory while a *frame* waits for its key frame. Only warped maps need the confidence of its link."""
+        frame.to_keyframe = None
+        if self._network and frame.link:
+            frame.link = frame.link._replace(backward_confidence=None)
 
     def _choose(self, newest: FrameState, is_last: bool) -> Iterator[FrameState]:
         """Counts the votes of the *newest* frame. Yields the frames that now have enough votes, with their subjects."""

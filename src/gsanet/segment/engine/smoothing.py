@@ -66,7 +66,7 @@ def smooth_over_time(
                 average = current
             else:
                 past = warp(average, frame.link.backward_flow)
-                average = _blend(current, past, past_weight, frame.link.backward_confidence)
+                average = _blend(current, past, past_weight, frame.link.backward.confidence)
             pending.append(_PendingFrame(frame, current, average))
             # One backward pass over all pending frames finishes half of them: two steps per frame for any lookahead.
             # The first frame of a shot does not wait for the others, because it may be the first mask.

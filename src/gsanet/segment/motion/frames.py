@@ -65,8 +65,8 @@ class FlowLink(NamedTuple):
 
     backward_flow: Flow
     """From the frame to the one before, (h,w,2)."""
-    backward_confidence: ProbMap
-    """For each pixel of the frame, 0 to 1, (h,w)."""
+    backward_confidence: ProbMap | None
+    """For each pixel of the frame, 0 to 1, (h,w). None as soon as no stage needs it."""
     forward_flow: Flow | None = None
     """From the frame before to this one, (h,w,2). Only for smoothing."""
     forward_confidence: ProbMap | None = None
@@ -75,6 +75,7 @@ class FlowLink(NamedTuple):
     @property
     def backward(self) -> AccumulatedFlow:
         """The backward flow with its confidence."""
+        assert self.backward_confidence is not None, "the shot has released the confidence"
         return AccumulatedFlow(self.backward_flow, self.backward_confidence)
 
 
