@@ -5,30 +5,30 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True)
 class EngineSettings:
-    """Times are in seconds."""
+    """Times are in seconds. The tolerance of a run is ``1 - keyframe_overlap``."""
 
     # Subjects and key frames
     lookahead: float = 1.0
     """Time for which a frame with a new thing waits, so that later frames help to choose its subjects.
 
-    One with a loose piece or a hole waits a third as long.
+    A frame with a loose piece or a hole waits a third as long.
     """
     samples: tuple[float, ...] = (2, 4, 8, 16, 32)
-    """Times after it at which single frames are sampled, if the choice is in doubt. ``fast`` takes every other one."""
+    """Times ahead at which single frames are sampled, if the choice is in doubt. ``fast`` takes every other one."""
     nearly_sure: float = 4.0
     """Later frames vote on a thing whose mean logit is less than this below 0."""
     still: float = 0.7
     """Minimum share of a found piece that other frames show unchanged, for a part of the background."""
     disagreement: float = 0.4
-    """Largest error of a warped mask that the tracker confirms, relative to what ``keyframe_overlap`` allows."""
+    """Largest error of a warped mask that the tracker confirms, relative to the tolerance."""
     new_area: float = 0.2
-    """Smallest changed area of the background that needs a key frame, relative to the objects and likewise."""
+    """Smallest changed area of the background that needs a key frame, relative to the objects and the tolerance."""
     uncertain_area: float = 0.8
-    """The same for the area in which the flow has become unreliable, also inside the objects."""
+    """Smallest area of unreliable flow that needs a key frame, relative to the objects and the tolerance."""
     lost_flow: float = 1.2
-    """Share of unreliable flow to the previous frame that makes any frame a candidate for a key frame, likewise."""
+    """Unreliable share of a link that makes its frame a candidate for a key frame, relative to the tolerance."""
     fast_tolerance: float = 2.0
-    """Factor on these four limits and on the next two times with the preset ``fast``."""
+    """Factor on the tolerance, ``longest_distance`` and ``longest_choice`` with the preset ``fast``."""
     longest_distance: float = 2.0
     """Time from one key frame to the next, at most."""
     longest_choice: float = 4.0
@@ -40,16 +40,16 @@ class EngineSettings:
     propagation_scale: float = 0.6
     """Side of the propagation network's input, relative to that of the tracker."""
     fast_propagation_scales: tuple[float, float] = (0.48, 0.75)
-    """The same with the preset ``fast``: for a bulky object, such as a talker, and for one with thin limbs."""
+    """``propagation_scale`` of the preset ``fast``: for a bulky object, such as a talker, and for one with thin limbs."""
     thickness: float = 56
-    """Between these sides, an object is scaled to about this mean thickness in pixels."""
+    """Within ``fast_propagation_scales``, an object is scaled to about this mean thickness in pixels."""
     warps: tuple[int, int] = (10, 3)
     """Largest color error of a cell, of 255, at which a frame gets the warped last map, and such frames in a row.
 
     The second limit is needed because colors do not show the motion of a dark object before a dark wall.
     """
     fast_warps: tuple[int, int] = (40, 2)
-    """These two limits with the preset ``fast``, and for a camera."""
+    """``warps`` of the preset ``fast``, and of a camera."""
     max_doubt: float = 0.32
     """Expected error of the propagation network at which all of a mask is uncertain, relative to its area."""
     similar_area: float = 0.25
@@ -90,7 +90,7 @@ class EngineSettings:
     visible: float = 0.7
     """Minimum predicted visibility of a remembered object. Below it, the object is hidden."""
     returned: float = 0.88
-    """The same of a lost object."""
+    """Minimum predicted visibility at which a lost object has returned."""
     lost: float = 2e-4
     """An object with a smaller part of the frame is lost. The network then searches the full frame."""
     part_width: float = 0.03
@@ -146,7 +146,7 @@ class EngineSettings:
     rim: float = 0.006
     """Width by which two outlines of the same object may differ, relative to the frame."""
     coarse_rim: float = 0.01
-    """The same if one outline is that of a detection or of a stroke."""
+    """Width by which the outline of a detection or of a stroke may be wrong, relative to the frame."""
     changed_part: float = 0.02
     """Minimum area of a changed part that is followed, relative to the largest one."""
     jump: float = 0.1
@@ -154,17 +154,17 @@ class EngineSettings:
 
     # Unsure frames
     unsure: float = 0.92
-    """A frame is worth a look if its predicted IoU is lower, also without the error of its outline."""
+    """Predicted IoU below which a frame gets a warning. ``outline_error`` lowers this limit."""
     outline_error: float = 0.004
-    """Width of that error in a right mask, relative to the side of a square with its area."""
+    """Width of the wrong pixels along the outline of a right mask, relative to the side of a square with its area."""
     undecided_width: float = 0.1
-    """Minimum width of an undecided part that lowers the predicted IoU, relative to the same side."""
+    """Minimum width of an undecided part that lowers the predicted IoU, relative to the root of the mask's area."""
 
     # Cleaning
     max_speck: float = 0.005
     """Maximum area of a speck, relative to the largest component of the mask. An ear behind a hand is larger."""
     max_hole: float = 0.002
-    """Maximum area of a hole that is filled, likewise."""
+    """Maximum area of a hole that is filled, relative to the largest component of the mask."""
 
 
 SETTINGS = EngineSettings()

@@ -119,8 +119,8 @@ class Propagator:
 
     def correct(self, probability: ProbMap) -> ProbMap:
         """Mixes the map of another network into the last one, and returns it. Where both are sure, the other wins."""
-        image, own = self._last
-        mixed = cv2.addWeighted(own, 0.3, resize(probability, own.shape[:2]), 0.7, 0)
+        image, propagated = self._last
+        mixed = cv2.addWeighted(propagated, 0.3, resize(probability, propagated.shape[:2]), 0.7, 0)
         self._source = self._last = MaskedImage(image, mixed)
         self._warps_left = 0  # only the network can tell whether the doubt remains
         return self._last.probability
@@ -167,7 +167,7 @@ class Propagator:
         """The crop around the object of a map. It lies on a fixed grid, so still pixels keep their features."""
         if (box := bounding_box(object_mask(probability), round(_MARGIN * self._side))) is None:
             return None
-        rows, columns = (slice(own.start - own.start % MULTIPLE, own.stop + -own.stop % MULTIPLE) for own in box)
+        rows, columns = (slice(span.start - span.start % MULTIPLE, span.stop + -span.stop % MULTIPLE) for span in box)
         return rows, columns
 
     def _encode(self, frame: MaskedImage) -> tuple[Place, list[Features]]:
