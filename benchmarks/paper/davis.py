@@ -1,6 +1,6 @@
 """Scores the bundled weights on DAVIS-2016 val with the commands of users. `make results` calls this.
 
-    python -m benchmarks.paper.davis DATA/DAVIS_test [--rows best mask]
+    python -m benchmarks.paper.davis DATA/DAVIS_test [--rows best mask] [--store benchmarks/paper/davis.csv]
 
 The row `mask` follows the true mask of the first frame. The others get no prompt.
 """
@@ -12,6 +12,7 @@ import tempfile
 from pathlib import Path
 
 from benchmarks.paper.command import run_gsanet
+from benchmarks.paper.sequence_scores import METRICS, score_cells, store_sequences
 from gsanet.data.layout import sequences
 from gsanet.evaluation import evaluate
 
@@ -23,13 +24,17 @@ ROWS = {
     "mask": "`balanced` with the true first mask",
     "plain": "`plain`: GSA-Net alone, as in papers",
 }
-METRICS = ("J&F", "J", "F")
+
+
+def model_and_quality(row: str) -> tuple[str, str]:
+    """The model of a *row*, and its preset or ``mask``."""
+    return ("free", "balanced") if row == "free" else ("lite", row)
 
 
 def write_masks(row: str, data: Path, out: Path) -> None:
     """Segments each sequence of *data* into a folder of *out*."""
     if row != "mask":
-        model, quality = ("free", "balanced") if row == "free" else ("lite", row)
+        model, quality = model_and_quality(row)
         run_gsanet("score", model, "--data", data, "--quality", quality, "-o", out)
         return
     for sequence in sequences(data, need_gt=True):
@@ -43,6 +48,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("data", type=Path, help="a folder that `gsanet prepare davis16` wrote")
     parser.add_argument("--rows", nargs="+", choices=ROWS, default=list(ROWS))
+    parser.add_argument("--store", type=Path, metavar="CSV", help="gets the scores of each sequence")
     arguments = parser.parse_args()
     if not arguments.data.is_dir():
         parser.error(f"there is no folder {arguments.data}: `gsanet prepare davis16` writes it")
@@ -50,8 +56,10 @@ def main() -> None:
     for row in arguments.rows:
         with tempfile.TemporaryDirectory() as out:
             write_masks(row, arguments.data, Path(out))
-            scores = evaluate(out, arguments.data, protocol_name="davis16").result.overall
-        print(f"| {ROWS[row]} |", *(f"{100 * scores[metric]:.1f} |" for metric in METRICS), flush=True)
+            result = evaluate(out, arguments.data, protocol_name="davis16").result
+        print(f"| {ROWS[row]} | {score_cells(result)} |", flush=True)
+        if arguments.store:
+            store_sequences(arguments.store, *model_and_quality(row), result)
 
 
 if __name__ == "__main__":

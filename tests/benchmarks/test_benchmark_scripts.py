@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import csv
 import io
 import json
 import runpy
@@ -16,9 +17,10 @@ import pytest
 import torch
 
 from gsanet.model import GSANet
+from gsanet.runtime.interface import NetworkInput
 from gsanet.training.config import load_config
 from gsanet.video.images.io import write_mask, write_rgb
-from gsanet.weights.checkpoint import load_saliency
+from gsanet.weights.checkpoint import load_model, load_saliency
 from gsanet.weights.transfer import init_from_checkpoint
 from worlds import make_world
 
@@ -151,17 +153,49 @@ def test_folds(tmp_path):
     assert any("too few" in line for line in lines), lines
 
 
-@pytest.mark.usefixtures("_no_new_process")
-def test_davis(tmp_path):
-    """The label is a corner of a still image. Only the row with the first mask can know that."""
+@pytest.fixture
+def still_corner(tmp_path):
+    """A dataset whose label is a corner of a still image."""
     image, corner = np.random.default_rng(0).integers(0, 256, (64, 96, 3), np.uint8), np.zeros((64, 96), bool)
     corner[:30, :30] = True
     for folder, write, content in (("RGB", write_rgb, image), ("GT", write_mask, corner)):
         (tmp_path / "still" / folder).mkdir(parents=True)
         for index in range(3):
             write(tmp_path / "still" / folder / f"{index:05d}.png", content)
-    automatic, prompted = table(run("paper.davis", tmp_path, "--rows", "balanced", "mask"))
+    return tmp_path
+
+
+@pytest.mark.usefixtures("_no_new_process")
+def test_davis(still_corner):
+    """Only the row with the first mask can know the label."""
+    automatic, prompted = table(run("paper.davis", still_corner, "--rows", "balanced", "mask"))
     assert float(automatic[2]) < 50 and float(prompted[2]) > 90
+
+
+@pytest.mark.usefixtures("_no_new_process")
+def test_stored_scores_replace_only_their_own_row(still_corner):
+    file = still_corner / "scores.csv"
+    file.write_text("model,row,sequence,J&F,J,F\nlite,mask,old,1,1,1\nother,mask,old,2,2,2\n")
+    (printed,) = table(run("paper.davis", still_corner, "--rows", "mask", "--store", file))
+    new, kept = csv.DictReader(file.read_text().splitlines())
+    assert new["sequence"] == "still" and float(new["J"]) == pytest.approx(float(printed[2]), abs=0.06)
+    assert (kept["model"], kept["J"]) == ("other", "2")
+
+
+def test_slots(still_corner, tiny_weights):
+    first, *_, last = table(run("paper.slots", still_corner, "--model", tiny_weights))
+    assert first[0] == f"iterations={load_model(tiny_weights).config.iterations}"
+    assert last[:4] == ["own reference", *first[1:4]], "all frames of a still image are the same reference"
+
+
+def test_each_variant_changes_the_slots(tiny_weights):
+    variants = runpy.run_path(str(SCRIPTS / "paper/slots.py"))["variants"]
+    images = np.random.default_rng(0).integers(0, 256, (2, 2, 128, 128, 3), np.uint8)
+    frame, other = NetworkInput(*images[0]), NetworkInput(*images[1] // 8)
+    runtimes = [runtime for _, runtime in variants(load_model(tiny_weights))]
+    maps = [runtime([frame], runtime.encode_references([other]), slots=True)[0].slots for runtime in runtimes]
+    assert len({slots["coarse_fg_rgb"].tobytes() for slots in maps}) == 1, "all have the same weights"
+    assert len({slots["fine_fg_rgb"].tobytes() for slots in maps}) == len(runtimes) > 2
 
 
 def test_stage_1_weights_fit_the_recipe():
