@@ -40,7 +40,7 @@ class EngineSettings:
     propagation_scale: float = 0.6
     """Side of the propagation network's input, relative to that of the tracker."""
     fast_propagation_scales: tuple[float, float] = (0.48, 0.75)
-    """``propagation_scale`` of the preset ``fast``: for a bulky object, such as a talker, and for one with thin limbs."""
+    """``propagation_scale`` of the preset ``fast``: for a bulky object, and for one with thin limbs."""
     thickness: float = 56
     """Within ``fast_propagation_scales``, an object is scaled to about this mean thickness in pixels."""
     warps: tuple[int, int] = (10, 3)
