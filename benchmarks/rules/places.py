@@ -141,6 +141,7 @@ SHORTCUTS = {
     Rule("reused crops", "networks.tracker:FrameFeatures.crop", "self._cached_crop(", "None"): ("refine",),
     Rule("located by flow", f"{_FOLLOWER}._predict_keyframe", "_follows_flow(", "False"): ("refine",),
     Rule("warped maps", "propagation.propagator:Propagator.step", "self._warps_left and", "False"): ("propagate",),
+    Rule("reused link", "propagation.propagator:_align", "link is None", "True"): ("propagate",),
     Rule("outline test", "engine.cleaning:_clean", "len(outlines) == 1 or", "False"): ("smooth",),
     Rule("coarse edges", "matting.alpha:estimate_alpha", "max(scale, min(", "scale"): ("write",),
     Rule("kept tiles", "matting.alpha:estimate_alpha", "tiles and", "False"): ("write",),

@@ -236,7 +236,7 @@ def find_shots(clip: Clip, flow_size: int) -> Iterator[range]:
 
 
 def _coarse_flow(frame: FrameNeighbors) -> Flow | None:
-    """Flow to the frame before, if there is one. It is exact enough for cuts, key frames and the flicker vote."""
+    """Flow to the frame before, if there is one. It is exact enough for cuts, key frames and propagation."""
     if frame.previous is None:
         return None
     return np.negative(_LINK_FLOW(frame, FlowKey("backward", _LINK_FLOW.first_method)))

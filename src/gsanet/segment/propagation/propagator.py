@@ -6,9 +6,10 @@ from copy import copy
 import cv2
 import numpy as np
 
+from gsanet.flow.resize import resize_flow
 from gsanet.flow.warping import warp
 from gsanet.runtime.onnx.graph import Features
-from gsanet.segment.motion.frames import FrameState
+from gsanet.segment.motion.frames import FlowLink, FrameState
 from gsanet.segment.propagation.background import MaskedImage, update_plate
 from gsanet.segment.propagation.inputs import Alignment, Context
 from gsanet.segment.propagation.memory import STRIDE, KeyframeMemory, remember
@@ -31,6 +32,9 @@ _MAX_ZOOM = 1.4
 
 _ZOOM_STEP = 1.2
 """The scale of the frames changes when the object has grown or shrunk by this factor. Each change blurs the state."""
+
+_MAX_LINK_ZOOM = 1.5
+"""The flow of a link serves frames that are larger by this factor at most. A small object needs a finer one."""
 
 
 class Propagator:
@@ -79,12 +83,12 @@ class Propagator:
     @timed("propagate")
     def step(self, frame: FrameState) -> ProbMap:
         """Map (h,w) of the next frame. If the flow explains this frame up to noise, the last map is warped."""
-        source = self._source
+        source, link = self._source, frame.link if self._source is self._last else None
         image = frame.resized((source.image.shape[0], source.image.shape[1]))
         probability = np.zeros_like(source.probability)
         self._last = MaskedImage(image, probability)
         if place := self._place(np.maximum(source.probability, self._context.keyframe.probability)):
-            aligned = Alignment.of(image[place], source.image[place])
+            aligned = _align(image, source.image, place, link)
             probability[place] = expected = warp(source.probability[place], aligned.flow)
             if self._warps_left and _warp_error(image[place], aligned.image, expected) <= self._noise:
                 self._warps_left -= 1
@@ -174,6 +178,14 @@ class Propagator:
         """The crop around the object of a key frame, and its features."""
         place = self._place(frame.probability) or self._place(self._last.probability) or np.s_[0:32, 0:32]
         return place, self._network.encode(frame.image[place])
+
+
+def _align(image: ImageArray, other: ImageArray, place: Place, link: FlowLink | None) -> Alignment:
+    """Aligns a *place* of an *other* frame with an *image* (h,w,3). The *link* between them may have the flow."""
+    if link is None or len(image) > _MAX_LINK_ZOOM * len(link.backward_flow):
+        return Alignment.of(image[place], other[place])
+    flow = resize_flow(link.backward_flow, (image.shape[0], image.shape[1]))[place]
+    return Alignment(flow, warp(other[place], flow))
 
 
 def _warp_error(image: ImageArray, warped: ImageArray, probability: ProbMap) -> int:
