@@ -17,7 +17,7 @@ import onnxruntime
 
 from gsanet.utils.files import atomic_write
 
-CACHE_BYTES = 12 * 10**9
+CACHE_BYTES = 16 * 10**9
 """Room for one run of all sets. Each trial with other weights adds some GB."""
 
 _SHA1 = "[0-9a-f]" * 40

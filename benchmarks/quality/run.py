@@ -3,7 +3,7 @@
     python -m benchmarks.quality.run [--sets subjects,moving] [--set online=true] [--model free] [--store]
 
 sets.py describes the sets. The outputs of the large networks stay in `runs/quality`, so a second run computes
-only what has changed. Before each set, that folder is cut to 12 GB.
+only what has changed. Before each set, that folder is cut to 16 GB.
 
 Missing clips of the public sets are downloaded. The last lines name all sets and clips without data.
 The exit status is 1 if one of them was requested with --sets or --clips, or belongs to a public set.
