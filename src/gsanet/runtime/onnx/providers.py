@@ -123,11 +123,11 @@ def new_session(source: str | bytes, name: str, threads: int = 1, device: str = 
     options.add_session_config_entry("session.intra_op.allow_spinning", "0")
     # Memory patterns of each input size, and an arena for each session, take memory and save no time.
     options.enable_mem_pattern = options.enable_cpu_mem_arena = False
-    # A run would keep each buffer for a later tensor of its size. The arena can give it to any tensor at once.
-    options.enable_mem_reuse = False
     try:
         if session_providers(device) == [CPU]:
             _create_shared_arena()
+            # A run would keep each buffer for a later tensor of its size. The arena can give it to any tensor at once.
+            options.enable_mem_reuse = False
             options.add_session_config_entry("session.use_env_allocators", "1")
             options.add_session_config_entry("session.use_device_allocator_for_initializers", "1")
             session = onnxruntime.InferenceSession(source, options, providers=[CPU])
