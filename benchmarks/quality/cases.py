@@ -64,7 +64,9 @@ CASES = {
     "one-cat": Case("118_two_cats/clip", 0, [(68, 40, 80, 80)], [(0, 0, 45, 100)], object="largest"),
     "stranger": Case("127_mask_takes_stranger/cuts", 11, [], [EVERYWHERE], masks=("00000.png",)),
     "grass": Case("132_scrap_flashes/kitten", 23, [(40, 50, 60, 70)], [(0, 0, 18, 100)]),
-    "shelf": Case("132_scrap_flashes/robot", 22, [(43, 27, 50, 38)], [(0, 0, 30, 100), (52, 61, 100, 100)]),
+    "shelf": Case(
+        "132_scrap_flashes/robot", 22, [(43, 27, 50, 38)], [(0, 0, 30, 100), (58, 52, 100, 100), (52, 61, 58, 100)]
+    ),
     "newcomer-early": Case("135_newcomer_late/guest", 104, [(10.5, 66, 13, 86)], [], object="people"),
     "newcomer": Case("135_newcomer_late/guest", 120, [(18, 64, 21, 75)], [], object="people"),
     "fade": Case("141_fade_from_black/fade", 3, [(55, 25, 66, 55)], [(0, 0, 45, 68), (75, 0, 100, 72)]),
