@@ -12,12 +12,10 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
 
-import numpy as np
-
 from benchmarks.paper.sequence_scores import METRICS, score_cells, store_sequences
 from gsanet import Segmenter
 from gsanet.evaluation.benchmark import benchmark
-from gsanet.evaluation.compare import bootstrap
+from gsanet.evaluation.compare import compare
 from gsanet.model import GSANet
 from gsanet.runtime.interface import NetworkInput, Reference
 from gsanet.runtime.torch_runtime import TorchRuntime
@@ -48,12 +46,12 @@ def print_table(name: str, data: Path, store: Path | None) -> None:
     with find_weights(name) as file:
         model = load_model(file)
     print(f"| variant | {' | '.join(METRICS)} | difference of J&F |\n|---|---|---|---|---|", flush=True)
-    scores = []
+    first = None
     for row, runtime in variants(model):
         with tempfile.TemporaryDirectory() as out:
             result = benchmark(Segmenter(runtime, quality="plain"), data, out).result
-        scores.append(100 * np.array([sequence.summary["J&F"] for sequence in result.sequences]))
-        difference = f"{bootstrap(scores[-1] - scores[0]):+.2f}" if len(scores) > 1 else ""
+        first = first or result
+        difference = "" if result is first else f"{compare(first, result).difference:+.2%}"
         print(f"| {row} | {score_cells(result)} | {difference} |", flush=True)
         if store:
             store_sequences(store, name, row, result)
