@@ -44,13 +44,15 @@ class Motion:
     scale: tuple[float, float] = (1, 1)
     shear: float = 0
     """Shift along x for each pixel along y."""
+    parallax: float = 0
+    """Change of the shear per frame. The near ground passes a traveling camera faster than the horizon."""
     parent: "Motion | None" = None
 
     def pose(self, time: float) -> Vector:
         """Matrix (3,3) from the sprite to the frame."""
         x, y, turn, zoom = self.sway(time) if self.sway else np.zeros(4)
         cos, sin = np.cos(self.angle + turn), np.sin(self.angle + turn)
-        shape = np.array([[self.scale[0], self.shear], [0, self.scale[1]]])
+        shape = np.array([[self.scale[0], self.shear + time * self.parallax], [0, self.scale[1]]])
         linear = (1 + zoom) * np.array([[cos, -sin], [sin, cos]]) @ shape
         shift = self.position + time * self.velocity + (x, y) - linear @ self.pivot
         own = np.vstack([np.column_stack([linear, shift]), [0, 0, 1]])

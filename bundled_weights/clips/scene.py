@@ -10,10 +10,11 @@ import numpy as np
 from numpy.random import Generator
 
 from bundled_weights.clips.camera import Recorder
+from bundled_weights.clips.cutouts import PLAIN, cut_out
 from bundled_weights.clips.layers import Clip, Layer, Size, Sprite
 from bundled_weights.clips.limbs import render_arm, split_limbs
 from bundled_weights.clips.motion import Bend, Motion, Vector, Wave, transform
-from bundled_weights.labels.photographs import UNLABELLED, Instance, Photograph
+from bundled_weights.labels.photographs import UNLABELLED, Instance, Photograph, with_belongings
 from gsanet.data.mask_errors import random_ellipse, random_pixel
 from gsanet.utils.masks import distance_to
 from gsanet.utils.types import ProbMap
@@ -64,6 +65,15 @@ class Scene:
             )
         self.things |= things
         return Photograph(photograph.rgb, table[photograph.ids], things), offset
+
+    def cut_out(
+        self, photograph: Photograph, id: int, side: float, prominent: float, edge: str = PLAIN
+    ) -> tuple[Sprite, int]:
+        """A cut-out whose things have new IDs, and the new ID of the thing *id*."""
+        members = with_belongings(photograph.things, [id])
+        things = {member: photograph.things[member]._replace(is_exact=True) for member in members}
+        photograph, offset = self.register(photograph._replace(things=things), prominent)
+        return cut_out(self.rng, photograph, id + offset, side, edge), id + offset
 
     def set_backdrop(self, sprite: Sprite, scale: float, middle: Vector) -> tuple[Sprite, Motion]:
         """Enlarges a *sprite* by *scale*, or until it covers the frame. The frame shows its point *middle*."""

@@ -9,7 +9,7 @@ import numpy as np
 from numpy.random import Generator
 
 from bundled_weights.clips import backdrops
-from bundled_weights.clips.cutouts import NATURAL, PLAIN, as_drawing, cut_out, mirrored, with_prop
+from bundled_weights.clips.cutouts import NATURAL, PLAIN, as_drawing, mirrored, with_prop
 from bundled_weights.clips.layers import Clip, Frame, Layer, Size, Sprite
 from bundled_weights.clips.lettering import render_lettering
 from bundled_weights.clips.library import Library, pick
@@ -115,7 +115,7 @@ class _Shot:
         backdrop = self._add_backdrop(photograph.rgb[photograph.ids == id].mean(0))
         if edge != NATURAL:
             photograph, id = self._vary(photograph, id)
-        sprite, id = self._cut_out(photograph, id, self._side, 1, edge)
+        sprite, id = scene.cut_out(photograph, id, self._side, 1, edge)
         position = scene.extent * rng.uniform(0.35, 0.65, 2)
         position[1] = max(position[1], 0.45 * sprite.extent[1])
         if self._style.floor:
@@ -145,7 +145,7 @@ class _Shot:
         backdrop = self._add_backdrop(photograph.rgb[photograph.ids == id].mean(0))
         velocity = np.array([rng.choice([-1, 1]) * rng.uniform(3, 26), rng.normal(0, 2)])
         scene.layers[0] = replace(scene.layers[0], motion=replace(scene.layers[0].motion, velocity=velocity))
-        sprite, id = self._cut_out(photograph, id, self._side, 1)
+        sprite, id = scene.cut_out(photograph, id, self._side, 1)
         position = scene.extent * rng.uniform(0.4, 0.6, 2)
         subject = scene.add_figure(sprite, id, position, speed, arms=min(3, rng.poisson(self._style.arms)))
         self._add_obstacles(subject, backdrop, 0.5)
@@ -207,15 +207,6 @@ class _Shot:
                 break
         return photograph, id
 
-    def _cut_out(
-        self, photograph: Photograph, id: int, side: float, prominent: float, edge: str = PLAIN
-    ) -> tuple[Sprite, int]:
-        """A cut-out whose things have new IDs, and the new ID of the thing *id*."""
-        members = with_belongings(photograph.things, [id])
-        things = {member: photograph.things[member]._replace(is_exact=True) for member in members}
-        photograph, offset = self._scene.register(photograph._replace(things=things), prominent)
-        return cut_out(self._rng, photograph, id + offset, side, edge), id + offset
-
     def _add_backdrop(self, subject_color: Vector) -> ImageArray:
         """A plain backdrop, a document, a room or another photograph. It may pass by, as if the camera panned."""
         rng, scene, kind = self._rng, self._scene, self._rng.random()
@@ -241,12 +232,12 @@ class _Shot:
 
     def _give_thing(self, holder: Figure) -> None:
         """A person or an animal holds a cut-out."""
-        rng, things = self._rng, self._scene.things
+        rng, scene, things = self._rng, self._scene, self._scene.things
         if things[holder.id].kind in OWNER_KINDS:
             side = holder.side * rng.uniform(0.12, 0.4)
-            sprite, id = self._cut_out(*self._library.subject(rng, Kind.OTHER), side, things[holder.id].prominent)
+            sprite, id = scene.cut_out(*self._library.subject(rng, Kind.OTHER), side, things[holder.id].prominent)
             things[id] = things[id]._replace(owner=holder.id)
-            self._scene.attach(sprite, holder, self._speed)
+            scene.attach(sprite, holder, self._speed)
 
     def _add_neighbors(self, subject: Figure) -> None:
         """A second subject, bystanders, and a thing that rests beside the subject."""
@@ -258,14 +249,14 @@ class _Shot:
         if self._chance(0.3):
             kind = scene.things[subject.id].kind
             other = library.subject(rng, Kind(kind) if kind in tuple(Kind) else None)
-            sprite, id = self._cut_out(*other, subject.side * rng.uniform(0.7, 1.1), 1)
+            sprite, id = scene.cut_out(*other, subject.side * rng.uniform(0.7, 1.1), 1)
             speed = self._speed * self._chance(0.7)
             scene.add_figure(sprite, id, beside(rng.uniform(0.3, 0.7)), speed, in_front=self._chance(0.3))
         if self._chance(0.35):
-            sprite, id = self._cut_out(*library.subject(rng, Kind.OTHER), subject.side * rng.uniform(0.2, 0.6), 0)
+            sprite, id = scene.cut_out(*library.subject(rng, Kind.OTHER), subject.side * rng.uniform(0.2, 0.6), 0)
             scene.add_resting(sprite, id, beside(rng.uniform(0.2, 0.6)), 0, in_front=False)
         for _ in range(rng.integers(1, 4) if self._chance(0.2) else 0):
-            sprite, id = self._cut_out(*library.subject(rng, Kind.PERSON), subject.side * rng.uniform(0.25, 0.55), 0)
+            sprite, id = scene.cut_out(*library.subject(rng, Kind.PERSON), subject.side * rng.uniform(0.25, 0.55), 0)
             scene.add_figure(sprite, id, rng.random(2) * scene.extent, rng.uniform(0, 0.3), in_front=False)
 
     def _add_obstacles(self, subject: Figure, texture: ImageArray, probability: float) -> None:
@@ -276,7 +267,7 @@ class _Shot:
             motion = Motion(np.zeros(2), np.zeros(2), velocity=velocity)
             scene.layers.append(Layer(backdrops.posts(rng, scene.size, texture), motion, fills_frame=True))
         if self._style.has_passers and self._chance(probability):
-            sprite, _ = self._cut_out(*self._library.subject(rng, Kind.PERSON), subject.side * rng.uniform(0.6, 1.2), 0)
+            sprite, _ = scene.cut_out(*self._library.subject(rng, Kind.PERSON), subject.side * rng.uniform(0.6, 1.2), 0)
             velocity = np.array([rng.choice([-1, 1]) * subject.side * rng.uniform(0.02, 0.08), 0])
             motion = Motion(sprite.extent / 2, subject.center - rng.uniform(3, 14) * velocity, velocity=velocity)
             layer = Layer(sprite, motion, Bend(rng, subject.side / 30, 0.4))
