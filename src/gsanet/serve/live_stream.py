@@ -115,11 +115,12 @@ def _mux(frames: Iterable[LiveImage], fps: Fraction) -> Iterator[bytes]:
         stream = container.add_stream("rawvideo", fps, pix_fmt="bgra", time_base=_TIME_BASE)
         assert isinstance(stream, av.VideoStream)
         for pts, image in _timestamps(frames, fps):
+            height, width = image.shape[:2]
             if pts == 0:
-                stream.height, stream.width = image.shape[:2]
+                stream.codec_context.height, stream.codec_context.width = height, width
             # The pixels go straight into the packet. An encoder would only copy them.
-            packet = av.Packet(stream.height * stream.width * 4)
-            bgra = np.frombuffer(memoryview(packet), np.uint8).reshape(*image.shape[:2], 4)
+            packet = av.Packet(height * width * 4)
+            bgra = np.frombuffer(memoryview(packet), np.uint8).reshape(height, width, 4)
             cv2.cvtColor(image, cv2.COLOR_RGBA2BGRA if image.shape[2] == 4 else cv2.COLOR_RGB2BGRA, bgra)
             packet.stream, packet.time_base, packet.is_keyframe = stream, _TIME_BASE, True
             packet.pts = packet.dts = pts
