@@ -39,7 +39,9 @@ def flashing(
         video = container.add_stream(video_codec, rate=FPS)
         video.width, video.height, video.pix_fmt = 32, 32, "yuv420p"
         sound = container.add_stream(codec, rate=rate)
-        sound.codec_context.layout, sound.codec_context.bit_rate = layout, 128_000
+        # The MP3 encoder of PyAV 19.2 holds back 50 frames. At 128 kbit/s, they overflow FFmpeg's buffer at the end.
+        bit_rate = 64_000 if codec == "libmp3lame" else 128_000
+        sound.codec_context.layout, sound.codec_context.bit_rate = layout, bit_rate
         packets = []
         for i in range(round(seconds * FPS)):
             time = video_from + i / FPS
