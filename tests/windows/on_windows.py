@@ -70,14 +70,14 @@ def test_the_temporary_file_of_a_running_process_stays():
     assert file.exists()
 
 
-def test_ctrl_c_leaves_nothing():
+def test_ctrl_c_leaves_only_the_journal_from_which_the_run_continues():
     """Wine has no console here that could send it, so the process raises the signal itself."""
     program = """
 import pathlib, signal, threading, time
 from gsanet.cli.main import main
 
 def interrupt():
-    while not any(pathlib.Path().glob(".*.part")):
+    while not pathlib.Path(".a.webm.resume").exists():
         time.sleep(0.1)
     signal.raise_signal(signal.SIGINT)
 
@@ -86,7 +86,9 @@ threading.Thread(target=interrupt, daemon=True).start()
 main()
 """
     process = subprocess.run([sys.executable, "-c", program, "segment", sample_clip(), "-o", "a.webm", *QUICK])
-    assert process.returncode == 130 and not any(Path().iterdir())
+    assert process.returncode == 130 and os.listdir() == [".a.webm.resume"]
+    segment(sample_clip(), "-o", "a.webm", "--resume")
+    assert os.listdir() == ["a.webm"] and open_clip("a.webm").length == open_clip(sample_clip()).length
 
 
 def test_the_server_runs_without_a_console():
