@@ -54,6 +54,14 @@ def test_zip_becomes_sequences(gsanet, archive, tmp_path):
     assert report["parts"][1]["outcome"]["empty"] == ["goat/00000", "goat/00002"]
 
 
+def test_a_folder_without_frames_is_not_called_ready(gsanet, archive, tmp_path):
+    with zipfile.ZipFile(archive) as whole, zipfile.ZipFile(tmp_path / "val.zip", "w") as val:
+        for name in (name for name in whole.namelist() if "/bear/" not in name):
+            val.writestr(name, whole.read(name))
+    code, out, _ = gsanet("prepare", "davis16", tmp_path / "val.zip", "-o", tmp_path / "data")
+    assert code == 0 and f"ready: {tmp_path / 'data' / 'DAVIS_test'}" in out.splitlines()
+
+
 def test_dry_run_writes_nothing_and_a_second_run_keeps_files(gsanet, archive, tmp_path):
     command = ("prepare", "davis16", archive, "-o", tmp_path / "data")
     code, out, _ = gsanet(*command, "--dry-run")

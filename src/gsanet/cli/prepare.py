@@ -91,7 +91,7 @@ def _print(report: Report) -> None:
     if report.dry_run:
         typer.echo("dry run: nothing was written")
         return
-    typer.echo(f"\nready: {', '.join(str(report.root / part.folder) for part in report.parts)}")
+    typer.echo(f"\nready: {', '.join(str(report.root / part.folder) for part in report.parts if part.frames)}")
     for part in report.parts:
         if part.protocol and part.masks:
             folder = quote_argument(str(report.root / part.folder))
