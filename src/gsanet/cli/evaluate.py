@@ -215,8 +215,8 @@ def score(
 ) -> None:
     """Segment a dataset with a model, and evaluate its masks and speed.
 
-    The same as `gsanet segment` and then `gsanet evaluate`, with frames per second. Models other than lite have
-    `--quality plain` by default.
+    The same as `gsanet segment` and then `gsanet evaluate`, with frames per second. Models other than lite and free
+    have `--quality plain` by default.
 
     Args:
         data: The dataset: <sequence>/RGB and <sequence>/GT, RGB/ and GT/ with names sequence_00000, or a DAVIS folder
