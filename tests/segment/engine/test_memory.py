@@ -27,17 +27,24 @@ def test_number_of_frames_in_memory(batch):
 
 
 @pytest.mark.process
-def test_a_quiet_clip_holds_one_interval_with_the_default_preset():
+def test_a_quiet_clip_holds_one_interval_with_the_default_preset(monkeypatch):
+    """The intervals skip their queue, because the speed of its two threads decides how many frames wait there."""
+
+    def without_thread(intervals, depth):
+        assert depth == 0, "the thread computes only one interval ahead"
+        yield from intervals
+
     class Quiet(Counting):
         def frames_at(self, indices):
             for frame in super().frames_at(indices):
                 frame.image[:] = 100 + 4 * (frame.index % 2)  # no duplicates
                 yield frame
 
+    monkeypatch.setattr("gsanet.segment.engine.tracking_pipeline.prefetch", without_thread)
     clip = Quiet(140)
     assert sum(1 for _ in Segmenter(EmptyRuntime()).stream(clip)) == 140
-    # The longest interval has 32 frames. The queues before it hold 20.
-    assert clip.max_alive <= 32 + 20
+    # The longest interval has 32 frames. The decoder's queue and the other stages hold 8.
+    assert clip.max_alive <= 32 + 8
 
 
 @pytest.mark.slow  # quicker: test_number_of_frames_in_memory
