@@ -86,9 +86,10 @@ threading.Thread(target=interrupt, daemon=True).start()
 main()
 """
     process = subprocess.run([sys.executable, "-c", program, "segment", sample_clip(), "-o", "a.webm", *QUICK])
-    assert process.returncode == 130 and os.listdir() == [".a.webm.resume"]
+    assert process.returncode == 130 and [*Path().iterdir()] == [Path(".a.webm.resume")]
     segment(sample_clip(), "-o", "a.webm", "--resume")
-    assert os.listdir() == ["a.webm"] and open_clip("a.webm").length == open_clip(sample_clip()).length
+    assert [*Path().iterdir()] == [Path("a.webm")]
+    assert open_clip("a.webm").length == open_clip(sample_clip()).length
 
 
 def test_the_server_runs_without_a_console():
