@@ -130,11 +130,13 @@ def template(tiny_frames, short_clip, tiny_weights, tmp_path_factory):
     shutil.copytree(folder / "DATA/DAVIS_test", folder / "GT")
     shutil.copy(folder / "frames/00000.png", folder / "beach.jpg")
     shutil.copy(folder / "frames/00000.png", folder / "title.png")
-    for subfolder in ("clips", "runs/a", "runs/b", "runs/images", "runs/mine", "experiments"):
+    for subfolder in ("clips", "runs/a", "runs/b", "runs/images", "runs/mine", "experiments", "benchmarks/paper"):
         (folder / subfolder).mkdir(parents=True)
+    for recipe in ROOT.glob("benchmarks/paper/*.toml"):
+        shutil.copy(recipe, folder / "benchmarks/paper")
     for clip in ("holiday.mp4", "shot.mp4", "clip.mp4", "clips/a.mp4"):
         shutil.copy(short_clip, folder / clip)
-    for weights in ("my", "model", "runs/a/last", "runs/b/last", "runs/images/best"):
+    for weights in ("my", "model", "runs/a/last", "runs/b/last", "runs/images/best", "runs/start"):
         shutil.copy(tiny_weights, folder / f"{weights}.safetensors")
     with find_weights("lite") as lite:  # exported and averaged with itself
         for weights in ("mine", "runs/mine/best"):
