@@ -5,6 +5,7 @@ from __future__ import annotations
 import gc
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 import pytest
@@ -26,6 +27,13 @@ def test_number_of_frames_in_memory(batch):
     assert clip.max_alive <= 6 * batch + 10 + 3 * segmenter.options.keyframe_interval
 
 
+class Quiet(Counting):
+    def frames_at(self, indices):
+        for frame in super().frames_at(indices):
+            frame.image[:] = 100 + 4 * (frame.index % 2)  # no duplicates
+            yield frame
+
+
 @pytest.mark.process
 def test_a_quiet_clip_holds_one_interval_with_the_default_preset(monkeypatch):
     """The intervals skip their queue, because the speed of its two threads decides how many frames wait there."""
@@ -34,17 +42,20 @@ def test_a_quiet_clip_holds_one_interval_with_the_default_preset(monkeypatch):
         assert depth == 0, "the thread computes only one interval ahead"
         yield from intervals
 
-    class Quiet(Counting):
-        def frames_at(self, indices):
-            for frame in super().frames_at(indices):
-                frame.image[:] = 100 + 4 * (frame.index % 2)  # no duplicates
-                yield frame
-
     monkeypatch.setattr("gsanet.segment.engine.tracking_pipeline.prefetch", without_thread)
     clip = Quiet(140)
     assert sum(1 for _ in Segmenter(EmptyRuntime()).stream(clip)) == 140
     # The longest interval has 32 frames. The decoder's queue and the other stages hold 8.
     assert clip.max_alive <= 32 + 8
+
+
+@pytest.mark.process
+def test_a_slow_reader_holds_one_more_interval():
+    clip = Quiet(200)
+    for _ in Segmenter(EmptyRuntime()).stream(clip):
+        time.sleep(0.02)
+    # One interval is read while the other thread collects the next one.
+    assert clip.max_alive <= 2 * 32 + 8
 
 
 @pytest.mark.slow  # quicker: test_number_of_frames_in_memory
