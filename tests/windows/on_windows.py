@@ -70,6 +70,24 @@ def test_the_temporary_file_of_a_running_process_stays():
     assert file.exists()
 
 
+def test_ctrl_c_before_the_first_frame_leaves_nothing():
+    program = """
+import signal
+from gsanet import Segmenter
+from gsanet.cli.main import main
+
+def interrupted_stream(*arguments, **options):
+    signal.raise_signal(signal.SIGINT)
+    yield from stream(*arguments, **options)
+
+stream, Segmenter.stream = Segmenter.stream, interrupted_stream
+signal.signal(signal.SIGINT, signal.default_int_handler)  # background jobs ignore it
+main()
+"""
+    process = subprocess.run([sys.executable, "-c", program, "segment", sample_clip(), "-o", "a.webm", *QUICK])
+    assert process.returncode == 130 and not any(Path().iterdir())
+
+
 def test_ctrl_c_leaves_only_the_journal_from_which_the_run_continues():
     """Wine has no console here that could send it, so the process raises the signal itself."""
     program = """
