@@ -6,7 +6,6 @@ import struct
 import sys
 from fractions import Fraction
 from pathlib import Path
-from typing import Any, cast
 
 import cv2
 import numpy as np
@@ -151,7 +150,7 @@ def test_a_stack_with_a_damaged_page(tmp_path):
     path = write_animation(tmp_path / "stack1.tif")
     with Image.open(path) as image:
         image.seek(4)
-        offset = cast(Any, image)._frame_pos[4]
+        offset = image.tag_v2.offset
     data = path.read_bytes()
     for damaged in (data[: offset + 20], data[: offset + 400], data[:offset] + bytes(200) + data[offset + 200 :]):
         path.write_bytes(damaged)
