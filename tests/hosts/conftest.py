@@ -1,5 +1,6 @@
 """Tests in real host programs, which they install."""
 
+import fcntl
 import subprocess
 import sys
 from fractions import Fraction
@@ -19,10 +20,13 @@ def install():
     def install(requirement, *debian_packages):
         """Returns a Python with the *requirement*. bpy needs another NumPy than gsanet."""
         folder = ROOT / "build" / "hosts"
-        subprocess.run([ROOT / ".ci" / "debian-packages", *debian_packages], check=True)
-        if not folder.exists():
-            subprocess.run([sys.executable, "-m", "venv", folder], check=True)
-        subprocess.run([folder / "bin" / "python", "-m", "pip", "install", "--quiet", requirement], check=True)
+        folder.parent.mkdir(exist_ok=True)
+        with folder.with_suffix(".lock").open("w") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)  # other workers of pytest install at the same time
+            subprocess.run([ROOT / ".ci" / "debian-packages", *debian_packages], check=True)
+            if not folder.exists():
+                subprocess.run([sys.executable, "-m", "venv", folder], check=True)
+            subprocess.run([folder / "bin" / "python", "-m", "pip", "install", "--quiet", requirement], check=True)
         return folder / "bin" / "python"
 
     return install
