@@ -2,14 +2,18 @@
 
 from abc import ABC, abstractmethod
 from collections import Counter
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
+
+import numpy as np
 
 from bundled_weights.choice.real_clips import CHOICES, ClipWithBoxes, ClipWithMasks, davis_clips, read_choices
 from bundled_weights.clips.free_library import open_free_library
-from bundled_weights.clips.library import Library
+from bundled_weights.clips.library import Library, Reader
 from bundled_weights.labels.free_images import CREDITS, read_credits
+from bundled_weights.labels.photographs import read_labelled
 from bundled_weights.labels.records import COMMITTED, Record, read_records
+from bundled_weights.labels.sources import DAVIS, DUTS
 from bundled_weights.propagation.network import BACKBONE
 from gsanet.model.backbone import Backbone, build_backbone
 from gsanet.utils.errors import GsanetError
@@ -18,6 +22,9 @@ from gsanet.weights.imagenet import load_imagenet
 
 _HELD_OUT_GSANET = Path(__file__).parents[1] / "benchmarks" / "lite-fold1.safetensors"
 """Unlike the bundled GSA-Net, it has not seen the scored videos."""
+
+_MAX_OBJECTS_IN_BACKGROUND = 0.2
+"""Share of a photograph. Larger objects in the background would teach GSA-Net to drop large subjects."""
 
 _SHARED_LICENSES = {
     "facebook/dinov2-small": "Apache-2.0",
@@ -82,6 +89,21 @@ class ResearchData(TrainingData):
     def licenses(self) -> dict[str, str]:
         restricted = ("GSA-Net", "DUTS", "DAVIS", "images of COCO", "Clothing Co-Parsing", "Houses", "real clips")
         return _SHARED_LICENSES | dict.fromkeys(restricted, "restricted: see docs/licenses.md")
+
+
+class DutsData(ResearchData):
+    """The part of it that GSA-Net learns from anyway: DUTS and DAVIS."""
+
+    @cached_property
+    def records(self) -> list[Record]:
+        return [record for record in read_records(self.labels) if record.source in (DUTS, DAVIS)]
+
+    @cached_property
+    def library(self) -> Library:
+        """The photographs without a large object. They become backgrounds, in which nothing counts as a subject."""
+        readers: list[Reader] = [partial(read_labelled, self.folder, record) for record in self.records]
+        readers = [read for read in readers if np.mean(read().ids > 0) < _MAX_OBJECTS_IN_BACKGROUND]
+        return Library([(1, readers)], rooms=[readers], videos=[])
 
 
 class FreeData(TrainingData):

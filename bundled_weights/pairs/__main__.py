@@ -1,8 +1,9 @@
-"""Renders pairs of frames with masks from the photographs that allow commercial use.
+"""Renders pairs of frames with masks, from which GSA-Net learns to use motion.
 
-    python -m bundled_weights.pairs DATA
+    python -m bundled_weights.pairs DATA --model base   # DATA/DUTS_pairs, from DUTS and DAVIS train
+    python -m bundled_weights.pairs DATA                # DATA/FREE_pairs, from photographs that allow commercial use
 
-It writes DATA/FREE_pairs. If you stop it, the same command continues.
+If you stop it, the same command continues.
 """
 
 import argparse
@@ -12,7 +13,7 @@ from pathlib import Path
 import cv2
 
 from bundled_weights.pairs.dataset import write_pairs
-from bundled_weights.training_data import FreeData
+from bundled_weights.training_data import DutsData, FreeData
 from gsanet.runtime.allocator import keep_freed_memory
 from gsanet.utils.errors import GsanetError
 
@@ -21,12 +22,17 @@ def main() -> None:
     """Writes the dataset."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("data", type=Path)
-    parser.add_argument("--count", type=int, default=30_000, help="number of pairs")
+    parser.add_argument("--model", choices=("base", "free"), default="free", help="the model that learns from them")
+    parser.add_argument("--count", type=int, help="number of pairs")
     parser.add_argument("--labels", type=Path, help="a file of bundled_weights.labels")
     arguments = parser.parse_args()
     keep_freed_memory()
     cv2.setNumThreads(0)
-    write_pairs(FreeData(arguments.data, arguments.labels), arguments.data / "FREE_pairs", arguments.count)
+    data, labels, count = arguments.data, arguments.labels, arguments.count
+    if arguments.model == "base":  # its recipe has other samples in which the subject of a photograph moves
+        write_pairs(DutsData(data, labels), data / "DUTS_pairs", count or 600, size=(384, 672), actions=1)
+    else:
+        write_pairs(FreeData(data, labels), data / "FREE_pairs", count or 30_000)
 
 
 if __name__ == "__main__":

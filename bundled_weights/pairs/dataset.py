@@ -9,16 +9,16 @@ import numpy as np
 from numpy.random import Generator
 from PIL import Image
 
-from bundled_weights.clips.layers import Clip
+from bundled_weights.clips.layers import Clip, Size
 from bundled_weights.clips.library import MIN_SUBJECT, Library, Reader
 from bundled_weights.clips.shots import Style, draw_clip
-from bundled_weights.labels.photographs import Photograph, read_labelled, with_belongings
-from bundled_weights.labels.records import Label, Record, decode_mask
+from bundled_weights.labels.photographs import Instance, Photograph, read_labelled, with_belongings
+from bundled_weights.labels.records import Label, Record
 from bundled_weights.labels.sources import COCO_VALIDATION, RIDDEN
 from bundled_weights.pairs.action import draw_action
 from bundled_weights.training_data import TrainingData
 from gsanet.data.layout import GT
-from gsanet.segment.networks.detector import Kind, kind_of
+from gsanet.segment.networks.detector import Kind
 from gsanet.utils.files import atomic_write, make_folder
 from gsanet.utils.masks import object_mask
 from gsanet.video.images.io import write_mask
@@ -38,8 +38,12 @@ SHARES = {"people": 0.35, "animals": 0.28, "vehicles": 0.2, "riders": 0.12, "obj
 """Of the traveling subjects."""
 
 
-def write_pairs(data: TrainingData, out: Path, count: int) -> None:
-    """Renders those of *count* pairs that the folder *out* lacks. Each depends only on its number."""
+def write_pairs(data: TrainingData, out: Path, count: int, size: Size = SIZE, actions: float = ACTIONS) -> None:
+    """Renders those of *count* pairs that the folder *out* lacks. Each depends only on its number.
+
+    Args:
+        actions: share of the pairs with a traveling subject.
+    """
     subjects = replace(data.library, photographs=group_subjects(data.folder, data.records))
     make_folder(out / RGB)
     make_folder(out / GT)
@@ -47,7 +51,7 @@ def write_pairs(data: TrainingData, out: Path, count: int) -> None:
         names = [f"pair{number:06d}_{time:05d}" for time in range(2)]
         if (out / GT / f"{names[-1]}.png").exists():
             continue
-        clip = _draw(np.random.default_rng(number), subjects, data.library)
+        clip = _draw(np.random.default_rng(number), subjects, data.library, size, actions)
         for time, name in enumerate(names):
             frame = clip.render(time)
             with atomic_write(out / RGB / f"{name}.jpg") as temporary:
@@ -67,23 +71,26 @@ def group_subjects(data: Path, records: Sequence[Record]) -> list[tuple[float, l
     """The groups of :data:`SHARES`, with a reader for each large object. Only that object is prominent."""
     groups: dict[str, list[Reader]] = {}
     for record in (record for record in records if record.source != COCO_VALIDATION):
+        photograph = read_labelled(data, record)
         for id, label in enumerate(record.things, 1):
-            if label.mask and decode_mask(label.mask, record.size).mean() > MIN_SUBJECT:
-                groups.setdefault(_group_of(label), []).append(partial(_read_subject, data, record, id))
+            if photograph.things[id].prominent != 0 and np.mean(photograph.ids == id) > MIN_SUBJECT:
+                groups.setdefault(_group_of(label, photograph.things[id]), []).append(
+                    partial(_read_subject, data, record, id)
+                )
     return [(SHARES[name], readers) for name, readers in groups.items()]
 
 
-def _draw(rng: Generator, subjects: Library, library: Library) -> Clip:
-    clip = draw_action(rng, subjects, library, SIZE) if rng.random() < ACTIONS else draw_clip(rng, library, SIZE, STYLE)
+def _draw(rng: Generator, subjects: Library, library: Library, size: Size, actions: float) -> Clip:
+    clip = draw_action(rng, subjects, library, size) if rng.random() < actions else draw_clip(rng, library, size, STYLE)
     return clip if rng.random() < NOISY else replace(clip, record=lambda image, time: image)
 
 
-def _group_of(label: Label) -> str:
+def _group_of(label: Label, thing: Instance) -> str:
     if label.category in RIDDEN and label.owner is not None:
         return "riders"
     if label.category in VEHICLES:
         return "vehicles"
-    return {Kind.PERSON: "people", Kind.ANIMAL: "animals"}.get(kind_of(label.category), "objects")
+    return {Kind.PERSON: "people", Kind.ANIMAL: "animals"}.get(Kind(thing.kind), "objects")
 
 
 def _read_subject(data: Path, record: Record, subject: int) -> Photograph:

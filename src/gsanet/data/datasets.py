@@ -181,12 +181,13 @@ class VideoDataset(Dataset[Sample]):
         """Compute DIS flow to a frame at a random distance out of ``gaps``.
 
         If that frame is missing or has another size, the flow to the frame on the other side is negated. Without either
-        frame, the flow is zero.
+        frame, the adjacent frames take their place. Without these, the flow is zero.
         """
         dis = self.variation.draw_dis(rng)
         gap = int(rng.choice(self.variation.gaps))
         first = self._arrays[number][0]
-        for neighbor, sign in ((number + gap, 1), (number - gap, -1)):
+        step = int(np.sign(gap))
+        for neighbor, sign in ((number + gap, 1), (number - gap, -1), (number + step, 1), (number - step, -1)):
             if neighbor not in self._video_of[number]:
                 continue
             second = self._arrays[neighbor][0]

@@ -3,7 +3,6 @@
 from pathlib import Path
 
 import numpy as np
-import pytest
 
 from bundled_weights.clips.motion import Motion, transform
 from bundled_weights.labels.records import read_records
@@ -15,11 +14,6 @@ from gsanet.training.config import load_config
 from gsanet.training.train_stage import TrainStage
 
 SIZE, ORIGIN = (96, 128), np.zeros(2)
-
-
-@pytest.fixture(autouse=True)
-def small_frames(monkeypatch):
-    monkeypatch.setattr(dataset, "SIZE", SIZE)
 
 
 def moved(motion, point):
@@ -59,7 +53,7 @@ def test_riders_and_vehicles_have_their_own_shares(data):
 
 def test_a_stopped_run_continues_with_the_same_files(free_data, tmp_path):
     def files(name, count):
-        dataset.write_pairs(free_data, tmp_path / name, count)
+        dataset.write_pairs(free_data, tmp_path / name, count, SIZE)
         return {file.name: file.read_bytes() for file in (tmp_path / name).glob("*/*")}
 
     files("stopped", 2)
@@ -69,7 +63,7 @@ def test_a_stopped_run_continues_with_the_same_files(free_data, tmp_path):
 
 
 def test_the_recipe_needs_no_other_data(free_data, tmp_path):
-    dataset.write_pairs(free_data, tmp_path / "only/FREE_pairs", 3)
+    dataset.write_pairs(free_data, tmp_path / "only/FREE_pairs", 3, SIZE)
     recipe = load_config(Path(dataset.__file__).with_name("recipe.toml"), options={"data": str(tmp_path / "only")})
     stage = TrainStage(recipe, tmp_path / "cache")
     sample = stage.dataset[samples_of_step(stage, 0)[0]]
