@@ -5,12 +5,12 @@ import pytest
 
 from gsanet import open_clip, sample_clip
 from gsanet.runtime.onnx.int8_encoder import multiply_in_int8
-from gsanet.runtime.onnx.protobuf import parse_model
 from gsanet.runtime.onnx.providers import new_session
 from gsanet.runtime.onnx.weights import find_encoder
 from gsanet.segment.networks.merged_patches import single_patches
 from gsanet.video.resize import resize
 from gsanet.weights.packaged import REFINER, find_refiner
+from gsanet.weights.protobuf import parse_model
 
 pytestmark = pytest.mark.process
 

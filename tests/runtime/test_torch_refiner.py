@@ -13,7 +13,6 @@ import gsanet
 from gsanet import open_clip
 from gsanet.runtime import torch_refiner
 from gsanet.runtime.onnx.metadata import REFINER_KEY
-from gsanet.runtime.onnx.protobuf import parse_model, read_metadata
 from gsanet.runtime.torch_refiner import TorchSession, open_refiner
 from gsanet.segment.networks import load as refinement
 from gsanet.segment.networks.dino_tracker import DinoTracker
@@ -23,6 +22,7 @@ from gsanet.segment.networks.tracker import FULL_FRAME, Click, FrameFeatures
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import iou_at_least
 from gsanet.weights.packaged import REFINER, find_refiner
+from gsanet.weights.protobuf import parse_model, read_metadata
 
 ASSETS = Path(gsanet.__file__).parent / "assets"
 

@@ -97,7 +97,7 @@ def test_a_missing_encoder_gives_one_line_with_the_remedy(monkeypatch, tmp_path)
 
 
 def test_an_unknown_encoder_is_refused(world):
-    with pytest.raises(GsanetError, match=r"out of dinov2-small, .* got dino"):
+    with pytest.raises(GsanetError, match=r"out of dinov2-packaged, dinov2-small, .* got dino"):
         load_recipe(world, 'model.frozen_encoders=["dino"]')
 
 
@@ -109,6 +109,16 @@ def test_cached_features_are_those_of_the_encoder_also_after_a_file_is_damaged(t
         cached = [stream.backbone(images) for stream in (model.rgb, model.flow)]
         torch.testing.assert_close(cached, expected, rtol=2e-3, atol=1e-5)
         next(tmp_path.glob("*/*")).write_bytes(b"")
+
+
+@pytest.mark.parametrize(
+    ("layer", "message"), [("decoder", "choose from rgb.fusion.0, "), ("stream_fusion.0", "comes from trained layers")]
+)
+def test_only_fusions_with_frozen_inputs_can_be_cached(layer, message, tmp_path):
+    model = GSANet(CONFIG)
+    with pytest.raises(GsanetError, match=f"^cached_layers has {layer}.*{message}"):
+        cache_features(model, tmp_path, [layer])
+        model.forward_groups(*torch.randn(2, 1, 3, 64, 96), group=1)
 
 
 def test_a_run_with_another_seed_encodes_nothing(world, tmp_path, monkeypatch):

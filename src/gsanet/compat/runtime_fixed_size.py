@@ -13,12 +13,12 @@ from numpy.typing import NDArray
 
 from gsanet.model.config import GSANetConfig
 from gsanet.runtime.onnx.metadata import INPUTS, KEY, PROBABILITY
-from gsanet.runtime.onnx.protobuf import read_metadata
 from gsanet.runtime.onnx.providers import new_session
 from gsanet.runtime.onnx.session import OnnxReferences, OnnxSession
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.text_files import parse_json
 from gsanet.video.resize import resize, resize_mask
+from gsanet.weights.protobuf import read_metadata
 
 FORMAT = "gsanet-onnx-1"
 

@@ -6,7 +6,7 @@ from typing import Any
 import numpy as np
 
 from gsanet.runtime.onnx.metadata import INPUTS, OWN
-from gsanet.runtime.onnx.protobuf import FLOAT, INT64, UINT8, ModelProto, parse_model
+from gsanet.weights.protobuf import FLOAT, INT64, UINT8, ModelProto, parse_model
 
 _INTEGER, _GRAPH = 2, 5
 """Types of an ``AttributeProto``."""

@@ -9,7 +9,7 @@ from typing import Annotated, Any, Literal, NamedTuple
 from pydantic import Field
 
 from gsanet.utils.config import Name, NonNegativeFloat, PositiveFloat, PositiveInt, config_dataclass, parse_config
-from gsanet.utils.limits import MAX_CHANNELS, MAX_INPUT_SIDE, MAX_ITERATIONS
+from gsanet.utils.limits import MAX_CHANNELS, MAX_FLOW_SIDE, MAX_INPUT_SIDE, MAX_ITERATIONS
 
 Width = Annotated[int, Field(ge=1, le=MAX_CHANNELS)]
 OptionalWidth = Annotated[int, Field(ge=0, le=MAX_CHANNELS)]
@@ -40,7 +40,16 @@ FROZEN_ENCODERS = {
         "sam2_hiera_base_plus", "facebook/sam2.1-hiera-base-plus", "b7320756a13354e7530a63935656d35b2f91a290"
     ),
 }
-"""Choices of :attr:`GSANetConfig.frozen_encoders`. All weights are under Apache-2.0."""
+"""Frozen encoders that are downloaded. All weights are under Apache-2.0."""
+
+PACKAGED_DINOV2 = "dinov2-packaged"
+"""The frozen encoder inside the package: ``dinov2-small`` in 8 bits. The tracker has the same one."""
+
+ENCODER_ARCHITECTURES = {
+    PACKAGED_DINOV2: FROZEN_ENCODERS["dinov2-small"].architecture,
+    **{name: source.architecture for name, source in FROZEN_ENCODERS.items()},
+}
+"""Choices of :attr:`GSANetConfig.frozen_encoders`, with their names in timm."""
 
 
 @config_dataclass
@@ -107,15 +116,22 @@ class GSANetConfig:
     std: tuple[PositiveFloat, PositiveFloat, PositiveFloat] = IMAGENET_STD
     """Standard deviation for the same normalization."""
     frozen_encoders: tuple[Name, ...] = ()
-    """Pretrained encoders of the RGB stream, from :data:`FROZEN_ENCODERS`. They replace stages 3 and 4 of its backbone.
-    The flow stream keeps the whole backbone. The paper has none."""
+    """Pretrained encoders of the RGB stream, from :data:`ENCODER_ARCHITECTURES`. They replace stages 3 and 4 of its
+    backbone. The flow stream keeps the whole backbone. The paper has none."""
+    vote: bool = False
+    """Whether the references vote on the prediction (:mod:`gsanet.model.vote`). The first frozen encoder must then be a
+    DINOv2. The paper has no vote."""
+    flow_size: Annotated[int, Field(ge=0, le=MAX_FLOW_SIDE)] = 0
+    """Long side of the frames for optical flow at test time. 0 is the default of the option ``flow_size``."""
 
     def __post_init__(self) -> None:
-        if len(FROZEN_ENCODERS.keys() & self.frozen_encoders) != len(self.frozen_encoders):
+        if len(ENCODER_ARCHITECTURES.keys() & self.frozen_encoders) != len(self.frozen_encoders):
             raise ValueError(
-                f"frozen_encoders must be different names out of {', '.join(FROZEN_ENCODERS)}, "
+                f"frozen_encoders must be different names out of {', '.join(ENCODER_ARCHITECTURES)}, "
                 f"got {', '.join(self.frozen_encoders)}"
             )
+        if self.vote and not (self.frozen_encoders and self.frozen_encoders[0].startswith("dinov2")):
+            raise ValueError("vote needs a DINOv2 as the first of the frozen_encoders")
         if self.knn_filter and self.neighbours > self.clusters:
             raise ValueError(f"neighbours must not exceed clusters ({self.clusters}), got {self.neighbours}")
 
@@ -138,18 +154,21 @@ class GSANetConfig:
         return parse_config(cls, values)
 
 
+_LITE = GSANetConfig(
+    backbone="tf_efficientnet_lite2",
+    channels=48,
+    detail_channels=32,
+    edge_channels=24,
+    references=3,
+    size=448,
+    square=False,
+    mean=(0.5, 0.5, 0.5),
+    std=(0.5, 0.5, 0.5),
+)
+
 VARIANTS: dict[str, GSANetConfig] = {
-    "lite": GSANetConfig(
-        backbone="tf_efficientnet_lite2",
-        channels=48,
-        detail_channels=32,
-        edge_channels=24,
-        references=3,
-        size=448,
-        square=False,
-        mean=(0.5, 0.5, 0.5),
-        std=(0.5, 0.5, 0.5),
-    ),
+    "lite": _LITE,
+    "base": replace(_LITE, frozen_encoders=(PACKAGED_DINOV2,), vote=True, references=8, size=672, flow_size=672),
     "mit_b0": GSANetConfig(backbone="mit_b0"),
     "mit_b2": GSANetConfig(),
     "resnet101": GSANetConfig(backbone="resnet101"),

@@ -8,8 +8,11 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from gsanet.model.backbone import STRIDES, feature_size
-from gsanet.model.config import FROZEN_ENCODERS, IMAGENET_MEAN, IMAGENET_STD, GSANetConfig
+from gsanet.model.config import ENCODER_ARCHITECTURES, IMAGENET_MEAN, IMAGENET_STD, PACKAGED_DINOV2, GSANetConfig
 from gsanet.model.layers import conv_bn
+
+_PACKAGED_NORMALIZATION = ((0.5, 0.5, 0.5), (0.5, 0.5, 0.5))
+"""Mean and standard deviation that are built into the ONNX file of the packaged encoder."""
 
 
 class FrozenEncoder(nn.Module):
@@ -18,7 +21,7 @@ class FrozenEncoder(nn.Module):
     It starts with random weights. :func:`gsanet.weights.frozen.load_frozen_encoders` loads the pretrained ones.
 
     Args:
-        name: in :data:`~gsanet.model.config.FROZEN_ENCODERS`.
+        name: in :data:`~gsanet.model.config.ENCODER_ARCHITECTURES`.
         options: for timm.
     """
 
@@ -34,12 +37,12 @@ class FrozenEncoder(nn.Module):
 
         super().__init__()
         self.name = name
-        self.encoder: Any = timm.create_model(FROZEN_ENCODERS[name].architecture, features_only=True, **options)
+        self.encoder: Any = timm.create_model(ENCODER_ARCHITECTURES[name], features_only=True, **options)
         self.requires_grad_(False)
-        values = torch.tensor([config.mean, config.std, IMAGENET_MEAN, IMAGENET_STD])
-        mean, std, imagenet_mean, imagenet_std = values.view(4, 3, 1, 1)
-        self.register_buffer("scale", std / imagenet_std, persistent=False)
-        self.register_buffer("shift", (mean - imagenet_mean) / imagenet_std, persistent=False)
+        own = _PACKAGED_NORMALIZATION if name == PACKAGED_DINOV2 else (IMAGENET_MEAN, IMAGENET_STD)
+        mean, std, own_mean, own_std = torch.tensor([config.mean, config.std, *own]).view(4, 3, 1, 1)
+        self.register_buffer("scale", std / own_std, persistent=False)
+        self.register_buffer("shift", (mean - own_mean) / own_std, persistent=False)
 
     def encode(self, x: Tensor, size: Sequence[int]) -> list[Tensor]:
         """Feature maps of images (B,3,H,W), which have the backbone's normalization, at the input *size*.
@@ -92,9 +95,12 @@ class Adapter(nn.Module):
             for stage, index in self.frozen.feature_of_stage.items()
         )
 
-    def forward(self, x: Tensor) -> dict[int, Tensor]:
-        """(B,3,H,W) -> features by the index of their stage, with that stage's channels and size."""
-        features = self.frozen(x)
+    def forward(self, x: Tensor, features: Sequence[Tensor]) -> dict[int, Tensor]:
+        """Projects the *features* of :attr:`frozen` for the images *x* (B,3,H,W).
+
+        Returns:
+            features by the index of their stage, with that stage's channels and size.
+        """
         return {
             stage: F.interpolate(project(features[index]), size=feature_size(x, STRIDES[stage]), mode="bilinear")
             for (stage, index), project in zip(self.frozen.feature_of_stage.items(), self.projections, strict=True)

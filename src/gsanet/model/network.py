@@ -20,27 +20,37 @@ from gsanet.model.frozen_encoder import Adapter
 from gsanet.model.fusion import MultiScaleFusion, StreamFusion, TopDownDecoder
 from gsanet.model.input_size import SMALLEST
 from gsanet.model.slots import GuidedSlots, SlotState
+from gsanet.model.vote import vote, voters
 from gsanet.utils.deprecation import renamed_attributes
 from gsanet.utils.device import autocast
 
 
 @dataclass
 class ReferenceFeatures:
-    """Features of a video's reference frames: R x C x C numbers per stream."""
+    """Features of a video's reference frames: R x C x C numbers per stream, and what they need to vote."""
 
     rgb: Tensor
     """(B,R,C,C)"""
     flow: Tensor
     """(B,R,C,C)"""
+    tokens: Tensor | None = None
+    """Tokens of DINOv2 with unit length, (B,R,h*w,K). None without a vote."""
+    maps: Tensor | None = None
+    """Predicted probability at each token, (B,R,h*w,1). None without a vote."""
+
+    @property
+    def tensors(self) -> list[Tensor]:
+        """The fields that are not None, in order."""
+        return [tensor for tensor in (self.rgb, self.flow, self.tokens, self.maps) if tensor is not None]
 
     def expand(self, batch: int) -> ReferenceFeatures:
         """Expands the references to *batch* target frames without copying. B must be 1."""
-        return ReferenceFeatures(*(t.expand(batch, -1, -1, -1) for t in (self.rgb, self.flow)))
+        return ReferenceFeatures(*(t.expand(batch, -1, -1, -1) for t in self.tensors))
 
     @staticmethod
     def join(parts: Sequence[ReferenceFeatures]) -> ReferenceFeatures:
         """Concatenates references of the same videos, in order."""
-        return ReferenceFeatures(*(torch.cat([getattr(p, name) for p in parts], dim=1) for name in ("rgb", "flow")))
+        return ReferenceFeatures(*(torch.cat(field, dim=1) for field in zip(*(p.tensors for p in parts), strict=True)))
 
 
 @dataclass
@@ -55,10 +65,17 @@ class GSANetOutput:
     """Input size (H,W)."""
     edges: Tensor | None = None
     """Correction of the logits at input size, (B,1,H,W). None without an edge head."""
+    voted: Tensor | None = None
+    """Probability after the vote of the references, (B,1,H,W). None without a vote."""
+
+    @property
+    def probability(self) -> Tensor:
+        """The prediction at input size, (B,1,H,W)."""
+        return self.logits.sigmoid() if self.voted is None else self.voted
 
     @property
     def logits(self) -> Tensor:
-        """Logits of the prediction at input size, (B,1,H,W)."""
+        """Logits of the prediction before any vote, at input size, (B,1,H,W)."""
         resized = resize_logits(self.masks[0].float(), self.size)
         return resized if self.edges is None else resized + self.edges.float()
 
@@ -66,7 +83,7 @@ class GSANetOutput:
         """Converts all tensors to float32. Losses and thresholds need it after a forward pass under autocast."""
         slots = {name: state.float() for name, state in self.slots.items()}
         edges = None if self.edges is None else self.edges.float()
-        return GSANetOutput([m.float() for m in self.masks], slots, self.size, edges)
+        return GSANetOutput([m.float() for m in self.masks], slots, self.size, edges, self.voted)
 
     def slot_maps(self, logits: bool = False) -> dict[str, Tensor]:
         """Coarse and fine slot maps by name: probabilities at stride 16, each (B,1,h,w).
@@ -123,19 +140,25 @@ class Stream(nn.Module):
         )
 
     def forward(self, x: Tensor) -> list[Tensor]:
-        """Images (B,3,H,W) -> stages 1..4, each (B,C,.,.) at strides 4/8/16/32. C is in ``config.widths``."""
-        return [fusion(feature) for fusion, feature in zip(self.fusion, self._encode(x), strict=True)]
+        """Images (B,3,H,W) -> stages 1..4, each (B,C,.,.) at strides 4/8/16/32. C is in ``config.widths``.
+
+        The feature maps of the frozen encoders follow the four stages.
+        """
+        features = self._encode(x)
+        return [fusion(feature) for fusion, feature in zip(self.fusion, features[:4], strict=True)] + features[4:]
 
     def stage4(self, x: Tensor) -> Tensor:
         """Stage-4 feature only, (B,3,H,W) -> (B,C,H/32,W/32). References need no other stage."""
         return self.fusion[3](self._encode(x)[3])
 
     def _encode(self, x: Tensor) -> list[Tensor]:
-        stages = dict(enumerate(self.backbone(x)))
+        stages, frozen = dict(enumerate(self.backbone(x))), []
         for adapter in self.adapters:
-            for stage, feature in adapter(x).items():
+            assert isinstance(adapter, Adapter)
+            frozen += (features := adapter.frozen(x))
+            for stage, feature in adapter(x, features).items():
                 stages[stage] = stages.get(stage, 0) + feature
-        return list(stages.values())
+        return [*stages.values(), *frozen]
 
 
 @renamed_attributes(normalise="normalize")
@@ -178,9 +201,17 @@ class GSANet(BaseNetwork):
         """Encodes reference frames, once per video: (B,R,3,H,W) each -> :class:`ReferenceFeatures`.
 
         Encoder and fusion run without gradient (docs/method.md, section 2.3); the embedding has one. Without slot
-        attention, the features are empty, because no layer uses them.
+        attention, the features are empty, because no layer uses them. For the vote, the whole network predicts each
+        frame, with the frame as its own reference.
         """
         batch, rgb, flow = len(rgb), rgb.flatten(0, 1), flow.flatten(0, 1)
+        if self.config.vote:
+            with torch.no_grad():
+                stages = self.encode(rgb, flow)
+            own = self.embed_references(stages[0][3], stages[1][3], len(rgb))
+            if not self.training:
+                own.tokens, own.maps = voters(stages[0][4], self.decode(stages, own, rgb).probability)
+            return ReferenceFeatures(*(tensor.reshape(batch, -1, *tensor.shape[2:]) for tensor in own.tensors))
         if self.config.slot_attention:
             with torch.no_grad():
                 rgb, flow = self.rgb.stage4(rgb), self.flow.stage4(flow)
@@ -212,7 +243,7 @@ class GSANet(BaseNetwork):
         rgb: Tensor,
         labels: tuple[Tensor, Tensor] | None = None,
     ) -> GSANetOutput:
-        """Computes the slots, fuses the streams and runs the top-down decoder.
+        """Computes the slots, fuses the streams and runs the top-down decoder. References with tokens then vote.
 
         Args:
             stages: of both streams, from :meth:`encode`.
@@ -232,7 +263,11 @@ class GSANet(BaseNetwork):
         for k, fusion in enumerate(self.stream_fusion):
             pair = stage3 if k == 2 else [stages[0][k], stages[1][k]]
             fused.append(fusion(pair[0], pair[1]))
-        return self._output(fused, states, rgb)
+        output = self._output(fused, states, rgb)
+        if references.tokens is not None and references.maps is not None:
+            with full_precision(rgb):
+                output.voted = vote(output.probability, stages[0][4].float(), references.tokens, references.maps)
+        return output
 
     def forward(self, rgb: Tensor, flow: Tensor, references: ReferenceFeatures) -> GSANetOutput:
         """RGB and flow images of the target frames (B,3,H,W), and their references (B,R,C,C) ->
@@ -278,7 +313,7 @@ class SaliencyNet(BaseNetwork):
 
     def forward(self, rgb: Tensor) -> GSANetOutput:
         """Images (B,3,H,W) -> four mask logits, without slots."""
-        return self._output(self.rgb(rgb), {}, rgb)
+        return self._output(self.rgb(rgb)[:4], {}, rgb)
 
 
 def _edge_head(config: GSANetConfig) -> EdgeHead | None:

@@ -30,12 +30,12 @@ def samples_of_step(stage: Stage, step: int) -> list[SampleSpec]:
     size = sizes[int(rng.integers(len(sizes)))]
     if stage.config.cached_samples:
         numbers = rng.integers(stage.config.cached_samples, size=stage.samples_per_step)
-        return [_cached_sample(stage, int(number), size) for number in numbers]
+        return [fixed_sample(stage, int(number), size) for number in numbers]
     return [stage.draw(rng, step, index, size) for index in range(stage.samples_per_step)]
 
 
-def _cached_sample(stage: Stage, number: int, size: tuple[int, int]) -> SampleSpec:
-    """Spec of a repeated sample. Its random numbers ignore the seed of the run, so runs can share its features."""
+def fixed_sample(stage: Stage, number: int, size: tuple[int, int]) -> SampleSpec:
+    """Spec of a sample that ignores the seed of the run, so runs can share its features."""
     step, index = divmod(number, stage.samples_per_step)
     spec = stage.draw(np.random.default_rng((0, number, *size)), step, index, size)
     return spec._replace(seed=(1, number, *size))

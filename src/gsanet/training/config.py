@@ -52,6 +52,8 @@ class VideoSource:
     """Folder in the data layout, below ``data`` or absolute."""
     weight: PositiveFloat = 1.0
     """Sampling weight relative to the other datasets (``sampler = "weighted"``)."""
+    optional: bool = False
+    """Whether a run leaves out this dataset, with a warning, if its folder is missing."""
 
 
 @config_dataclass
@@ -132,6 +134,9 @@ class StageConfig:
     cached_samples: NonNegativeInt = 0
     """Stages 1 and 2: number of augmented images or groups, at each size, that the run repeats. All encoders are then
     frozen, and their features are stored on disk beside the run. With 0, every sample is new."""
+    cached_layers: tuple[Name, ...] = ()
+    """With ``cached_samples``: further modules that are frozen and cached, such as ``rgb.fusion.0``. Their inputs must
+    come from frozen modules."""
 
     def __post_init__(self) -> None:
         if self.references == "own" and self.group < 2:

@@ -29,18 +29,19 @@ from gsanet.runtime.precision import depthwise_in_float32
 from gsanet.training.batches import iterate_batches, learning_rate, make_optimizer, micro_batch_specs, samples_of_step
 from gsanet.training.checkpoint import ModelEma, TrainState, load_state, save_state
 from gsanet.training.config import TrainingConfig, keep_normalization
-from gsanet.training.feature_cache import cache_features
+from gsanet.training.feature_cache import CachedSamples, cache_features
 from gsanet.training.log import RunLog
 from gsanet.training.parallel import all_gather, launch_fabric, lock_folder, prepare_norms, train_mode
 from gsanet.training.run_folder import RunFolder
 from gsanet.training.stage import Stage
+from gsanet.training.warm_start import warm_start
 from gsanet.utils.errors import GsanetError, Interrupted
 from gsanet.utils.processes import Progress, handle_interrupts
 from gsanet.utils.startup import StopSignal
 from gsanet.weights.checkpoint import AnyModel, load_any
 from gsanet.weights.packaged import BEST
 from gsanet.weights.state_dict import fingerprint
-from gsanet.weights.transfer import init_weights
+from gsanet.weights.transfer import gains_frozen_encoders, init_weights
 
 
 def run_stage(
@@ -84,7 +85,10 @@ def run_stage(
     model = network(recipe.model)
     source = init_weights(model, recipe.backbone_weights, weights)
     if stage.config.cached_samples:
-        cache_features(model, cache)
+        cache_features(model, cache, stage.config.cached_layers)
+        stage.dataset = CachedSamples(stage.dataset, recipe.workers)
+    if weights is not None and gains_frozen_encoders(model, weights) and not RunFolder(out).checkpoint.is_file():
+        warm_start(model, weights, stage)
     weights_hash = "" if weights is None else fingerprint(weights)
     return _fit(fabric, stage, model, out, source, weights_hash, quiet)
 

@@ -19,7 +19,7 @@ from gsanet.flow.dis import DIS_METHODS
 from gsanet.model.network import GSANet
 from gsanet.segment.networks.references import reference_indices
 from gsanet.segment.options import Options
-from gsanet.training.config import TrainingConfig
+from gsanet.training.config import TrainingConfig, VideoSource
 from gsanet.training.log import image_grid
 from gsanet.training.loop import run_stage
 from gsanet.training.losses import total_loss
@@ -50,6 +50,15 @@ def _available_flow(variation: FlowVariation, datasets: Sequence[Path]) -> FlowV
     return replace(variation, gaps=(1,))
 
 
+def _takes_part(source: VideoSource, recipe: TrainingConfig) -> bool:
+    """Whether a run uses this dataset. Logs a warning for an optional one that is missing."""
+    folder = Path(recipe.data) / source.path
+    is_left_out = source.optional and not folder.is_dir()
+    if is_left_out and is_first():
+        log.warning("no folder %s: training without this dataset", folder)
+    return not is_left_out
+
+
 class TrainStage(Stage):
     """Stage 2."""
 
@@ -60,7 +69,8 @@ class TrainStage(Stage):
         config, cache_folder = self.config, cache if self.config.cache else None
         if config.references == "shared":
             self.samples_per_step //= config.group
-        folders = [recipe.data_set(source.path) for source in config.videos]
+        sources = [config.videos[0], *(source for source in config.videos[1:] if _takes_part(source, recipe))]
+        folders = [recipe.data_set(source.path) for source in sources]
         variation = _available_flow(config.flow, folders)
         videos_of = [videos_with_masks(folder, need_flow=not variation.gaps) for folder in folders]
         videos_of[0], held_out = split_videos(videos_of[0], config.held_out)
@@ -88,7 +98,7 @@ class TrainStage(Stage):
         if config.sampler == "epoch":
             self.sampler = EpochSampler(frames_of, config.group, recipe.seed, shared=config.references == "shared")
         else:
-            self.sampler = WeightedSampler(frames_of, [source.weight for source in config.videos], config.group)
+            self.sampler = WeightedSampler(frames_of, [source.weight for source in sources], config.group)
         self.sets: list[VideoDataset | SyntheticDataset] = [*video_sets]
         self.sample_names = [(data.names, data.masked_of) for data in video_sets]
         if config.synthetic and images:
@@ -172,7 +182,7 @@ class TrainStage(Stage):
         for number in selected:
             sample = load([number])
             output = model(model.normalize(sample.rgb.to(device)), model.normalize(sample.flow.to(device)), bank)
-            p = output.logits.float().sigmoid()[0, 0].cpu().numpy()
+            p = output.probability[0, 0].cpu().numpy()
             maps = {k: m.float()[0, 0].cpu().numpy() for k, m in output.slot_maps().items()}
             rgb, flow = (x[0].permute(1, 2, 0).numpy() for x in (sample.rgb, sample.flow))
             yield rgb, flow, p, sample.mask[0, 0].numpy() > 127, maps

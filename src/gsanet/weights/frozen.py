@@ -1,16 +1,18 @@
-"""Loads the weights of frozen encoders, from a folder of the user or from the hub."""
+"""Loads the weights of frozen encoders, from the package, a folder of the user or the hub."""
 
 import os
 from contextlib import suppress
 from pathlib import Path
 
-from torch import nn
+import torch
+from torch import Tensor, nn
 
-from gsanet.model.config import FROZEN_ENCODERS
+from gsanet.model.config import FROZEN_ENCODERS, PACKAGED_DINOV2
 from gsanet.model.frozen_encoder import FrozenEncoder
 from gsanet.utils.errors import GsanetError
 from gsanet.weights.imagenet import load_encoder
-from gsanet.weights.packaged import HUB_FILE
+from gsanet.weights.onnx_constants import ENCODER_PREFIX, packaged_encoder_names, read_tensors
+from gsanet.weights.packaged import HUB_FILE, PACKAGED_ENCODER
 from gsanet.weights.state_dict import read_state_dict
 
 FOLDER_VARIABLE = "GSANET_ENCODERS"
@@ -18,15 +20,23 @@ FOLDER_VARIABLE = "GSANET_ENCODERS"
 
 
 def load_frozen_encoders(model: nn.Module) -> None:
-    """Loads the pretrained weights of each frozen encoder in *model*. They are downloaded once.
+    """Loads the pretrained weights of each frozen encoder in *model*. Those of the hub are downloaded once.
 
     Raises:
         GsanetError: the weights are not available, or their file holds another network.
     """
     for module in model.modules():
-        if isinstance(module, FrozenEncoder):
+        if isinstance(module, FrozenEncoder) and module.name == PACKAGED_DINOV2:
+            load_encoder(module.encoder, _packaged_tensors(), PACKAGED_DINOV2)
+        elif isinstance(module, FrozenEncoder):
             file = _find_file(module.name)
             load_encoder(module.encoder, read_state_dict(file), str(file))
+
+
+def _packaged_tensors() -> dict[str, Tensor]:
+    """The tensors of the packaged encoder, with timm's names."""
+    arrays = read_tensors(PACKAGED_ENCODER.read_bytes(), packaged_encoder_names())
+    return {name.removeprefix(f"{ENCODER_PREFIX}encoder."): torch.tensor(array) for name, array in arrays.items()}
 
 
 def _find_file(name: str) -> Path:

@@ -4,6 +4,7 @@ import json
 from contextlib import nullcontext
 
 import torch
+from torch import Tensor, nn
 
 from gsanet.model.mask_refiner import MaskRefiner
 from gsanet.model.network import GSANet, SaliencyNet
@@ -36,6 +37,12 @@ def init_weights(model: AnyModel, backbone_weights: str, pretrained: AnyModel | 
     return f"pretrained, {init_from_checkpoint(model, pretrained)} tensors"
 
 
+def gains_frozen_encoders(model: AnyModel, pretrained: AnyModel) -> bool:
+    """Whether a video model with frozen encoders starts from one without them."""
+    is_video = isinstance(model, GSANet) and isinstance(pretrained, GSANet)
+    return is_video and bool(model.config.frozen_encoders) and not pretrained.config.frozen_encoders
+
+
 def init_from_imagenet(model: AnyModel, weights: str) -> str:
     """Loads pretrained weights into the backbones of all streams, and returns their source.
 
@@ -63,7 +70,8 @@ def init_from_checkpoint(model: AnyModel, pretrained: AnyModel) -> int:
     and is copied too. New layers start near the average of the streams, so that the pretrained decoder gets familiar
     features. From a model of the same stage, every tensor is copied. A tensor that does not fit is an error.
 
-    With frozen encoders, the streams have different encoders, and the flow stream gets nothing from stage 1.
+    With frozen encoders, the streams have different encoders, and the flow stream gets nothing from stage 1. If a
+    pretrained video model lacks the frozen encoders, their projections start with zero output.
 
     Returns:
         number of copied tensors.
@@ -111,6 +119,9 @@ def _copy_same_stage(model: GSANet | SaliencyNet, pretrained: GSANet | SaliencyN
         {} if pretrained.edges else {k: v for k, v in module_tensors(model).items() if k.startswith("edges.")}
     )
     config, pretrained_config = model.config.to_dict(), pretrained.config.to_dict()
+    if gains_frozen_encoders(model, pretrained):
+        tensors = _with_frozen_encoders(tensors, model)
+        pretrained_config["frozen_encoders"] = config["frozen_encoders"]
     neutral = (*_SHAPE_NEUTRAL, *_SHAPE_NEUTRAL_VIDEO) if video else _SHAPE_NEUTRAL
     try:
         if any(config[name] != pretrained_config[name] for name in neutral):
@@ -126,6 +137,16 @@ def _copy_same_stage(model: GSANet | SaliencyNet, pretrained: GSANet | SaliencyN
             raise
         raise GsanetError(f"{error}. To match it, add {' '.join(changes)}") from None
     return len(tensors)
+
+
+def _with_frozen_encoders(tensors: dict[str, Tensor], model: GSANet | SaliencyNet) -> dict[str, Tensor]:
+    """Replaces the deep stages of the RGB backbone in *tensors* by the projections of *model*, with zero output."""
+    for norm in model.rgb.adapters.modules():
+        if isinstance(norm, nn.BatchNorm2d):
+            nn.init.zeros_(norm.weight)
+    own = module_tensors(model)
+    kept = {name: tensor for name, tensor in tensors.items() if name in own or not name.startswith("rgb.backbone.")}
+    return kept | {name: tensor for name, tensor in own.items() if name.startswith("rgb.adapters.")}
 
 
 @torch.no_grad()

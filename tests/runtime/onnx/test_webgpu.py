@@ -12,10 +12,10 @@ import pytest
 
 from gsanet import sample_clip, segment_to_file
 from gsanet.runtime.onnx.gpu_rewrites import rewrite_for_gpus
-from gsanet.runtime.onnx.protobuf import parse_model
 from gsanet.runtime.onnx.providers import new_session
 from gsanet.runtime.onnx.verdicts import GRAPHS
 from gsanet.segment.gpu_check import sample_calls
+from gsanet.weights.protobuf import parse_model
 
 pytestmark = pytest.mark.process
 

@@ -13,11 +13,11 @@ from gsanet.compat.runtime_reference_file import reference_encoder
 from gsanet.model.config import GSANetConfig
 from gsanet.model.input_size import MULTIPLE, SMALLEST
 from gsanet.runtime.onnx.metadata import KEY, ModelCardInfo, OnnxMetadata, packaged_graph
-from gsanet.runtime.onnx.protobuf import read_metadata
 from gsanet.runtime.onnx.weights import add_weights, read_arrays
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import atomic_write
 from gsanet.weights.header import read_header
+from gsanet.weights.protobuf import read_metadata
 
 if TYPE_CHECKING:
     from gsanet.model import GSANet

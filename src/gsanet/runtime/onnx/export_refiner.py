@@ -15,19 +15,14 @@ from gsanet.runtime.onnx.metadata import (
     PROBABILITY,
     REFINER_INPUTS,
     REFINER_KEY,
-    REFINER_WEIGHTS_KEY,
     part_file,
 )
-from gsanet.runtime.onnx.protobuf import read_metadata
 from gsanet.runtime.onnx.trace import MOST, export_module, require_exporter
 from gsanet.runtime.onnx.weights import match_weights
 from gsanet.runtime.torch_refiner import ImageEncoder, MaskDecoder, fold_refiner
 from gsanet.utils.files import atomic_write
 from gsanet.weights.checkpoint import load_any
-from gsanet.weights.packaged import REFINER, find_refiner
-
-_ENCODER = "backbone."
-"""Beginning of the names of the encoder's tensors."""
+from gsanet.weights.onnx_constants import ENCODER_PREFIX, REFINER_WEIGHTS_KEY, packaged_encoder_names
 
 
 def export_refiner(weights: Path, file: Path) -> Path:
@@ -55,8 +50,7 @@ def export_decoder(model: MaskRefiner, file: Path) -> None:
     """Like :func:`export_refiner`, for a *model* that was trained on the packaged encoder. It writes no encoder."""
     require_exporter()
     fold_refiner(model)
-    packaged = json.loads(read_metadata(find_refiner(REFINER).read_bytes())[REFINER_WEIGHTS_KEY])
-    save_graph(_trace_decoder(model, {name: own for name, own in packaged.items() if name.startswith(_ENCODER)}), file)
+    save_graph(_trace_decoder(model, packaged_encoder_names()), file)
 
 
 def save_graph(traced: Any, file: Path) -> None:
@@ -91,7 +85,8 @@ def _store_weights(graph: Any, model: MaskRefiner, *, of_encoder: bool) -> dict[
     import onnx_ir as ir
 
     constants = {value.name: value.const_value.numpy() for value in graph.initializers.values()}
-    own = {name: value.numpy() for name, value in model.state_dict().items() if name.startswith(_ENCODER) == of_encoder}
+    state = model.state_dict()
+    own = {name: value.numpy() for name, value in state.items() if name.startswith(ENCODER_PREFIX) == of_encoder}
     names = match_weights(own, constants)
     store_in_8_bits(graph)
     for name in sorted(own.keys() - names.keys()):  # the exporter has split it, or only training uses it

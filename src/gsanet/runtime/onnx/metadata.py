@@ -11,9 +11,10 @@ from pathlib import Path
 from typing import Any, Literal
 
 from gsanet.model.config import GSANetConfig
-from gsanet.runtime.onnx.protobuf import read_metadata
 from gsanet.utils.limits import THRESHOLD
 from gsanet.utils.text_files import parse_json
+from gsanet.weights.onnx_constants import TRANSPOSED
+from gsanet.weights.protobuf import read_metadata
 
 KEY = "gsanet"
 """Name of the entry in the file's ``metadata_props``."""
@@ -41,9 +42,6 @@ EVIDENCE_INPUT = "evidence"
 REFINER_KEY = "gsanet_refiner"
 """Name of the entry in the metadata of this network that holds its configuration, in JSON."""
 
-REFINER_WEIGHTS_KEY = "gsanet_refiner_weights"
-"""The same for the names of its weights (:mod:`gsanet.runtime.onnx.weights`)."""
-
 
 def part_file(refiner: Path, part: Literal["encoder", "clicks", "subjects", "things", "propagation"]) -> Path:
     """File beside *refiner* with one of its parts, such as its detector. It need not exist."""
@@ -60,9 +58,6 @@ PROBABILITY = "probability"
 
 OWN = ("own_rgb", "own_flow")
 """Last outputs: the frame's features as a reference of other frames, (1,1,C,C) each."""
-
-TRANSPOSED = ".T"
-"""Suffix of an initializer that is a transposed tensor of the checkpoint."""
 
 BATCH_NORM = ("weight", "bias", "running_mean", "running_var")
 """Tensors of a batch norm."""

@@ -8,9 +8,9 @@ from pathlib import Path
 from typing import Any, TypeAlias
 
 from gsanet.runtime.onnx.gpu_rewrites import antialiased_nodes, rewrite_for_gpus
-from gsanet.runtime.onnx.protobuf import parse_model
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.extras import package_hint
+from gsanet.weights.protobuf import parse_model
 
 Provider: TypeAlias = "str | tuple[str, dict[str, Any]]"
 """Name of an execution provider, with its options if there are any."""

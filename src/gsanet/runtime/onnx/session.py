@@ -18,13 +18,13 @@ from gsanet.runtime.allocator import give_back_freed_memory
 from gsanet.runtime.interface import NetworkInput, Prediction, Reference, Runtime
 from gsanet.runtime.onnx.graph import Graph
 from gsanet.runtime.onnx.metadata import INPUTS, KEY, OWN, PROBABILITY, OnnxMetadata, packaged_graph
-from gsanet.runtime.onnx.protobuf import read_metadata
 from gsanet.runtime.onnx.providers import find_gpu, import_onnxruntime
 from gsanet.runtime.onnx.verdicts import GSANET
 from gsanet.runtime.onnx.weights import add_weights, fingerprint, read_arrays
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.processes import thread_count
 from gsanet.utils.threads import parallel_map
+from gsanet.weights.protobuf import read_metadata
 
 
 class OnnxReferences(NamedTuple):

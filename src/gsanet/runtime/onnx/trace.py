@@ -14,12 +14,13 @@ from torch import Tensor, nn
 from gsanet.model.input_size import MULTIPLE
 from gsanet.model.network import GSANet
 from gsanet.runtime.onnx.export_module import ExportModule
-from gsanet.runtime.onnx.metadata import INPUTS, KEY, OWN, PROBABILITY, TRANSPOSED, OnnxMetadata, WeightMapping
-from gsanet.runtime.onnx.protobuf import with_weights
+from gsanet.runtime.onnx.metadata import INPUTS, KEY, OWN, PROBABILITY, OnnxMetadata, WeightMapping
 from gsanet.runtime.onnx.session import OnnxReferences, OnnxSession
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.extras import install_hint
 from gsanet.utils.version import __version__
+from gsanet.weights.onnx_constants import TRANSPOSED
+from gsanet.weights.protobuf import with_weights
 from gsanet.weights.state_dict import module_tensors
 
 OPSET = 18

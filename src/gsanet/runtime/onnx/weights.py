@@ -20,19 +20,16 @@ from gsanet.runtime.onnx.metadata import (
     BATCH_NORM,
     KEY,
     REFINER_KEY,
-    REFINER_WEIGHTS_KEY,
-    TRANSPOSED,
     OnnxMetadata,
     WeightMapping,
     part_file,
 )
-from gsanet.runtime.onnx.protobuf import FLOAT, INT8, parse_model, read_metadata, with_weights
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.text_files import parse_json
 from gsanet.weights.header import current_name, not_finite, read_config
+from gsanet.weights.onnx_constants import ENCODER_PREFIX, REFINER_WEIGHTS_KEY, TRANSPOSED, Array, read_tensors
 from gsanet.weights.packaged import PACKAGED_ENCODER, find_refiner
-
-Array = NDArray[np.float32]
+from gsanet.weights.protobuf import read_metadata, with_weights
 
 
 def read_arrays(path: Path) -> tuple[GSANetConfig, dict[str, NDArray[Any]]]:
@@ -83,13 +80,10 @@ def fingerprint(tensors: Mapping[str, NDArray[Any]]) -> str:
     return digest.hexdigest()[:16]
 
 
-_TYPES: dict[int, np.dtype[Any]] = {FLOAT: np.dtype("<f4"), INT8: np.dtype("i1")}
-
-
 def match_weights(weights: Mapping[str, Array], constants: Mapping[str, Array]) -> dict[str, str]:
     """Maps the names of *weights* to those of the *constants* with the same values. Weights without one are left out.
 
-    The suffix :data:`~gsanet.runtime.onnx.metadata.TRANSPOSED` marks a transposed constant.
+    The suffix :data:`~gsanet.weights.onnx_constants.TRANSPOSED` marks a transposed constant.
     """
     candidates = {name: array for name, array in constants.items() if array.dtype == np.float32 and array.ndim}
     candidates |= {name + TRANSPOSED: array.T for name, array in candidates.items() if array.ndim == 2}
@@ -125,20 +119,7 @@ def read_refiner(refiner: Path) -> tuple[GSANetConfig, dict[str, Array]]:
     config, names = (
         parse_json(metadata[key], "its metadata", dict[str, Any]) for key in (REFINER_KEY, REFINER_WEIGHTS_KEY)
     )
-    constants = [_constants(data) for data in (find_encoder(refiner).read_bytes(), content)]
-    tensors = {}
-    for name, source in names.items():
-        array = constants[not name.startswith("backbone.")][source.removesuffix(TRANSPOSED)]
-        tensors[name] = array.T if source.endswith(TRANSPOSED) else array
+    of_encoder = {name: constant for name, constant in names.items() if name.startswith(ENCODER_PREFIX)}
+    of_decoder = {name: constant for name, constant in names.items() if name not in of_encoder}
+    tensors = read_tensors(find_encoder(refiner).read_bytes(), of_encoder) | read_tensors(content, of_decoder)
     return GSANetConfig.from_dict(config), tensors
-
-
-def _constants(content: bytes) -> dict[str, Array]:
-    """Constants of an ONNX file by name. Those in 8 bits are multiplied by their scales."""
-    arrays = {
-        tensor.name: np.frombuffer(tensor.raw_data, _TYPES[tensor.data_type]).reshape(tuple(tensor.dims))
-        for tensor in parse_model(content).graph.initializer
-        if tensor.data_type in _TYPES
-    }
-    in_8_bits = [name.removesuffix("_int8") for name in arrays if name.endswith("_int8")]
-    return arrays | {name: arrays[f"{name}_int8"].astype(np.float32) * arrays[f"{name}_scale"] for name in in_8_bits}

@@ -9,9 +9,9 @@ import torch
 from gsanet.model import GSANetConfig
 from gsanet.runtime.onnx.export_module import ExportModule
 from gsanet.runtime.onnx.metadata import ModelCardInfo, OnnxMetadata, WeightMapping, same_network
-from gsanet.runtime.onnx.protobuf import read_metadata, with_weights
 from gsanet.runtime.onnx.trace import arrays_of
 from gsanet.runtime.onnx.weights import initializers
+from gsanet.weights.protobuf import read_metadata, with_weights
 from tiny import TINY
 
 
