@@ -1,9 +1,10 @@
-"""Writes the ONNX graphs that the package contains beside the weights of the light model.
+"""Writes the ONNX graphs that the package contains beside the weights of GSA-Net.
 
-    python -m bundled_weights.package_graphs DATA -o src/gsanet/weights            # both graphs; takes minutes
+    python -m bundled_weights.package_graphs DATA -o src/gsanet/weights            # all graphs; takes minutes
     python -m bundled_weights.package_graphs DATA -o FOLDER --only int8
 
-`lite.graph.onnx` fits any weights of this model structure. Write it again when the structure or the exporter changes.
+`lite.graph.onnx` and `base.graph.onnx` fit any weights with the structure of their model. Write them again when the
+structure or the exporter changes.
 
 `lite.int8.graph.onnx` fits only the packaged weights. Its value ranges are measured on calibration images:
 
@@ -44,7 +45,7 @@ POSITIONS = (1 / 8, 1 / 3, 1 / 2, 7 / 8)
 
 
 def main() -> None:
-    """Traces and quantizes the packaged model."""
+    """Traces and quantizes the packaged models."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("data", type=Path)
     parser.add_argument("-o", "--out", type=Path, required=True)
@@ -56,6 +57,8 @@ def main() -> None:
     float32_file = arguments.out / "lite.graph.onnx"
     if arguments.only != "int8":
         float32_file.write_bytes(trace_graph(model))
+        with find_weights("base") as file:
+            (arguments.out / "base.graph.onnx").write_bytes(trace_graph(load_model(file)))
     if arguments.only != "float32":
         graph = float32_file.read_bytes() if float32_file.is_file() else trace_graph(model)
         images = _calibration_images(arguments.data, arguments.sequences)

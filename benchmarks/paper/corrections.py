@@ -156,13 +156,13 @@ def measure_kmeans(weights: str | None) -> list[Row]:
     """Correction 4: differences between two runs on the same frames of the sample clip.
 
     Args:
-        weights: a file, or a name inside the package. None: the first model of the package, else random weights.
+        weights: a file, or a name inside the package. None: ``lite``, or random weights if it is missing.
     """
-    if weights is None and not packaged_weights():
+    if weights is None and "lite" not in packaged_weights():
         torch.manual_seed(0)
         model, weights_label = GSANet(variant("lite")).eval(), "random weights"
     else:
-        weights = weights or packaged_weights()[0]
+        weights = weights or "lite"
         with find_weights(weights) as file:
             model, weights_label = load_model(file), f"weights {weights}"
     config = model.config

@@ -23,12 +23,13 @@ ROWS = {
     "free": "`balanced` with `--model free`",
     "mask": "`balanced` with the true first mask",
     "plain": "`plain`: GSA-Net alone, as in papers",
+    "base": "`plain` with `--model base`",
 }
 
 
 def model_and_quality(row: str) -> tuple[str, str]:
     """The model of a *row*, and its preset or ``mask``."""
-    return ("free", "balanced") if row == "free" else ("lite", row)
+    return {"free": ("free", "balanced"), "base": ("base", "plain")}.get(row, ("lite", row))
 
 
 def write_masks(row: str, data: Path, out: Path) -> None:

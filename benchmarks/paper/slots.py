@@ -1,4 +1,4 @@
-"""Scores a trained GSA-Net with fewer iterations of slot attention, and without other reference frames.
+"""Scores a trained GSA-Net without its vote, without the iterations of its slots, and without other reference frames.
 
     python -m benchmarks.paper.slots DATA/DAVIS_test [--model FILE] [--store benchmarks/paper/davis.csv]
 
@@ -8,9 +8,12 @@ bootstrap interval over the sequences.
 
 import argparse
 import tempfile
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Sequence
+from copy import deepcopy
 from dataclasses import replace
 from pathlib import Path
+
+from torch import Tensor, nn
 
 from benchmarks.paper.sequence_scores import METRICS, score_cells, store_sequences
 from gsanet import Segmenter
@@ -19,9 +22,12 @@ from gsanet.evaluation.compare import compare
 from gsanet.model import GSANet
 from gsanet.runtime.interface import NetworkInput, Reference
 from gsanet.runtime.torch_runtime import TorchRuntime
+from gsanet.training.feature_cache import cache_features
 from gsanet.utils.errors import GsanetError
 from gsanet.weights.checkpoint import load_model
 from gsanet.weights.packaged import find_weights
+
+ROWS = ("as-trained", "no-vote", "no-iterations", "own-reference")
 
 
 class SelfReferenceRuntime(TorchRuntime):
@@ -32,22 +38,34 @@ class SelfReferenceRuntime(TorchRuntime):
         return []
 
 
-def variants(model: GSANet) -> Iterator[tuple[str, TorchRuntime]]:
-    """The name and the runtime of each row. The unchanged *model* comes first."""
-    for iterations in range(model.config.iterations, 0, -1):
-        variant = GSANet(replace(model.config, iterations=iterations))
-        variant.load_state_dict(model.state_dict())
-        yield f"iterations={iterations}", TorchRuntime(variant, precision="float32")
-    yield "own reference", SelfReferenceRuntime(model, precision="float32")
+class Unchanged(nn.Module):
+    """Takes the place of an iteration of slot attention."""
+
+    def forward(self, slots: Tensor, groups: Tensor) -> Tensor:
+        """Returns the guided *slots*."""
+        return slots
 
 
-def print_table(name: str, data: Path, store: Path | None) -> None:
-    """Scores the variants of the model with this *name* on *data*."""
+def open_variant(model: GSANet, row: str) -> TorchRuntime:
+    """The runtime of one of the :data:`ROWS`."""
+    variant = deepcopy(model)
+    if row == "no-vote":
+        variant.config = replace(model.config, vote=False)
+    if row == "no-iterations":
+        variant.rgb_slots.attention = variant.flow_slots.attention = Unchanged()
+    return (SelfReferenceRuntime if row == "own-reference" else TorchRuntime)(variant, precision="float32")
+
+
+def print_table(name: str, data: Path, rows: Sequence[str], store: Path | None, cache: Path | None) -> None:
+    """Scores some variants of the model with this *name* on *data*."""
     with find_weights(name) as file:
         model = load_model(file)
     print(f"| variant | {' | '.join(METRICS)} | difference of J&F |\n|---|---|---|---|---|", flush=True)
     first = None
-    for row, runtime in variants(model):
+    for row in rows:
+        runtime = open_variant(model, row)
+        if cache:
+            cache_features(runtime.model, cache)
         with tempfile.TemporaryDirectory() as out:
             result = benchmark(Segmenter(runtime, quality="plain"), data, out).result
         first = first or result
@@ -62,10 +80,12 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("data", type=Path, help="a folder that `gsanet prepare davis16` wrote")
     parser.add_argument("--model", default="lite", metavar="NAME|FILE")
+    parser.add_argument("--rows", nargs="+", choices=ROWS, default=ROWS)
+    parser.add_argument("--cache", type=Path, metavar="FOLDER", help="keeps the encoders' features, 5 MB for a frame")
     parser.add_argument("--store", type=Path, metavar="CSV", help="gets the scores of each sequence")
     arguments = parser.parse_args()
     try:
-        print_table(arguments.model, arguments.data, arguments.store)
+        print_table(arguments.model, arguments.data, arguments.rows, arguments.store, arguments.cache)
     except GsanetError as error:
         parser.exit(1, f"error: {error}\n")
 

@@ -184,15 +184,15 @@ def test_stored_scores_replace_only_their_own_row(still_corner):
 
 def test_slots(still_corner, tiny_weights):
     first, *_, last = table(run("paper.slots", still_corner, "--model", tiny_weights))
-    assert first[0] == f"iterations={load_model(tiny_weights).config.iterations}"
-    assert last[:4] == ["own reference", *first[1:4]], "all frames of a still image are the same reference"
+    assert first[0] == "as-trained"
+    assert last[:4] == ["own-reference", *first[1:4]], "all frames of a still image are the same reference"
 
 
 def test_each_variant_changes_the_slots(tiny_weights):
-    variants = runpy.run_path(str(SCRIPTS / "paper/slots.py"))["variants"]
+    open_variant = runpy.run_path(str(SCRIPTS / "paper/slots.py"))["open_variant"]
     images = np.random.default_rng(0).integers(0, 256, (2, 2, 128, 128, 3), np.uint8)
     frame, other = NetworkInput(*images[0]), NetworkInput(*images[1] // 8)
-    runtimes = [runtime for _, runtime in variants(load_model(tiny_weights))]
+    runtimes = [open_variant(load_model(tiny_weights), row) for row in ("as-trained", "no-iterations", "own-reference")]
     maps = [runtime([frame], runtime.encode_references([other]), slots=True)[0].slots for runtime in runtimes]
     assert len({slots["coarse_fg_rgb"].tobytes() for slots in maps}) == 1, "all have the same weights"
     assert len({slots["fine_fg_rgb"].tobytes() for slots in maps}) == len(runtimes) > 2

@@ -75,7 +75,7 @@ def export(
     """Write a model as one ONNX file, which runs without PyTorch.
 
     FOLDER/NAME.onnx computes the probability of a frame of any size from it and its references. Models with the
-    structure of lite take a second and need no PyTorch. Others take a minute, and are compared with PyTorch.
+    structure of lite or base take seconds and need no PyTorch. Others take a minute, and are compared with PyTorch.
 
     Args:
         out: Folder for the file, or the file.

@@ -140,6 +140,11 @@ class GSANetConfig:
         """Channels of stages 1 to 4 after the multi-scale fusion."""
         return (self.detail_channels or self.channels, self.channels, self.channels, self.channels)
 
+    @property
+    def token_channels(self) -> int:
+        """K: width of the tokens that the vote compares. They join two blocks of DINOv2."""
+        return 2 * (768 if self.frozen_encoders[:1] == ("dinov2-base",) else 384)
+
     def to_dict(self) -> dict[str, Any]:
         """Dictionary of plain types, for JSON."""
         return asdict(self)

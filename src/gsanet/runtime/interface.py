@@ -66,6 +66,8 @@ class Runtime(Protocol):
     """``float32``, ``bfloat16`` or ``int8``."""
     weights: str = ""
     """Hash of the weights (:func:`gsanet.weights.file_hash.hash_weights`). Empty if they come from no file."""
+    chooses_object: bool = False
+    """Whether its map says what the object is (:func:`gsanet.weights.fine_tuning.chooses_object`)."""
     config: GSANetConfig
     batch: int
     """Best batch size for :meth:`__call__`."""

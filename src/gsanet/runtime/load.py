@@ -34,6 +34,7 @@ from gsanet.utils.extras import install_hint
 from gsanet.utils.files import cache_folder
 from gsanet.utils.version import __version__
 from gsanet.weights.file_hash import hash_weights
+from gsanet.weights.fine_tuning import file_chooses_object
 from gsanet.weights.header import read_config
 from gsanet.weights.packaged import FREE, find_weights, packaged_weights
 
@@ -143,6 +144,8 @@ def load_runtime(
         else:
             loaded = _open_torch(file, device, precision)
         loaded.weights = hash_weights(file)
+        if file.suffix == ".safetensors":
+            loaded.chooses_object = file_chooses_object(file)
     return loaded
 
 

@@ -15,6 +15,7 @@ from gsanet.runtime.fuse import fold_batch_norms
 from gsanet.runtime.interface import NetworkInput, Prediction, Reference, Runtime, Timer
 from gsanet.runtime.precision import choose_precision, compute_in_float32
 from gsanet.utils.device import autocast, choose_device, locks_device
+from gsanet.weights.fine_tuning import MASK_HEAD, chooses_object
 
 _ENTRY = re.compile(
     r"(rgb|flow)\.backbone\.encoder\.(conv_stem|blocks\.0\.|blocks\.1\.0\.conv_dw|conv1|patch_embed1\.)"
@@ -50,6 +51,7 @@ class TorchRuntime(Runtime):
         self.batch = _BATCH.get(self._device.type, 4)
         self.precision = choose_precision(precision, self._device)
         self.config = model.config
+        self.chooses_object = chooses_object(model.get_parameter(MASK_HEAD).detach().float().cpu().numpy())
         model.eval().to(self._device, memory_format=torch.channels_last)  # type: ignore[call-overload]
         self.model = deepcopy(model)
         for name, layer in self.model.named_modules():
@@ -94,8 +96,7 @@ class TorchRuntime(Runtime):
         rgb, flow = self._inputs(frames)
         with self._autocast():
             features = self.model.encode_references(rgb.unsqueeze(0), flow.unsqueeze(0))
-        count = len(frames)
-        return [ReferenceFeatures(features.rgb[:, i : i + 1], features.flow[:, i : i + 1]) for i in range(count)]
+        return [ReferenceFeatures(*(tensor[:, i : i + 1] for tensor in features.tensors)) for i in range(len(frames))]
 
     @locks_device
     def __call__(
@@ -123,7 +124,7 @@ class TorchRuntime(Runtime):
                 output = self.model.forward_groups(rgb, flow, group=1)
             else:
                 output = self.model(rgb, flow, references.expand(len(frames)))
-        probabilities = output.logits.float().sigmoid()[:, 0].cpu().numpy()
+        probabilities = output.probability[:, 0].cpu().numpy()
         maps = output.slot_maps() if slots else {}
         arrays = {name: value.float()[:, 0].cpu().numpy() for name, value in maps.items()}
         return [

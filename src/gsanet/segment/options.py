@@ -117,8 +117,8 @@ class Options:
     flow_size: Annotated[int, Field(ge=SMALLEST, le=MAX_FLOW_SIDE)] = 448
     """Long side, in pixels, to which frames are resized for optical flow.
 
-    Also for temporal smoothing. The default is close to that of training. Flow at 512 pixels gains 0.1 to 0.4 points of
-    J&F and takes 6 ms more per frame."""
+    Also for temporal smoothing. The default is close to that of training, and a model may have its own: ``base`` has
+    672. With ``lite``, 512 pixels gain 0.1 to 0.4 points of J&F and take 6 ms more per frame."""
     online: bool = False
     """Use past frames only, as with a live camera. Otherwise the whole clip helps each frame."""
     flip: bool = False
@@ -324,7 +324,11 @@ class Options:
             return self
         if "refine" in self.given:
             raise GsanetError(f"the model {FREE} has its own tracker: leave out refine")
-        changed = replace(self, refine=FREE)
+        return self.with_defaults(refine=FREE)
+
+    def with_defaults(self, **values: Any) -> Options:
+        """A copy with *values* that a model sets. They do not count as a choice of the user."""
+        changed = replace(self, **values)
         vars(changed)["_given"] = self._given
         return changed
 

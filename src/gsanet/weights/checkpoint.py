@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any, TypeAlias
 
 import torch
-from safetensors.torch import load_file, save
+from safetensors.torch import save
 
 from gsanet.model.mask_refiner import ADDED, MaskRefiner
 from gsanet.model.network import GSANet, SaliencyNet
@@ -20,7 +20,7 @@ from gsanet.utils.files import atomic_write
 from gsanet.weights.frozen import load_frozen_encoders
 from gsanet.weights.header import FORMAT, current_name, not_a_video_model, not_finite, read_header
 from gsanet.weights.published import import_published
-from gsanet.weights.state_dict import SUFFIXES, load_tensors, module_tensors
+from gsanet.weights.state_dict import SUFFIXES, load_tensors, module_tensors, read_state_dict
 
 AnyModel: TypeAlias = GSANet | SaliencyNet | MaskRefiner
 
@@ -91,7 +91,7 @@ def load_any(path: Path) -> AnyModel:
         model = KINDS[kind](config)
     except ValueError as error:  # an unknown backbone
         raise GsanetError(f"the header of {path}: {error_reason(error)}") from None
-    tensors = {current_name(name): tensor for name, tensor in load_file(path).items()}
+    tensors = {current_name(name): tensor for name, tensor in read_state_dict(path).items()}
     if not all(bool(tensor.isfinite().all()) for tensor in tensors.values()):
         raise not_finite(path)
     if kind == "refiner":

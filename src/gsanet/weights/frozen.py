@@ -5,14 +5,14 @@ from contextlib import suppress
 from pathlib import Path
 
 import torch
-from torch import Tensor, nn
+from torch import nn
 
 from gsanet.model.config import FROZEN_ENCODERS, PACKAGED_DINOV2
 from gsanet.model.frozen_encoder import FrozenEncoder
 from gsanet.utils.errors import GsanetError
 from gsanet.weights.imagenet import load_encoder
-from gsanet.weights.onnx_constants import ENCODER_PREFIX, packaged_encoder_names, read_tensors
-from gsanet.weights.packaged import HUB_FILE, PACKAGED_ENCODER
+from gsanet.weights.packaged import HUB_FILE
+from gsanet.weights.shared_tensors import read_packaged_dinov2
 from gsanet.weights.state_dict import read_state_dict
 
 FOLDER_VARIABLE = "GSANET_ENCODERS"
@@ -27,16 +27,11 @@ def load_frozen_encoders(model: nn.Module) -> None:
     """
     for module in model.modules():
         if isinstance(module, FrozenEncoder) and module.name == PACKAGED_DINOV2:
-            load_encoder(module.encoder, _packaged_tensors(), PACKAGED_DINOV2)
+            tensors = {name: torch.tensor(array) for name, array in read_packaged_dinov2().items()}
+            load_encoder(module.encoder, tensors, PACKAGED_DINOV2)
         elif isinstance(module, FrozenEncoder):
             file = _find_file(module.name)
             load_encoder(module.encoder, read_state_dict(file), str(file))
-
-
-def _packaged_tensors() -> dict[str, Tensor]:
-    """The tensors of the packaged encoder, with timm's names."""
-    arrays = read_tensors(PACKAGED_ENCODER.read_bytes(), packaged_encoder_names())
-    return {name.removeprefix(f"{ENCODER_PREFIX}encoder."): torch.tensor(array) for name, array in arrays.items()}
 
 
 def _find_file(name: str) -> Path:

@@ -56,12 +56,10 @@ def find_weights(name_or_path: str | os.PathLike[str]) -> Iterator[Path]:
         GsanetError: there are no such weights.
     """
     name = os.fspath(name_or_path)
-    packaged_file = resources.files("gsanet") / "weights" / f"{name}.safetensors"
     if Path(name).is_file():
         yield Path(name)
-    elif "/" not in name and "\\" not in name and packaged_file.is_file():
-        with resources.as_file(packaged_file) as file:
-            yield file
+    elif file := packaged_file(name):
+        yield file
     elif name == REFINER:
         raise GsanetError(f"this installation lacks the non-commercial weights {REFINER}: choose the model {FREE}")
     elif name == FREE:
@@ -108,6 +106,12 @@ def find_refiner(name_or_path: str | os.PathLike[str]) -> Path:
     if not file.is_file():
         raise GsanetError(f"refine takes {REFINER}, {SAM2} or an ONNX file: there is no {file}")
     return file
+
+
+def packaged_file(name: str) -> Path | None:
+    """File of the weights with this name inside the package. None if there is none."""
+    file = Path(str(resources.files("gsanet") / "weights" / f"{name}.safetensors"))
+    return file if "/" not in name and "\\" not in name and file.is_file() else None
 
 
 def packaged_weights() -> list[str]:

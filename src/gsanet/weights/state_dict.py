@@ -16,6 +16,7 @@ from torch import Tensor, nn
 from gsanet.model.frozen_encoder import is_frozen
 from gsanet.utils.errors import GsanetError
 from gsanet.weights.packaged import BEST
+from gsanet.weights.shared_tensors import read_shared_tensors
 
 SUFFIXES = (".pth", ".pt", ".ckpt", ".bin")
 """Suffixes of PyTorch checkpoints."""
@@ -36,7 +37,8 @@ def read_state_dict(path: Path) -> dict[str, Tensor]:
         raise GsanetError(f"no such file of weights: {path}")
     if path.suffix == ".safetensors":
         try:
-            return load_file(path)
+            shared = {name: torch.from_numpy(array) for name, array in read_shared_tensors(path).items()}
+            return shared | load_file(path)
         except SafetensorError as error:
             raise GsanetError(f"{path} is not a safetensors file ({error})") from None
     try:

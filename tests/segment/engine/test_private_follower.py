@@ -36,15 +36,15 @@ class Thing(NamedTuple):
 SPEAKER, MONITOR = Thing(10, 90), Thing(150, 60, Kind.OTHER, look=2)
 
 
-def shown(keyframes, object=None, light=lambda _: 1):
-    """For each key frame, those of its things that are in the mask."""
+def shown(keyframes, object=None, light=lambda _: 1, only=None):
+    """For each key frame, those of its things that are in the mask. A user's GSA-Net finds *only* some things."""
     tracker, results = FakeTracker(), []
     tracker.detect = lambda _: [Detection(own.map, own.kind, own.score, 0) for own in keyframes[len(results)]]
 
     def find(frame):
-        return np.max([own.map for own in keyframes[frame.info.index]], axis=0)
+        return np.max([own.map * (only is None or own in only) for own in keyframes[frame.info.index]], axis=0)
 
-    follower = PrivateFollower(tracker, 112, find, Options(refine="lite", object=object).choice)
+    follower = PrivateFollower(tracker, 112, find, Options(refine="lite", object=object).choice, only is not None)
     for index, things in enumerate(keyframes):
         image = texture(0)
         for own in things:
@@ -58,6 +58,13 @@ def shown(keyframes, object=None, light=lambda _: 1):
 
 def test_the_room_stays_out_before_and_beside_the_speaker():
     assert shown([[MONITOR]] * 3 + [[MONITOR, SPEAKER]] * 2) == [[]] * 3 + [[SPEAKER]] * 2
+
+
+def test_the_map_of_a_trained_model_chooses_among_people_and_keeps_the_room_out():
+    other = Thing(150, 80, look=2)
+    assert shown([[SPEAKER, other]] * 2) == [[SPEAKER, other]] * 2
+    assert shown([[SPEAKER, other]] * 2, only=[other]) == [[other]] * 2
+    assert not any(shown([[MONITOR]] * 3, only=[MONITOR]))
 
 
 def test_a_screen_that_lights_up_and_changing_light_are_no_motion():

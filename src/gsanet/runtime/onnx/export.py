@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING, Any
 from numpy.typing import NDArray
 
 from gsanet.compat.runtime_reference_file import reference_encoder
-from gsanet.model.config import GSANetConfig
 from gsanet.model.input_size import MULTIPLE, SMALLEST
 from gsanet.runtime.onnx.metadata import KEY, ModelCardInfo, OnnxMetadata, packaged_graph
 from gsanet.runtime.onnx.weights import add_weights, read_arrays
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import atomic_write
+from gsanet.weights.fine_tuning import MASK_HEAD, chooses_object, file_chooses_object
 from gsanet.weights.header import read_header
 from gsanet.weights.protobuf import read_metadata
 
@@ -40,12 +40,18 @@ def export_weights(weights: Path, file: Path, facts: ModelCardInfo | None = None
 
             return export_refiner(weights, file)
         config, tensors = read_arrays(weights)
-        graph = packaged_graph(config)
-        if graph is not None:
-            return _write(graph, config, tensors, file, facts)
+        graph, chooses = packaged_graph(config) or _trace_file(weights), file_chooses_object(weights)
+        return _write(graph, tensors, file, config=config, facts=facts or ModelCardInfo(), chooses_object=chooses)
     from gsanet.weights.checkpoint import load_model
 
     return export_onnx(load_model(weights), file, facts)
+
+
+def _trace_file(weights: Path) -> bytes:
+    from gsanet.runtime.onnx.trace import trace_graph
+    from gsanet.weights.checkpoint import load_model
+
+    return trace_graph(load_model(weights))
 
 
 def export_onnx(model: GSANet, file: Path, facts: ModelCardInfo | None = None) -> Path:
@@ -58,7 +64,9 @@ def export_onnx(model: GSANet, file: Path, facts: ModelCardInfo | None = None) -
     from gsanet.runtime.onnx.trace import arrays_of, trace_graph
 
     graph = packaged_graph(model.config) or trace_graph(model)
-    return _write(graph, model.config, arrays_of(model), file, facts)
+    tensors = arrays_of(model)
+    chooses = chooses_object(tensors[MASK_HEAD])
+    return _write(graph, tensors, file, config=model.config, facts=facts or ModelCardInfo(), chooses_object=chooses)
 
 
 def export_pair(weights: Path, folder: Path, size: tuple[int, int], facts: ModelCardInfo | None = None) -> list[Path]:
@@ -76,6 +84,8 @@ def export_pair(weights: Path, folder: Path, size: tuple[int, int], facts: Model
     height, width = size
     if min(size) < SMALLEST or height % MULTIPLE or width % MULTIPLE:
         raise GsanetError(f"--size needs multiples of {MULTIPLE}, at least {SMALLEST}: got {height}x{width}")
+    if weights.suffix == ".safetensors" and read_header(weights)[1].vote:
+        raise GsanetError("the two files of --size cannot hold the vote of this model: leave out --size")
     step = export_weights(weights, folder / f"step_{height}x{width}.onnx", facts)
     model = step.read_bytes()
     channels = OnnxMetadata.from_json(read_metadata(model)[KEY]).config.channels
@@ -85,10 +95,9 @@ def export_pair(weights: Path, folder: Path, size: tuple[int, int], facts: Model
     return [step, references]
 
 
-def _write(
-    graph: bytes, config: GSANetConfig, tensors: Mapping[str, NDArray[Any]], file: Path, facts: ModelCardInfo | None
-) -> Path:
-    info = replace(OnnxMetadata.from_json(read_metadata(graph)[KEY]), config=config, facts=facts or ModelCardInfo())
+def _write(graph: bytes, tensors: Mapping[str, NDArray[Any]], file: Path, **metadata: Any) -> Path:
+    """Writes a *graph* with its *tensors*. *metadata* are fields of :class:`OnnxMetadata`."""
+    info = replace(OnnxMetadata.from_json(read_metadata(graph)[KEY]), **metadata)
     data = add_weights(graph, info, tensors)
     with atomic_write(file, parents=True) as temp_path:
         temp_path.write_bytes(data)

@@ -13,8 +13,9 @@ from torch import Tensor, nn
 
 from gsanet.model.input_size import MULTIPLE
 from gsanet.model.network import GSANet, ReferenceFeatures
+from gsanet.model.vote import STRIDE, vote, voters
 from gsanet.runtime.fuse import fold_batch_norms, replace_modules
-from gsanet.runtime.onnx.metadata import OWN, PROBABILITY
+from gsanet.runtime.onnx.metadata import PROBABILITY, reference_names
 
 
 class ExportModule(nn.Module):
@@ -43,8 +44,16 @@ class ExportModule(nn.Module):
         if self.model.edges is not None:
             self.model.edges.grow = _grow_by_factor
 
-    def forward(self, rgb: Tensor, flow: Tensor, references_rgb: Tensor, references_flow: Tensor) -> dict[str, Tensor]:
-        """Images (1,H,W,3) uint8 and reference features (1,R,C,C) -> probability, slot maps, own features.
+    def forward(
+        self,
+        rgb: Tensor,
+        flow: Tensor,
+        references_rgb: Tensor,
+        references_flow: Tensor,
+        references_tokens: Tensor | None = None,
+        references_maps: Tensor | None = None,
+    ) -> dict[str, Tensor]:
+        """Images (1,H,W,3) uint8 and the fields of :class:`ReferenceFeatures` -> probability, slot maps, own features.
 
         With R = 0 the frame is its own reference.
         """
@@ -59,8 +68,12 @@ class ExportModule(nn.Module):
         if output.edges is not None:
             logits = logits + output.edges
         maps = {name: value[:, 0] for name, value in output.slot_maps().items()}
-        own_outputs = dict(zip(OWN, (own_features.rgb, own_features.flow), strict=True))
-        return {PROBABILITY: logits.sigmoid()[:, 0], **maps, **own_outputs}
+        probability = logits.sigmoid()
+        if references_tokens is not None and references_maps is not None:
+            own_features.tokens, own_features.maps = voters(stages[0][4], probability)
+            probability = vote(probability, stages[0][4], references_tokens, references_maps)
+        own_outputs = dict(zip(reference_names(model.config).values(), own_features.tensors, strict=True))
+        return {PROBABILITY: probability[:, 0], **maps, **own_outputs}
 
     def example(self, size: tuple[int, int], references: int) -> tuple[Tensor, ...]:
         """Example inputs with smooth color patches. With noise, rounding would decide clusters and neighbors."""
@@ -71,6 +84,10 @@ class ExportModule(nn.Module):
         images = (255 * smooth).round().to(torch.uint8).permute(0, 2, 3, 1)
         # Cloned, because the exporter would merge two views of one tensor into one input.
         features = [torch.rand(1, references, channels, channels, generator=generator) for _ in range(2)]
+        if self.model.config.vote:
+            cells, width = size[0] * size[1] // STRIDE**2, self.model.config.token_channels
+            tokens, maps = (torch.rand(1, 2 * references + 1, cells, last, generator=generator) for last in (width, 1))
+            features += [F.normalize(tokens - 0.5, dim=-1), maps]
         return (images[:1].clone(), images[1:].clone(), *features)
 
 

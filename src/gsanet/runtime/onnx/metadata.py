@@ -25,6 +25,9 @@ IMAGE_FORMAT = "uint8 RGB, rows of pixels (1,H,W,3), 0..255, H and W multiples o
 
 INPUTS = ("rgb", "flow", "references_rgb", "references_flow")
 
+VOTE_INPUTS = ("references_tokens", "references_maps")
+"""Further inputs of a model with the vote: (1,R,n,K) and (1,R,n,1), for the n cells of a frame at stride 16."""
+
 ENCODER_INPUTS = ("rgb", "merged")
 """Inputs of its encoder: uint8 (1,H,W,3), and int64 (n,4), the numbers of the patches that share a token. A patch with
 a token of its own is repeated. Files of earlier releases lack ``merged``."""
@@ -58,6 +61,9 @@ PROBABILITY = "probability"
 
 OWN = ("own_rgb", "own_flow")
 """Last outputs: the frame's features as a reference of other frames, (1,1,C,C) each."""
+
+VOTE_OWN = ("own_tokens", "own_maps")
+"""Follow them in a model with the vote: what the frame adds to :data:`VOTE_INPUTS`."""
 
 BATCH_NORM = ("weight", "bias", "running_mean", "running_var")
 """Tensors of a batch norm."""
@@ -107,6 +113,8 @@ class OnnxMetadata:
     """Precision of most layers: ``float32`` or ``int8``."""
     calibrated: str | None = None
     """Fingerprint of the weights for which an int8 graph was calibrated."""
+    chooses_object: bool = False
+    """As :attr:`gsanet.runtime.interface.Runtime.chooses_object`. Files of earlier releases lack it."""
 
     def to_json(self) -> str:
         """JSON text. The first entries are those that other programs need."""
@@ -121,6 +129,7 @@ class OnnxMetadata:
                 "threshold": THRESHOLD,
                 "precision": self.precision,
                 "calibrated": self.calibrated,
+                "chooses_object": self.chooses_object,
                 **asdict(self.facts),
                 "versions": dict(self.versions),
                 "config": config,
@@ -146,16 +155,22 @@ class OnnxMetadata:
                 plan = WeightMapping(tuple(weights["taken"]), folded)
             facts = ModelCardInfo(values["model"], values["licence"])
             config, precision = GSANetConfig.from_dict(values["config"]), values["precision"]
-            return cls(config, plan, facts, values["versions"], precision, values["calibrated"])
+            chooses = bool(values.get("chooses_object"))
+            return cls(config, plan, facts, values["versions"], precision, values["calibrated"], chooses)
         except KeyError as error:
             raise ValueError(f"its metadata lacks {error}") from None
         except (TypeError, AttributeError) as error:
             raise ValueError(f"its metadata is damaged ({error})") from None
 
 
+def reference_names(config: GSANetConfig) -> dict[str, str]:
+    """Maps the name of each input with references to that of the output with the frame's own values."""
+    return dict(zip(INPUTS[2:] + VOTE_INPUTS * config.vote, OWN + VOTE_OWN * config.vote, strict=True))
+
+
 def same_network(a: GSANetConfig, b: GSANetConfig) -> bool:
     """Whether both configurations have the same graph. Fields that do not affect the graph may differ."""
-    ignored = ("references", "size", "square", "dropout")
+    ignored = ("references", "size", "square", "dropout", "flow_size")
     relevant = [{k: v for k, v in config.to_dict().items() if k not in ignored} for config in (a, b)]
     return relevant[0] == relevant[1]
 
@@ -178,7 +193,7 @@ def packaged_graph(config: GSANetConfig, precision: str = "float32", weights: st
 
 @cache
 def _graphs() -> list[tuple[OnnxMetadata, bytes]]:
-    """All packaged graphs, one megabyte in total. Cached, because a start reads them several times."""
+    """All packaged graphs, two megabytes in total. Cached, because a start reads them several times."""
     files = (resources.files("gsanet") / "weights").iterdir()
     graphs = [file.read_bytes() for file in files if file.name.endswith(SUFFIX)]
     return [(OnnxMetadata.from_json(read_metadata(graph)[KEY]), graph) for graph in graphs]

@@ -13,11 +13,20 @@ from weakref import WeakSet
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet.model.config import GSANetConfig
 from gsanet.model.input_size import MULTIPLE, SMALLEST
 from gsanet.runtime.allocator import give_back_freed_memory
 from gsanet.runtime.interface import NetworkInput, Prediction, Reference, Runtime
 from gsanet.runtime.onnx.graph import Graph
-from gsanet.runtime.onnx.metadata import INPUTS, KEY, OWN, PROBABILITY, OnnxMetadata, packaged_graph
+from gsanet.runtime.onnx.metadata import (
+    INPUTS,
+    KEY,
+    PROBABILITY,
+    VOTE_INPUTS,
+    OnnxMetadata,
+    packaged_graph,
+    reference_names,
+)
 from gsanet.runtime.onnx.providers import find_gpu, import_onnxruntime
 from gsanet.runtime.onnx.verdicts import GSANET
 from gsanet.runtime.onnx.weights import add_weights, fingerprint, read_arrays
@@ -34,11 +43,28 @@ class OnnxReferences(NamedTuple):
     """(1,R,C,C)"""
     flow: NDArray[np.float32]
     """(1,R,C,C)"""
+    tokens: NDArray[np.float32] | None = None
+    """(1,R,n,K). None without a vote."""
+    maps: NDArray[np.float32] | None = None
+    """(1,R,n,1). None without a vote."""
+
+    @property
+    def arrays(self) -> list[NDArray[np.float32]]:
+        """The fields that are not None, in order."""
+        return [array for array in self if array is not None]
 
     @staticmethod
     def join(parts: Sequence[OnnxReferences]) -> OnnxReferences:
         """Concatenates references in order."""
-        return OnnxReferences(*(np.concatenate(arrays, axis=1) for arrays in zip(*parts, strict=True)))
+        fields = zip(*(part.arrays for part in parts), strict=True)
+        return OnnxReferences(*(np.concatenate(arrays, axis=1) for arrays in fields))
+
+    @staticmethod
+    def empty(config: GSANetConfig, size: Sequence[int]) -> OnnxReferences:
+        """No references, for frames of this *size* (h,w). The graph then takes the frame itself."""
+        cells = size[0] * size[1] // 16**2
+        shapes = [(config.channels, config.channels)] * 2 + [(cells, config.token_channels), (cells, 1)] * config.vote
+        return OnnxReferences(*(np.zeros((1, 0, *shape), np.float32) for shape in shapes))
 
 
 class OnnxSession(Runtime):
@@ -66,7 +92,6 @@ class OnnxSession(Runtime):
 
     name = "onnx"
     batch = 1
-    _reference_outputs: Sequence[str] = OWN
 
     def __init__(
         self,
@@ -93,11 +118,10 @@ class OnnxSession(Runtime):
         if self.info.plan is None or self.device != "cpu":
             self._opening.result()
         self.config = self.info.config
-        channels = self.config.channels
-        self._unused_references = OnnxReferences(*np.zeros((2, 1, 1, channels, channels), np.float32))
-        self._no_references: OnnxReferences | None = None
-        if self.device != "coreml":  # refuses empty inputs
-            self._no_references = OnnxReferences(*np.zeros((2, 1, 0, channels, channels), np.float32))
+        self.chooses_object = self.info.chooses_object
+        self._reference_outputs: Sequence[str] = [*reference_names(self.config).values()]
+        # CoreML refuses empty inputs. The map of a reference needs them, so a model with the vote then uses the CPU.
+        self._takes_no_references = self.device != "coreml" or self.config.vote
 
     def __reduce__(self) -> NoReturn:
         raise GsanetError(
@@ -149,7 +173,7 @@ class OnnxSession(Runtime):
 
     @cached_property
     def _step_outputs(self) -> list[str]:
-        return [output.name for output in self._graph.outputs if output.name not in OWN]
+        return [output.name for output in self._graph.outputs if output.name not in self._reference_outputs]
 
     @property
     def workers(self) -> int:
@@ -196,7 +220,8 @@ class OnnxSession(Runtime):
         Raises:
             GsanetError: the network does not accept this image size.
         """
-        references = references or self._no_references or self.references(rgb[None], flow[None])
+        if references is None and not self._takes_no_references:
+            references = self.references(rgb[None], flow[None])
         names = self._step_outputs if slots else [PROBABILITY]
         outputs = self._run(names, rgb, flow, references)
         return {name: value[0] for name, value in zip(names, outputs, strict=True)}
@@ -215,8 +240,12 @@ class OnnxSession(Runtime):
                 f"the network needs images of one size, with sides of at least {SMALLEST} that are multiples of "
                 f"{MULTIPLE}: got {sizes}"
             )
-        inputs = (rgb[None], flow[None], *(references or self._unused_references))
-        outputs = self._graph.run(names, dict(zip(INPUTS, inputs, strict=True)))
+        if references is None and self._takes_no_references:
+            references = OnnxReferences.empty(self.config, (height, width))
+        elif references is None:  # the caller reads only the frame's own features
+            references = OnnxReferences(*np.zeros((2, 1, 1, self.config.channels, self.config.channels), np.float32))
+        inputs = (rgb[None], flow[None], *references.arrays)
+        outputs = self._graph.run(names, dict(zip(INPUTS + VOTE_INPUTS, inputs, strict=False)))
         self.device = self._graph.device
         return outputs
 
@@ -238,12 +267,12 @@ class OnnxSession(Runtime):
         def source(device: str) -> bytes:
             return content if tensors is None or info.plan is None else add_weights(content, info, tensors)
 
-        is_packaged = info.plan is not None and info.precision == "float32"
-        graph = Graph(GSANET if is_packaged else self._name, source, device=self.device)
+        has_verdict = info.plan is not None and info.precision == "float32" and not info.config.frozen_encoders
+        graph = Graph(GSANET if has_verdict else self._name, source, device=self.device)
         give_back_freed_memory()  # opening has left several copies of the weights
         self.device = graph.device
         inputs, outputs = ({value.name for value in values} for values in (graph.inputs, graph.outputs))
-        if not inputs <= set(INPUTS) or PROBABILITY not in outputs:
+        if not inputs <= {*INPUTS, *VOTE_INPUTS} or PROBABILITY not in outputs:
             raise GsanetError(f"{self._name} is not a gsanet model: its inputs are {', '.join(sorted(inputs)[:5])}")
         return graph
 

@@ -11,17 +11,28 @@ import numpy as np
 import torch
 from torch import Tensor, nn
 
+from gsanet.model.config import PACKAGED_DINOV2
 from gsanet.model.input_size import MULTIPLE
 from gsanet.model.network import GSANet
 from gsanet.runtime.onnx.export_module import ExportModule
-from gsanet.runtime.onnx.metadata import INPUTS, KEY, OWN, PROBABILITY, OnnxMetadata, WeightMapping
+from gsanet.runtime.onnx.metadata import (
+    INPUTS,
+    KEY,
+    OWN,
+    PROBABILITY,
+    VOTE_INPUTS,
+    VOTE_OWN,
+    OnnxMetadata,
+    WeightMapping,
+    reference_names,
+)
 from gsanet.runtime.onnx.session import OnnxReferences, OnnxSession
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.extras import install_hint
 from gsanet.utils.version import __version__
 from gsanet.weights.onnx_constants import TRANSPOSED
 from gsanet.weights.protobuf import with_weights
-from gsanet.weights.state_dict import module_tensors
+from gsanet.weights.state_dict import is_batch_counter
 
 OPSET = 18
 """ONNX operator set. PyTorch's exporter writes it without conversion, and runtimes support it since 2023."""
@@ -56,10 +67,10 @@ def trace_graph(model: GSANet) -> bytes:
     require_exporter()
     if not model.config.slot_attention:
         raise GsanetError("models without slot attention cannot be exported")
-    if model.config.frozen_encoders:
-        raise GsanetError("models with frozen encoders cannot be exported to ONNX: run them with the runtime torch")
+    if model.config.frozen_encoders not in ((), (PACKAGED_DINOV2,)):
+        raise GsanetError("downloaded frozen encoders cannot be exported to ONNX: run them with the runtime torch")
     traced = ExportModule(model)
-    graph, plan = trace(traced, set(module_tensors(model)))
+    graph, plan = trace(traced, set(arrays_of(model)))
     versions = {"gsanet": __version__, "torch": torch.__version__}
     graph = with_weights(graph, (), {KEY: OnnxMetadata(model.config, plan, versions=versions).to_json()})
     _compare(model, traced, graph)
@@ -67,8 +78,8 @@ def trace_graph(model: GSANet) -> bytes:
 
 
 def arrays_of(model: GSANet) -> dict[str, np.ndarray]:
-    """Tensors of *model* by name, as in its checkpoint."""
-    return {name: tensor.detach().cpu().numpy() for name, tensor in module_tensors(model).items()}
+    """Tensors of *model* by name, as in its checkpoint, and those of its frozen encoders."""
+    return {name: own.detach().cpu().numpy() for name, own in model.state_dict().items() if not is_batch_counter(name)}
 
 
 def _compare(model: GSANet, traced: ExportModule, graph: bytes) -> None:
@@ -77,8 +88,8 @@ def _compare(model: GSANet, traced: ExportModule, graph: bytes) -> None:
     with torch.inference_mode():
         expected = {name: tensor.numpy() for name, tensor in traced(rgb, flow, *features).items()}
     outputs = network.step(rgb[0].numpy(), flow[0].numpy(), OnnxReferences(*(tensor.numpy() for tensor in features)))
-    reference_features = network.references(rgb.numpy(), flow.numpy())
-    results = {PROBABILITY: outputs[PROBABILITY][None], **dict(zip(OWN, reference_features, strict=True))}
+    own = network.references(rgb.numpy(), flow.numpy())
+    results = {PROBABILITY: outputs[PROBABILITY][None], **dict(zip(OWN, (own.rgb, own.flow), strict=True))}
     for name, value in results.items():
         scale = 1.0 if name == PROBABILITY else max(float(np.abs(expected[name]).mean()), 1e-12)
         difference = float(np.abs(value - expected[name]).mean()) / scale
@@ -105,15 +116,18 @@ def trace(graph: ExportModule, checkpoint: set[str]) -> tuple[bytes, WeightMappi
         dims = {name: torch.export.Dim(name, min=2, max=max_size // MULTIPLE) for name, max_size in MOST.items()}
         image = {1: MULTIPLE * dims["height"], 2: MULTIPLE * dims["width"]}
         features = {1: torch.export.Dim("references", min=1, max=MOST["references"])}
-        example = graph.example(*_EXAMPLE)
+        # With a size of their own, the frame's own map does not depend on the shape of the voters.
+        voters = {1: torch.export.Dim("voters", min=1, max=MOST["references"]), 2: torch.export.Dim("cells", min=16)}
+        example, references = graph.example(*_EXAMPLE), reference_names(graph.model.config)
+        sizes = (image, image, features, features, voters, voters)[: len(example)]
         with torch.no_grad():
             outputs = list(graph(*example))
-        model = export_module(graph, example, (image, image, features, features), INPUTS, outputs, optimize=False)
+        model = export_module(graph, example, sizes, [*INPUTS[:2], *references], outputs, optimize=False)
         weights = {f"{_PREFIX}{name}" for name in graph.model.state_dict()}
         # Only the optimizations that ONNX Runtime lacks. This takes a tenth of the time of all.
         optimizer.fold_constants(model, should_fold=lambda node: None if _free_of(node, weights) else False)
         _transpose_once(model, weights)
-        for name, default in zip(INPUTS[2:], OWN, strict=True):
+        for name, default in references.items():
             _or_own(model, name, default)
         _share_constants(model, weights)
         optimizer.remove_unused_nodes(model)
@@ -243,14 +257,15 @@ def _name_sizes(model: Any) -> None:
     """Names the dynamic dimensions (``height``, ``width``), which the exporter only numbers."""
     import onnx_ir as ir
 
-    *images, features, _ = model.graph.inputs
-    for value in images:
+    for value in model.graph.inputs[:2]:
         value.shape = ir.Shape([1, "height", "width", 3])
-    channels = features.shape[-1]
     for value in model.graph.inputs[2:]:
-        value.shape = ir.Shape([1, "references", channels, channels])
+        sizes = ("voters", "cells") if value.name in VOTE_INPUTS else ("references", value.shape[2])
+        value.shape = ir.Shape([1, *sizes, value.shape[3]])
     for value in model.graph.outputs:
-        if len(value.shape) == 3:
+        if value.name in VOTE_OWN:
+            value.shape = ir.Shape([1, 1, "cells", value.shape[3]])
+        elif len(value.shape) == 3:
             divisor = "" if value.name == PROBABILITY else "/16"
             value.shape = ir.Shape([1, f"height{divisor}", f"width{divisor}"])
     for value in (value for node in model.graph for value in node.outputs):

@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 from safetensors import SafetensorError
 from safetensors.numpy import load_file
 
-from gsanet.model.config import GSANetConfig
+from gsanet.model.config import PACKAGED_DINOV2, GSANetConfig
 from gsanet.runtime.onnx.metadata import (
     BATCH_NORM,
     KEY,
@@ -30,21 +30,26 @@ from gsanet.weights.header import current_name, not_finite, read_config
 from gsanet.weights.onnx_constants import ENCODER_PREFIX, REFINER_WEIGHTS_KEY, TRANSPOSED, Array, read_tensors
 from gsanet.weights.packaged import PACKAGED_ENCODER, find_refiner
 from gsanet.weights.protobuf import read_metadata, with_weights
+from gsanet.weights.shared_tensors import read_packaged_dinov2, read_shared_tensors
 
 
 def read_arrays(path: Path) -> tuple[GSANetConfig, dict[str, NDArray[Any]]]:
     """Configuration and tensors of a video model's file, in the precision of the file.
+
+    They include the tensors that it shares with files of the package.
 
     Raises:
         GsanetError: the file is missing, not from gsanet, not a video model, or in a precision that NumPy lacks.
     """
     config = read_config(path)
     try:
-        tensors = {current_name(name): tensor for name, tensor in load_file(path).items()}
+        tensors = read_shared_tensors(path) | {current_name(name): tensor for name, tensor in load_file(path).items()}
     except (SafetensorError, TypeError) as error:
         raise GsanetError(f"{path} is not a safetensors file of float16 or float32 ({error})") from None
     if not all(np.isfinite(tensor).all() for tensor in tensors.values()):
         raise not_finite(path)
+    if config.frozen_encoders == (PACKAGED_DINOV2,):
+        tensors |= read_packaged_dinov2("rgb.adapters.0.frozen.encoder.")
     return config, tensors
 
 

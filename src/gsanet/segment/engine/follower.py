@@ -90,10 +90,15 @@ class ObjectFollower(Follower):
     """Segments each of the *objects* with its own memory. They share one crop, and one pass of the encoder.
 
     Subclasses give the hints for a key frame, with prompts and without them.
+
+    Args:
+        exact: whether a subject is only what its hint shows. Otherwise, the tracker adds what it holds or wears.
     """
 
-    def __init__(self, objects: ObjectManager, network: Tracker, input_side: int = INPUT_SIDE) -> None:
-        self._objects, self._network, self.input_side = objects, network, input_side
+    def __init__(
+        self, objects: ObjectManager, network: Tracker, input_side: int = INPUT_SIDE, *, exact: bool = False
+    ) -> None:
+        self._objects, self._network, self.input_side, self._exact = objects, network, input_side, exact
 
     @timed("refine")
     def segment_between(self, frame: FrameState, expected: ObjectMaps) -> ObjectMaps:
@@ -168,7 +173,8 @@ class ObjectFollower(Follower):
                 mask = reduce(np.minimum, others, np.full(crop.rgb.shape[:2], 0.5, np.float32))
                 found, minimum = self._network.predict(crop, mask, memory=memory), SETTINGS.returned
             else:
-                found = self._network.predict(crop._replace(detected=hint.detected), crop.take(hint.mask), (), memory)
+                detected = None if self._exact else hint.detected
+                found = self._network.predict(crop._replace(detected=detected), crop.take(hint.mask), (), memory)
                 minimum = SETTINGS.visible if item.memory else 0  # a new object is always visible
             if hint.reach is not None:
                 found = found._replace(probability=found.probability * crop.take(hint.reach.astype(np.float32)))

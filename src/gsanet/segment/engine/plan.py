@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 
 from gsanet.flow.dis import DIS_METHODS
+from gsanet.model.config import VARIANTS, GSANetConfig
 from gsanet.segment.motion.keyframes import WINDOW
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.options import InputView, Options
@@ -40,6 +41,9 @@ class EnginePlan:
     """Whether the propagation network segments every frame. Otherwise, maps are warped along the flow."""
     saliency_from_detector: bool
     """Whether the detections take the place of GSA-Net's map."""
+
+    gsanet_chooses: bool
+    """Whether GSA-Net's map says what the object is. Otherwise, the subjects are chosen among the detections."""
 
     # Sizes
     views: tuple[InputView, ...]
@@ -124,7 +128,7 @@ def make_plan(networks: Networks, clip: Clip, *, has_prompts: bool = False, wait
     propagates = tracks and networks.propagation is not None
     with_ids = has_prompts or options.choice is not None
     views = options.views(clip.height, clip.width, networks.config)
-    side = options.refine_size or min(max(views[0].size), MAX_REFINE_SIDE)
+    side = options.refine_size or _tracker_side(options, clip, networks.config)
     bulky, thin = SETTINGS.fast_propagation_scales if is_fast else (SETTINGS.propagation_scale,) * 2
     interval, counts_seconds = _regular_interval(options, fps), propagates and "keyframe_interval" not in options.given
     schedule = _schedule(options, fps, interval, counts_seconds=counts_seconds, with_ids=with_ids)
@@ -133,6 +137,7 @@ def make_plan(networks: Networks, clip: Clip, *, has_prompts: bool = False, wait
         refines=bool(options.refine),
         propagates=propagates,
         saliency_from_detector=networks.free_weights,
+        gsanet_chooses=options.kind is None and networks.gsanet is not None and networks.gsanet.chooses_object,
         views=tuple(views),
         tracker_side=side,
         propagation_sides=(round(bulky * side), round(thin * side)),
@@ -160,6 +165,12 @@ def make_plan(networks: Networks, clip: Clip, *, has_prompts: bool = False, wait
         flicker_radius=min(WINDOW // 2, round(SETTINGS.lookahead / 3 * fps)) if votes_on_flicker else None,
         backdrop=options.backdrop,
     )
+
+
+def _tracker_side(options: Options, clip: Clip, config: GSANetConfig) -> int:
+    """The long side of GSA-Net's input. A model with frozen encoders has a larger one than the tracker needs."""
+    views = options.views(clip.height, clip.width, VARIANTS["lite"] if config.frozen_encoders else config)
+    return min(max(views[0].size), MAX_REFINE_SIDE)
 
 
 def _regular_interval(options: Options, fps: float) -> int:

@@ -57,12 +57,18 @@ class PrivateFollower(SubjectFollower):
     Args:
         find: runs GSA-Net.
         choice: a kind, the largest subject, or all subjects at any distance.
+        exact: whether GSA-Net's map says what the object is. It counts only on people, animals and moving things.
     """
 
     def __init__(
-        self, network: Tracker, input_side: int, find: Callable[[FrameState], ProbMap], choice: ObjectChoice | None
+        self,
+        network: Tracker,
+        input_side: int,
+        find: Callable[[FrameState], ProbMap],
+        choice: ObjectChoice | None,
+        exact: bool = False,
     ) -> None:
-        super().__init__(network, input_side)
+        super().__init__(network, input_side, exact=exact)
         self._find, self._choice, self._kind = find, choice, choice.kind if choice else None
 
     def start_shot(self, frame: FrameState) -> ObjectMaps:
@@ -102,8 +108,12 @@ class PrivateFollower(SubjectFollower):
         self._largest = max([self._largest, *areas])
         resting_area = max(SETTINGS.resting_area, self._largest / 2)
         living = [thing for thing in living if _is_alive(thing, changed, followed, resting_area)]
-        moving = [] if living or kind is not None else self._moving_things(frame, now, last)
+        if self._exact and living:
+            frame.saliency = self._find(frame)  # it is read twice
+        moving = [] if (living and not self._exact) or kind is not None else self._moving_things(frame, now, last)
         subjects = [DetectedSubject(thing.probability, is_living=True) for thing in self._nearest(living, followed)]
+        if self._exact and subjects:
+            subjects = _found_parts(resize(self._find(frame), size), subjects)
         # A screen that lights up changes only once.
         if self._had_motion or any(item.role is Role.THING for item in self._objects):
             subjects += moving
@@ -133,6 +143,12 @@ class PrivateFollower(SubjectFollower):
         largest = max([0, *(_area(thing.probability) for thing in living), *(int(mask.sum()) for mask in followed)])
         min_area = SETTINGS.near_area * largest
         return [thing for thing in living if thing.kind == Kind.ANIMAL or _area(thing.probability) >= min_area]
+
+
+def _found_parts(found: ProbMap, subjects: list[DetectedSubject]) -> list[DetectedSubject]:
+    """What GSA-Net has *found* (h,w) on each of the *subjects*."""
+    parts = (found * around(object_mask(subject.probability)) for subject in subjects)
+    return [DetectedSubject(part, is_living=False) for part in parts if object_mask(part).any()]
 
 
 def _is_moving(mask: Mask, changed: Mask) -> bool:

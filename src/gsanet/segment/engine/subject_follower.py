@@ -34,6 +34,7 @@ class SubjectFollower(ObjectFollower):
     Args:
         with_ids: whether each subject has its own map in the results. Otherwise, all share ID 1.
         objects: the list of the clip, if it has objects or IDs already.
+        exact: as for :class:`ObjectFollower`.
     """
 
     def __init__(
@@ -43,8 +44,9 @@ class SubjectFollower(ObjectFollower):
         *,
         with_ids: bool = False,
         objects: ObjectManager | None = None,
+        exact: bool = False,
     ) -> None:
-        super().__init__(objects or ObjectManager(), network, input_side)
+        super().__init__(objects or ObjectManager(), network, input_side, exact=exact)
         self._with_ids = with_ids
         self._last_found = 0.0
         """Time of the last key frame in which a subject was found."""

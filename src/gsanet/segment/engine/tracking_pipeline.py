@@ -50,8 +50,8 @@ class TrackingPipeline(Pipeline):
         """Of the user's objects in the last frame. A click in the next frame corrects them."""
 
     def _follower(self) -> SubjectFollower:
-        with_ids = self.plan.separates_subjects
-        return SubjectFollower(self._tracker, self.plan.tracker_side, with_ids=with_ids, objects=self._objects)
+        side, with_ids, exact = self.plan.tracker_side, self.plan.separates_subjects, self.plan.gsanet_chooses
+        return SubjectFollower(self._tracker, side, with_ids=with_ids, objects=self._objects, exact=exact)
 
     def _segment(self, frames: Iterable[FrameState]) -> FrameStream:
         if not self._wait:
@@ -100,7 +100,7 @@ class TrackingPipeline(Pipeline):
     def _new_shot(self, follower: SubjectFollower, reread: Reread) -> Shot:
         plan, tracker, find = self.plan, self._tracker, self._saliency.find
         return Shot(
-            SecondPass(tracker, plan.tracker_side) if plan.second_pass else follower,
+            SecondPass(tracker, plan.tracker_side, exact=plan.gsanet_chooses) if plan.second_pass else follower,
             plan,
             self._propagation,
             scheduler=KeyframeScheduler(follower, find, plan.interval, plan.schedule) if plan.schedule else None,
@@ -112,14 +112,16 @@ class TrackingPipeline(Pipeline):
         )
 
     def _new_choice(self) -> SubjectChoice | None:
-        """None if a network for photographs takes the place of the detector."""
-        return None if self.networks.photo_network else SubjectChoice(self._tracker, self.plan, self._sample)
+        """None if GSA-Net or a network for photographs takes the place of the detector."""
+        if self.plan.gsanet_chooses or self.networks.photo_network:
+            return None
+        return SubjectChoice(self._tracker, self.plan, self._sample)
 
     def _prepare(self, frame: FrameState, reread: Reread | None = None) -> None:
         """Completes the saliency of a key frame. With *reread*, a large skipped frame waits without its image."""
         if network := self.networks.photo_network:
             average_saliency(frame, lambda keyframe: network(keyframe.image))
-        elif self.clip.length == 1 and self.plan.kind is None:
+        elif self.clip.length == 1 and self.plan.kind is None and not self.plan.gsanet_chooses:
             average_saliency(frame, self.networks.find_prominent)
         is_large = window_length(frame) < WINDOW and self._image_side is None
         if reread and frame.is_skipped and is_large and isinstance(frame.pixels, YuvImage):  # RGB costs more time

@@ -71,6 +71,8 @@ class Networks:
             return cls(options.with_free_weights(), model.device, free_weights=True)
         if options.free_weights:
             raise GsanetError(f"refine {FREE} is a part of the model {FREE}: choose this model, and leave out refine")
+        if model.config.flow_size and "flow_size" not in options.given:
+            options = options.with_defaults(flow_size=model.config.flow_size)
         return cls(options, getattr(model, "chosen_device", model.device), model)
 
     def with_options(self, **changes: Any) -> "Networks":
