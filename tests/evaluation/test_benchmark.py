@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import shutil
+import sys
 
 import numpy as np
 import pytest
@@ -130,3 +131,17 @@ def test_missing_images_are_an_error_before_segmentation(segmenter, gt, tmp_path
     assert not (tmp_path / "out").exists()
     with pytest.raises(GsanetError, match="no ground truth for horse"):
         benchmark(segmenter, gt, tmp_path / "out", sequences=["horse"])
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [
+        ({"protocol_name": "vsod"}, r"--protocol vsod needs pysodmetrics: run .*pysodmetrics>="),
+        ({"protocol_name": "davis17-unsupervised", "stability": True}, "stability is measured on whole masks"),
+    ],
+)
+def test_an_impossible_evaluation_fails_before_segmenting(options, message, tiny_model, gt, tmp_path, monkeypatch):
+    monkeypatch.setitem(sys.modules, "py_sod_metrics.sod_metrics", None)
+    with pytest.raises(GsanetError, match=message):
+        benchmark(Segmenter(tiny_model, device="cpu", precision="float32"), gt, tmp_path / "out", **options)
+    assert not (tmp_path / "out").exists()

@@ -13,7 +13,7 @@ import numpy as np
 
 from gsanet.data.flow_info import UNKNOWN, flow_command, method_of, trained_flow
 from gsanet.data.layout import FLOW
-from gsanet.evaluation.evaluator import Evaluation, SequenceProgress, evaluate
+from gsanet.evaluation.evaluator import Evaluation, SequenceProgress, evaluate, require_measurable
 from gsanet.evaluation.find_masks import Frames, find_truth
 from gsanet.evaluation.objects import keep_largest
 from gsanet.evaluation.protocols import protocol
@@ -181,6 +181,7 @@ def benchmark(
     """
     data, out = Path(data), Path(out)
     rules = protocol(protocol_name)
+    require_measurable(rules, stability)
     truth = find_truth(data, rules, split)
     names = truth.choose(sequences)
     for sequence in names:

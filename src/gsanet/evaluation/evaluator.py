@@ -14,7 +14,7 @@ from gsanet.evaluation.find_masks import SequenceFiles, find_predictions, find_t
 from gsanet.evaluation.objects import score_objects
 from gsanet.evaluation.protocols import Protocol, ScoreSettings, choices, protocol
 from gsanet.evaluation.result import Result, Scores, SequenceResult, mean_scores
-from gsanet.evaluation.saliency import curve_scores
+from gsanet.evaluation.saliency import curve_scores, saliency_measures
 from gsanet.evaluation.score_sequence import score_sequence
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.version import __version__
@@ -79,11 +79,10 @@ def evaluate(
     rules = _rules(protocol_name, merge, keep_empty, frames)
     if threshold is not None and not 0 <= threshold < 1:
         raise GsanetError(f"--threshold must be at least 0 and below 1, got {threshold}")
+    require_measurable(rules, stability)
     settings = ScoreSettings(rules, threshold, resize, stability, stretch)
     truth = find_truth(gt, rules, split, Path(rgb) if rgb else None)
     files, warnings = pair_sequences(truth, find_predictions(pred, objects=rules.objects), rules, sequences)
-    if stability and rules.objects:
-        raise GsanetError(f"stability is measured on whole masks: choose another protocol than {rules.name}")
     if stability and (without_rgb := [f.name for f in files if not f.rgb]):
         raise GsanetError(f"stability needs the images, and {without_rgb[0]} has none: pass --rgb FOLDER")
 
@@ -122,6 +121,18 @@ def evaluate(
         result.classes = {label: mean_scores(members) for label, members in sorted(groups.items())}
         result.overall["J_class"] = mean_scores(list(result.classes.values()))["J"]
     return Evaluation(result, files, settings)
+
+
+def require_measurable(rules: Protocol, stability: bool) -> None:
+    """Checks the requirements of an evaluation that depend on no file.
+
+    Raises:
+        GsanetError: the package of the protocol is missing, or the protocol has no stability.
+    """
+    if stability and rules.objects:
+        raise GsanetError(f"stability is measured on whole masks: choose another protocol than {rules.name}")
+    if rules.saliency:
+        saliency_measures()
 
 
 def _rules(name: str, merge: bool, keep_empty: bool, frames: str) -> Protocol:
