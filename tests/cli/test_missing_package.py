@@ -79,7 +79,7 @@ for options in sys.stdin.read().splitlines():
     command = [sys.executable, "-c", program, "segment", str(short_clip), "-o", str(tmp_path)]
     process = subprocess.run(command, input="\n".join(options), capture_output=True, text=True, check=False)
     assert process.stdout.split() == ["1"] * len(options), process.stderr
-    lines = [line for line in process.stderr.splitlines() if 'pip install ".[torch]"' in line]
+    lines = [line for line in process.stderr.splitlines() if install_hint("torch") in line]
     assert len(lines) == len(options), process.stderr
     assert "Traceback" not in process.stderr
 
@@ -97,7 +97,7 @@ def test_info_without_pytorch(gsanet, monkeypatch):
     code, out, err = gsanet("info")
     assert (code, err) == (0, "")
     assert out.startswith("gsanet ") and "torch " not in out.splitlines()[0] and "onnxruntime" in out.splitlines()[0]
-    assert 'pip install ".[torch]"' in out
+    assert install_hint("torch") in out
 
 
 ROOT = Path(__file__).parents[2]

@@ -205,5 +205,5 @@ def test_mit_without_its_extra_is_an_error(monkeypatch):
         return original(name, *args, **kwargs)
 
     monkeypatch.setattr(builtins, "__import__", import_without_extra)
-    with pytest.raises(GsanetError, match=r'mit_b2 needs .*pip install "\.\[mit\]"'):
+    with pytest.raises(GsanetError, match=r'mit_b2 needs .*pip install .*"segmentation-models-pytorch>='):
         build_backbone("mit_b2")

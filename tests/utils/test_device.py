@@ -81,7 +81,7 @@ def test_pytorch_alone_runs_onnx_runtime_and_names_the_remedy(monkeypatch, caplo
     runtime = load.load_runtime()
     assert (runtime.name, runtime.device, resolve_device()) == ("onnx", "cpu", "cpu")
     assert caplog.messages == [f"running on the CPU: for the GPU, {install_hint('torch')}"]
-    with pytest.raises(GsanetError, match=r"\.\[torch\]"):
+    with pytest.raises(GsanetError, match=r'pip install "torch>='):
         load.load_runtime(runtime="torch")
 
 

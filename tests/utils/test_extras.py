@@ -7,17 +7,27 @@ from types import SimpleNamespace
 
 import pytest
 
+from gsanet.cli.main import EXTRAS
 from gsanet.utils import extras, shell
+
+if sys.version_info >= (3, 11):
+    import tomllib
+else:
+    import tomli as tomllib
 
 
 @pytest.mark.parametrize(
     ("python", "tool", "commands"),
     [
-        ("/pipx/bin/python", "pip", '`/pipx/bin/python -m pip install ".[heif]"`'),
-        ("/my tools/python", "uv", """`uv pip install ".[heif]" --python '/my tools/python'`"""),
-        ("/python", "none", '`/python -m ensurepip`, then `/python -m pip install ".[heif]"`'),
-        (r"C:\Fähre\pythonw.exe", "pip", r'`C:\Fähre\python.exe -m pip install ".[heif]"`'),
-        (r"C:\A B\py.exe", "pip", r'`"C:\A B\py.exe" -m pip install ".[heif]"` (PowerShell needs & before it)'),
+        ("/pipx/bin/python", "pip", '`/pipx/bin/python -m pip install "pillow-heif>=0.16"`'),
+        ("/my tools/python", "uv", """`uv pip install "pillow-heif>=0.16" --python '/my tools/python'`"""),
+        ("/python", "none", '`/python -m ensurepip`, then `/python -m pip install "pillow-heif>=0.16"`'),
+        (r"C:\Fähre\pythonw.exe", "pip", r'`C:\Fähre\python.exe -m pip install "pillow-heif>=0.16"`'),
+        (
+            r"C:\A B\py.exe",
+            "pip",
+            r'`"C:\A B\py.exe" -m pip install "pillow-heif>=0.16"` (PowerShell needs & before it)',
+        ),
     ],
 )
 def test_the_command_fits_the_installation(python, tool, commands, tmp_path, monkeypatch):
@@ -26,7 +36,23 @@ def test_the_command_fits_the_installation(python, tool, commands, tmp_path, mon
     monkeypatch.setattr(extras, "sys", SimpleNamespace(executable=python, prefix=tmp_path, platform=platform))
     monkeypatch.setattr(shell, "sys", extras.sys)
     monkeypatch.setattr(extras, "find_spec", lambda name: sys.__spec__ if tool == name else None)
-    assert extras.install_hint("heif") == f"run {commands} in a checkout of gsanet"
+    assert extras.install_hint("heif") == f"run {commands}"
+
+
+def test_the_advice_names_the_packages_of_each_extra():
+    """Users of a wheel, of uv or of the installer have no checkout to install an extra from."""
+    project = tomllib.loads((Path(__file__).parents[2] / "pyproject.toml").read_text())["project"]
+
+    def packages(extra):
+        """Requirements by package. A later one replaces that of an included extra."""
+        found = {}
+        for text in project["optional-dependencies"][extra]:
+            included = re.fullmatch(r"gsanet\[(\w+)]", text)
+            found |= packages(included[1]) if included else {text.partition(">")[0]: text}
+        return found
+
+    for extra in EXTRAS:
+        assert sorted(re.findall(r'"(\S+)"', extras.install_hint(extra))) == sorted(packages(extra).values())
 
 
 def test_no_other_module_words_such_advice():

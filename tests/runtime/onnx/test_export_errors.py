@@ -128,7 +128,7 @@ def hide_package(monkeypatch, package):
 
 def test_tracing_needs_an_extra(tiny_model, monkeypatch):
     hide_package(monkeypatch, "onnxscript")
-    with pytest.raises(GsanetError, match=r'exporting needs onnxscript.*run `.+ -m pip install "\.\[export\]"`'):
+    with pytest.raises(GsanetError, match=r'exporting needs onnxscript.*run `.+ -m pip install .*"onnxscript>=[\d.]+"`'):
         trace.trace_graph(tiny_model)
 
 
@@ -137,7 +137,7 @@ def test_errors_without_torch(tiny_weights, monkeypatch):
     hide_package(monkeypatch, "torch")
     assert load_runtime("lite").name == "onnx"
     for arguments, message in (
-        (("lite", "torch"), r'the runtime torch need PyTorch: run `.+ -m pip install "\.\[torch\]"`'),
+        (("lite", "torch"), r'the runtime torch need PyTorch: run `.+ -m pip install "torch>=.+"`'),
         ((tiny_weights,), r"tiny\.safetensors has another structure than the packaged models and needs PyTorch"),
         (("lite", "auto", "cuda"), "this device, .* need PyTorch: run"),
     ):

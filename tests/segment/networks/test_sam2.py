@@ -104,7 +104,7 @@ def test_missing_packages_and_models(monkeypatch, folder, tmp_path):
         refinement.load_refinement_network(str(tmp_path))
     monkeypatch.setitem(sys.modules, "transformers", None)
     monkeypatch.delitem(sys.modules, "gsanet.segment.networks.sam2")
-    with pytest.raises(GsanetError, match=r'pip install "\.\[sam2\]"'):
+    with pytest.raises(GsanetError, match=r'pip install .*"transformers>='):
         refinement.load_refinement_network("sam2")
 
 

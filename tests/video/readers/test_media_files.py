@@ -275,7 +275,7 @@ def test_heic_photos_without_pillow_heif(tmp_path, monkeypatch):
     for name in ("IMG_0001.HEIC", "photo.jpg", "clip.mp4"):
         path = tmp_path / name
         path.write_bytes(b"\0\0\0\x1cftypheic\0\0\0\0mif1heicmiaf" + bytes(100))
-        with pytest.raises(GsanetError, match=rf'{name} is a HEIC photograph.*pip install "\.\[heif\]"'):
+        with pytest.raises(GsanetError, match=rf'{name} is a HEIC photograph.*pip install "pillow-heif>='):
             open_file(path)
 
 
