@@ -191,3 +191,29 @@ def test_masks_with_wrong_background_are_reported(kind, tmp_path):
     # A single close-up gives no warning.
     mixed = [tmp_path / "bad" / "0.png", *sorted((tmp_path / "good").iterdir())]
     assert find_mask_problem(mixed) == ""
+
+
+def discs(first, second):
+    """(60,120) with two discs of these values on black."""
+    rows, columns = np.mgrid[:60, :120]
+    return sum(value * (np.hypot(rows - 30, columns - x) < 20) for value, x in ((first, 30), (second, 85))).astype("u1")
+
+
+@pytest.mark.parametrize("labels", [(15, 15), (38, 38), (128, 128), (38, 113)])
+@pytest.mark.parametrize(("mode", "name"), [("L", "a.jpg"), ("RGB", "a.jpg"), ("L", "a.webp")])
+def test_dark_labels_survive_compression(labels, mode, name, tmp_path):
+    Image.fromarray(discs(*labels)).convert(mode).save(tmp_path / name)
+    mask, expected = read_mask_annotation(tmp_path / name), discs(1, 1) > 0
+    assert (mask & expected).sum() / (mask | expected).sum() > 0.95
+
+
+def test_dark_labels_survive_resizing(tmp_path):
+    Image.fromarray(discs(38, 113)).resize((240, 120), Image.Resampling.BICUBIC).save(tmp_path / "a.png")
+    assert read_mask_annotation(tmp_path / "a.png").mean() == pytest.approx(discs(1, 1).mean(), rel=0.06)
+
+
+def test_faint_maps_and_noise_have_no_object(tmp_path):
+    rows, columns = np.mgrid[:200, :300]
+    blob = np.exp(-((rows - 100) ** 2 + (columns - 150) ** 2) / 1800)
+    for values in (40 * blob, 120 * blob, np.random.default_rng(0).integers(0, 60, blob.shape)):
+        assert not read_mask_annotation(Form(grey(values.astype(np.uint8)), ".jpg").save(tmp_path, "a")).any()

@@ -246,10 +246,25 @@ def test_removed_masks_give_a_note(tmp_path):
     )
 
 
-def test_data_set_with_only_empty_masks_gives_a_warning(tmp_path):
-    files = {name: grey(values(40), "JPEG") if "/GT/" in name else photo() for name in ("c/RGB/0.jpg", "c/GT/0.jpg")}
+@pytest.mark.parametrize(
+    ("value", "reason"),
+    [
+        (0, "is 0 their background?"),
+        (3, "no pixel is brighter than half: save masks as PNG, object 255 on 0"),
+    ],
+)
+def test_data_set_with_only_empty_masks_gives_a_warning(value, reason, tmp_path):
+    files = {"c/RGB/0.jpg": photo(), "c/GT/0.jpg": grey(values(value), "JPEG")}
     report = prepare("folder", files, "folder", tmp_path, "mine")
-    assert report.parts[0].shortfalls == ["all 1 masks are empty, such as mine/c/GT/0.jpg: is 0 their background?"]
+    assert report.parts[0].shortfalls == [f"all 1 masks are empty, such as mine/c/GT/0.jpg: {reason}"]
+
+
+def test_dark_jpeg_masks_are_objects_and_give_a_note(tmp_path):
+    mask = values(38, size=(48, 32))
+    files = {"c/RGB/0.jpg": photo(size=(48, 32)), "c/GT/0.jpg": grey(mask, "JPEG")}
+    report = prepare("folder", files, "folder", tmp_path, "mine")
+    assert np.array_equal(read_binary_mask(tmp_path / "out/mine/c/GT/0.png"), mask > 0)
+    assert report.notes == ["mine: dark masks with uniform gray areas: these areas are object (1 masks, such as c/0)"]
 
 
 def test_inverted_masks_give_a_warning(tmp_path):

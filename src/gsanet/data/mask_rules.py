@@ -13,7 +13,8 @@ grayscale, labels          Every value but 0 is object; 255 beside labels up to 
                            values. Either none is above half (0/1/2, or 0/38/75 from a palette), or the intermediate
                            values form areas.
 grayscale, soft            Values above half are object. Soft masks have many values, or intermediate values only at
-                           borders, or no black (16/235).
+                           borders, or no black (16/235). Without any bright pixel, uniform gray areas on black are
+                           labels that compression or resizing has blurred (0/38 as JPEG). They are object.
 JPEG, AVIF, HEIF,          Always soft, because compression changes the values: 3 beside 0 is noise.
 lossy WebP
 16 bits, float             As grayscale, with another scale: 65535; 255 if no value is larger; 1 for floats up to 1.
@@ -34,6 +35,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+import cv2
 import numpy as np
 from numpy.typing import NDArray
 
@@ -46,8 +48,17 @@ log = logging.getLogger("gsanet")
 
 SOFT = "soft masks (many gray levels): pixels brighter than half are object"
 LABELS = "few gray levels in areas are labels: every value but 0 is object"
+DARK = "dark masks with uniform gray areas: these areas are object"
+FAINT = "gray masks are empty if no pixel is brighter than half"
 VOID = "255 beside labels (in color masks: 224,224,192) is void, not object"
 COLORS = "masks with many colors: every pixel that is not black is object"
+
+_MAX_DARK, _MIN_LABEL, _NOISE = 160, 13, 6
+"""Gray values out of 255: the brightest of a dark mask, the darkest label in it, and the noise of compression."""
+_MIN_BLACK = 0.1
+"""Minimum fraction of black pixels in a dark mask."""
+_MAX_BLURRED = 0.05
+"""Maximum area of wide transitions between black and a label, as a fraction of the object."""
 
 
 @dataclass(frozen=True)
@@ -129,7 +140,10 @@ def to_binary(raw: MaskValues, name: object, *, void: bool = False) -> BinaryMas
             f"{name} has a white background, but background must be black: save it as gray, object 255 on 0"
         )
     if raw.soft:
-        return BinaryMask(raw.values > raw.full * THRESHOLD, assumed=SOFT)
+        if (areas := _dark_areas(raw)) is not None:
+            return BinaryMask(areas, assumed=DARK)
+        bright = raw.values > raw.full * THRESHOLD
+        return BinaryMask(bright, assumed=SOFT if bright.any() else FAINT)
     objects = objects_of(raw, void=void)
     assumed = LABELS if raw.kind == "gray" and len(objects) > 1 else ""
     mask = np.asarray(raw.values != 0)
@@ -137,6 +151,21 @@ def to_binary(raw: MaskValues, name: object, *, void: bool = False) -> BinaryMas
         return BinaryMask(mask, assumed=assumed)
     void_pixels = np.asarray(raw.values == raw.void)
     return BinaryMask(mask & ~void_pixels, void_pixels, assumed)
+
+
+def _dark_areas(raw: MaskValues) -> Mask | None:
+    """Uniform gray areas (H,W) of a soft mask without bright pixels. None for other masks, noise and smooth maps."""
+    if raw.values.max() >= raw.full:  # most masks: the filters below would slow training down
+        return None
+    gray = cv2.convertScaleAbs(raw.values.astype(np.float32), alpha=255 / raw.full)
+    smooth, kernel = cv2.medianBlur(gray, 3), np.ones((3, 3), np.uint8)
+    uniform = smooth[(smooth >= _MIN_LABEL) & (cv2.morphologyEx(smooth, cv2.MORPH_GRADIENT, kernel) <= _NOISE)]
+    if smooth.max() > _MAX_DARK or np.mean(smooth <= _NOISE) < _MIN_BLACK or not uniform.size:
+        return None
+    label = np.percentile(uniform, 5)  # the darkest of several objects
+    transitions = cv2.erode(((smooth > label / 3) & (smooth < label * 0.8)).astype(np.uint8), kernel)
+    mask = (smooth > label / 2) | (gray > smooth.max() / 2)  # the median filter removes thin parts
+    return mask if transitions.sum() <= _MAX_BLURRED * mask.sum() else None
 
 
 def to_object_ids(raw: MaskValues, name: object) -> NDArray[np.uint16]:

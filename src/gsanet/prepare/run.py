@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from gsanet.data.layout import GT
-from gsanet.data.mask_rules import SOFT, find_mask_problem
+from gsanet.data.mask_rules import FAINT, SOFT, find_mask_problem
 from gsanet.prepare.archive import ENDINGS, Archive, open_archives
 from gsanet.prepare.datasets import DATASETS
 from gsanet.prepare.plan import DatasetFormat, Part, Plan, PrepareOptions
@@ -182,4 +182,8 @@ def _empty(jobs: list[WriteJob], outcome: WriteReport) -> list[str]:
         return []
     all_empty = not existing and not outcome.with_object
     subject = f"all {len(outcome.empty):,} masks are" if all_empty else f"all masks of {shorten_list(names)} are"
-    return [f"{subject} empty, such as {first_masks[names[0]]}: is 0 their background?"]
+    is_faint = any(name.rpartition("/")[0] == names[0] for name in outcome.assumed.get(FAINT, ()))
+    reason = (
+        "no pixel is brighter than half: save masks as PNG, object 255 on 0" if is_faint else "is 0 their background?"
+    )
+    return [f"{subject} empty, such as {first_masks[names[0]]}: {reason}"]

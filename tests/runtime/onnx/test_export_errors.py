@@ -128,7 +128,9 @@ def hide_package(monkeypatch, package):
 
 def test_tracing_needs_an_extra(tiny_model, monkeypatch):
     hide_package(monkeypatch, "onnxscript")
-    with pytest.raises(GsanetError, match=r'exporting needs onnxscript.*run `.+ -m pip install .*"onnxscript>=[\d.]+"`'):
+    with pytest.raises(
+        GsanetError, match=r'exporting needs onnxscript.*run `.+ -m pip install .*"onnxscript>=[\d.]+"`'
+    ):
         trace.trace_graph(tiny_model)
 
 
