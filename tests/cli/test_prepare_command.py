@@ -98,3 +98,26 @@ def test_names_that_stdout_cannot_encode(name, encoding, printed, tmp_path, monk
     assert not caught.value.code
     stdout.flush()
     assert printed in stdout.buffer.getvalue()
+
+
+def test_own_clips_get_counts_a_preview_and_a_choice_for_empty_masks(gsanet, tmp_path):
+    for kind in ("RGB", "GT"):
+        (tmp_path / "cat" / kind).mkdir(parents=True)
+    for i in range(6):
+        Image.new("RGB", (12, 8), "gray").save(tmp_path / f"cat/RGB/{i}.png")
+    for i in range(4):
+        Image.fromarray(np.eye(8, 12, dtype=bool) & (i == 0)).save(tmp_path / f"cat/GT/{i}.png")
+    command = ("prepare", "folder", tmp_path / "cat", "-o", tmp_path / "data", "--json", tmp_path / "r.json")
+    for options, counts in (
+        (["--dry-run"], "0 an empty mask, 5 none"),
+        ([], "0 an empty mask, 5 none"),
+        (["--keep-empty"], "3 an empty mask, 2 none"),
+        (["--skip-empty"], "0 an empty mask, 5 none"),
+    ):
+        code, out, err = gsanet(*command, *options)
+        assert code == 0 and f"cat: 1 frames have a mask, {counts}" in out.splitlines()
+        assert ("warning: cat: 3 empty masks are left out" in err) == (options in ([], ["--dry-run"]))
+        preview = tmp_path / "data" / "cat-preview.jpg"
+        assert (f"check the masks in {preview}" in out) == preview.is_file() == (options != ["--dry-run"])
+    (part,) = json.loads((tmp_path / "r.json").read_text())["parts"]
+    assert part["counts"] == {"with_object": 1, "empty": 0, "without_mask": 5}

@@ -215,5 +215,5 @@ def test_dark_labels_survive_resizing(tmp_path):
 def test_faint_maps_and_noise_have_no_object(tmp_path):
     rows, columns = np.mgrid[:200, :300]
     blob = np.exp(-((rows - 100) ** 2 + (columns - 150) ** 2) / 1800)
-    for values in (40 * blob, 120 * blob, np.random.default_rng(0).integers(0, 60, blob.shape)):
-        assert not read_mask_annotation(Form(grey(values.astype(np.uint8)), ".jpg").save(tmp_path, "a")).any()
+    for pixels in (40 * blob, 120 * blob, np.random.default_rng(0).integers(0, 60, blob.shape)):
+        assert not read_mask_annotation(Form(grey(pixels.astype(np.uint8)), ".jpg").save(tmp_path, "a")).any()

@@ -13,7 +13,7 @@ from PIL import Image
 from prepared import BOTH, prepare, read_binary_mask
 
 from gsanet.data.layout import image_pairs, sequences
-from gsanet.prepare import PrepareOptions, prepare_dataset
+from gsanet.prepare import FrameCounts, PrepareOptions, prepare_dataset
 from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import read_rgb
 
@@ -43,7 +43,7 @@ def test_custom_clips(folder_of, photos, masks, tmp_path):
     assert cat.frames[2].gt is not None and np.array_equal(read_binary_mask(cat.frames[2].gt), BOTH)
     assert [f.gt is not None for f in dog.frames] == [False, True, False]
     assert report.parts[0].protocol == "segtrack2", "the report names a protocol"
-    assert report.notes == ["2 of 6 frames have no mask: training and evaluation use the others"]
+    assert (report.parts[0].counts, report.notes) == (FrameCounts(with_object=4, empty=0, without_mask=2), [])
 
 
 def test_images_and_masks_as_two_arguments(tmp_path):
@@ -212,7 +212,9 @@ def test_sequence_with_only_empty_masks_gives_a_warning(tmp_path):
             files[f"{clip}/GT/{i}.png"] = grey(values(255 if clip == "cat" and i else 0))
     report = prepare("folder", files, "folder", tmp_path, "mine")
     assert report.parts[0].shortfalls == [
-        "all masks of dog are empty, such as mine/dog/GT/0.png: is 0 their background?"
+        "all masks of dog are empty, such as mine/dog/GT/0.png: is 0 their background?",
+        "3 empty masks teach that their frames have no object, such as cat/0: if nobody has labeled these frames, "
+        "add --skip-empty",
     ]
     assert report.parts[0].outcome.empty == ["cat/0", "dog/0", "dog/1"]
 
@@ -289,3 +291,43 @@ def test_custom_images_for_pretraining(name, tmp_path):
     pairs = image_pairs(tmp_path / "out" / name)
     assert [pair.name for pair in pairs] == ["cat_0", "cat_1", "dog_0", "dog_1"]
     assert np.array_equal(read_binary_mask(pairs[0].gt), values(255) > 0)
+
+
+@pytest.mark.parametrize("as_inputs", [False, True])
+@pytest.mark.parametrize(
+    ("photos", "masks"),
+    [
+        ("im", "gt"),
+        ("Photos", "Ground Truth"),
+        ("fgr", "pha"),
+        ("train_images", "train_masks"),
+        ("img_dir/train", "ann_dir/train"),
+        ("imagesTr", "labelsTr"),
+        ("holiday", "masks"),
+        ("JPEGImages", "SegmentationObject"),
+    ],
+)
+def test_other_names_of_the_two_folders(photos, masks, as_inputs, tmp_path):
+    files = {f"{photos}/{name}.jpg": photo() for name in ("cat", "dog")}
+    files |= {f"{masks}/cat.png": grey(values(255)), f"{masks}/dog.png": grey(values(0, 255))}
+    folder = as_folder(files, tmp_path / "download")
+    inputs = sorted(folder.iterdir()) if as_inputs else [folder]
+    prepare_dataset("folder", inputs, tmp_path / "out", choices=PrepareOptions(name="DUTS_train"))
+    cat, dog = image_pairs(tmp_path / "out" / "DUTS_train")
+    assert cat.rgb.read_bytes() == photo() and cat.name.endswith("cat")
+    assert np.array_equal(read_binary_mask(dog.gt), values(0, 255) > 0)
+
+
+def test_usual_folder_names_take_priority(tmp_path):
+    files = {"RGB/photos/ski_mask.jpg": photo(), "RGB/photos/ski.jpg": photo(), "alpha/photos/ski.png": photo("PNG")}
+    prepare("folder", files | {"GT/photos/ski_mask.png": grey(values(255))}, "folder", tmp_path, "mine")
+    (clip,) = sequences(tmp_path / "out" / "mine")
+    assert (clip.name, {f.name: bool(f.gt) for f in clip.frames}) == ("photos", {"ski": False, "ski_mask": True})
+
+
+@pytest.mark.parametrize("mask", ["images/1_mask.png", "images/1-gt.png", "cat/1.label.png"])
+def test_masks_beside_their_images_in_any_folder(mask, tmp_path):
+    files = {f"{mask.partition('/')[0]}/{i}.jpg": photo() for i in "12"} | {mask: grey(values(255))}
+    prepare("folder", files, "folder", tmp_path, "mine")
+    (clip,) = sequences(tmp_path / "out" / "mine")
+    assert {frame.name: bool(frame.gt) for frame in clip.frames} == {"1": True, "2": False}

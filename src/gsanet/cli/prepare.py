@@ -32,6 +32,10 @@ def prepare(
     root: Annotated[Path, typer.Option("--out", "-o", metavar="DATA")],
     resolution: Annotated[str, choices.choice("--resolution", choices.RESOLUTIONS)] = "480p",
     label: Annotated[str, typer.Option("--name", metavar="TEXT", show_default="the name of DOWNLOAD")] = "",
+    keep_empty: Annotated[
+        bool | None,
+        typer.Option("--keep-empty/--skip-empty", show_default="skip if over two thirds of a clip are empty"),
+    ] = None,
     dry_run: Annotated[bool, typer.Option("--dry-run")] = False,
     jobs: Annotated[int | None, typer.Option(min=1, metavar="N", show_default="one per core")] = None,
     json: Annotated[Path | None, typer.Option(metavar="FILE")] = None,
@@ -44,10 +48,11 @@ def prepare(
 
     Args:
         name: Dataset of the download.
-        source: All files of the download (zip, tar, tar.gz; JSON with coco), or unpacked folders.
+        source: All files of the download (zip, tar, tar.gz; JSON of COCO or Label Studio), or unpacked folders.
         root: Folder of all your datasets.
         resolution: Resolution of the DAVIS download.
         label: Name of your dataset, with folder and coco.
+        keep_empty: Whether an empty mask of your clips means "no object", or that nobody has labeled the frame.
         dry_run: Only print what would be written and what is missing.
         jobs: Number of threads.
         json: Also write the report with all missing files, as JSON.
@@ -60,7 +65,7 @@ def prepare(
     from gsanet.video.inputs.clip_spec import expand_patterns
 
     source = [Path(name) for name in expand_patterns(source)]
-    options = PrepareOptions(resolution=cast(Any, resolution), name=label)
+    options = PrepareOptions(resolution=cast(Any, resolution), name=label, keep_empty=keep_empty)
     with frame_progress(name) as progress:
         report = run(name, source, root, choices=options, dry_run=dry_run, jobs=jobs, progress=progress)
     if json:
@@ -85,6 +90,11 @@ def _print(report: Report) -> None:
         rows.append((part.folder, f"{part.sequences:,}" if part.sequences else "-", *(f"{n:,}" for n in numbers)))
     typer.echo(align_columns(rows))
     for part in report.parts:
+        if frames := part.counts:
+            typer.echo(
+                f"{part.folder}: {frames.with_object:,} frames have a mask, {frames.empty:,} an empty mask, "
+                f"{frames.without_mask:,} none"
+            )
         _warn(part)
     for note in report.notes:
         typer.echo(f"note: {note}", err=True)
@@ -96,6 +106,8 @@ def _print(report: Report) -> None:
         if part.protocol and part.masks:
             folder = quote_argument(str(report.root / part.folder))
             typer.echo(f"  gsanet score lite --data {folder} --protocol {part.protocol}")
+        if part.preview:
+            typer.echo(f"check the masks in {report.root / part.preview}")
 
 
 def _warn(part: PartReport) -> None:

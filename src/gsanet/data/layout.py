@@ -12,7 +12,7 @@ This module does not decode images.
 """
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -21,6 +21,7 @@ from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import read_size
 from gsanet.video.inputs.frame_names import natural_key
 from gsanet.video.inputs.image_sequence import RGB, found_folders, list_images, shorten_list
+from gsanet.video.inputs.name_patterns import RANDOM_PREFIX
 
 GT, FLOW = "GT", "FLOW"
 """Folders of masks and of flow images, beside ``RGB``."""
@@ -153,7 +154,8 @@ def _split(root: Path, names: list[str]) -> dict[str, list[str]]:
 
 def _single_sequence(folder: Path, names: list[str]) -> dict[str, list[str]]:
     """Names in the folder of one sequence. Several sequences in it mean that the folder is a dataset."""
-    prefixes = list(dict.fromkeys(parsed["sequence"] for parsed in map(parse_flat_name, names) if parsed))
+    matches = map(parse_flat_name, without_random_prefixes(names))
+    prefixes = list(dict.fromkeys(parsed["sequence"] for parsed in matches if parsed))
     if len(prefixes) > 1:
         raise GsanetError(
             f"{folder} looks like a dataset, not a sequence: its file names belong to {len(prefixes)} sequences "
@@ -227,3 +229,11 @@ def by_sequence(names: Iterable[str]) -> dict[str, dict[str, str]] | None:
             return None
         groups.setdefault(parsed["sequence"], {})[parsed["number"]] = name
     return groups
+
+
+def without_random_prefixes(names: Sequence[str]) -> list[str]:
+    """The *names* before an upload gave each its own prefix, as in ``9a9a80fd-dog_0001``. Other names do not change."""
+    prefixes = [match[0] for match in map(RANDOM_PREFIX.match, names) if match]
+    if len(set(prefixes)) < len(names) or not re.search("(?i)[a-f]", "".join(prefixes)):  # dates are not random
+        return [*names]
+    return [name.removeprefix(prefix) for name, prefix in zip(names, prefixes, strict=True)]

@@ -2,6 +2,6 @@
 
 from gsanet.prepare.datasets import DATASETS
 from gsanet.prepare.plan import PrepareOptions
-from gsanet.prepare.run import PartReport, Report, prepare_dataset
+from gsanet.prepare.run import FrameCounts, PartReport, Report, prepare_dataset
 
-__all__ = ["DATASETS", "PartReport", "PrepareOptions", "Report", "prepare_dataset"]
+__all__ = ["DATASETS", "FrameCounts", "PartReport", "PrepareOptions", "Report", "prepare_dataset"]

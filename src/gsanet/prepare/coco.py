@@ -3,7 +3,8 @@
 The input is one or several JSON files with ``images``, ``annotations`` and ``categories``, and the images that they
 list. Objects of all categories are foreground. Polygons and run-length encodings (RLE) are supported. ``iscrowd`` is
 ignored because CVAT and Datumaro set it for all RLE masks. Annotations with only a bounding box are skipped, and images
-with only such annotations get no mask. Listed images without annotations get empty masks.
+with only such annotations get no mask. Listed images without annotations get empty masks, which
+:mod:`gsanet.prepare.empty_masks` may skip.
 
 Format: https://cocodataset.org/#format-data. pycocotools decodes the masks.
 """
@@ -11,7 +12,6 @@ Format: https://cocodataset.org/#format-data. pycocotools decodes the masks.
 import re
 from collections.abc import Collection, Iterable
 from functools import partial
-from itertools import takewhile
 from pathlib import PurePosixPath
 from typing import Any
 from unicodedata import normalize
@@ -21,15 +21,19 @@ from PIL import Image
 
 from gsanet.data.rle import decode_rle
 from gsanet.prepare.archive import Archive, Entry
-from gsanet.prepare.folder import PHOTOS, own_part, require_unshifted, user_images
-from gsanet.prepare.plan import DatasetFormat, Plan, PrepareOptions
+from gsanet.prepare.clips import ImageWithMasks, add_clips, require_one_task
+from gsanet.prepare.find_folders import PHOTOS, Folders, user_images
+from gsanet.prepare.folder import own_part
+from gsanet.prepare.listed_images import find_photo, known_name, photos_by_name
+from gsanet.prepare.mask_names import require_unshifted
+from gsanet.prepare.plan import DatasetFormat, Plan, PrepareOptions, without_void
 from gsanet.utils.config import PositiveInt
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.limits import MAX_IMAGE_PIXELS
 from gsanet.utils.text_files import check_schema, parse_json
 from gsanet.video.images.io import Mask, encode_image
 from gsanet.video.inputs.clip_spec import valid_name
-from gsanet.video.inputs.frame_names import natural_key, plain_name
+from gsanet.video.inputs.frame_names import natural_key
 from gsanet.video.inputs.image_sequence import shorten_list
 from gsanet.video.inputs.name_patterns import RANDOM_PREFIX
 
@@ -94,38 +98,32 @@ def _plan(download: Archive, choices: PrepareOptions) -> Plan:
         notes.append(f"skipped {names}: other lists of the same images")
     # COCO files from different inputs are distinguished by the name of their archive or folder.
     root = 0 if len({entry.parts[0] for entry, _ in lists}) > 1 else 1
-    photos = _photos_by_name(download.entries)
+    photos = photos_by_name(user_images(download.entries, PHOTOS))
     listed: list[tuple[PurePosixPath, Entry, Entry]] = []
     for entry, content in lists:
         images, box_count = _images_with_masks(entry, content)
         listed += ((file, entry, mask) for file, mask in images)
         boxes += box_count
     photo_names = _find_names((file.stem for file, *_ in listed), photos, notes)
-    clips: dict[str, dict[str, tuple[Entry, Entry]]] = {}
-    stems: dict[str, list[str]] = {}
+    annotated: dict[Folders, list[tuple[Entry, Entry]]] = {}
+    absent: dict[Folders, list[str]] = {}
     for file, entry, mask in listed:
-        clip = _clip_name(file.parts[:-1], entry.parts[root:-1]) or part.folder
-        photo = _find_photo(file, entry, photos.get(photo_names[file.stem], []))
-        stem = RANDOM_PREFIX.sub("", file.stem) if photo is None else photo.stem
-        stems.setdefault(clip, []).append(stem)
-        if photo is None:
-            part.missing.append(f"image {file} of {entry.name}")
-        elif stem in clips.setdefault(clip, {}):
-            previous = "/".join(clips[clip][stem][1].parts[:-1])
-            if previous == str(entry):
-                raise GsanetError(f"{entry} lists several images called {photo.name}: export it with its images")
-            raise GsanetError(
-                f"{entry} and {previous} both annotate {file}: remove one, or convert each with its own --name"
-            )
+        clip = _clip_folders(file.parts[:-1], entry.parts[root:-1])
+        if photo := find_photo(file, entry, photos.get(photo_names[file.stem], [])):
+            annotated.setdefault(clip, []).append((photo, mask))
         else:
-            clips[clip][stem] = (photo, mask)
-    for clip in sorted(clips, key=natural_key):
-        frames = {stem: clips[clip][stem] for stem in sorted(clips[clip], key=natural_key)}
-        folders = {photo.parts[:-1] for photo, _ in frames.values()}
+            part.missing.append(f"image {file} of {entry.name}")
+            absent.setdefault(clip, []).append(RANDOM_PREFIX.sub("", file.stem))
+    clips: dict[Folders, list[ImageWithMasks]] = {}
+    for clip, pairs in annotated.items():
+        label, folders = "_".join(clip) or part.folder, {photo.parts[:-1] for photo, _ in pairs}
         beside = {photo.stem for same_stem in photos.values() for photo in same_stem if photo.parts[:-1] in folders}
-        require_unshifted(clip, beside, stems[clip])
-        masks = {stem: mask for stem, (_, mask) in frames.items() if mask.render}
-        part.add_sequence(clip, {stem: photo for stem, (photo, _) in frames.items()}, masks)
+        stems = {photo.stem for photo, _ in pairs}
+        require_unshifted(label, beside, [*stems, *absent.get(clip, ())])
+        require_one_task(label, stems)
+        for subset, frames in _by_subset(pairs).items():
+            clips.setdefault(clip + subset, []).extend(frames)
+    notes += add_clips(part, clips, without_void, valid_name)
     if boxes:
         notes.append(f"{boxes:,} annotations have a box but no mask: they are skipped")
     if part.missing and not part.items:
@@ -138,6 +136,29 @@ def _plan(download: Archive, choices: PrepareOptions) -> Plan:
     return Plan([part], notes)
 
 
+def _by_subset(pairs: list[tuple[Entry, Entry]]) -> dict[Folders, list[ImageWithMasks]]:
+    """Images with their masks, by the folders in which their paths differ: ``images/Train``, ``images/Validation``.
+
+    Raises:
+        GsanetError: an image is annotated twice.
+    """
+    shared = set.intersection(*({*photo.parts[1:-1]} for photo, _ in pairs))
+    subsets: dict[Folders, list[ImageWithMasks]] = {}
+    sources: dict[tuple[Folders, str], str] = {}
+    for photo, mask in pairs:
+        subset, source = tuple(name for name in photo.parts[1:-1] if name not in shared), "/".join(mask.parts[:-1])
+        previous = sources.get((subset, photo.stem))
+        if previous == source:
+            raise GsanetError(f"{source} lists several images called {photo.name}: export it with its images")
+        if previous is not None:
+            raise GsanetError(
+                f"{source} and {previous} both annotate {mask.name}: remove one, or convert each with its own --name"
+            )
+        sources[subset, photo.stem] = source
+        subsets.setdefault(subset, []).append(ImageWithMasks(photo, (mask,) if mask.render else ()))
+    return subsets
+
+
 def _find_names(stems: Iterable[str], photos: Collection[str], notes: list[str]) -> dict[str, str]:
     """Name in *photos* of each listed image, without extension. Annotation tools rename uploaded images.
 
@@ -145,8 +166,7 @@ def _find_names(stems: Iterable[str], photos: Collection[str], notes: list[str])
     counts agree, they are matched in order, with a note. CVAT may also list only some frames.
     """
     found, listed = sorted(photos, key=natural_key), sorted(set(stems), key=natural_key)
-    names = {stem: plain_name(stem) for stem in listed}
-    names = {stem: name if name in photos else plain_name(RANDOM_PREFIX.sub("", stem)) for stem, name in names.items()}
+    names = {stem: known_name(stem, photos) for stem in listed}
     forms = [{re.sub(r"\d+", "0", name) for name in group} for group in (found, listed)]
     indices = [*range(len(listed))]
     if 0 < len(listed) < len(found) and all(re.fullmatch(r"frame_\d{6}", stem) for stem in listed):
@@ -209,45 +229,14 @@ def _images_with_masks(entry: Entry, content: dict[str, Any]) -> tuple[list[tupl
     return images, boxes
 
 
-def _clip_name(*paths: tuple[str, ...]) -> str:
-    """Clip name of an image, from the first path with a folder that is not generic. Drives and ``s3:`` are left out."""
+def _clip_folders(*paths: Folders) -> Folders:
+    """Folders that name a clip, from the first path with one that is not generic. Drives and ``s3:`` are left out."""
     for folders in paths:
         if specific := [
             name for name in folders if name.lower() not in (*_FOLDERS, "/", "..", ".") and name[-1] != ":"
         ]:
-            return valid_name("_".join(specific))
-    return ""
-
-
-def _photos_by_name(entries: list[Entry]) -> dict[str, list[Entry]]:
-    """Images by :func:`~gsanet.video.inputs.frame_names.plain_name`."""
-    photos: dict[str, list[Entry]] = {}
-    for entry in user_images(entries, PHOTOS):
-        photos.setdefault(plain_name(entry.stem), []).append(entry)
-    return photos
-
-
-def _find_photo(file: PurePosixPath, entry: Entry, photos: list[Entry]) -> Entry | None:
-    """Finds the image that a COCO file lists. The extension may differ.
-
-    The best match shares the most parent folders with the listed path. After that, folders named like the COCO file or
-    its parent folders decide, and then the extension.
-    """
-    nearby = {*entry.parts[:-1], entry.stem.removeprefix(_INSTANCES)}
-
-    def score(photo: Entry) -> tuple[int, int, bool]:
-        expected, folders = file.parts[-2::-1], photo.parts[-2::-1]
-        common = takewhile(lambda pair: pair[0] == pair[1], zip(expected, folders, strict=False))
-        return len([*common]), len(nearby.intersection(folders)), photo.name == file.name
-
-    best = max(map(score, photos), default=None)
-    matches = [photo for photo in photos if score(photo) == best]
-    if len(matches) > 1:
-        raise GsanetError(
-            f"{file} of {entry} matches several images: {shorten_list([str(photo) for photo in matches], 3)}; "
-            "pass only the folder with the right one"
-        )
-    return matches[0] if matches else None
+            return tuple(specific)
+    return ()
 
 
 COCO = DatasetFormat(

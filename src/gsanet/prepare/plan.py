@@ -51,6 +51,11 @@ class Item:
     """One mask file, or one per object. Empty if the frame is not annotated."""
     rule: Rule = without_void
 
+    @property
+    def label(self) -> str:
+        """Sequence and name, for messages."""
+        return f"{self.sequence}/{self.name}" if self.sequence else self.name
+
 
 @dataclass
 class Part:
@@ -107,10 +112,8 @@ class Part:
         Args:
             masks: one mask file per frame, or one per object.
         """
-        originals = {copy: name for copy, name in find_originals(photos).items() if name in photos}
-        copies = {copy for copy, name in originals.items() if photos[copy].read() == photos[name].read()}
-        photos = {name: photo for name, photo in photos.items() if name not in copies}
-        if sequence:
+        photos = without_copies(photos)
+        if sequence and not self.own:
             masks = named_as(photos, masks)
         prefix = f"{sequence}/" if sequence else ""
         self.surplus += [f"{prefix}{name}" for name in masks if name not in photos]
@@ -152,6 +155,9 @@ class PrepareOptions:
     """Resolution of DAVIS."""
     name: str = ""
     """Output name of a user dataset."""
+    keep_empty: bool | None = None
+    """Whether the empty masks of a user dataset mean "no object". If not, their frames count as not labeled. None skips
+    the new ones of a clip in which more than two thirds of the masks, but not all, are empty."""
 
 
 @dataclass(frozen=True)
@@ -172,6 +178,13 @@ def images(entries: Iterable[Entry]) -> dict[str, Entry]:
         if entry.is_image:
             images.setdefault(entry.stem, entry)
     return {name: images[name] for name in in_frame_order(images)}
+
+
+def without_copies(photos: Mapping[str, Entry]) -> dict[str, Entry]:
+    """Images by name, without identical copies such as ``0001 (1)``."""
+    originals = {copy: name for copy, name in find_originals(photos).items() if name in photos}
+    copies = {copy for copy, name in originals.items() if photos[copy].read() == photos[name].read()}
+    return {name: photo for name, photo in photos.items() if name not in copies}
 
 
 def text(entries: Iterable[Entry]) -> list[str]:

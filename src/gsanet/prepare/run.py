@@ -9,13 +9,25 @@ from gsanet.data.layout import GT
 from gsanet.data.mask_rules import FAINT, SOFT, find_mask_problem
 from gsanet.prepare.archive import ENDINGS, Archive, open_archives
 from gsanet.prepare.datasets import DATASETS
+from gsanet.prepare.empty_masks import EmptyMasks, remove_skipped, skip_unlabeled
 from gsanet.prepare.plan import DatasetFormat, Part, Plan, PrepareOptions
+from gsanet.prepare.preview import write_preview
 from gsanet.prepare.write import WriteJob, WriteReport, jobs_of, require_space, write_jobs
 from gsanet.utils.deprecation import renamed_arguments
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import make_folder
+from gsanet.utils.input_files import protect_inputs
 from gsanet.utils.processes import Progress, cpu_count
 from gsanet.video.inputs.image_sequence import RGB, shorten_list
+
+
+@dataclass(frozen=True)
+class FrameCounts:
+    """Numbers of frames by their mask."""
+
+    with_object: int
+    empty: int
+    without_mask: int
 
 
 @dataclass
@@ -39,6 +51,10 @@ class PartReport:
     """Names of masks without an image."""
     protocol: str = ""
     outcome: WriteReport = field(default_factory=WriteReport)
+    counts: FrameCounts | None = None
+    """Frames by their mask, for a user dataset. After a conversion, unreadable frames do not count."""
+    preview: str = ""
+    """Name of the image of some frames with their masks, for a user dataset. It lies beside the output folder."""
 
 
 @dataclass
@@ -90,16 +106,24 @@ def prepare_dataset(
     existing = next(folder for folder in (root, *root.resolve().parents) if folder.is_dir())
     with open_archives(inputs, existing) as download:
         plan = _plan(dataset_format, download, choices)
+        threads = jobs or cpu_count()
+        empty = {
+            part.folder: skip_unlabeled(part, root, choices.keep_empty, threads) for part in plan.parts if part.own
+        }
         todo = {part.folder: jobs_of(part, root) for part in plan.parts}
         outcomes: dict[str, WriteReport] = {}
         if not dry_run:
             make_folder(root, "choose another -o")
             require_space(root, [job for members in todo.values() for job in members])
-            outcomes = write_jobs(todo, jobs or cpu_count(), progress)
+            outcomes = write_jobs(todo, threads, progress)
             errors = [reason for outcome in outcomes.values() for reason in outcome.unreadable]
             if errors and not any(outcome.written or outcome.kept for outcome in outcomes.values()):
                 raise GsanetError(f"none of the {len(errors):,} images could be read; the first: {errors[0]}")
         parts = [_report(part, todo[part.folder], outcomes) for part in plan.parts]
+        with protect_inputs(entry.path for entry in download.entries):
+            for part, report in zip(plan.parts, parts, strict=True):
+                if part.own:
+                    _finish_own(part, todo[part.folder], empty[part.folder], report, None if dry_run else root)
     notes = plan.notes + [
         f"{part.folder}: {sentence} ({len(names):,} masks, such as {names[0]})"
         for part in parts
@@ -149,6 +173,24 @@ def _matches(dataset_format: DatasetFormat, download: Archive, choices: PrepareO
         return dataset_format.plan(download, choices).usable
     except GsanetError:  # a file of this name has another format
         return False
+
+
+def _finish_own(part: Part, jobs: list[WriteJob], empty: EmptyMasks, report: PartReport, root: Path | None) -> None:
+    """Counts the frames of a user dataset. With a *root*, also removes its skipped masks and writes its preview."""
+    jobs = [job for job in jobs if root is None or job.is_written]
+    without_object = {job.item for job in empty.kept}
+    frames = (
+        [job for job in jobs if job.item.masks and job.item not in without_object],
+        [job for job in jobs if job.item in without_object],
+        [job for job in jobs if not job.item.masks],
+    )
+    report.counts = FrameCounts(*map(len, frames))
+    if report.counts.with_object:  # otherwise the format of the masks is the likely cause
+        report.shortfalls += empty.warnings()
+    if root is not None:
+        remove_skipped(part, empty.skipped)
+        report.preview = f"{part.folder}-preview.jpg"
+        write_preview(root / report.preview, *frames)
 
 
 def _report(part: Part, jobs: list[WriteJob], outcomes: dict[str, WriteReport]) -> PartReport:

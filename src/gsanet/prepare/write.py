@@ -55,6 +55,11 @@ class WriteJob:
     def done(self) -> bool:
         return not (self.need_rgb or self.need_gt)
 
+    @property
+    def is_written(self) -> bool:
+        """Whether the output files exist now."""
+        return self.rgb.is_file() and (self.gt.is_file() or not self.item.masks)
+
 
 @dataclass
 class WriteReport:
@@ -129,7 +134,7 @@ def _has_same_mask(job: WriteJob) -> bool:
     """Whether the existing mask equals the mask in the download."""
     existing = read_mask(job.gt)
     try:
-        mask, _ = _merge(job.item.masks, job.item.rule)
+        mask, _ = merge_masks(job.item.masks, job.item.rule)
     except GsanetError:  # an unreadable source shows no difference
         return True
     return np.array_equal(resize_mask(mask, existing.shape[:2]), existing)
@@ -178,27 +183,28 @@ def write_jobs(
 
 def _convert(job: WriteJob, report: WriteReport, lock: Lock) -> None:
     """Converts one item and adds it to the *report* of its part, which several threads share."""
-    item = job.item
-    name = f"{item.sequence}/{item.name}" if item.sequence else item.name
+    item, name = job.item, job.item.label
     mask: Mask | None = None
     assumed: list[str] = []
     try:
         photo = item.photo.read()
         with open_bytes(photo, str(item.photo)) as stored:
+            if job.own:
+                stored.load()  # only decoding finds a truncated file
             rotated = job.own and orientation_of_image(stored) != UPRIGHT
             image = ImageOps.exif_transpose(stored) if rotated else stored
             width, height = image.size
             if job.need_rgb and (rotated or job.rgb.suffix != item.photo.suffix):
                 photo = encode_image(image.convert("RGB"), Image.registered_extensions()[job.rgb.suffix], quality=95)
         if job.need_gt:
-            mask, assumed = _merge(item.masks, item.rule)
+            mask, assumed = merge_masks(item.masks, item.rule)
     except GsanetError as error:
         report.unreadable.append(str(error))
         return
-    changed = job.need_rgb and _write_if_changed(job.rgb, photo)
+    changed = job.need_rgb and write_if_changed(job.rgb, photo)
     if mask is not None:
         resized = resize_mask(mask, (height, width))
-        changed |= _write_if_changed(job.gt, encode_image(Image.fromarray(resized), "PNG"))
+        changed |= write_if_changed(job.gt, encode_image(Image.fromarray(resized), "PNG"))
     with lock:
         report.written += changed
         report.kept += not changed
@@ -217,7 +223,7 @@ def _convert(job: WriteJob, report: WriteReport, lock: Lock) -> None:
                 report.stretched.append(f"{name} ({mask_width}x{mask_height} for {width}x{height})")
 
 
-def _merge(files: tuple[Entry, ...], rule: Rule) -> tuple[Mask, list[str]]:
+def merge_masks(files: tuple[Entry, ...], rule: Rule) -> tuple[Mask, list[str]]:
     """Union of the objects in all *files*, (H,W) of the first file, and the assumptions about the format."""
     masks: list[Mask] = []
     assumed: dict[str, None] = {}
@@ -229,7 +235,7 @@ def _merge(files: tuple[Entry, ...], rule: Rule) -> tuple[Mask, list[str]]:
     return np.logical_or.reduce(masks), list(assumed)
 
 
-def _write_if_changed(path: Path, data: bytes) -> bool:
+def write_if_changed(path: Path, data: bytes) -> bool:
     """Writes a file if its content changes, and returns whether it did.
 
     Training decodes files again that are newer than its cache, so unchanged files keep their date.
