@@ -31,9 +31,19 @@ def test_the_vote_follows_its_formula():
         cosines = tokens[0].numpy() @ (cell / np.linalg.norm(cell))
         nearest = np.argsort(-cosines)[:, :4]
         votes = [softmax(cosines[r, own] / 0.03) @ maps[0, r, own, 0].numpy() for r, own in enumerate(nearest)]
-        expected.append(softmax(cosines.max(1) / 0.1) @ votes)
-    enlarged = torch.nn.functional.interpolate(torch.tensor(expected).view(1, 1, 3, 4), (48, 64), mode="bilinear")
-    torch.testing.assert_close(vote(probability, features, tokens, maps), (probability + enlarged) / 2)
+        own, *weights = softmax(np.array([0.7, *cosines.max(1)]) / 0.1)
+        expected.append([own, np.dot(weights, votes)])
+    cells = torch.tensor(expected, dtype=torch.float32).T.reshape(1, 2, 3, 4)
+    own, voted = torch.nn.functional.interpolate(cells, (48, 64), mode="bilinear").split(1, dim=1)
+    torch.testing.assert_close(vote(probability, features, tokens, maps), (probability + own * probability + voted) / 2)
+
+
+def test_a_reference_that_shows_something_else_changes_little():
+    features, probability = frame(1)
+    features[:, 0], other = 0, torch.zeros_like(features)
+    other[:, 0] = 1
+    result = vote(probability, features, *references((other, 1 - probability)))
+    assert (result - probability).abs().max() < 0.01
 
 
 def test_the_frame_itself_has_no_vote():

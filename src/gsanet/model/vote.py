@@ -1,4 +1,4 @@
-"""The vote of the references on a frame's map (docs/method.md, section 7). The paper has none.
+"""The vote of the references on a frame's map (docs/method.md, section 7.1). The paper has none.
 
 A prediction often fails in single frames, and is right in the others. The tokens of DINOv2 show which cells of two
 frames belong to the same part of an object. So each cell can take the predictions for this part in the references.
@@ -16,6 +16,11 @@ NEIGHBORS = 4
 
 TOKEN_TEMPERATURE, REFERENCE_TEMPERATURE = 0.03, 0.1
 """Of the softmax over the neighbors in a reference, and of that over the references."""
+
+OWN_COSINE = 0.7
+"""The frame's own map counts like a reference with this cosine, so references from other shots have little weight.
+
+In DAVIS train, a cell of an object has about 0.85 with a later frame of its video, and 0.55 with other videos."""
 
 SAME_FRAME = 0.999
 """A reference is the frame itself if all cells have a neighbor with this cosine."""
@@ -36,7 +41,7 @@ def voters(features: Tensor, probability: Tensor) -> tuple[Tensor, Tensor]:
 
 
 def vote(probability: Tensor, features: Tensor, tokens: Tensor, maps: Tensor) -> Tensor:
-    """Averages a frame's prediction with that of its references. The frame itself has no vote.
+    """Averages a frame's prediction with that of its references.
 
     Args:
         probability: the frame's own prediction, (B,1,H,W).
@@ -53,11 +58,11 @@ def vote(probability: Tensor, features: Tensor, tokens: Tensor, maps: Tensor) ->
 
     best = cosines[..., 0]
     is_other = best.amin(-1, keepdim=True) < SAME_FRAME  # (B,R,1)
-    weights = torch.where(is_other, best / REFERENCE_TEMPERATURE, -1e4).softmax(1)
-    result = (weights * votes).sum(1).view_as(features[:, :1])
-    result = F.interpolate(result, size=probability.shape[-2:], mode="bilinear")
-    share = is_other.float().amax(1).view(-1, 1, 1, 1) / 2
-    return probability + share * (result - probability)
+    odds = ((best - OWN_COSINE) / REFERENCE_TEMPERATURE).exp() * is_other
+    weights = odds / (1 + odds.sum(1, keepdim=True))  # a softmax in which the frame's own map has the remaining weight
+    sums = torch.stack([(weights * votes).sum(1), weights.sum(1)], dim=1).view_as(features[:, :2])
+    voted, share = F.interpolate(sums, size=probability.shape[-2:], mode="bilinear").split(1, dim=1)
+    return probability + (voted - share * probability) / 2
 
 
 def _unit_tokens(features: Tensor) -> Tensor:

@@ -22,7 +22,7 @@ from gsanet.segment.networks.tracker import (
     box_around,
 )
 from gsanet.segment.settings import SETTINGS
-from gsanet.utils.masks import object_mask, uncertain_pixels
+from gsanet.utils.masks import object_mask, overlapping_components, uncertain_pixels, wide_parts
 from gsanet.utils.timing import timed
 from gsanet.utils.types import Maps, ProbMap
 from gsanet.video.images.io import Mask
@@ -92,7 +92,7 @@ class ObjectFollower(Follower):
     Subclasses give the hints for a key frame, with prompts and without them.
 
     Args:
-        exact: whether a subject is only what its hint shows. Otherwise, the tracker adds what it holds or wears.
+        exact: whether GSA-Net's map says what the object is. The tracker then only corrects its outline.
     """
 
     def __init__(
@@ -173,9 +173,11 @@ class ObjectFollower(Follower):
                 mask = reduce(np.minimum, others, np.full(crop.rgb.shape[:2], 0.5, np.float32))
                 found, minimum = self._network.predict(crop, mask, memory=memory), SETTINGS.returned
             else:
-                detected = None if self._exact else hint.detected
-                found = self._network.predict(crop._replace(detected=detected), crop.take(hint.mask), (), memory)
+                found = self._network.predict(crop._replace(detected=hint.detected), crop.take(hint.mask), (), memory)
                 minimum = SETTINGS.visible if item.memory else 0  # a new object is always visible
+            if self._exact:
+                shown = crop.take(hint.mask if frame.saliency is None else frame.saliency)
+                found = found._replace(probability=_without_added_parts(found.probability, shown))
             if hint.reach is not None:
                 found = found._replace(probability=found.probability * crop.take(hint.reach.astype(np.float32)))
             objects[item] = found if found.visibility >= minimum else found.hidden()
@@ -206,6 +208,15 @@ class ObjectFollower(Follower):
             if id := self._result_id(item):
                 by_id[id] = add_maps(by_id[id], probability) if id in by_id else probability
         return by_id
+
+
+def _without_added_parts(tracked: ProbMap, shown: ProbMap) -> ProbMap:
+    """Removes the parts of a *tracked* map (h,w) that another one does not show. Narrow differences stay.
+
+    The tracker has learned whole objects, and would complete a jacket to the person.
+    """
+    added = object_mask(tracked) & ~object_mask(shown)
+    return tracked * ~overlapping_components(added, wide_parts(added, SETTINGS.part_width))
 
 
 def _predicted_iou(objects: Predictions) -> float:

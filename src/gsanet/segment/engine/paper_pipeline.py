@@ -3,7 +3,6 @@
 from collections.abc import Iterable, Iterator
 from contextlib import closing
 from dataclasses import replace
-from functools import cached_property
 
 from gsanet.segment.engine.cleaning import Cleaner, finish_frame
 from gsanet.segment.engine.follower import Follower
@@ -16,9 +15,7 @@ from gsanet.segment.engine.subjects import SubjectChoice
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.motion.planning import plan_frames
 from gsanet.segment.networks.references import (
-    ReferenceBank,
     assign_references,
-    build_reference_bank,
 )
 from gsanet.video.resize import limited_size, resize
 
@@ -48,14 +45,6 @@ class PaperPipeline(Pipeline):
     def _follow(self, frames: Iterable[FrameState]) -> FrameStream:
         with closing(self._find(frames)) as found:
             yield from follow(found, self._follower(), self.plan, None)
-
-    @cached_property
-    def _references(self) -> ReferenceBank:
-        """Frames of the clip that show GSA-Net what else is in it."""
-        runtime = self.networks.gsanet
-        assert runtime is not None
-        count, encode = runtime.config.references, runtime.encode_references
-        return build_reference_bank(self.clip, self.plan.views, self.flow_source, count, encode, self.plan.online)
 
     def _with_objects(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
         """Gives IDs to the objects in the final maps, with the tracker. These maps stay as they are."""

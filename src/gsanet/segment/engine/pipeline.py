@@ -6,7 +6,7 @@ It decodes and links the frames, has a subclass segment them, and turns them int
 from abc import ABC, abstractmethod
 from collections.abc import Container, Generator, Iterable, Iterator
 from contextlib import closing, nullcontext
-from functools import partial
+from functools import cached_property, partial
 from typing import Literal, TypeAlias
 
 from gsanet.runtime.allocator import give_back_freed_memory
@@ -21,6 +21,7 @@ from gsanet.segment.motion.large_frames import NETWORK_SIDE, frames_from, reread
 from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.motion.planning import plan_frames
 from gsanet.segment.networks.load import Networks
+from gsanet.segment.networks.references import ReferenceBank, build_reference_bank
 from gsanet.segment.networks.saliency import SaliencyFunction, SaliencyPredictor
 from gsanet.segment.options import NO_BACKDROP
 from gsanet.segment.propagation.network import PropagationNetwork
@@ -114,6 +115,14 @@ class Pipeline(ABC):
     def _propagation(self) -> PropagationNetwork | None:
         """Segments the frames between key frames. Without it, maps are warped along the flow."""
         return self.networks.propagation if self.plan.propagates else None
+
+    @cached_property
+    def _references(self) -> ReferenceBank:
+        """Frames of the clip that show GSA-Net what else is in it."""
+        runtime = self.networks.gsanet
+        assert runtime is not None
+        count, encode = runtime.config.references, runtime.encode_references
+        return build_reference_bank(self.clip, self.plan.views, self.flow_source, count, encode, self.plan.online)
 
     def _follow_camera(self, frames: Iterable[FrameState]) -> FrameStream:
         """Gives all *frames* their maps. The key frames are segmented in another thread."""

@@ -120,13 +120,15 @@ class SubjectFollower(ObjectFollower):
         foreground, detections = object_mask(frame.get_foreground()), frame.detections
         subjects = {item: object_mask(probability) for item, probability in expected.items()}
         recalled: Predictions = {}
-        if len(detections) > 1 or not _follows_flow([*subjects.values()], foreground):  # the memory says who is where
+        is_unclear = len(detections) > 1 or not _follows_flow([*subjects.values()], foreground)
+        if is_unclear and not self._exact:  # the memory says who is where
             known = {item: Hint(less_certain(expected[item])) for item in subjects if item.memory}
             recalled = self._predict(frame, crop, known)
             maps = compete({item: prediction.probability for item, prediction in recalled.items()})
             subjects |= {item: object_mask(crop.paste(part, foreground.shape[:2])) for item, part in maps.items()}
         seeds = associate(subjects, detections, foreground)
-        if not any(item.memory for item in subjects) or (not seeds and self._are_gone(recalled, frame.info.time)):
+        takes_all = self._exact or not any(item.memory for item in subjects)
+        if takes_all or (not seeds and self._are_gone(recalled, frame.info.time)):
             seeds |= unknown_objects(seeds, foreground)
         regions = divide_frame(seeds)
         hints = {

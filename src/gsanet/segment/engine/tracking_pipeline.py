@@ -24,7 +24,7 @@ from gsanet.segment.motion.keyframes import WINDOW, window_length
 from gsanet.segment.motion.large_frames import NETWORK_SIDE, reread_images
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.recognition import Appearance
-from gsanet.segment.networks.references import sample_frames
+from gsanet.segment.networks.references import assign_references, sample_frames
 from gsanet.segment.networks.saliency import average_saliency
 from gsanet.segment.resume_point import ResumePoint
 from gsanet.utils.errors import GsanetError
@@ -87,6 +87,8 @@ class TrackingPipeline(Pipeline):
     def _follow_subjects(self, frames: Iterable[FrameState], reread: Reread) -> FrameStream:
         """The shots schedule, choose and track in another thread. They revise, propagate and clean in this one."""
         plan = self.plan
+        if plan.gsanet_chooses and self.networks.config.vote and not plan.online:
+            frames = assign_references(frames, self._references)
         with ExitStack() as stack:
             if plan.schedule is None or self._has_all_slots:  # otherwise, the scheduler runs GSA-Net
                 frames = stack.enter_context(closing(self._find(frames)))
