@@ -5,7 +5,7 @@ import pytest
 from test_corrections import ClickNetwork
 
 from gsanet.segment.networks.tracker import FrameFeatures
-from gsanet.serve.correction_options import Correction, Mark
+from gsanet.serve.correction_options import Correction, Mark, Stroke
 from gsanet.serve.marks import corrected_ids
 from gsanet.utils.config import ConfigError, parse_config
 
@@ -93,3 +93,22 @@ def test_wrong_marks(marks, message):
 @pytest.mark.parametrize("keep", [True, False])
 def test_a_click_takes_back_an_earlier_one_at_its_place(point, keep):
     assert bool(marked(Mark((point,), keep=not keep), Mark((point,), keep=keep))[point[::-1]]) == keep
+
+
+def without_marks(ids=IDS, **options):
+    frame = FrameFeatures(ClickNetwork(), np.zeros((64, 96, 3), np.uint8))
+    return corrected_ids(frame, ids, Correction(**options))
+
+
+@pytest.mark.parametrize("object", [None, 0, 3])
+def test_without_marks_a_stroke_apart_from_the_replacing_object_gets_its_own_id(object):
+    strokes = Stroke(((10, 50), (30, 50)), 4), Stroke(((80, 8),), 6)
+    ids = without_marks(hint=((10, 50),), replace=True, strokes=strokes, object=object)
+    assert (ids[50, 10], ids[50, 29], ids[8, 80], ids[30, 50]) == (1, 1, 2, 0)
+
+
+@pytest.mark.parametrize("options", [{"strokes": (Stroke(((27, 30),), 8),)}, {"hint": ((27, 30),)}])
+def test_without_marks_added_pixels_join_the_nearest_object(options):
+    ids = IDS.copy()
+    ids[20:40, :25] = 7
+    assert without_marks(ids, **options)[30, [25, 29]].tolist() == [7, 3]

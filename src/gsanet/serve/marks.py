@@ -2,29 +2,31 @@
 
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import reduce
 
 import numpy as np
 
 from gsanet.segment.engine.objects import ObjectManager
-from gsanet.segment.label_images import Ids, most_common_id, visible_ids
+from gsanet.segment.label_images import Ids, most_common_id, nearest_label, visible_ids
 from gsanet.segment.networks.tracker import Click, FrameFeatures
 from gsanet.segment.prompts.clicks import apply_clicks
 from gsanet.segment.settings import SETTINGS
 from gsanet.serve.correction_options import Correction, Mark
 from gsanet.serve.strokes import paint, painted_pixels
 from gsanet.serve.things import thing_at
-from gsanet.utils.masks import dilated, distance_to, large_components, wide_parts
+from gsanet.utils.masks import dilated, distance_to, large_components, overlapping_components, wide_parts
 from gsanet.video.images.io import Mask
 
 
 def corrected_ids(frame: FrameFeatures, ids: Ids, correction: Correction, earlier: Sequence[Mark] = ()) -> Ids:
     """The object IDs (H,W) of a *frame* after a correction. The strokes in its *earlier* marks hold."""
     if correction.shows_other_object:
-        ids, earlier, correction = np.zeros_like(ids), (), replace(correction, object=None)
+        ids, earlier = np.zeros_like(ids), ()
     marks = correction.all_marks
     unordered = marks[: len(marks) - len(correction.marks)]
     ids = _apply_together(frame, kept_objects(ids, correction), unordered, correction, earlier)
-    return _apply_in_order(frame, ids, correction, [*earlier, *unordered])
+    ordered = replace(correction, object=None) if correction.shows_other_object else correction
+    return _apply_in_order(frame, ids, ordered, [*earlier, *unordered])
 
 
 def kept_objects(ids: Ids, correction: Correction) -> Ids:
@@ -64,17 +66,29 @@ def _apply_together(
 ) -> Ids:
     """Applies the *marks* of the options ``strokes``, ``hint`` and ``exclude``, which have no common order.
 
-    Strokes come before clicks. So a stroke can cut off a part, which a click then removes.
+    Strokes come before clicks. So a stroke can cut off a part, which a click then removes. Clicks that choose another
+    object come first.
     """
-    mask = ids > 0
-    for stroke in (mark for mark in marks if mark.width):
-        mask = paint(mask, stroke)
-    painted = _with_ids(mask, ids, correction.object)
-    if not correction.object:  # their separate regions form one new object
-        painted = np.minimum(painted, ids.max() + 1)
-    clicks = [_click(mark) for mark in marks if not mark.width]
-    clicked = _clicked_ids(frame, ids if correction.shows_other_object else painted, clicks, correction)
+    clicks, strokes = [_click(mark) for mark in marks if not mark.width], [mark for mark in marks if mark.width]
+    if correction.shows_other_object:
+        return _painted_ids(_clicked_ids(frame, ids, clicks, correction), strokes, None)
+    painted = _painted_ids(ids, strokes, correction.object)
+    clicked = _clicked_ids(frame, painted, clicks, correction)
     return np.where(painted_pixels([*earlier, *marks], frame.size), painted, clicked)
+
+
+def _painted_ids(ids: Ids, strokes: Sequence[Mark], id: int | None) -> Ids:
+    """The object IDs (H,W) after *strokes*.
+
+    Args:
+        id: of the added pixels. Without it, connected ones join the nearest object, and all others form one new object.
+    """
+    mask = reduce(paint, strokes, ids > 0)
+    kept, added = ids * mask, mask & (ids == 0)
+    painted = np.where(added, np.uint16(id or ids.max() + 1), kept)
+    if id or not (added.any() and kept.any()):
+        return painted
+    return np.where(overlapping_components(mask, kept > 0), nearest_label(kept), painted)
 
 
 def _click(mark: Mark) -> Click:
@@ -86,7 +100,10 @@ def _clicked_ids(frame: FrameFeatures, ids: Ids, clicks: Sequence[Click], correc
     if not (ids.any() or any(click.on_object for click in clicks)):
         return ids
     if not correction.whole:
-        return _with_ids(apply_clicks(frame, ids, clicks) > 0, ids, correction.object)
+        clicked = apply_clicks(frame, ids, clicks)
+        if correction.object and not correction.replace:
+            return np.where((clicked > 0) & (ids == 0), np.uint16(correction.object), clicked)
+        return _with_new_objects(clicked, ids) if ids.any() else clicked
     for click in clicks:
         if (mask := thing_at(frame, click.pixel(ids.shape))) is None:
             continue
@@ -96,6 +113,14 @@ def _clicked_ids(frame: FrameFeatures, ids: Ids, clicks: Sequence[Click], correc
             ids = np.where(stays, ids, np.uint16(0))
         elif 2 * np.count_nonzero(ids[mask]) < mask.sum():
             ids = np.where(mask, np.uint16(correction.object or ids.max() + 1), ids)
+    return ids
+
+
+def _with_new_objects(ids: Ids, before: Ids) -> Ids:
+    """The *ids* (H,W) with a new one for each region that touches no object from *before*."""
+    ids, separate = ids.copy(), (ids > 0) & ~overlapping_components(ids > 0, before > 0)
+    for id, region in enumerate(large_components(separate, 0), int(before.max()) + 1):
+        ids[region] = id
     return ids
 
 
