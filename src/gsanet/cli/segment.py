@@ -242,6 +242,7 @@ def correct(
         frames: Frames whose masks you edited, separated by commas. Only changed IDs and results of earlier
             releases need it.
     """
+    from gsanet.results.clip_warnings import printed_notes
     from gsanet.results.correct import correct_results
     from gsanet.results.stored_masks import find_masks, read_stored_mask
     from gsanet.results.stored_results import find_results
@@ -249,7 +250,7 @@ def correct(
 
     names = split_commas(frames or "")
     stopped = f"stopped; {folder} is as it was, and the same command continues"
-    with handle_stop(stopped), frame_progress(Path(folder).resolve().name) as progress:
+    with handle_stop(stopped), printed_notes(), frame_progress(Path(folder).resolve().name) as progress:
         edited = correct_results(
             folder, clip=clip, frames=names, background=background, behind=behind, progress=progress, **arguments
         )

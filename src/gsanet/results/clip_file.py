@@ -82,7 +82,8 @@ def segment_to_file(
         overwrite: whether to replace an existing file.
         resume: whether to continue a stopped run with the same source and options. A finished file is kept.
         start, end, every: the frames to segment, as in :func:`gsanet.open_clip`.
-        progress: called with the number of finished frames and the number of all frames, if it is known.
+        progress: called with the number of finished frames and the number of all frames, if it is known. Its exceptions
+            end the run. The finished frames then stay in a journal only with *resume*, or after Ctrl-C.
         on_file: called with the path of each finished file.
         changes: options that replace those of the segmenter, such as ``masks`` or ``hint``.
 
@@ -114,6 +115,7 @@ def segment_to_file(
                 written = writer.write(lambda images: segmenter.stream(clip, images=images), progress, segmenter)
             else:
                 stream = partial(journal.stream, segmenter, clip, resumes=resume)
+                progress = progress if resume else journal.cancelling(progress)
                 written = writer.write(lambda images: stream(images=images), progress, segmenter)
                 journal.remove()
     if on_file is not None:

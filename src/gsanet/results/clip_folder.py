@@ -62,6 +62,7 @@ def segment_clip(
     already_locked: bool = False,
     keyframe_panels: bool = False,
     journal_file: Path | None = None,
+    callbacks_cancel: bool = False,
 ) -> dict[str, Any]:
     """Segments one clip into its folder and returns the summary.
 
@@ -79,6 +80,7 @@ def segment_clip(
         already_locked: the caller has locked the folder (:func:`gsanet.results.folders.lock_folders`).
         keyframe_panels: whether only key frames get a ``panel``. GSA-Net then skips the other frames.
         journal_file: path of the journal; beside the folder if None.
+        callbacks_cancel: whether an exception of *progress* or *watch* deletes the journal.
 
     Raises:
         GsanetError: the clip cannot be read, the results cannot be written, or another run is writing them.
@@ -105,6 +107,8 @@ def segment_clip(
         replaced = read_summary(job.folder) or {}
         arguments: dict[str, Any] = {"slots": "keyframes" if keyframe_panels else slots, "images": images, **tracked}
         journal = open_journal(segmenter, job, save, journal_file)
+        if callbacks_cancel:
+            progress, watch = journal.cancelling(progress), journal.cancelling(watch)
         if kinds := ",".join(sorted(NOT_RESUMABLE.intersection(save))):
             if job.resumes and clip.length != 1:
                 log.info("%s: starts at frame 0, because --save %s cannot continue a clip", clip.name, kinds)
@@ -112,6 +116,7 @@ def segment_clip(
         else:
             results = journal.stream(segmenter, clip, resumes=job.resumes, **arguments)
         with (
+            closing(journal),
             atomic_folder(job.folder) as folder,
             closing(results),
             find_crop(results, clip, job.edits, progress) as (results, box, progress),
@@ -194,7 +199,8 @@ def segment_to_folder(
             and settings are the same. It also continues a stopped run, except with *watch*, which needs slot maps.
         start, end: time range to segment, in seconds or as ``1:02.5``.
         every: segments only every N-th frame.
-        progress: called with the number of finished frames and the number of all frames, if it is known.
+        progress: called with the number of finished frames and the number of all frames, if it is known. Its exceptions
+            end the run. The finished frames then stay in a journal only with ``resume``, or after Ctrl-C.
         watch: called with each saved result, in another thread. The results then have images and slot maps.
         changes: options that replace those of the segmenter, such as ``masks`` or ``hint``.
 
@@ -224,7 +230,15 @@ def segment_to_folder(
     (job,) = skip_finished(jobs, segmenter, kinds, background)
     if not job.finished:
         job = replace(job, resumes=job.resumes and watch is None)
-        segment_clip(segmenter, job, save=kinds, background=background, progress=progress, watch=watch)
+        segment_clip(
+            segmenter,
+            job,
+            save=kinds,
+            background=background,
+            progress=progress,
+            watch=watch,
+            callbacks_cancel=existing != "resume",
+        )
     return job.folder
 
 

@@ -110,7 +110,7 @@ def correct_results(
     tasks = _Progress(progress, sum(map(len, shots)), opened.length or 0)
     with (
         lock_folders([out]),
-        finished_frames(out, _journal_settings(stored, shots)) as finished,
+        finished_frames(out, _journal_settings(stored, shots), opened) as finished,
         closing(_new_results(stored, shots, finished, tasks)) as results,
         stored.rewrite(results, outputs, text, edits, tasks.write, protected=protected) as (new, written),
     ):

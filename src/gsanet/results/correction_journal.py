@@ -4,14 +4,15 @@ import os
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
+from tempfile import TemporaryFile
 from typing import Any, BinaryIO
 
 from gsanet.results.folders import journal_path
 from gsanet.results.journal import Journal, all_records
 from gsanet.results.journal_records import Record, encode_record, read_records
 from gsanet.segment.result import FrameResult
-from gsanet.utils.errors import GsanetError, Interrupted, RetryableError
-from gsanet.video.clip import Frame
+from gsanet.utils.errors import Interrupted, RetryableError
+from gsanet.video.clip import Clip, Frame
 
 
 class FinishedFrames(Mapping[int, FrameResult]):
@@ -49,14 +50,12 @@ class FinishedFrames(Mapping[int, FrameResult]):
 
 
 @contextmanager
-def finished_frames(folder: Path, settings: Mapping[str, Any]) -> Iterator[FinishedFrames]:
+def finished_frames(folder: Path, settings: Mapping[str, Any], clip: Clip) -> Iterator[FinishedFrames]:
     """Opens the journal of a correction of the locked result *folder*. It stays only if the block can be continued.
 
     Args:
         settings: as for :class:`Journal`.
-
-    Raises:
-        GsanetError: another file has the name of the journal.
+        clip: gets a warning if another file has the name of the journal. The frames then go to a temporary file.
     """
     path = journal_path(folder).with_suffix(".correct")
     journal, end = Journal(path, settings), 0
@@ -64,7 +63,10 @@ def finished_frames(folder: Path, settings: Mapping[str, Any]) -> Iterator[Finis
         with path.open("rb") as stopped:
             end = max((record.end for record in all_records(stopped)), default=0)
     elif os.path.lexists(path) and not journal.exists():
-        raise GsanetError(f"{path} was not made by gsanet: move it away")
+        clip.add_warning(f"{path} was not made by gsanet: move it away, so that a stopped correction can continue")
+        with TemporaryFile() as temporary:
+            yield FinishedFrames(temporary)
+        return
     try:
         with journal.open(end) as file:
             yield FinishedFrames(file)

@@ -2,11 +2,11 @@
 
 import os
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from pathlib import Path
 
 from gsanet.results.file_names import FileName
-from gsanet.results.folders import journal_path, lock_folders
+from gsanet.results.folders import journal_path, lock_output_file
 from gsanet.results.jobs import journal_settings
 from gsanet.results.journal import Journal
 from gsanet.segment.segmenter import Segmenter
@@ -35,8 +35,7 @@ def locked_journal(
     settings["replaces"] = [(status.st_size, status.st_mtime_ns) for status in map(Path.lstat, finished_files(name))]
     path = name.folder / "-".join(Path(name).relative_to(name.folder).parts)  # {id} may name a folder
     make_folder(name.folder)
-    with lock_folders([path]):
-        journal = Journal(journal_path(path), settings)
+    with lock_output_file(path), closing(Journal(journal_path(path), settings)) as journal:
         is_new = not journal.exists()
         try:
             yield journal

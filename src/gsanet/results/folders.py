@@ -7,7 +7,7 @@ import shutil
 import socket
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from itertools import product
 from pathlib import Path
 from typing import Any
@@ -46,8 +46,14 @@ def lock_folders(folders: Iterable[Path]) -> Iterator[None]:
         names.setdefault(folder.parent, []).append(folder.name)
     with ExitStack() as stack:
         for parent in names:
-            stack.enter_context(_lock_names(parent, names[parent]))
+            stack.enter_context(_lock_names(parent, folders=names[parent]))
         yield
+
+
+def lock_output_file(file: Path) -> AbstractContextManager[None]:
+    """As :func:`lock_folders`, for a *file*. It needs no hidden folders, so those with its name belong to the user."""
+    file = _link_target(file)
+    return _lock_names(file.parent, files=[file.name])
 
 
 def _link_target(folder: Path) -> Path:
@@ -57,7 +63,7 @@ def _link_target(folder: Path) -> Path:
 
 
 @contextmanager
-def _lock_names(parent: Path, names: list[str]) -> Iterator[None]:
+def _lock_names(parent: Path, *, folders: Sequence[str] = (), files: Sequence[str] = ()) -> Iterator[None]:
     parent_is_new = not parent.exists()
     lock_file = parent / _LOCK_FILE.format(uuid4().hex[:12])
     try:
@@ -66,12 +72,13 @@ def _lock_names(parent: Path, names: list[str]) -> Iterator[None]:
                 parent.mkdir(parents=True, exist_ok=True)
                 with _folder_mutex(parent):
                     for other_file in sorted(parent.glob(_LOCK_FILE.format("[0-9a-f]" * 12))):
-                        _check_lock(other_file, parent, names)
-                    for name in names:
+                        _check_lock(other_file, parent, [*folders, *files])
+                    for name in folders:
                         _check_hidden_names(parent / name)
                     lock = stack.enter_context(lock_file.open("x", encoding="utf-8"))
                     try_lock(lock, inherited=True)
-                    json.dump({"process": os.getpid(), "host": socket.gethostname(), "folders": names}, lock)
+                    owner = {"process": os.getpid(), "host": socket.gethostname()}
+                    json.dump({**owner, "folders": folders, "files": files}, lock)
                     lock.flush()
             except OSError as error:
                 raise RetryableError(f"cannot make the folder {parent}: {error.strerror or error}") from None
@@ -207,13 +214,13 @@ def _check_lock(lock_file: Path, parent: Path, names: Sequence[str]) -> None:
         lock_info = json.loads(lock_file.read_text(encoding="utf-8"))
     except (OSError, ValueError):
         lock_info = {}
-    locked_names = [name for name in lock_info.get("folders", ()) if Path(name).name == name]
+    folders = [name for name in lock_info.get("folders", ()) if Path(name).name == name]
     if not _is_running(lock_file, lock_info):
-        for name in locked_names:
+        for name in folders:
             _remove_leftovers(parent / name)
         lock_file.unlink(missing_ok=True)
         return
-    if conflicts := [name for name in names if name in locked_names]:
+    if conflicts := [name for name in names if name in (*folders, *lock_info.get("files", ()))]:
         raise RetryableError(
             f"another run (process {lock_info.get('process')} on {lock_info.get('host')}) is writing "
             f"{parent / conflicts[0]}: wait for it, or write to another folder"

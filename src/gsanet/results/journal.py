@@ -7,12 +7,12 @@ The file has a signature, one line of JSON with the settings, and records (:mod:
 import json
 import logging
 import os
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, closing, contextmanager, suppress
 from io import DEFAULT_BUFFER_SIZE
 from itertools import islice
 from pathlib import Path
-from typing import Any, BinaryIO
+from typing import Any, BinaryIO, TypeVar, cast
 
 from gsanet.results.journal_records import Record, encode_record, read_records
 from gsanet.results.two_passes import Results
@@ -25,6 +25,8 @@ from gsanet.utils.files import atomic_write
 from gsanet.video.clip import Clip, Frame
 
 log = logging.getLogger("gsanet")
+
+_Callback = TypeVar("_Callback", bound=Callable[..., None] | None)
 
 _SIGNATURE = b"gsanet journal\n"
 
@@ -42,6 +44,7 @@ class Journal:
     def __init__(self, path: Path, settings: Mapping[str, Any]) -> None:
         self._path = path
         self._settings = json.loads(json.dumps(settings))
+        self._is_new = self._is_cancelled = False
 
     def exists(self) -> bool:
         """Whether the file is a journal. No other file is replaced or deleted.
@@ -70,6 +73,25 @@ class Journal:
         if self.exists():
             with suppress(OSError):
                 self._path.unlink()
+
+    def cancelling(self, callback: _Callback) -> _Callback:
+        """Wraps a *callback* of a program. Its exceptions cancel the run, but Ctrl-C only stops it."""
+        if callback is None:
+            return callback
+
+        def call(*arguments: Any) -> None:
+            try:
+                callback(*arguments)
+            except Exception:
+                self._is_cancelled = True
+                raise
+
+        return cast(_Callback, call)
+
+    def close(self) -> None:
+        """Deletes the journal of a cancelled run. That of an earlier run stays."""
+        if self._is_cancelled and self._is_new:
+            self.remove()
 
     def stream(self, segmenter: Segmenter, clip: Clip, *, resumes: bool = True, **arguments: Any) -> Results:
         """All results of a *clip*. Each new one is stored before it is yielded. Photos and live clips get no journal.
@@ -152,6 +174,7 @@ class Journal:
             header = json.dumps({**self._settings, "format": FORMAT}, sort_keys=True)
             with atomic_write(self._path, durable=True) as new:
                 new.write_bytes(_SIGNATURE + header.encode() + b"\n")
+            self._is_new = True
         with self._path.open("a+b") as file:
             yield file
 

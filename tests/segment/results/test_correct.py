@@ -1,6 +1,7 @@
 """Correcting finished results. The network is a fake one that returns the expected mask."""
 
 import json
+import logging
 import sys
 from dataclasses import asdict, replace
 from fractions import Fraction
@@ -388,6 +389,28 @@ def test_a_stopped_correction_continues_unless_the_masks_have_changed(results, m
     correct_results(results)
     assert added[5:] == followed and [*results.parent.iterdir()] == [results]
     assert all(overlap(mask, square_at(index)) > 0.7 for index, mask in enumerate(masks(results)[:9]))
+
+
+def test_the_command_says_that_it_continues(results, monkeypatch, capsys):
+    def stop(done, total):
+        if done:
+            raise KeyboardInterrupt
+
+    paint(results, 4)
+    with pytest.raises(KeyboardInterrupt):
+        correct_results(results, progress=stop)
+    monkeypatch.setattr(logging.getLogger("gsanet"), "propagate", False)  # as without pytest's handlers
+    monkeypatch.setattr(sys, "argv", ["gsanet", "correct", str(results)])
+    with pytest.raises(SystemExit):
+        main()
+    assert "continues a stopped correction after" in capsys.readouterr().err
+
+
+def test_a_file_of_the_user_with_the_name_of_the_journal_stays(results):
+    (file := results.parent / ".film.correct").write_text("mine")
+    paint(results, 4)
+    correct_results(results)
+    assert file.read_text() == "mine" and overlap(masks(results)[0], square_at(0)) > 0.7
 
 
 def test_a_filled_hole_stays_filled_in_a_later_correction(results, monkeypatch):

@@ -264,6 +264,54 @@ def test_stopped_overwrite_of_a_file_continues_unless_the_file_has_changed(run_f
     assert run_file(resume=True).read_bytes() == b"mine"
 
 
+def cancel_after(count):
+    def progress(done, total):
+        if done >= count:
+            raise ValueError("cancelled")
+
+    return progress
+
+
+@pytest.mark.parametrize("count", [2, 4])
+@pytest.mark.parametrize("resumes", [False, True])
+def test_a_callback_that_raises_leaves_a_journal_only_for_resume(run, run_file, out, count, resumes):
+    with pytest.raises(ValueError, match="cancelled"):
+        run(existing="resume" if resumes else "error", progress=cancel_after(count))
+    with pytest.raises(ValueError, match="cancelled"):
+        run_file(resume=resumes, progress=cancel_after(count))
+    assert names(out) == [".a.mov.resume", ".clip.resume"] * resumes
+
+
+def test_a_watch_callback_that_raises_leaves_no_journal(run, out):
+    with pytest.raises(ZeroDivisionError):
+        run(existing="error", watch=lambda result: 1 / 0)
+    assert not out.exists()
+
+
+def test_a_run_that_is_cancelled_before_its_first_frame_keeps_the_earlier_journal(run, out):
+    run(2)
+    with pytest.raises(ValueError, match="cancelled"):
+        run(existing="error", progress=cancel_after(0))
+    assert names(out) == [".clip.resume"]
+
+
+@pytest.mark.parametrize("name", [".a.mov.old", ".a.mov.part"])
+def test_hidden_folders_beside_a_single_file_stay_also_after_a_killed_run(run_file, out, name):
+    locks = {}
+    (out / name).mkdir(parents=True)
+    (out / name / "notes.txt").write_text("mine")
+    run_file(progress=lambda *_: locks.update({file: file.read_bytes() for file in out.glob("*.run")}))
+    ((lock, content),) = locks.items()
+    lock.write_bytes(content)
+    run_file(overwrite=True)
+    assert names(out) == [name, "a.mov"] and names(out / name) == ["notes.txt"]
+
+
+def test_two_runs_cannot_write_one_file(run_file):
+    with pytest.raises(GsanetError, match="another run"):
+        run_file(progress=lambda *_: run_file())
+
+
 def stored(result, frame, folder):
     with (folder / "record").open("w+b", buffering=0) as file:
         file.write(encode_record(result))
