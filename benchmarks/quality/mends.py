@@ -93,7 +93,7 @@ def score_mend(file: Path, labels: Path, segmenter: Segmenter) -> Score:
             drafts = Drafts(job, lambda *_: None)
             drafts.replace_all(segmenter.with_options(object="all", matting="none").stream(clip), lambda _: None)
             before = score_drafts(drafts, labels)
-            JobCorrections(segmenter.networks, clip, job, drafts, lambda _: None).run(lambda *_: None)
+            JobCorrections(segmenter.networks, clip, job, drafts, lambda *_: None).run(lambda *_: None)
             after = score_drafts(drafts, labels)
         finally:
             os.chdir(previous)

@@ -17,7 +17,7 @@ def squares(*places):
 
 
 def test_a_part_moves_fast_and_leaves_other_differences_alone():
-    changes = ClickedChanges(squares((0, 1)), squares((0, 1), (20, 1)))
+    changes = ClickedChanges.between(squares((0, 1)), squares((0, 1), (20, 1)))
     for left in (10, 50, 90):
         gained, lost = changes.regions(squares((left, 1), (350, 1)), squares((left, 1), (left + 20, 1), (300, 1)))
         assert gained[30, left + 30] and not gained[30, 310] and not lost.any()
@@ -28,7 +28,7 @@ def test_a_stroke_moves_with_the_image_and_mends_a_later_hole_in_its_shot():
     whole = np.ones((60, 400), np.uint16)
     clip = open_clip([np.roll(image, shift, axis=1) for shift in range(0, 44, 4)])
     mend = Mends(clip, {0: CorrectedFrame(whole, squares((100, 1)) > 0)}).at(10, whole.shape)
-    changes = ClickedChanges(whole, whole)
+    changes = ClickedChanges.between(whole, whole)
     with_holes = whole - squares((100, 1), (140, 1))
     gained, lost = changes.regions(with_holes, whole, mend)
     assert gained[30, 150] and not gained[30, 110] and not lost.any()
@@ -36,7 +36,7 @@ def test_a_stroke_moves_with_the_image_and_mends_a_later_hole_in_its_shot():
 
 
 def test_whole_objects_may_return_anywhere():
-    changes = ClickedChanges(squares((0, 1), (40, 2)), squares((0, 1), (80, 3)))
+    changes = ClickedChanges.between(squares((0, 1), (40, 2)), squares((0, 1), (80, 3)))
     assert not np.any(changes.regions(squares((0, 1)), squares((0, 1))))
     gained, lost = changes.regions(squares((0, 1), (300, 2)), squares((0, 1), (360, 3)))
     assert gained[30, 370] and lost[30, 310]

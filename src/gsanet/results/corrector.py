@@ -5,6 +5,7 @@ from contextlib import ExitStack, closing
 from dataclasses import dataclass, field
 from heapq import merge
 from itertools import islice, takewhile
+from types import MappingProxyType
 from typing import Protocol
 
 from gsanet.results.mends import CorrectedFrames, Mends
@@ -41,27 +42,27 @@ class Corrector:
     """They take the place of GSA-Net, and say what else stands out in each key frame."""
     store: Callable[[FrameResult], None]
     finished: Mapping[int, FrameResult] = field(default_factory=dict)
-    """What a stopped run of the same correction has stored."""
+    """What a stopped run of the same correction has stored. Shots count from the first corrected frame."""
 
     def correct(
         self,
         frames: range,
         start: int,
         corrected: CorrectedFrames,
-        limit: Callable[[range], ResultFilter] | None = None,
+        limits: Mapping[int, ResultFilter] = MappingProxyType({}),
     ) -> Generator[int, None, None]:
         """Corrects some *frames*, those near *start* first. Yields the index of each one when it is finished.
 
         Args:
             start: one of the *corrected* frames.
-            limit: called with the frames of each direction. Without it, all masks are replaced.
+            limits: for the directions 1 (forwards) and -1 (backwards). Without one, all masks are replaced.
         """
         corrected = {index: frame for index, frame in corrected.items() if index in frames}
         forwards, backwards = range(start, frames.stop), range(start, frames.start - 1, -1)
         with closing(Mends(self.clip, corrected)) as mends, ExitStack() as stack:
             directions = []
             for indices in [forwards, backwards] if start > frames.start else [forwards]:
-                direction = self._correct(indices, corrected, mends, limit(indices) if limit else None)
+                direction = self._correct(indices, corrected, mends, limits.get(indices.step))
                 directions.append(stack.enter_context(closing(direction)))
             for index, result in merge(*directions, key=lambda frame: abs(frame[0] - start)):
                 if result is not None:
@@ -86,7 +87,7 @@ class Corrector:
         if done == len(indices):
             return
         if done > 1:
-            resume = ResumePoint(self.finished[indices[done - 1]].copy_with(index=done - 1, shot=0), {}, 0)
+            resume = ResumePoint(self.finished[indices[done - 1]].copy_with(index=done - 1), {}, 0)
         results = follow_objects(
             FrameRange(self.clip, indices),
             {indices.index(index): frame.ids for index, frame in corrected.items() if index in indices},

@@ -6,14 +6,21 @@ under its strokes.
 """
 
 from dataclasses import dataclass
+from typing import Annotated
 
 import numpy as np
+from pydantic import PlainSerializer, PlainValidator
 
+from gsanet.data.rle import decode_rle
+from gsanet.results.annotations import encode_rle
 from gsanet.results.mends import Mend
 from gsanet.segment.label_images import Ids, visible_ids
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import distance_to, large_components, overlapping_components, wide_parts
 from gsanet.video.images.io import Mask
+
+_StoredMask = Annotated[Mask, PlainValidator(lambda code: decode_rle(code, *code["size"])), PlainSerializer(encode_rle)]
+"""A mask that is run-length encoded in the file of a stopped job."""
 
 
 @dataclass
@@ -25,7 +32,7 @@ class _Change:
     """ID of a whole added object; 0 for a part."""
     area: int
     """Pixels in the clicked frame."""
-    place: Mask
+    place: _StoredMask
     """Where it was last."""
 
     def find(self, old: Ids, new: Ids) -> Mask:
@@ -51,22 +58,30 @@ class _Change:
         return min(regions, key=lambda region: distance[region].min(), default=np.zeros_like(candidates))
 
 
+@dataclass
 class ClickedChanges:
-    """Tracks the changes between the object IDs (h,w) *before* and *after* the clicks, in one direction of time.
+    """Tracks the changes that clicks have made, in one direction of time."""
 
-    Attributes:
-        removed: IDs of the objects that are gone.
-    """
+    changes: list[_Change]
+    removed: list[int]
+    """IDs of the objects that are gone."""
 
-    def __init__(self, before: Ids, after: Ids) -> None:
+    @classmethod
+    def between(cls, before: Ids, after: Ids) -> "ClickedChanges":
+        """The changes between the object IDs (h,w) *before* and *after* the clicks."""
         old_ids, new_ids = {*visible_ids(before)}, {*visible_ids(after)}
-        added, self.removed = [*(new_ids - old_ids)], [*(old_ids - new_ids)]
-        self._changes = [_Change(True, id, int((after == id).sum()), after == id) for id in added]
-        self.has_whole_objects = bool(added or self.removed)
+        added = [*(new_ids - old_ids)]
+        changes = [_Change(True, id, int((after == id).sum()), after == id) for id in added]
         for adds in (True, False):
             parts = _difference(before, after, adds=adds) & ~np.isin(after, added)
             for part in large_components(parts, SETTINGS.changed_part):
-                self._changes.append(_Change(adds, 0, int(part.sum()), part))
+                changes.append(_Change(adds, 0, int(part.sum()), part))
+        return cls(changes, [*(old_ids - new_ids)])
+
+    @property
+    def has_whole_objects(self) -> bool:
+        """Whether an object was added or removed."""
+        return bool(self.removed) or any(change.id for change in self.changes)
 
     def regions(
         self, old: Ids, new: Ids, mend: Mend | None = None, *, in_other_shot: bool = False
@@ -80,7 +95,7 @@ class ClickedChanges:
                 own frame was right.
         """
         gained, lost = np.zeros(old.shape, bool), np.isin(old, self.removed) & (new == 0)
-        for change in self._changes:
+        for change in self.changes:
             if change.id or not in_other_shot:
                 region = gained if change.adds else lost
                 region |= change.find(old, new)

@@ -1,13 +1,17 @@
 """Applies corrections to the masks of a preview, from each clicked frame outward."""
 
-from collections.abc import Callable, Generator, Iterable
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import closing
+from copy import deepcopy
 from dataclasses import replace
 from functools import partial
+from itertools import islice
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 
+from gsanet.results.clip_warnings import with_warnings
 from gsanet.results.corrector import Corrector
 from gsanet.results.mends import CorrectedFrame, masks_of, with_mends
 from gsanet.results.two_passes import Progress, Results
@@ -22,13 +26,15 @@ from gsanet.segment.prompts.user_prompts import OTHER, with_removed
 from gsanet.serve.clicks import features_for_clicks
 from gsanet.serve.corrected_masks import read_corrected, write_corrected
 from gsanet.serve.correction_options import Correction
-from gsanet.serve.drafts import Drafts
-from gsanet.serve.job import AFTER, BEFORE, EARLIER_MASKS, MASKS, ServedJob
-from gsanet.serve.local_correction import LocalCorrection
+from gsanet.serve.drafts import Drafts, FinishedDrafts
+from gsanet.serve.job import AFTER, BEFORE, DRAFTS, EARLIER_MASKS, MASKS, ServedJob
+from gsanet.serve.local_correction import LocalCorrection, marked_changes
 from gsanet.serve.marks import corrected_ids, kept_objects
-from gsanet.serve.previews import decode_ids
+from gsanet.serve.missing_frames import resume_point, warn_of_frames
+from gsanet.serve.previews import PreviewFrame, decode_ids
 from gsanet.serve.repeated_corrections import repeated_corrections
 from gsanet.serve.strokes import marks_in_frame, painted_in_frame, painted_pixels
+from gsanet.serve.unfinished import Direction, Unfinished, WaitingStep
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip
 from gsanet.video.images.io import Mask
@@ -38,9 +44,13 @@ class JobCorrections:
     """Applies the new corrections of a *job* to its *drafts*, one after the other.
 
     Frames without a change keep their images and mattes. :data:`MASKS` always fits the drafts, so the job may stop.
+    The job first finishes the work of a stopped source.
 
     Args:
-        on_start: called as each correction begins, with its new entries of :attr:`ServedJob.parts`.
+        on_change: called with the remaining work after each frame, and with new entries of :attr:`ServedJob.parts`.
+
+    Attributes:
+        unfinished: the remaining work.
     """
 
     def __init__(
@@ -49,14 +59,15 @@ class JobCorrections:
         clip: Clip,
         job: ServedJob,
         drafts: Drafts,
-        on_start: Callable[[dict[int, int]], object],
+        on_change: Callable[[Unfinished, dict[int, int]], object],
     ) -> None:
         self._networks = networks.with_options(object=None, hint=None, exclude=None)
-        self._clip, self._job, self._drafts, self._on_start = clip, job, drafts, on_start
+        self._clip, self._job, self._drafts, self._on_change = clip, job, drafts, on_change
         self._size, self._length = (clip.height, clip.width), clip.length or 0
         self._corrected = read_corrected(Path(EARLIER_MASKS)) if job.applied else {}
         self._steps = job.corrections[: job.applied]
         """The corrections so far, with the running one."""
+        self.unfinished = _planned_work(job)
 
     def run(self, progress: Progress) -> None:
         """Applies the corrections.
@@ -64,8 +75,54 @@ class JobCorrections:
         Raises:
             GsanetError: no object is left.
         """
-        count = len(self._job.corrections) - self._job.applied
-        for number, (index, step) in enumerate(self._new_steps()):
+        count = len(self._job.corrections) - self._job.applied + bool(self.unfinished.directions)
+        write_corrected(Path(MASKS), self._corrected)
+        self._update()
+        for number, (index, step) in enumerate(self._begin_steps()):
+            with closing(self._follow(index, step)) as counts:
+                for done in counts:
+                    progress(max(1, (number * self._length + done) // count), self._length)
+        if count and not any(frame.ids.any() for frame in self._corrected.values()):
+            remaining = next((index for index, view in self._drafts.views.items() if view.boxes), None)
+            if remaining is None:
+                raise GsanetError("the correction leaves no object: undo it, and also click what should stay")
+            self._hold(remaining)  # a later run needs an object to follow
+
+    def segment_again(self, progress: Progress) -> None:
+        """Replaces all drafts by a new run with the corrections. A stopped run continues."""
+
+        def report(result: FrameResult) -> None:
+            self._update(run_time=result.time)
+            progress(result.index + 1, self._length)
+
+        views = [*self._drafts.views.values()]
+        if count := self.unfinished.run_frames([view.time for view in views]):
+            self._drafts.replace_all(self._new_results(views[:count]), report)
+            warn_of_frames(self._clip, [*self._drafts.views.values()])
+        else:
+            self._drafts.replace_all(with_warnings(self._new_results([]), self._clip), report)
+        self._update(runs_again=False, run_time=None)
+
+    def _new_results(self, finished: Sequence[PreviewFrame]) -> Results:
+        """Results after the *finished* frames. Uncorrected shots get their subjects, unless objects were chosen."""
+        clip, options, masks = self._clip, self._job.request.options, masks_of(self._corrected)
+        parts = None if self._job.has_chosen_objects else shots_with(masks, clip, options)
+        from_user = parts is None or any(len(finished) - 1 in part for part in parts)
+        point = resume_point(clip, finished, from_user=from_user, file=DRAFTS) if finished else None
+        followed = follow_objects(clip, masks, self._networks.with_options(object=ALL), parts=parts, resume=point)
+        with closing(with_mends(followed, clip, self._corrected)) as results:
+            for result in islice(results, bool(point), None):
+                yield result.copy_with(painted=self._painted(result.index))
+
+    def _update(self, parts: dict[int, int] | None = None, **changes: Any) -> None:
+        self.unfinished = replace(self.unfinished, **changes)
+        self._on_change(self.unfinished, parts or {})
+
+    def _begin_steps(self) -> Iterator[tuple[int, Correction]]:
+        """Begins each correction, and yields it with the index of its frame. Follow each before the next."""
+        if self.unfinished.directions:
+            yield self._steps[-1][0], self.unfinished.begun
+        for number, (index, (step, keep_earlier)) in enumerate(self._waiting_steps()):
             if number or not Path(AFTER).exists():
                 (frame,) = self._clip.frames_at([index])
                 before = self._drafts.ids(index, self._size)
@@ -73,33 +130,17 @@ class JobCorrections:
                 after = corrected_ids(features, before, step, marks_in_frame(self._steps, index))
             else:  # the mask that the client has seen
                 before, after = (decode_ids(Path(name).read_bytes(), self._size) for name in (BEFORE, AFTER))
-            with closing(self._apply(index, step, before, after)) as finished:
-                for done, _ in enumerate(finished, number * self._length + 1):
-                    progress(min(max(1, done // count), self._length), self._length)
-        if count and not any(frame.ids.any() for frame in self._corrected.values()):
-            remaining = next((index for index, view in self._drafts.views.items() if view.boxes), None)
-            if remaining is None:
-                raise GsanetError("the correction leaves no object: undo it, and also click what should stay")
-            self._hold(remaining)  # a later run needs an object to follow
-        write_corrected(Path(MASKS), self._corrected)
+            self._begin(index, step, before, after, keep_earlier=keep_earlier)
+            yield index, step
 
-    def segment_again(self) -> Results:
-        """New results of the whole clip. Shots without a correction get their subjects, unless objects were chosen."""
-        clip, options, masks = self._clip, self._job.request.options, masks_of(self._corrected)
-        parts = None if self._job.has_chosen_objects else shots_with(masks, clip, options)
-        followed = follow_objects(clip, masks, self._networks.with_options(object=ALL), parts=parts)
-        with closing(with_mends(followed, clip, self._corrected)) as results:
-            for result in results:
-                yield result.copy_with(painted=self._painted(result.index))
+    def _waiting_steps(self) -> Iterable[tuple[int, WaitingStep]]:
+        job = self._job
+        if job.replaced_views:
+            return ((index, WaitingStep(step, False)) for index, step in repeated_corrections(job, self._drafts))
+        return zip((index for index, _ in job.corrections[job.applied :]), self.unfinished.waiting, strict=True)
 
-    def _new_steps(self) -> Iterable[tuple[int, Correction]]:
-        if self._job.replaced_views:
-            return repeated_corrections(self._job, self._drafts)
-        steps = self._job.corrections[self._job.applied :]
-        return steps[:1] + [(index, replace(step, objects=None, replace=False)) for index, step in steps[1:]]
-
-    def _apply(self, index: int, step: Correction, before: Ids, after: Ids) -> Generator[int, None, None]:
-        """Applies one correction. Yields the index of each finished frame."""
+    def _begin(self, index: int, step: Correction, before: Ids, after: Ids, *, keep_earlier: bool) -> None:
+        """Stores the marked frame of a correction, and plans its directions."""
         parts = {}
         if before.any() and not step.replace:
             after = after if step.object else self._with_unused_ids(after, before)
@@ -107,21 +148,43 @@ class JobCorrections:
                 parts = _nearest_objects(after, before)
                 parts = parts if step.object is None else dict.fromkeys(parts, 0)
         self._steps.append((index, step))
-        first = index if self._job.keep_earlier else 0
-        if first:
-            self._hold(first - 1)  # for a later run of the whole clip
+        if index and keep_earlier:
+            self._hold(index - 1)  # for a later run of the whole clip
         self._add_corrected(index, after, before > 0, _mend(step, before, after))
-        self._on_start(parts)
-        corrected, limit = {index: self._corrected[index]}, None
-        if step.points and not step.replace:
-            limit = partial(LocalCorrection, self._drafts, step, before, after, self._painted)
-        else:  # all masks are new, and earlier corrections must hold in them
+        changes = marked_changes(step, before, after) if _is_local(step) else None
+        signs = (1, -1) if index and not keep_earlier else (1,)
+        directions = {sign: Direction(0, deepcopy(changes)) for sign in signs}
+        self._update(parts, begun=step, directions=directions, waiting=self.unfinished.waiting[1:])
+
+    def _follow(self, marked: int, step: Correction) -> Generator[int, None, None]:
+        """Corrects the unfinished directions from a *marked* frame. Yields the number of finished frames."""
+        directions, corrected = self.unfinished.directions, {marked: self._corrected[marked]}
+        if not _is_local(step):  # all masks are new, and earlier corrections must hold in them
             for other, (ids, mend) in self._corrected.items():
                 kept = self._with_removed(other, kept_objects(ids, step), ids > 0)
                 corrected.setdefault(other, CorrectedFrame(kept, mend))
-        store = partial(self._store, is_partial=limit is not None)
-        corrector = Corrector(self._clip, self._networks, self._drafts.probability, store)
-        yield from corrector.correct(range(first, self._length), index, corrected, limit)
+        frames = range(0 if -1 in directions else marked, self._length if 1 in directions else marked + 1)
+        indices = {1: range(marked, frames.stop), -1: range(marked, frames.start - 1, -1)}
+        done = dict.fromkeys(indices, 0) | {sign: own.done for sign, own in directions.items()}
+        finished = FinishedDrafts(self._drafts, self._clip, marked, {*indices[1][: done[1]], *indices[-1][: done[-1]]})
+        limits = {
+            sign: LocalCorrection(self._drafts, step, changes, self._painted, indices[sign])
+            for sign, (_, changes) in directions.items()
+            if changes
+        }
+        store = partial(self._store, is_partial=_is_local(step))
+        corrector = Corrector(self._clip, self._networks, self._drafts.probability, store, finished)
+        with closing(corrector.correct(frames, marked, corrected, limits)) as followed:
+            for index in followed:
+                done |= {sign: abs(index - marked) + 1 for sign, own in indices.items() if index in own}
+                directions = {
+                    sign: own._replace(done=done[sign])
+                    for sign, own in directions.items()
+                    if done[sign] < len(indices[sign]) and not (sign in limits and limits[sign].is_finished)
+                }
+                self._update(directions=directions)
+                yield self._length - sum(len(indices[sign]) - done[sign] for sign in directions)
+        self._update(directions={})
 
     def _store(self, result: FrameResult, *, is_partial: bool) -> None:
         self._drafts.put(result.copy_with(painted=self._painted(result.index)), is_partial=is_partial)
@@ -157,6 +220,26 @@ class JobCorrections:
         objects = ObjectManager([int(before.max()), *used])
         table[added] = [objects.new_id() for _ in added]
         return table[after]
+
+
+def _planned_work(job: ServedJob) -> Unfinished:
+    """The work of a stopped source, and then that of the *job*. Only its first correction may choose objects."""
+    if job.replaced_views:
+        return Unfinished()
+    stopped = job.unfinished
+    new = [step for _, step in job.corrections[job.applied + len(stopped.waiting) :]]
+    new[1:] = [replace(step, objects=None, replace=False) for step in new[1:]]
+    return replace(
+        stopped,
+        waiting=(*stopped.waiting, *(WaitingStep(step, job.keep_earlier) for step in new)),
+        runs_again=stopped.runs_again or job.runs_again,
+        run_time=None if new or job.runs_again else stopped.run_time,
+    )
+
+
+def _is_local(step: Correction) -> bool:
+    """Whether a correction changes only what its marks have changed. Otherwise, it replaces all masks."""
+    return bool(step.points) and not step.replace
 
 
 def _mend(step: Correction, before: Ids, after: Ids) -> Mask:

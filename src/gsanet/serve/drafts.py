@@ -1,7 +1,7 @@
 """Preview of a running correction, whose frames change in any order."""
 
 import shutil
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Mapping, Set
 from contextlib import closing
 from pathlib import Path
 
@@ -11,8 +11,9 @@ from gsanet.results.two_passes import Results
 from gsanet.segment import FrameResult
 from gsanet.segment.label_images import Ids
 from gsanet.serve.job import DRAFTS, EARLIER_PREVIEW, ServedJob
-from gsanet.serve.previews import PreviewFrame, decode_ids, decode_mask, read_mask, write_frame
+from gsanet.serve.previews import PreviewFrame, decode_ids, decode_mask, read_mask, read_result, write_frame
 from gsanet.utils.types import ProbMap
+from gsanet.video.clip import Clip
 
 
 class Drafts:
@@ -52,12 +53,12 @@ class Drafts:
         is_unsure = new.is_unsure or (is_partial and self.views.get(index, new).is_unsure)
         self._set(index, new._replace(shot=shot, is_unsure=is_unsure))
 
-    def replace_all(self, results: Results, progress: Callable[[int], object]) -> None:
-        """Takes the *results* of a run through the whole clip. *progress* gets the number of finished frames."""
+    def replace_all(self, results: Results, on_frame: Callable[[FrameResult], object]) -> None:
+        """Takes the *results* of a run through the whole clip. *on_frame* gets each stored one."""
         with closing(results):
             for result in results:
                 self._set(result.index, self._append(result))
-                progress(result.index + 1)
+                on_frame(result)
 
     def _append(self, result: FrameResult) -> PreviewFrame:
         with Path(DRAFTS).open("ab") as file:
@@ -67,3 +68,25 @@ class Drafts:
         self.views[index] = view
         if index < len(self._job.drafts):
             self._on_change(index, view)
+
+
+class FinishedDrafts(Mapping[int, FrameResult]):
+    """The *drafts* with these *indices*, which a stopped correction of the *marked* frame has finished."""
+
+    def __init__(self, drafts: Drafts, clip: Clip, marked: int, indices: Set[int]) -> None:
+        self._views, self._clip, self._marked = drafts.views, clip, marked
+        self._indices = indices & drafts.views.keys()
+
+    def __getitem__(self, index: int) -> FrameResult:
+        view, (frame,) = self._views[index], self._clip.frames_at([index])
+        shot = abs(view.shot - self._views[self._marked].shot)
+        return read_result(frame, view, DRAFTS).copy_with(shot=shot, from_user=True)
+
+    def __contains__(self, index: object) -> bool:
+        return index in self._indices  # that of Mapping would decode the frame
+
+    def __iter__(self) -> Iterator[int]:
+        return iter(self._indices)
+
+    def __len__(self) -> int:
+        return len(self._indices)

@@ -1,7 +1,6 @@
 """State of one job, from its upload to its end."""
 
 import time
-from bisect import bisect_right
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -19,6 +18,7 @@ from gsanet.serve.job_request import JobRequest, validate_request
 from gsanet.serve.preview_options import ExportOptions
 from gsanet.serve.previews import PREVIEW, PreviewFrame, copy_to_preview
 from gsanet.serve.probe import MediaInfo
+from gsanet.serve.unfinished import Unfinished, count_until
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import atomic_write
 from gsanet.utils.sync import sync
@@ -43,9 +43,6 @@ MASKS, EARLIER_MASKS, BEFORE, AFTER = "masks.npz", "earlier.npz", "before.png", 
 
 EARLIER_PREVIEW, DRAFTS = "earlier.bin", "drafts.bin"
 """Files of a running correction: the preview of its source, and a copy to which it appends the changed frames."""
-
-TOLERANCE = 0.001
-"""Seconds by which the time in a request may differ from the time of a frame."""
 
 _MEASURED_FRAMES = 8
 _MEASURED_SECONDS = 2.0
@@ -89,6 +86,8 @@ class ServedJob:
     """Whether the new corrections hold only from their frames on."""
     runs_again: bool = False
     """Whether the whole clip is segmented again after the new corrections."""
+    unfinished: Unfinished = field(default_factory=Unfinished)
+    """Remaining work of the corrections. At first, it is that of a stopped source, without the new corrections."""
     drafts: list[PreviewFrame] = field(default_factory=list)
     """Frames in :data:`DRAFTS` until a correction is over. At first, they are those of its source."""
     replaced_views: list[PreviewFrame] = field(default_factory=list)
@@ -164,6 +163,12 @@ class ServedJob:
         return chooses or bool(options.hint) or options.object not in (None, ALL)
 
     @property
+    def uncorrected(self) -> list[range]:
+        """The runs of frames that a running or stopped correction has not finished."""
+        times = [view.time for view in self.drafts or self.views] if self.unfinished else []
+        return self.unfinished.frames_left(times)
+
+    @property
     def over(self) -> bool:
         """Whether the job has a final state."""
         return self.state not in ("waiting", "running")
@@ -183,11 +188,13 @@ class ServedJob:
         elif kind == "draft":
             index, view = payload
             self.drafts[index] = view
-        elif kind == "correction":
-            self.applied += 1
-            self.parts.update(*payload)
+        elif kind == "unfinished":
+            self.unfinished, parts = payload
+            self.applied = len(self.corrections) - len(self.unfinished.waiting)
+            self.parts.update(parts)
         elif kind == "done":
-            self.warnings, self.notes, self.results = payload
+            warnings, self.notes, self.results = payload
+            self.warnings += warnings
             self.end("done")
         else:
             self.end("failed", *payload)
@@ -209,7 +216,7 @@ class ServedJob:
         with suppress(OSError):
             sync(self.folder / PREVIEW)
         if self.views:
-            following = bisect_right(times, self.views[-1].time + TOLERANCE)
+            following = count_until(times, self.views[-1].time)
             end = times[following] if following < len(times) else self.request.span.end
             self.set_part(self.views[0].time, end)
             self.frames = self.total = len(self.views)

@@ -164,6 +164,7 @@ class JobQueue:
                 can_stop=job.can_stop,
                 applies_corrections=job.applies_corrections,
                 corrections=[correction for _, correction in job.corrections],
+                uncorrected=[(run[0], run[-1]) for run in job.uncorrected],
             )
 
     def stop(self, job: ServedJob) -> None:

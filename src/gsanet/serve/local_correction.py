@@ -26,7 +26,7 @@ class LocalCorrection(ResultFilter):
     """Limits a correction in the frames with these *indices*. The first one has the marks.
 
     Args:
-        before, after: the object IDs (H,W) of that frame.
+        changes: those of :func:`marked_changes`, or of a stopped job. They move with each frame.
         painted: returns the pixels (H,W) under the strokes of a frame, if it has any.
     """
 
@@ -34,15 +34,14 @@ class LocalCorrection(ResultFilter):
         self,
         drafts: Drafts,
         step: Correction,
-        before: Ids,
-        after: Ids,
+        changes: ClickedChanges,
         painted: Callable[[int], Mask | None],
         indices: range,
     ) -> None:
         self._drafts, self._step, self._painted, self._marked = drafts, step, painted, indices.start
-        self._changes = ClickedChanges(_reduced(kept_objects(before, step)), _reduced(after))
+        self._changes = changes
         self._may_end = not self._changes.has_whole_objects and step.objects is None and indices[-1] in drafts.views
-        self._last_change = step.time
+        self._last_change: float | None = None
         self.is_finished = False
 
     def apply(self, followed: FrameResult, mends: Mends) -> FrameResult | None:
@@ -51,7 +50,7 @@ class LocalCorrection(ResultFilter):
                 self.is_finished = self._drafts.lacks_shots = True
             return None if self.is_finished else followed
         merged = self._merge(followed, stored, mends)
-        if merged is not None or followed.index == self._marked:
+        if merged is not None or self._last_change is None:
             self._last_change = followed.time
         self.is_finished = self._may_end and abs(followed.time - self._last_change) > _QUIET_SECONDS
         return merged
@@ -84,6 +83,11 @@ class LocalCorrection(ResultFilter):
         frame = Frame(followed.index, followed.time, followed.name, followed.image)
         merged = result_from_masks(frame, probability, nearest_label(labels) if labels.any() else ids)
         return merged.copy_with(predicted_iou=followed.predicted_iou)
+
+
+def marked_changes(step: Correction, before: Ids, after: Ids) -> ClickedChanges:
+    """The changes between the object IDs (H,W) of a marked frame *before* and *after* its correction."""
+    return ClickedChanges.between(_reduced(kept_objects(before, step)), _reduced(after))
 
 
 def _reduced(ids: Ids) -> Ids:

@@ -9,17 +9,16 @@ from gsanet.results.clip_warnings import NOTHING_FOUND, warn_of_unsure_times, wi
 from gsanet.results.mends import CorrectedFrames, masks_of, with_mends
 from gsanet.results.summary import UnsureTimes
 from gsanet.results.two_passes import Progress, Results
-from gsanet.segment import FrameResult, Segmenter
+from gsanet.segment import Segmenter
 from gsanet.segment.object_choice import ALL
 from gsanet.segment.prompts.follow import follow_objects
 from gsanet.segment.prompts.guidance import shots_with
-from gsanet.segment.result import result_from_masks
 from gsanet.segment.resume_point import ResumePoint, Sighting, resume_after
 from gsanet.serve.corrected_masks import read_corrected
 from gsanet.serve.finished_frames import append_finished, read_finished, write_finished
 from gsanet.serve.job import MASKS, ServedJob
-from gsanet.serve.previews import PREVIEW, PreviewFrame, decode_mask, read_mask, write_frame
-from gsanet.video.clip import Clip, Frame
+from gsanet.serve.previews import PREVIEW, PreviewFrame, read_result, write_frame
+from gsanet.video.clip import Clip
 from gsanet.video.frame_range import ReversedClip
 from gsanet.video.trim import index_at
 
@@ -69,7 +68,7 @@ class MissingFrames:
         frames, options = self._frames.copy(), self._segmenter.options
         if self._job.corrections:
             return self._continue(self._clip, frames)
-        point = _resume_point(self._clip, frames, from_user=options.has_prompts)
+        point = resume_point(self._clip, frames, from_user=options.has_prompts)
         return self._segmenter.stream(self._clip, resume=point)  # the options may have hints for later frames
 
     def _continue(self, clip: Clip, frames: Sequence[PreviewFrame]) -> Results:
@@ -81,7 +80,7 @@ class MissingFrames:
             frames[own].shot == frames[-1].shot for own in corrected
         )
         from_user = is_chosen or (is_corrected and bool(frames[-1].boxes))
-        point = _resume_point(clip, frames, from_user=from_user)
+        point = resume_point(clip, frames, from_user=from_user)
         if not from_user:
             yield from segmenter.stream(clip, resume=point)
             return
@@ -118,19 +117,13 @@ def _rewrite_finished() -> list[PreviewFrame]:
     return frames
 
 
-def _resume_point(clip: Clip, frames: Sequence[PreviewFrame], *, from_user: bool) -> ResumePoint:
-    """The state after the first *frames* of a *clip*."""
-
-    def stored(frame: Frame) -> FrameResult:
-        preview = frames[frame.index]
-        result = result_from_masks(frame, *decode_mask(read_mask(Path(), preview)))
-        return result.copy_with(shot=preview.shot, shot_backdrop=preview.shot_backdrop)
-
+def resume_point(clip: Clip, frames: Sequence[PreviewFrame], *, from_user: bool, file: str = PREVIEW) -> ResumePoint:
+    """The state after the first *frames* of a *clip*, which are in this preview *file*."""
     sightings = (
         Sighting(index, id, area or 0)  # jobs of early releases have no areas
         for index, frame in enumerate(frames)
         for (id, _), area in zip_longest(frame.boxes, frame.areas)
     )
-    point = resume_after(clip, len(frames), sightings, stored)
+    point = resume_after(clip, len(frames), sightings, lambda frame: read_result(frame, frames[frame.index], file))
     point.last.from_user = from_user
     return point

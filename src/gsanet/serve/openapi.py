@@ -84,6 +84,9 @@ class JobStatus(BaseModel):
     applies_corrections: bool = Field(description="Whether the job changes the masks of an earlier one.")
     can_stop: bool = Field(description="Whether `stop` would end the job with its finished frames.")
     corrections: list[Correction] = Field(description="All corrections that the masks follow, the oldest first.")
+    uncorrected: list[tuple[int, int]] = Field(
+        description="First and last number of each run of frames that a running or stopped correction has not finished."
+    )
 
 
 class SourceTimes(BaseModel):

@@ -9,12 +9,13 @@ from gsanet.results.edits import Box
 from gsanet.results.framing import placed
 from gsanet.serve.correction_options import Correction, Corrections
 from gsanet.serve.framing import crops_around
-from gsanet.serve.job import TOLERANCE, ServedJob
+from gsanet.serve.job import ServedJob
 from gsanet.serve.job_queue import JobQueue
 from gsanet.serve.limits import RequestError
 from gsanet.serve.preview_options import ONE_FRAME, ExportOptions
 from gsanet.serve.previews import PreviewFrame
 from gsanet.serve.shot_things import shot_things
+from gsanet.serve.unfinished import TOLERANCE
 from gsanet.serve.uploads import UploadForm
 from gsanet.utils.config import parse_config
 

@@ -20,9 +20,11 @@ from gsanet.segment.backdrop.surface import fill_in
 from gsanet.segment.label_images import nearest_label
 from gsanet.segment.matting.alpha import KeyedRegion, matte
 from gsanet.segment.matting.colors import cut_out
+from gsanet.segment.result import result_from_masks
 from gsanet.utils.files import atomic_write
 from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ImageArray
+from gsanet.video.clip import Frame
 from gsanet.video.color.layer import Layer
 from gsanet.video.color.yuv import as_rgb
 from gsanet.video.resize import limit_size, limited_size, resize
@@ -193,6 +195,12 @@ def read_mask(folder: Path, frame: PreviewFrame, name: str = PREVIEW) -> bytes:
     with (folder / name).open("rb") as file:
         file.seek(frame.offset + frame.image_bytes)
         return file.read(frame.mask_bytes)
+
+
+def read_result(frame: Frame, view: PreviewFrame, name: str = PREVIEW) -> FrameResult:
+    """The stored result of a *frame*, from the preview file with this *name* in the current folder."""
+    result = result_from_masks(frame, *decode_mask(read_mask(Path(), view, name)))
+    return result.copy_with(shot=view.shot, shot_backdrop=view.shot_backdrop)
 
 
 def decode_mask(png: bytes) -> tuple[NDArray[np.float32], NDArray[np.uint16]]:

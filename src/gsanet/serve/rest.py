@@ -177,7 +177,8 @@ def create_routes(queue: JobQueue, option_help: Mapping[str, str]) -> APIRouter:
     def stop_job(id: str) -> JobStatus:
         """End a job now. It is `done`, and its `part` has only the finished frames. Without any, it is `stopped`.
 
-        A correction keeps the old masks of its other frames. A failed job with finished frames becomes `done`, too.
+        A correction keeps the old masks of its other frames, and lists these as `uncorrected`. A failed job with
+        finished frames becomes `done`, too.
         """
         job = _found_preview(queue, id)
         queue.stop(job)
@@ -238,7 +239,7 @@ def create_routes(queue: JobQueue, option_help: Mapping[str, str]) -> APIRouter:
 
         The answer is a new job with its own preview. The job with this ID stays as it is. With `quality` and
         without points, the clip runs again with its corrections. With `keep_earlier`, frames before the points
-        keep their masks.
+        keep their masks. The new job first finishes a stopped correction. Empty options do only that.
         """
         submit = partial(submissions.submit_correction, queue, _found_preview(queue, id))
         return await _receive(queue, request, response, "correction", submit)

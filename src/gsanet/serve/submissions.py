@@ -10,13 +10,14 @@ from gsanet.serve import sample
 from gsanet.serve.corrected_masks import read_corrected, write_corrected
 from gsanet.serve.correction_options import Correction, Corrections
 from gsanet.serve.finished_frames import write_finished
-from gsanet.serve.job import AFTER, BEFORE, EARLIER_MASKS, EARLIER_PREVIEW, MASKS, RESULTS, STORED, TOLERANCE, ServedJob
+from gsanet.serve.job import AFTER, BEFORE, EARLIER_MASKS, EARLIER_PREVIEW, MASKS, RESULTS, STORED, ServedJob
 from gsanet.serve.job_queue import JobQueue
 from gsanet.serve.job_request import PartOptions, RenderOptions, requested_edits
 from gsanet.serve.limits import RequestError
 from gsanet.serve.preview_options import export_options
 from gsanet.serve.preview_queries import exported_frames, frame_index, with_parts
 from gsanet.serve.previews import PREVIEW, read_mask
+from gsanet.serve.unfinished import TOLERANCE
 from gsanet.serve.uploads import EXAMPLE, UploadForm
 from gsanet.utils.config import parse_config
 from gsanet.video.images.io import SUFFIXES
@@ -78,7 +79,7 @@ def submit_part(queue: JobQueue, source: ServedJob, job: ServedJob, form: Upload
         link_or_copy(source.folder / PREVIEW, job.folder / PREVIEW)
         write_finished(job.folder, source.views)
         if source.corrections:
-            job.corrections, job.parts = source.corrections, source.parts
+            job.corrections, job.parts, job.unfinished = source.corrections, source.parts, source.unfinished
             job.masks_start = source.views[0].time if source.masks_start is None else source.masks_start
             link_or_copy(source.folder / MASKS, job.folder / MASKS)
     queue.submit(job)
@@ -109,7 +110,10 @@ def submit_export(queue: JobQueue, source: ServedJob, job: ServedJob, form: Uplo
     if not job.export.per_object:
         job.export = with_parts(job.export, source)
     job.options, job.views = source.options, exported_frames(source, job.export)
-    job.corrections = source.corrections_from(source.views.index(job.views[0]))
+    first = source.views.index(job.views[0])
+    job.corrections = source.corrections_from(first)
+    if count := sum(first + index in run for run in source.uncorrected for index in range(len(job.views))):
+        job.warnings = [f"{job.name}: {count} of these frames lack a correction that was stopped: continue it"]
     _take_clip_and_model(job, source)
     link_or_copy(source.folder / PREVIEW, job.folder / PREVIEW)
     queue.submit(job)
@@ -141,7 +145,7 @@ def submit_render(queue: JobQueue, source: ServedJob, job: ServedJob, form: Uplo
 
 
 def submit_correction(queue: JobQueue, source: ServedJob, job: ServedJob, form: UploadForm) -> None:
-    """Submit a correction of the masks of *source*, a job with a preview.
+    """Submit a correction of the masks of *source*, a job with a preview. It continues a stopped one.
 
     Raises:
         GsanetError: *source* has no mask at this time yet, an option is wrong, or a point is outside the frame.
@@ -149,7 +153,7 @@ def submit_correction(queue: JobQueue, source: ServedJob, job: ServedJob, form: 
     options = with_parts(parse_config(Corrections, form.options()), source)
     first = Correction(**{field.name: getattr(options, field.name) for field in fields(Correction)})
     is_new = bool(first.points) or first.objects is not None
-    if not is_new and (options.more or not (options.quality or options.commercial)):
+    if not is_new and (options.more or not (options.quality or options.commercial or source.unfinished)):
         raise RequestError("hint or exclude must have a point, strokes a stroke, or marks a mark", 422)
     new = [(frame_index(source, step), step) for step in (first, *options.more) if is_new]
     job.options = source.options | ({"quality": options.quality} if options.quality else {})
@@ -175,15 +179,17 @@ def _add_corrections(queue: JobQueue, job: ServedJob, source: ServedJob, new: li
     keeps_earlier_ones = bool(source.corrections)
     if new:
         index, first = new[0]
-        (job.folder / BEFORE).write_bytes(read_mask(source.folder, source.views[index]))
-        (job.folder / AFTER).write_bytes(queue.clicked_masks(source, source.views[index], first))
         keeps_earlier_ones &= not first.shows_other_object
+        if not (keeps_earlier_ones and source.unfinished):  # otherwise, the frame may change before this correction
+            (job.folder / BEFORE).write_bytes(read_mask(source.folder, source.views[index]))
+            (job.folder / AFTER).write_bytes(queue.clicked_masks(source, source.views[index], first))
     if keeps_earlier_ones:
         if not source.views:
             raise RequestError("the job has no masks yet: try again later", 409)
         _take_corrected_masks(job, source)
         job.applied, job.parts = len(source.corrections), source.parts.copy()
-    job.corrections = source.corrections_from()[: job.applied] + new
+        job.corrections, job.unfinished = _all_corrections(source), source.unfinished
+    job.corrections += new
     job.drafts = source.views.copy() if job.corrections else []
 
 
@@ -194,7 +200,12 @@ def _repeat_corrections(job: ServedJob, source: ServedJob, new: list[tuple[int, 
     if source.state != "done":
         raise RequestError("commercial needs a finished job", 409)
     job.options, job.model = job.options | {"commercial": True}, FREE
-    job.corrections, job.replaced_views = source.corrections_from() + new, source.views.copy()
+    job.corrections, job.replaced_views = _all_corrections(source) + new, source.views.copy()
+
+
+def _all_corrections(source: ServedJob) -> list[tuple[int, Correction]]:
+    """The corrections of *source* with the indices of their frames, also those that waited when it was stopped."""
+    return source.corrections_from() + [(frame_index(source, step), step) for step, _ in source.unfinished.waiting]
 
 
 def find_job(queue: JobQueue, id: str) -> ServedJob:

@@ -13,7 +13,6 @@ from typing import Any
 from gsanet.results.annotations import CocoWriter, CvatWriter
 from gsanet.results.background import check_background
 from gsanet.results.clip_folder import segment_clip
-from gsanet.results.clip_warnings import with_warnings
 from gsanet.results.jobs import ClipJob
 from gsanet.results.two_passes import Progress
 from gsanet.results.writer import parse_outputs
@@ -60,7 +59,7 @@ def run_jobs(pipe: Connection, run: Callable[[ServedJob], Messages]) -> None:
     """Run the jobs from *pipe*, each in its folder, until it closes.
 
     Before, the process sends ``ready``. During a job it sends ``("frames", done, total)``, ``("clip", metadata)``,
-    ``("draft", index, frame)``, ``("correction", parts)`` and ``("view", frame)``. The last message is
+    ``("draft", index, frame)``, ``("unfinished", work, parts)`` and ``("view", frame)``. The last message is
     ``("done", warnings, notes, {name of a result: bytes})`` or ``("failed", line)``.
 
     Args:
@@ -151,11 +150,11 @@ def _corrected_frames(
     if job.replaced_views:
         has_ids = segmenter.options.choice or segmenter.options.has_prompts
         results = (segmenter if has_ids else segmenter.with_options(object="all")).stream(clip)
-        drafts.replace_all(results, lambda done: progress(done, clip.length))
-    corrections = JobCorrections(segmenter.networks, clip, job, drafts, lambda parts: pipe.send(("correction", parts)))
+        drafts.replace_all(results, lambda result: progress(result.index + 1, clip.length))
+    corrections = JobCorrections(segmenter.networks, clip, job, drafts, lambda *work: pipe.send(("unfinished", *work)))
     corrections.run(progress)
-    if job.runs_again or drafts.lacks_shots or not (job.drafts or job.replaced_views):
-        drafts.replace_all(with_warnings(corrections.segment_again(), clip), lambda done: progress(done, clip.length))
+    if corrections.unfinished.runs_again or drafts.lacks_shots or not (job.drafts or job.replaced_views):
+        corrections.segment_again(progress)
     else:
         progress(len(drafts.views), clip.length)
         warn_of_frames(clip, [*drafts.views.values()])

@@ -73,6 +73,9 @@ export class Corrections {
     this.#submit(id => submitAgain(id, { quality, ...trim.options, backdrop, commercial: model === 'free', ...changes }));
   }
 
+  /** Continues a stopped correction. Removed objects stay removed. */
+  resume() { this.#submit(id => submitCorrection(id, {}), { removed: this.editor.history.step.removed }); }
+
   /** Adds a whole thing to the clip, or removes it. Its point is in the frame at its time. */
   setThing({ point, time = this.#time }, adds) {
     const options = { time, [adds ? 'hint' : 'exclude']: [point], whole: true, objects: this.editor.objects.kept };
@@ -207,15 +210,15 @@ export class Corrections {
     editor.draw();
   }
 
-  /** Opens the job that `send(id)` submits, as a new step. */
-  async #submit(send) {
+  /** Opens the job that `send(id)` submits, as a new step with some other `values`. */
+  async #submit(send, values) {
     const { editor, editor: { history } } = this, current = () => JSON.stringify({ ...history.step, edits: null }), step = current();
     clearNotices();
     this.sending = true;
     editor.draw();
     try {
       const job = await send(editor.id);
-      if (step === current()) history.add(stepOf(job.id));
+      if (step === current()) history.add({ ...stepOf(job.id), ...values });
       else await deleteJob(job.id); // the person has changed something since
     } catch (error) {
       notice('files', error.message);

@@ -1,7 +1,7 @@
 // Downloads, named by what they are for. The server renders each file with the look that the page shows.
 
 import { finished, getCrops, submitExport } from './api.js';
-import { $, element, notice } from './page.js';
+import { $, countUncorrected, element, notice } from './page.js';
 import { titleFile } from './title.js';
 
 const WHITE = '#ffffff';
@@ -32,6 +32,7 @@ export class Downloads {
   /** Draws the list and the button for the open job. */
   draw() {
     const { job, preview, compositor, player: { part: [first, last] } } = this.editor;
+    this.#drawUnfinished();
     if (!job) return;
     const short = preview.time(Math.min(last, preview.length - 1)) - preview.time(first) <= SHORT;
     for (const option of $('format').options) {
@@ -46,6 +47,14 @@ export class Downloads {
     const text = this.#options().background === WHITE && transparent ? 'Download on white' : 'Download';
     $('download').textContent = this.running.get(job.id) ?? text;
     this.#loadCrops();
+  }
+
+  /** Says how many frames between the handles lack a stopped correction. */
+  #drawUnfinished() {
+    const { job, player } = this.editor, count = job && !$('downloads').hidden ? countUncorrected(job, player.part) : 0;
+    const text = `The correction was stopped, and is unfinished in ${count} frame${count > 1 ? 's' : ''}. Click Continue before you download.`;
+    $('unfinished').hidden = !count;
+    if ($('unfinished').textContent !== text) $('unfinished').textContent = text; // screen readers would read it again
   }
 
   /** Whether the chosen kind of file shows the cut-out, and not its masks. */

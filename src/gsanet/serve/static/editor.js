@@ -162,7 +162,7 @@ export class Editor {
     $('progress-text').textContent = job ? progressText(job) : shownUpload ? uploading : 'Reading the file';
     this.history.draw();
     this.trim.draw();
-    if (job) this.player.drawTimeline();
+    if (job) this.player.drawTimeline(job.uncorrected);
     this.corrections.draw();
     this.things.draw();
     this.placement.draw();

@@ -237,5 +237,6 @@ function describe(job) {
   if (!isOver(job)) return progressText(job);
   const model = job.model === 'free' ? ', for commercial use' : '';
   const state = { done: `Quality ${job.options.quality}${model}`, failed: 'Failed', cancelled: 'Cancelled', stopped: 'Stopped' }[job.state];
-  return job.expires_in === null ? state : `${state}, deleted in ${duration(job.expires_in)}`;
+  const text = job.state === 'done' && job.uncorrected.length ? 'Correction stopped' : state;
+  return job.expires_in === null ? text : `${text}, deleted in ${duration(job.expires_in)}`;
 }

@@ -47,6 +47,10 @@ export function clock(seconds) {
 /** Whether a job is cutting out new frames. Its part may change meanwhile. */
 export const addsFrames = job => Boolean(job?.can_stop) && !job.applies_corrections;
 
+/** Number of frames from a first to a last index that a correction of the job has not finished. */
+export const countUncorrected = (job, [first, last] = [0, Infinity]) => job.uncorrected
+  .reduce((sum, [from, to]) => sum + Math.max(0, Math.min(to, last) - Math.max(from, first) + 1), 0);
+
 export function progressText({ state, waiting_before: before, starts_in: startsIn, progress, applies_corrections: corrects }) {
   if (state === 'waiting') {
     const jobs = before ? `Waiting for ${before} other job${before > 1 ? 's' : ''}` : 'Next in the queue';

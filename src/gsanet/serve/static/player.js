@@ -85,8 +85,8 @@ export class Player {
     this.#draw();
   }
 
-  /** Draws the finished and the unsure frames. */
-  drawTimeline() {
+  /** Draws the finished and the unsure frames, and the runs of frames that a correction has not finished. */
+  drawTimeline(uncorrected) {
     const { preview } = this, scrubber = $('scrubber');
     [scrubber.min, scrubber.max] = this.#range;
     scrubber.value = this.position;
@@ -94,6 +94,10 @@ export class Player {
     scrubber.style.setProperty('--to', `${this.percent(preview.draft ? 0 : preview.length)}%`);
     const runs = this.source.length > 1 ? preview.unsureRuns.map(run => run.map(index => this.percent(index))) : [];
     $('unsure').replaceChildren(...runs.map(([from, to]) => element('span', { style: `left: ${from}%; width: ${to - from}%` })));
+    $('uncorrected').replaceChildren(...uncorrected.map(([first, last]) => {
+      const [from, to] = [first - 0.5, last + 0.5].map(index => Math.max(0, Math.min(100, this.percent(index))));
+      return element('span', { style: `left: ${from}%; width: ${to - from}%` });
+    }));
     $('next-unsure').hidden = !runs.length;
   }
 

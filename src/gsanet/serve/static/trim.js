@@ -2,7 +2,7 @@
 
 import { getLimits, stopJob, submitPart } from './api.js';
 import { bindKeys } from './keys.js';
-import { $, addsFrames, clock, duration, notice } from './page.js';
+import { $, addsFrames, clock, countUncorrected, duration, notice } from './page.js';
 import { changeSettings, clip, settings, stepOf } from './store.js';
 
 const SETTLE = 1000; // milliseconds for which the handles must rest before the job changes
@@ -31,7 +31,7 @@ export class Trim {
     bindKeys(() => editor.job && !editor.corrections.active && !$('timeline').hidden, { i: () => setHere(0), o: () => setHere(1) });
     $('part-only').oninput = () => editor.draw();
     $('stop-correction').onclick = () => this.stop();
-    $('continue').onclick = () => this.#submit(editor.history.key, this.options);
+    $('continue').onclick = () => (countUncorrected(editor.job) ? editor.corrections.resume() : this.#submit(editor.history.key, this.options));
     $('faster').onclick = () => this.#submit(editor.history.key, { ...this.options, quality: 'fast' });
   }
 
@@ -81,11 +81,12 @@ export class Trim {
     $('part-only').parentElement.hidden = count(part) === source.length;
     player.chosen = part;
     const left = addsFrames(job) ? this.#unfinished : missing, seconds = left / this.#speed;
-    const work = left ? `. ${left} to go, about ${duration(seconds)}` : '';
+    const uncorrected = follows ? 0 : countUncorrected(job);
+    const work = uncorrected ? `. Correction stopped, ${uncorrected} to go` : left ? `. ${left} to go, about ${duration(seconds)}` : '';
     $('part-text').textContent = `${clock(source.seconds(first))} to ${clock(source.seconds(last + 1))}, ${count(part)} frames${work}`;
     $('part').inert = corrections.active;
-    const isBusy = corrections.active || this.sending || this.dragged || this.timers.has(history.key);
-    $('continue').hidden = !missing || follows || isBusy;
+    const isBusy = corrections.active || corrections.sending || this.sending || this.dragged || this.timers.has(history.key);
+    $('continue').hidden = !(missing || uncorrected) || follows || isBusy;
     $('faster').hidden = seconds < LONG || job.options.quality === 'fast' || (follows && !addsFrames(job)) || isBusy;
   }
 
