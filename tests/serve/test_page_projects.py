@@ -6,7 +6,7 @@ import zipfile
 import httpx
 import pytest
 from desktop_helpers import open_result
-from page_helpers import DONE, download, drop, run, wait_for_colors, wait_until
+from page_helpers import ANSWERED, DONE, download, drag, drop, run, wait_for_colors, wait_until
 from PIL import Image
 from serve_client import write_square_clip
 
@@ -57,6 +57,27 @@ def test_trim_during_a_run_then_stop_download_and_continue(start_app, browser, t
     assert page.url == continued and page.input_value("#part-end") == "8999", "Undo keeps the added frames"
     row = page.locator("#jobs li").bounding_box()
     assert row["y"] + row["height"] < 768
+    page.close()
+
+
+def test_a_stopped_correction_is_shown_and_continues(start_app, browser, tmp_path):
+    _, link = start_app(write_square_clip(tmp_path / "long.mp4", 400, fps=25))
+    page = open_result(browser, link)
+    page.click("#correct")
+    page.keyboard.press("b")
+    drag(page, (0.05, 0.1), (0.2, 0.1))
+    wait_until(page, ANSWERED)
+    page.click("#apply")
+    page.click("#stop-correction")
+    wait_until(page, DONE)
+    ((first, last),) = httpx.get(page.url.replace("#", "v1/jobs/")).json()["uncorrected"]
+    assert page.inner_text("#unfinished").startswith(f"{last + 1 - first} frames are not corrected")
+    assert page.is_visible("#uncorrected span") and "Correction stopped" in page.inner_text("#jobs")
+    download(page, "masks")
+    assert "a stopped correction has not finished" in page.inner_text("#notices")
+
+    run(page, "#continue")
+    assert not any(map(page.is_visible, ("#unfinished", "#uncorrected span", "#continue", ".notice:has-text('stop')")))
     page.close()
 
 

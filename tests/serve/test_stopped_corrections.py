@@ -132,4 +132,5 @@ def test_an_export_warns_of_its_unfinished_frames(queue, source, stop, options, 
     with queue.reserve("export") as job:
         submit_export(queue, stopped, job, UploadForm(fields={"options": json.dumps({"format": "webm", **options})}))
     job.update("done", [], [], {})
-    assert [line.split()[1] for line in job.warnings] == [str(count)] * bool(count)
+    warning = f"a.mp4: a stopped correction has not finished {count} of the frames: continue it"
+    assert job.warnings == ([warning] if count else [])

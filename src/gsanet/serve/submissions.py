@@ -113,7 +113,7 @@ def submit_export(queue: JobQueue, source: ServedJob, job: ServedJob, form: Uplo
     first = source.views.index(job.views[0])
     job.corrections = source.corrections_from(first)
     if count := sum(first + index in run for run in source.uncorrected for index in range(len(job.views))):
-        job.warnings = [f"{job.name}: {count} of these frames lack a correction that was stopped: continue it"]
+        job.warnings = [f"{source.name}: a stopped correction has not finished {count} of the frames: continue it"]
     _take_clip_and_model(job, source)
     link_or_copy(source.folder / PREVIEW, job.folder / PREVIEW)
     queue.submit(job)

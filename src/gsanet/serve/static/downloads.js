@@ -52,7 +52,7 @@ export class Downloads {
   /** Says how many frames between the handles lack a stopped correction. */
   #drawUnfinished() {
     const { job, player } = this.editor, count = job && !$('downloads').hidden ? countUncorrected(job, player.part) : 0;
-    const text = `The correction was stopped, and is unfinished in ${count} frame${count > 1 ? 's' : ''}. Click Continue before you download.`;
+    const text = `${count} frame${count > 1 ? 's are' : ' is'} not corrected yet. Click Continue first.`;
     $('unfinished').hidden = !count;
     if ($('unfinished').textContent !== text) $('unfinished').textContent = text; // screen readers would read it again
   }

@@ -90,8 +90,10 @@ export class Player {
     const { preview } = this, scrubber = $('scrubber');
     [scrubber.min, scrubber.max] = this.#range;
     scrubber.value = this.position;
-    scrubber.style.setProperty('--from', `${this.percent(0)}%`);
-    scrubber.style.setProperty('--to', `${this.percent(preview.draft ? 0 : preview.length)}%`);
+    const start = uncorrected[0]?.[0] === 0 ? uncorrected[0][1] + 0.5 : 0; // the finished frames lie between at most two runs
+    const end = uncorrected.at(-1)?.[1] === preview.length - 1 ? uncorrected.at(-1)[0] - 0.5 : preview.length;
+    scrubber.style.setProperty('--from', `${this.percent(start)}%`);
+    scrubber.style.setProperty('--to', `${this.percent(preview.draft ? 0 : end)}%`);
     const runs = this.source.length > 1 ? preview.unsureRuns.map(run => run.map(index => this.percent(index))) : [];
     $('unsure').replaceChildren(...runs.map(([from, to]) => element('span', { style: `left: ${from}%; width: ${to - from}%` })));
     $('uncorrected').replaceChildren(...uncorrected.map(([first, last]) => {
