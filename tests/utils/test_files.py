@@ -1,6 +1,7 @@
 """Atomic writes, and cleanup of temporary files."""
 
 import os
+import struct
 import subprocess
 import sys
 import threading
@@ -11,7 +12,7 @@ import pytest
 
 from gsanet.utils import files
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import ENDING, atomic_write, check_writable, remove_leftovers, write_text
+from gsanet.utils.files import ENDING, atomic_write, check_writable, remove_leftovers, try_lock, write_text
 
 
 def names(folder):
@@ -201,6 +202,42 @@ def test_leftovers_of_killed_processes_are_deleted(tmp_path):
         for process in processes:
             process.kill()
             process.communicate()
+
+
+def has_locked_content(path):
+    """Whether a lock covers the first terabyte. On an SMB share, other descriptors could then not use the file."""
+    import fcntl
+
+    with path.open("r+b") as file:
+        try:
+            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            fcntl.fcntl(file, 37, struct.pack("hhqqi0q", fcntl.F_WRLCK, os.SEEK_SET, 0, 1 << 40, 0))  # F_OFD_SETLK
+        except BlockingIOError:
+            return True
+    return False
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="describes the SMB client of Linux")
+def test_a_temporary_file_can_be_written_on_an_smb_share(tmp_path):
+    with atomic_write(tmp_path / "a.txt") as temp_file:
+        assert not has_locked_content(temp_file)
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="describes the SMB client of Linux")
+@pytest.mark.parametrize("inherited", [False, True])
+def test_a_lock_file_can_be_read_on_an_smb_share(tmp_path, inherited):
+    with (tmp_path / "lock").open("wb") as file, (tmp_path / "lock").open("r+b") as other:
+        assert try_lock(file, inherited=inherited) and try_lock(other, inherited=True) is False
+        assert not has_locked_content(tmp_path / "lock")
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="has no flock")
+def test_the_lock_of_an_earlier_release_is_respected(tmp_path):
+    import fcntl
+
+    with (tmp_path / "lock").open("wb") as earlier, (tmp_path / "lock").open("r+b") as file:
+        fcntl.flock(earlier, fcntl.LOCK_EX)
+        assert try_lock(file, inherited=True) is False
 
 
 def test_an_unreadable_source_is_not_a_write_error(tmp_path):

@@ -1,9 +1,11 @@
 """Atomic writes, file locks, cache and temporary folders."""
 
+import errno
 import os
 import re
 import shutil
 import stat
+import struct
 import sys
 import tempfile
 import threading
@@ -149,7 +151,7 @@ def _create_locked(temp: Path) -> int:
     while True:
         descriptor = os.open(temp, os.O_RDWR | os.O_CREAT | os.O_TRUNC, 0o666)
         try:
-            fcntl.flock(descriptor, fcntl.LOCK_EX)
+            _lock_open_file(descriptor, wait=True)
         except OSError:  # some network file systems
             os.close(descriptor)
             return -1
@@ -261,8 +263,10 @@ def unused_path(path: Path) -> Path:
 def try_lock(file: IO[Any] | int, *, inherited: bool = False) -> bool | None:
     """Locks an open file or descriptor until it is closed. Never blocks.
 
+    The content stays accessible through other descriptors, also on an SMB share under Linux.
+
     Args:
-        inherited: use ``flock``. The lock then belongs to the open file. Other open files of the same path cannot get
+        inherited: the lock belongs to the open file, as with ``flock``. Other open files of the same path cannot get
             it, even in this process. Forked processes share it, perhaps for seconds after this one is killed. By
             default, the lock belongs to the process (``lockf``). The process can take it twice, and loses it when it
             closes the file anywhere. Windows has only locks of open files.
@@ -271,11 +275,14 @@ def try_lock(file: IO[Any] | int, *, inherited: bool = False) -> bool | None:
         True if the file is now locked, False if the lock is taken. None if the file system has no locks, which is
             true for some network file systems.
     """
+    descriptor = file if isinstance(file, int) else file.fileno()
     try:
         if sys.platform == "win32":
-            _lock_byte(file if isinstance(file, int) else file.fileno())
+            _lock_byte(descriptor)
+        elif inherited:
+            _lock_open_file(descriptor, wait=False)
         else:
-            (fcntl.flock if inherited else fcntl.lockf)(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            fcntl.lockf(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, _LOCKED_BYTE)
     except (BlockingIOError, PermissionError):
         return False
     except OSError:
@@ -293,6 +300,27 @@ if sys.platform == "win32":
             msvcrt.locking(descriptor, msvcrt.LK_NBLCK, 1)
         finally:
             os.lseek(descriptor, position, os.SEEK_SET)
+
+else:
+    _LOCKED_BYTE = 1 << 62
+    """Position behind any content. On an SMB share, other descriptors can neither read nor write locked bytes."""
+
+    _F_OFD_SETLK, _F_OFD_SETLKW = 37, 38
+    """Linux's commands for locks of an open file. Some builds of Python lack their names."""
+
+    def _lock_open_file(descriptor: int, *, wait: bool) -> None:
+        """Like ``flock``. Linux would lock all bytes of a file on an SMB share, so it gets a lock of one byte."""
+        operation = fcntl.LOCK_EX if wait else fcntl.LOCK_EX | fcntl.LOCK_NB
+        fcntl.flock(descriptor, operation)  # on Linux, this only respects the locks of releases up to 0388be68
+        if sys.platform == "linux":
+            fcntl.flock(descriptor, fcntl.LOCK_UN)
+            byte = struct.pack("hhqqi0q", fcntl.F_WRLCK, os.SEEK_SET, _LOCKED_BYTE, 1, 0)  # struct flock
+            try:
+                fcntl.fcntl(descriptor, _F_OFD_SETLKW if wait else _F_OFD_SETLK, byte)
+            except OSError as error:
+                if error.errno != errno.EINVAL:
+                    raise
+                fcntl.flock(descriptor, operation)  # some sandboxes lack the commands
 
 
 VARIABLE = "GSANET_CACHE"
