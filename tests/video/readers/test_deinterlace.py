@@ -31,12 +31,14 @@ def weave(fields, first=0):
     return frames
 
 
-def write(path, frames, *, flagged):
+def write(path, frames, *, flagged, pixels="yuv420p", **tags):
     """MPEG-2 with the flag of interlaced video, or H.264 without it."""
     with av.open(str(path), "w") as container:
         options = {"flags": "+ilme+ildct", "qmin": "1", "qmax": "2"} if flagged else {"crf": "12"}
         stream = container.add_stream("mpeg2video" if flagged else "libx264", rate=25, options=options)
-        stream.width, stream.height, stream.pix_fmt = frames.shape[2], frames.shape[1], "yuv420p"
+        stream.width, stream.height, stream.pix_fmt = frames.shape[2], frames.shape[1], pixels
+        for name, value in tags.items():
+            setattr(stream.codec_context, name, value)
         if flagged:
             stream.bit_rate = 20_000_000
         for image in frames:
@@ -62,6 +64,17 @@ def test_interlaced_video_is_deinterlaced(tmp_path, flagged, first):
     for frame, interlaced, progressive in zip(frames, woven, fields[::2], strict=True):
         assert combing(frame.image) < 0.3 * combing(interlaced)
         assert combing(frame.image) < 2 * combing(progressive) + 1
+
+
+@pytest.mark.parametrize("pixels", ["yuv420p", "yuv422p10le"])
+@pytest.mark.parametrize(
+    "tags",
+    [{"colorspace": matrix} for matrix in (8, 10, 11, 12, 13, 14)] + [{"color_trc": 9}, {"color_primaries": 22}],
+    ids=str,
+)
+def test_color_tags_do_not_hide_the_combs(tmp_path, pixels, tags):
+    clip = open_clip(write(tmp_path / "tape.mp4", weave(moving_texture()), flagged=False, pixels=pixels, **tags))
+    assert len([*clip]) == FIELDS // 2 and DEINTERLACED in clip.notes
 
 
 def test_frames_at_gives_the_same_frames(tmp_path):

@@ -57,6 +57,7 @@ def _is_combed(frame: VideoFrame) -> bool:
     """
     if not frame.interlaced_frame:
         return False
+    frame.colorspace = 1  # swscale refuses some matrices, such as YCgCo, although it only copies the luma
     steps = np.diff(frame.to_ndarray(format="gray").astype(np.int16), axis=0)
     rises, falls = steps > _COMB_STEP, steps < -_COMB_STEP
     teeth = rises[:-1] & falls[1:]
