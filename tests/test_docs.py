@@ -144,6 +144,12 @@ def test_extras_exist():
             assert extra in extras, f"{name_of(page)}: gsanet has no extra {extra}"
 
 
+@pytest.mark.parametrize("page", GUIDES, ids=name_of)
+def test_only_uv_tool_changes_the_environment_of_the_tool(page):
+    """``uv tool upgrade`` undoes what ``uv pip`` has installed there."""
+    assert "uv tool dir" not in page.read_text(encoding="utf-8")
+
+
 @pytest.mark.parametrize("wrong", [r"pip install [^`\"\n]*'[\w.-]+\[", r"pip install [\\\"']*gsanet"])
 def test_commands_of_pip_have_no_single_quotes_and_name_a_checkout(wrong):
     """cmd.exe keeps single quotes, and gsanet is in no package index."""
