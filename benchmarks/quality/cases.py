@@ -5,9 +5,10 @@ from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
 
+import cv2
 import numpy as np
 
-from gsanet import Segmenter
+from gsanet import Segmenter, open_clip
 from gsanet.evaluation import region_similarity
 
 Box = tuple[float, float, float, float]
@@ -26,6 +27,8 @@ class Case(NamedTuple):
     hint: str | None = None
     masks: tuple[str, ...] = ()
     object: str | None = None
+    is_logo: bool = False
+    """Whether the frame is segmented alone, as the photograph in a :func:`round_logo`."""
 
 
 _BOTH_TALKERS = [(15, 82, 40, 99), (60, 65, 80, 99)]
@@ -71,6 +74,7 @@ CASES = {
     "newcomer": Case("135_newcomer_late/guest", 120, [(18, 64, 21, 75)], [], object="people"),
     "fade": Case("141_fade_from_black/fade", 3, [(55, 25, 66, 55)], [(0, 0, 45, 68), (75, 0, 100, 72)]),
     "time-lapse": Case("142_time_lapse/lapse", 3, [(30, 30, 36, 62)], [(42, 45, 100, 100)]),
+    "round-logo": Case("118_two_cats/clip", 0, [(28, 18, 72, 62)], [(0, 0, 14, 100), (86, 0, 100, 100)], is_logo=True),
 }
 
 
@@ -79,10 +83,25 @@ def case_j(folder: Path, case: Case, segmenter: Segmenter) -> float:
     clip = folder / f"{case.clip}.mp4"
     masks = [str(clip.parent / name) for name in case.masks]
     segmenter = segmenter.with_options(object=case.object) if case.object else segmenter
-    with closing(segmenter.stream(clip, hint=case.hint, masks=masks)) as results:
-        mask = next(islice(results, case.frame, None)).mask
+    if case.is_logo:
+        (frame,) = open_clip(clip).frames_at([case.frame])
+        (mask,) = segmenter.segment(round_logo(frame.image))
+    else:
+        with closing(segmenter.stream(clip, hint=case.hint, masks=masks)) as results:
+            mask = next(islice(results, case.frame, None)).mask
     subject, background = (draw_boxes(boxes, mask.shape) for boxes in (case.subject, case.background))
     return 100 * region_similarity(mask & (subject | background), subject)
+
+
+def round_logo(image: np.ndarray) -> np.ndarray:
+    """A logo (480,480,3) on black: the middle of an *image* (H,W,3) in a disk, above a white title."""
+    side = min(image.shape[:2])
+    top, left = (np.array(image.shape[:2]) - side) // 2
+    square = cv2.resize(image[top : top + side, left : left + side], (320, 320), interpolation=cv2.INTER_AREA)
+    disk = cv2.circle(np.zeros((320, 320), np.uint8), (160, 160), 159, 255, cv2.FILLED, cv2.LINE_AA)
+    logo = np.zeros((480, 480, 3), np.uint8)
+    logo[30:350, 80:400] = np.rint(square * (disk[..., None] / 255))
+    return cv2.putText(logo, "STUDIO", (85, 440), cv2.FONT_HERSHEY_DUPLEX, 2.7, (255, 255, 255), 8, cv2.LINE_AA)
 
 
 def draw_boxes(boxes: list[Box], size: tuple[int, int]) -> np.ndarray:

@@ -123,6 +123,7 @@ RULES = (
     Rule("seams", "engine.cleaning:join_objects", "np.where(between", "total"),
     Rule("specks", "engine.cleaning:Cleaner.step", "without_specks(", "frame.probability"),
     Rule("flicker vote", "engine.flicker:FlickerVote.step", "_clean(", "frame.probability"),
+    Rule("round logo", "backdrop.pictures:round_picture_with_title", "eroded(disk, 1)", "None", "value is None"),
     # Private sessions
     Rule("timeout", f"{_PRIVATE}.step", "time - self._chosen_at[item] >", "False"),
     Rule("repeated motion", f"{_PRIVATE}._choose", "self._had_motion or", "True", "value and bool(moving)"),

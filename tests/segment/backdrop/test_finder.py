@@ -126,6 +126,15 @@ def test_a_round_portrait_with_a_margin_is_a_scene():
     assert keyed(compose(flat(WHITE), (disk, textured(WALL)), (BUST * disk, BROWN)), BUST * disk).backdrop is None
 
 
+@pytest.mark.parametrize("found", [(60, 60, 160, 110), (95, 80, 125, 100)], ids=["bright half", "detail"])
+def test_a_round_photograph_above_a_title_keeps_its_dark_half(found):
+    photograph, title = textured((150, 130, 110)), letters(50, 170)
+    photograph[110:] *= 0.12
+    photograph[120:140, 100:120] = 0
+    image = compose(flat((0, 0, 0)), (DISC, photograph), (title, WHITE))
+    assert alpha_error(keyed(image, DISC * shape("rectangle", found)), DISC + title) < 0.04
+
+
 def test_a_reflection_stays_out():
     box, mirrored = shape("rectangle", (150, 40, 230, 120)), shape("rectangle", (150, 120, 230, 200))
     image = compose(flat(WHITE), (0.3 * mirrored, textured(BROWN)), (box, textured(BROWN)))

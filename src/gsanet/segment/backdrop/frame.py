@@ -7,6 +7,7 @@ from typing import NamedTuple
 import numpy as np
 
 from gsanet.segment.backdrop.drawn import FAINT, Separation, separate
+from gsanet.segment.backdrop.pictures import round_picture_with_title
 from gsanet.segment.backdrop.screen import has_hue_of, is_like, screen_color
 from gsanet.segment.backdrop.surface import (
     CHROMA_ROUNDING,
@@ -112,7 +113,8 @@ class BackdropFrame:
             is_exact = share(distance <= _EXACT, self._border) > (MIN_FLAT_SHARE if is_flat else 0.95)
         if not is_exact or not (is_flat or screen_color(view.image, view.mask, view.ring) is None):
             return False
-        return share(distance <= TOLERANCE, view.ring) > MIN_SURROUND
+        is_logo = self.choice.adds_things and round_picture_with_title(distance) is not None
+        return is_logo or share(distance <= TOLERANCE, view.ring) > MIN_SURROUND
 
     @cached_property
     def drawn_backdrop(self) -> Backdrop:
@@ -130,7 +132,10 @@ class BackdropFrame:
     @cached_property
     def things(self) -> Separation:
         """All that differs from the drawn backdrop."""
-        return separate(self.view.image, self.drawn_backdrop, self.view.mask, self.view.sure)
+        view, backdrop = self.view, self.drawn_backdrop
+        things = separate(view.image, backdrop, view.mask, view.sure)
+        disk = round_picture_with_title(difference(view.image, backdrop.plate)) if self.choice.adds_things else None
+        return things if disk is None else things._replace(subject=things.subject | disk)
 
     @cached_property
     def _visible(self) -> Mask:
