@@ -10,6 +10,7 @@ import pytest
 from test_corrections import ADDED, OTHER_ADDED, SMALL, SQUARE, correct, queue, shown, source, submit  # noqa: F401
 from test_strokes import ids_of, stroke
 
+from gsanet.segment.prompts.follow import follow_objects
 from gsanet.serve.job import JOB_JSON
 from gsanet.serve.limits import RequestError
 from gsanet.serve.submissions import submit_export, submit_part
@@ -134,3 +135,21 @@ def test_an_export_warns_of_its_unfinished_frames(queue, source, stop, options, 
     job.update("done", [], [], {})
     warning = f"a.mp4: a stopped correction has not finished {count} of the frames: continue it"
     assert job.warnings == ([warning] if count else [])
+
+
+def test_it_continues_in_the_shots_that_it_has_reached(source, stop, correct, monkeypatch):
+    """A part changes only its own shot."""
+    source.views = [view._replace(shot=index // 4) for index, view in enumerate(source.views)]
+    stopped, shots = stop(source, 5, time=0.34, hint=[ADDED]), []
+
+    def follow(*arguments, resume, **options):
+        shots.append(resume.last.shot)
+        return follow_objects(*arguments, resume=resume, **options)
+
+    monkeypatch.setattr("gsanet.results.corrector.follow_objects", follow)
+    assert correct(stopped).state == "done" and shots == [0, 1]
+
+
+def test_another_model_repeats_the_waiting_marks_too(queue, source, stop):
+    stopped = stop(source, 2, time=0.25, hint=[ADDED], more=[{"time": 0.5, "hint": [OTHER_ADDED]}])
+    assert [index for index, _ in submit(queue, stopped, commercial=True).corrections] == [3, 6]

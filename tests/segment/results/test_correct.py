@@ -399,7 +399,8 @@ def test_the_command_says_that_it_continues(results, monkeypatch, capsys):
     paint(results, 4)
     with pytest.raises(KeyboardInterrupt):
         correct_results(results, progress=stop)
-    monkeypatch.setattr(logging.getLogger("gsanet"), "propagate", False)  # as without pytest's handlers
+    for name, value in (("propagate", False), ("handlers", [])):  # as in a program without a logging setup
+        monkeypatch.setattr(logging.getLogger("gsanet"), name, value)
     monkeypatch.setattr(sys, "argv", ["gsanet", "correct", str(results)])
     with pytest.raises(SystemExit):
         main()
