@@ -18,6 +18,7 @@ RULES = (
         "background",
         "np.maximum(found, subjects) * (1 - value * beside_objects)",
     ),
+    Rule("added parts", "engine.follower:ObjectFollower._predict", "_without_added_parts(", "found.probability"),
     Rule("resting bowl", f"{_CHOICE}.choose", "np.all(", "True", "subjects * value"),
     Rule("empty scene", f"{_CHOICE}.choose", "self._is_furniture(", "False"),
     Rule("withdrawn votes", "engine.subjects:_KeyFrame.withdraw_votes", "max(0, vote)", "0"),
