@@ -29,7 +29,14 @@ def migrate(saved: Checkpoint, new: Checkpoint) -> Checkpoint:
         saved = _from_1(saved, new)
     if any(name.startswith(ADDED) and name not in saved["model"] for name in new.get("model", ())):
         saved = _with_added_layers(saved, new)
-    return saved
+    return {**saved, "config": {name: _with_required_videos(value) for name, value in saved["config"].items()}}
+
+
+def _with_required_videos(table: Any) -> Any:
+    """Complete the datasets in the table of a stage. Up to revision 0388be68, they had no setting ``optional``."""
+    if not isinstance(table, dict) or "videos" not in table:
+        return table
+    return {**table, "videos": [{"optional": False, **source} for source in table["videos"]]}
 
 
 def _with_added_layers(saved: Checkpoint, new: Checkpoint) -> Checkpoint:
