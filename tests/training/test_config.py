@@ -84,7 +84,7 @@ INVALID = [
     ("train.cache=1", "train.cache must be true or false, got 1"),
     ("train.videos=[]", "train.videos must hold at least 1, got []"),
     ('train.videos="a"', "train.videos must be a list, got 'a'"),
-    ('train.videos=["a"]', "train.videos[0] must be a table of settings, got 'a'"),
+    ("train.videos=[1]", "train.videos[0] must be a table of settings, got 1"),
     ("train.videos=[{weight=1.0}]", "train.videos[0].path is missing"),
     ('train.videos=[{path=""}]', "train.videos[0].path must not be empty"),
     ('train.videos=[{path="a"}, {path="b", weight=0.0}]', "train.videos[1].weight must be above 0, got 0.0"),
@@ -115,8 +115,8 @@ INVALID = [
     ("model.channels=48.5", "model.channels must be a whole number, got 48.5"),
     ("model.neighbours=65", "model.neighbours must not exceed clusters (64), got 65"),
     ("model.detail_channels=-1", "model.detail_channels must be at least 0, got -1"),
-    ('model.variant="huge"', "model.variant must be one of lite, mit_b0, mit_b2, resnet101, got 'huge'"),
-    ("model.variant=3", "model.variant must be one of lite, mit_b0, mit_b2, resnet101, got 3"),
+    ('model.variant="huge"', "model.variant must be one of lite, base, mit_b0, mit_b2, resnet101, got 'huge'"),
+    ("model.variant=3", "model.variant must be one of lite, base, mit_b0, mit_b2, resnet101, got 3"),
     ("seed=-1", "seed must be at least 0, got -1"),
     ("seed=17592186044416", "seed must be below 17592186044416, got 17592186044416"),
     ('precision="int8"', "precision must be 'auto', 'float32', 'bfloat16' or 'float16', got 'int8'"),
@@ -182,16 +182,66 @@ def test_errors_of_several_sources_are_listed_together(tmp_path):
         ("=3", "--set takes key=value, got '=3'"),
         ("train.steps.x=3", "--set train.steps.x=3: steps is not a table of settings"),
         ("train.steps=many", "--set: train.steps must be a whole number, got 'many'"),
-        (  # as it arrives when the shell has taken the quotes
-            "train.held_out=[bear]",
-            "--set train.held_out=[bear]: put text in lists into double quotes, and the whole setting into single "
-            "quotes, as in --set 'train.held_out=[\"bear\"]'",
+        (
+            "train.held_out=[bear",
+            "--set train.held_out=[bear: cannot read this list or table. Check its brackets, or write names without "
+            "them, as in --set train.videos=mine --set train.held_out=bear,walk",
         ),
     ],
 )
 def test_invalid_set_options(change, message):
     with pytest.raises(GsanetError, match=f"^{re.escape(message)}$"):
         load_config("lite", [change])
+
+
+@pytest.mark.parametrize(
+    ("text", "paths"),
+    [
+        ("mine", ["mine"]),
+        ("mine, my clips,2024", ["mine", "my clips", "2024"]),
+        ('["mine"]', ["mine"]),
+        ("[{path=mine}]", ["mine"]),  # as it arrives from Windows PowerShell
+        ("[a, {path = my clips , weight=0.5, optional=true}]", ["a", "my clips"]),
+        ('[{path="a,[b]=c"}, {path=\'d, e\'}, "\\u00e9\\"f"]', ["a,[b]=c", "d, e", 'é"f']),
+        (r"C:\data\mine", [r"C:\data\mine"]),
+        (r"[{path=C:\data\mine}]", [r"C:\data\mine"]),
+        (r'[{path="C:\data\mine"}, "C:\temp\new", "C:\\temp"]', [r"C:\data\mine", r"C:\temp\new", r"C:\temp"]),
+    ],
+)
+def test_datasets_need_no_quotes(text, paths):
+    assert [video.path for video in load_config(None, [f"train.videos={text}"]).train.videos] == paths
+
+
+@pytest.mark.parametrize(
+    ("change", "names"),
+    [
+        ("train.held_out=bear", ("bear",)),
+        ("train.held_out=007,2024,true", ("007", "2024", "true")),
+        ("train.held_out=[bear, car-turn]", ("bear", "car-turn")),
+        ("train.held_out=", ()),
+        ("train.flow.dis=sharp,fast", ("sharp", "fast")),
+        ("model.frozen_encoders=dinov2-small", ("dinov2-small",)),
+    ],
+)
+def test_lists_of_names_need_no_quotes(change, names):
+    assert attrgetter(change.partition("=")[0])(load_config("lite", [change])) == names
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "tables"),
+    [
+        ("pretrain.synthetic", "0.5", "[train]"),
+        ("pretrain.flow.blank", "0.5", "[train]"),
+        ("pretrain.held_out", '["a"]', "[train] and [refine]"),
+        ("train.only_clicks", "true", "[refine]"),
+        ("refine.sampler", '"epoch"', "[train]"),
+    ],
+)
+def test_a_setting_that_its_stage_ignores_gives_a_warning(name, value, tables, tmp_path, caplog):
+    (file := tmp_path / "recipe.toml").write_text(f"{name} = {value}")
+    load_config(file)
+    load_config(None, [f"{name}={value}"])
+    assert caplog.messages == [f"{name} has no effect: this setting works only in {tables}"] * 2
 
 
 def test_options_override_set_and_whole_numbers_become_floats():

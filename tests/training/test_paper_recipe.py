@@ -2,6 +2,7 @@
 
 from gsanet.training.batches import learning_rate
 from gsanet.training.config import load_config
+from gsanet.training.recipes import find_recipe
 from gsanet.utils.config import diff_settings
 
 RECIPE = load_config("paper-mit-b2")
@@ -34,3 +35,8 @@ def test_the_second_recipe_differs_in_data_and_length_only():
     changes = diff_settings(RECIPE.to_dict(), WITH_YOUTUBE_VOS.to_dict())
     changed = {".".join(names) for names, _, _ in changes}
     assert changed == {"train.steps", "train.validate_every", "train.videos", "train.cache"}
+
+
+def test_only_the_recipe_with_youtube_vos_is_called_published():
+    assert "published" in find_recipe("paper-mit-b2-ytvos").summary
+    assert "published" not in find_recipe("paper-mit-b2").summary

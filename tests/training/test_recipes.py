@@ -1,5 +1,6 @@
 """Recipes in the package."""
 
+import json
 import re
 import subprocess
 import sys
@@ -11,7 +12,7 @@ from typer.testing import CliRunner
 from gsanet.cli.app import app
 from gsanet.model.network import GSANet
 from gsanet.training.config import load_config
-from gsanet.training.recipes import find_recipe, packaged_recipes
+from gsanet.training.recipes import find_recipe, packaged_recipes, read_with_parents
 from gsanet.utils.errors import GsanetError
 from gsanet.weights.checkpoint import load_any
 from gsanet.weights.packaged import find_weights
@@ -38,6 +39,52 @@ def test_packaged_recipes_load_and_have_a_summary():
         assert recipe.summary.endswith(".")
         # Commands in a recipe work wherever gsanet is installed.
         assert "recipes/" not in recipe.text
+
+
+@pytest.mark.parametrize("name", NAMES)
+def test_a_packaged_recipe_has_no_ignored_setting_and_repeats_none_of_its_parent(name, caplog):
+    load_config(name)
+    assert not caplog.messages
+    *parents, own = read_with_parents(name)
+    if parents:
+        assert not set(as_changes(own.values)) & set(as_changes(load_config(parents[-1].name).to_dict()))
+
+
+def as_changes(values):
+    for name, value in values.items():
+        if isinstance(value, dict):
+            yield from (f"{name}.{change}" for change in as_changes(value))
+        else:
+            yield f"{name}={json.dumps(value)}"
+
+
+def test_a_recipe_extends_files_and_packaged_recipes(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("lite").write_text("seed = 5")  # never the parent of a recipe
+    Path("own").mkdir()
+    Path("own/lite.toml").write_text('extends = "lite"\n[train]\nlr = 0.5\nheld_out = ["a"]\nflow.blank = 0.5')
+    Path("own/child.toml").write_text('extends = "lite.toml"\n[train]\nlr = 0.25\nsteps = 1\nflow.rest = 0.5')
+    changes = ["train.lr=0.25", "train.held_out=a", "train.flow.blank=0.5", "train.flow.rest=0.5", "train.steps=2"]
+    child = load_config("own/child.toml", ["train.steps=2"])
+    Path("lite").unlink()
+    assert child == load_config("lite", changes)
+
+
+@pytest.mark.parametrize(
+    ("parent", "message"),
+    [
+        ("train.lr = -1", r"^parent\.toml: train\.lr must be at least 0"),
+        ('extends = "child.toml"', r"^parent\.toml: extends leads back to child\.toml"),
+        ('extends = "liet"', r"^parent\.toml: extends must be a file, .* \(ablation, .*, got 'liet'$"),
+        ('extends = ["lite"]', r"^parent\.toml: extends must be a file, .*, got \['lite'\]$"),
+    ],
+)
+def test_an_error_in_a_parent_names_its_file(parent, message, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("parent.toml").write_text(parent)
+    Path("child.toml").write_text('extends = "parent.toml"\ntrain.steps = 1')
+    with pytest.raises(GsanetError, match=message):
+        load_config("child.toml")
 
 
 def test_a_file_wins_over_a_name(tmp_path, monkeypatch):

@@ -60,7 +60,7 @@ def adapt(
     Raises:
         GsanetError: a clip cannot be read, no clip shows an object, or *refine* is no such file.
     """
-    changes = [f"data={work}", f'train.videos=[{{path="{_DATASET}"}}]', f"train.steps={steps}"]
+    changes = [f"data={work}", f"train.videos={_DATASET}", f"train.steps={steps}", "train.validate_frames=0"]
     recipe = replace(load_config("lite-finetune", changes), model=load_model(weights).config)
     segmenter = Segmenter.from_pretrained(weights, Options(), refine=refine)
     masks = 0

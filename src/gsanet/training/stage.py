@@ -10,7 +10,8 @@ from torch import Tensor
 from torch.utils.data import Dataset
 
 from gsanet.data.sample import SampleSpec
-from gsanet.training.config import StageConfig, TrainingConfig
+from gsanet.training.config import TrainingConfig
+from gsanet.training.stage_config import StageConfig
 from gsanet.utils.types import ImageArray
 from gsanet.weights.checkpoint import save_model
 
@@ -28,6 +29,10 @@ class Stage(ABC):
     """Names of all items. They identify the data of a run, even after its folder was moved."""
     validation_parts: int
     """Number of images or videos in a validation; 0 without held-out data."""
+    training_parts = 0
+    """Without held-out data: number of training videos that :meth:`validate_part` scores before and after the run."""
+    compares_with_start = False
+    """Whether the run also scores its initial weights. The loop sets it."""
     dtype: torch.dtype | None = torch.float16
     """Type of the saved weights. None: that of training."""
     optimizer = torch.optim.AdamW

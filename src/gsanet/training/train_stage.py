@@ -19,13 +19,14 @@ from gsanet.flow.dis import DIS_METHODS
 from gsanet.model.network import GSANet
 from gsanet.segment.networks.references import reference_indices
 from gsanet.segment.options import Options
-from gsanet.training.config import TrainingConfig, VideoSource
+from gsanet.training.config import TrainingConfig
 from gsanet.training.log import image_grid
 from gsanet.training.loop import run_stage
 from gsanet.training.losses import total_loss
 from gsanet.training.parallel import is_first
 from gsanet.training.sampling import EpochSampler, GroupSampler, WeightedSampler
 from gsanet.training.stage import Stage
+from gsanet.training.stage_config import VideoSource
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import object_mask
 from gsanet.utils.processes import Progress
