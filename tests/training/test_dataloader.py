@@ -2,14 +2,17 @@
 
 import multiprocessing
 import os
+import shutil
 import signal
 from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+import torch
 
+from gsanet.data.sample import Sample
 from gsanet.training.batches import iterate_batches
-from gsanet.training.loop import readable_errors
+from gsanet.training.errors import readable_errors
 from gsanet.utils.errors import GsanetError
 
 
@@ -26,6 +29,15 @@ def test_a_damaged_image_is_one_line_and_leaves_no_process(workers):
     with pytest.raises(GsanetError, match=r"^a\.png cannot be read .* remove it$"):
         next(iterate_batches(stage, batches, workers))
     assert multiprocessing.active_children() == []
+
+
+@pytest.mark.parametrize(("free_bytes", "is_shared"), [(2**20, False), (2**40, True)])
+def test_batches_avoid_shared_memory_if_it_is_short(monkeypatch, free_bytes, is_shared):
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=free_bytes))
+    sample = Sample(*torch.randint(256, (3, 2, 3, 64, 96), dtype=torch.uint8))
+    (batch,) = iterate_batches(SimpleNamespace(dataset=[sample]), [[0]], workers=1)
+    assert isinstance(batch, Sample) and all(map(torch.equal, batch, sample))
+    assert batch.rgb.is_shared() == is_shared
 
 
 class OutOfMemory:

@@ -149,7 +149,7 @@ def _run_stage(run: Callable[..., Path], out: Path, quiet: bool, **arguments: An
         GsanetError: the run would replace the weights from which it starts.
         Interrupted: a signal arrived. The message names the saved checkpoint.
     """
-    from gsanet.training.parallel import is_first
+    from gsanet.training.cluster import is_first
     from gsanet.training.run_folder import RunFolder
 
     for name in ("best.safetensors", "last.safetensors"):

@@ -28,7 +28,7 @@ from gsanet.model.mask_refiner import MaskRefiner, Memory, RefinerOutput, last_b
 from gsanet.runtime.onnx.weights import read_refiner
 from gsanet.runtime.precision import choose_precision
 from gsanet.runtime.torch_refiner import load_refiner
-from gsanet.training.config import RECIPE, TrainingConfig, load_config
+from gsanet.training.config import TrainingConfig, model_of_run
 from gsanet.training.loop import run_stage
 from gsanet.training.losses import mask_loss, outline_importance, score_loss
 from gsanet.training.pretrain import ImageStage
@@ -155,7 +155,6 @@ def _click_on_predictions(model: MaskRefiner, batch: RefinerSample) -> None:
     """
     rng = np.random.default_rng(int(torch.randint(2**31, ())))
     predicted = (_segment(model, batch).logits > 0).float().cpu().numpy()
-    torch.clear_autocast_cache()  # it has converted weights without gradient
     truths = (F.interpolate(batch.mask.float(), scale_factor=2.0, mode="bilinear") > 127).cpu().numpy()
     for image, (clicks,), (mask,), (truth,) in zip(batch.image, batch.clicks, predicted, truths, strict=True):
         added = click_on_errors(rng, mask, truth)
@@ -192,7 +191,7 @@ def train_refiner(
         # The export has folded the statistics of the batch norms into the convolutions.
         pretrained, recipe, load = find_refiner(pretrained), replace(recipe, norm="frozen"), load_refiner
         # A run keeps its own heads: the packaged network of another release may have had others.
-        start = load_config(out / RECIPE).model if (out / RECIPE).is_file() else read_refiner(pretrained)[0]
+        start = model_of_run(out) or read_refiner(pretrained)[0]
         recipe = replace(recipe, model=replace(recipe.model, heads=start.heads))
     open_stage = partial(stage, image_model)
     return run_stage(open_stage, MaskRefiner, recipe, out, pretrained, quiet=quiet, progress=progress, load=load)

@@ -4,9 +4,11 @@ The samples of a step are chosen for the whole run and then split between proces
 eight processes therefore train on the same samples at the same size, with or without accumulation.
 """
 
+import io
 import math
+import shutil
 import signal
-from collections.abc import Generator, Iterable, Iterator
+from collections.abc import Generator, Iterable, Iterator, Sequence
 from typing import Any
 
 import cv2
@@ -17,10 +19,15 @@ from torch.optim import AdamW
 from torch.utils.data import DataLoader
 
 from gsanet.data.sample import Sample, SampleSpec, collate
-from gsanet.training.config import StageConfig
 from gsanet.training.stage import Stage
+from gsanet.training.stage_config import StageConfig
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.startup import SIGNALS
+
+_SHARED_MEMORY = "/dev/shm"
+
+_SPARE_BATCHES = 32
+"""Batches that must fit into the free shared memory. The workers of all processes may write theirs at the same time."""
 
 
 def samples_of_step(stage: Stage, step: int) -> list[SampleSpec]:
@@ -102,7 +109,7 @@ def iterate_batches(
     loader = DataLoader(
         stage.dataset,
         batch_sampler=specs,
-        collate_fn=collate,
+        collate_fn=_collate_in_worker if workers else collate,
         num_workers=workers,
         prefetch_factor=4 if workers else None,
         worker_init_fn=_begin,
@@ -118,6 +125,34 @@ def iterate_batches(
         if workers:
             # An exception keeps a reference to the workers, which ignore signals. Python would wait for them at exit.
             batches._shutdown_workers()
+
+
+def _collate_in_worker(samples: Sequence[Sample]) -> "Sample | _ByValue":
+    """Collate a batch. It goes through a pipe if shared memory is short, as in Docker by default.
+
+    PyTorch would lose the batch, and the training would wait forever.
+    """
+    batch = collate(samples)
+    try:
+        free_bytes = shutil.disk_usage(_SHARED_MEMORY).free
+    except OSError:  # only Linux has this folder
+        return batch
+    return batch if free_bytes > _SPARE_BATCHES * sum(tensor.nbytes for tensor in batch) else _ByValue(batch)
+
+
+class _ByValue:
+    """Wrapper that arrives in another process as a copy of its *batch*, without shared memory."""
+
+    def __init__(self, batch: Sample) -> None:
+        torch.save(tuple(batch), buffer := io.BytesIO())
+        self._kind, self._data = type(batch), buffer.getvalue()
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return _load_batch, (self._kind, self._data)
+
+
+def _load_batch(kind: type[Sample], data: bytes) -> Sample:
+    return kind(*torch.load(io.BytesIO(data), weights_only=True))
 
 
 def one_thread() -> None:

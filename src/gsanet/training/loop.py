@@ -25,7 +25,7 @@ from torch import Tensor, nn
 from gsanet.data.cache import digest
 from gsanet.data.sample import Sample
 from gsanet.runtime.allocator import keep_freed_memory
-from gsanet.runtime.precision import depthwise_in_float32
+from gsanet.runtime.precision import depthwise_in_float32, without_autocast_cache
 from gsanet.training.batches import iterate_batches, learning_rate, make_optimizer, micro_batch_specs, samples_of_step
 from gsanet.training.checkpoint import ModelEma, TrainState, load_state, save_state
 from gsanet.training.config import TrainingConfig, keep_normalization
@@ -343,4 +343,5 @@ class _LossWrapper(nn.Module):
         self._loss = stage.loss
 
     def forward(self, batch: Sample) -> tuple[Tensor, dict[str, Tensor]]:
-        return self._loss(self.model, batch)
+        with without_autocast_cache():
+            return self._loss(self.model, batch)

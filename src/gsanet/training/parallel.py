@@ -1,21 +1,26 @@
 """Processes and devices of a run, through Lightning Fabric.
 
-Fabric starts the processes, or uses those of ``torchrun``. It moves tensors, sets the precision and averages gradients.
-The number of processes does not change the samples of a step (:mod:`gsanet.training.batches`).
+Fabric starts the processes, or uses those of ``torchrun`` or ``srun``. It moves tensors, sets the precision and
+averages gradients. The number of processes does not change the samples of a step (:mod:`gsanet.training.batches`).
 """
 
 import logging
 import os
+import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from typing import TypeVar
 
 import torch
 from lightning_fabric import Fabric
+from lightning_fabric.plugins.environments.lightning import LightningEnvironment
+from lightning_fabric.strategies.ddp import DDPStrategy
 from lightning_fabric.utilities.exceptions import MisconfigurationException
+from timm.layers import convert_sync_batchnorm
 from torch import nn
 
 from gsanet.runtime.precision import choose_precision
+from gsanet.training.cluster import find_launcher, local_rank, restartable_main
 from gsanet.training.config import TrainingConfig
 from gsanet.training.run_folder import RunFolder
 from gsanet.utils.device import choose_device
@@ -32,40 +37,80 @@ def launch_fabric(recipe: TrainingConfig) -> Fabric:
     With several devices, Fabric runs the same command line again for each further process.
 
     Raises:
-        GsanetError: a device does not exist, or does not support the precision.
+        GsanetError: a device does not exist, or does not support the precision. The launcher has started another number
+            of processes.
     """
-    accelerator, precision = choose_device(recipe.accelerator).type, "float16"
-    if recipe.precision != "float16":
-        precision = choose_precision(recipe.precision, torch.device(accelerator))
-    elif accelerator == "cpu":
-        raise GsanetError("precision float16 needs a GPU: use auto, bfloat16 or float32 here")
+    accelerator, nodes = recipe.accelerator, recipe.nodes
+    if accelerator == "auto":
+        accelerator = "cuda" if torch.cuda.is_available() else "cpu"
     devices = parse_devices(recipe.devices, accelerator)
     count = devices if isinstance(devices, int) else len(devices)
-    if int(os.environ.get("WORLD_SIZE", 1)) > 1 and "TORCHELASTIC_RUN_ID" in os.environ:
+    launcher = find_launcher(count, nodes)
+    if launcher == "torchrun":
         # torchrun sets the number of processes in the environment. Fabric needs the same number.
         local_count = int(os.environ.get("LOCAL_WORLD_SIZE", 1))
-        if count == 1:
+        if count == 1 < local_count:
             devices = count = local_count
-    is_distributed = count * recipe.nodes > 1
-    if is_distributed and recipe.norm == "synchronised" and accelerator != "cuda":
+        if nodes == 1:
+            nodes = int(os.environ.get("WORLD_SIZE", 1)) // local_count
+    is_distributed = count * nodes > 1
+    if accelerator == "cuda" and (is_distributed or isinstance(devices, list)):
+        indices = range(devices) if isinstance(devices, int) else devices
+        device = _open_gpu(indices[local_rank(launcher) % count])
+    else:
+        device = choose_device(accelerator)
+    if is_distributed and recipe.norm == "synchronised" and device.type != "cuda":
         raise GsanetError(
             "several processes without NVIDIA GPUs cannot synchronize batch norms: use --devices 1 or --set norm=batch"
         )
+    precision = _fabric_precision(recipe.precision, device)
     if not is_distributed:
         # Fabric logs the available devices at length, which is not useful for a single process.
-        logging.getLogger("lightning.fabric").setLevel(logging.WARNING)
+        logging.getLogger("lightning_fabric").setLevel(logging.WARNING)
     try:
         fabric = Fabric(
-            accelerator=accelerator,
+            accelerator=device.type,
             devices=devices,
-            num_nodes=recipe.nodes,
-            strategy="ddp" if is_distributed else "auto",
-            precision=_FABRIC_PRECISION[precision],  # type: ignore[arg-type]
+            num_nodes=nodes,
+            strategy=_distributed_strategy() if is_distributed else "auto",
+            precision=precision,  # type: ignore[arg-type]
+            plugins=LightningEnvironment() if launcher == "gsanet" else None,
         )
-        fabric.launch()
+        with restartable_main():
+            fabric.launch()
     except (RuntimeError, ValueError, TypeError, MisconfigurationException) as error:
         raise GsanetError(f"devices {recipe.devices!r} cannot be used: {error_reason(error)}") from None
+    if is_distributed:
+        os.environ["RANK"] = str(fabric.global_rank)  # for is_first: only torchrun sets it
     return fabric
+
+
+def _open_gpu(index: int) -> torch.device:
+    """Check the GPU of this process, and no other. Other programs may have filled the others."""
+    remedy = "choose other GPUs with --devices, or use --accelerator cpu"
+    try:
+        device = choose_device(f"cuda:{index}")
+    except GsanetError as error:
+        raise GsanetError(
+            f"GPU {index} cannot be used ({error_reason(error.__context__ or error)}): {remedy}"
+        ) from None
+    if device.type != "cuda":
+        raise GsanetError(f"GPU {index} cannot compute: {remedy}")
+    return device
+
+
+def _fabric_precision(name: str, device: torch.device) -> str:
+    if name == "float16" and device.type == "cpu":
+        raise GsanetError("precision float16 needs a GPU: use auto, bfloat16 or float32 here")
+    return _FABRIC_PRECISION[name if name == "float16" else choose_precision(name, device)]
+
+
+def _distributed_strategy() -> DDPStrategy:
+    if sys.platform == "win32":
+        # PyTorch for Windows has no NCCL, and some of its builds have no libuv.
+        os.environ.setdefault("USE_LIBUV", "0")
+        return DDPStrategy(process_group_backend="gloo")
+    return DDPStrategy()
 
 
 def parse_devices(text: str, accelerator: str) -> int | list[int]:
@@ -93,7 +138,8 @@ def prepare_norms(model: nn.Module, norm: str) -> nn.Module:
     A single process keeps its batch norms, because there is nothing to synchronize.
     """
     if norm == "synchronised" and torch.distributed.is_available() and torch.distributed.is_initialized():
-        return nn.SyncBatchNorm.convert_sync_batchnorm(model)  # type: ignore[no-untyped-call]
+        # The batch norms of timm contain their activations. PyTorch's own conversion removes these.
+        return convert_sync_batchnorm(model)
     return model
 
 
@@ -131,8 +177,3 @@ def all_gather(fabric: Fabric, value: T) -> list[T]:
     if fabric.world_size > 1:
         torch.distributed.all_gather_object(values, value)
     return values
-
-
-def is_first() -> bool:
-    """Whether this is the first process of the run, according to its environment variables."""
-    return int(os.environ.get("RANK", os.environ.get("LOCAL_RANK", "0"))) == 0

@@ -15,11 +15,11 @@ from gsanet.data.layout import image_pairs
 from gsanet.data.sample import Sample, SampleSpec
 from gsanet.evaluation.metrics import region_similarity
 from gsanet.model.network import SaliencyNet
+from gsanet.training.cluster import is_first
 from gsanet.training.config import TrainingConfig
 from gsanet.training.log import image_grid
 from gsanet.training.loop import run_stage
 from gsanet.training.losses import total_loss
-from gsanet.training.parallel import is_first
 from gsanet.training.stage import Stage
 from gsanet.utils.masks import object_mask
 from gsanet.utils.processes import Progress

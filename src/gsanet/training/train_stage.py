@@ -23,7 +23,7 @@ from gsanet.training.config import TrainingConfig
 from gsanet.training.log import image_grid
 from gsanet.training.loop import run_stage
 from gsanet.training.losses import total_loss
-from gsanet.training.parallel import is_first
+from gsanet.training.cluster import is_first
 from gsanet.training.sampling import EpochSampler, GroupSampler, WeightedSampler
 from gsanet.training.stage import Stage
 from gsanet.training.stage_config import VideoSource
