@@ -28,6 +28,13 @@ def test_a_resumed_run_logs_each_step_once(tmp_path):
     assert all(len(line.split(",")) == 3 for line in lines)
 
 
+def test_a_run_that_starts_again_logs_its_first_validation_once(tmp_path):
+    for _ in range(2):
+        with run_log(tmp_path, 0) as log:
+            log.scores(0, {"score": 0.5})
+    assert (tmp_path / "metrics.csv").read_text().count("val/score") == 1
+
+
 def test_each_entry_is_written_at_once(tmp_path):
     with run_log(tmp_path, 0) as log:
         log.step(0, 1.0, {"mask": 2.0}, 0.1)

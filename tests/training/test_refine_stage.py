@@ -56,7 +56,7 @@ def test_only_the_encoder_keeps_its_weights(world, pretrained, refiner):
     recipe = recipe_for(world, "refine.steps=2", "refine.lr=0.1")
     continued = train_refiner(
         recipe, world / "runs" / "continued", image_model=pretrained, pretrained=refiner, quiet=True
-    )
+    ).with_name("last.safetensors")
     before, after = load_any(refiner).state_dict(), load_any(continued).state_dict()
     assert isinstance(load_any(continued), MaskRefiner)
     same = {name for name in before if torch.equal(before[name], after[name])}
@@ -89,9 +89,9 @@ def test_a_step_without_earlier_frames_uses_all_weights(world, pretrained, tmp_p
 def test_training_starts_from_the_packaged_network(world, pretrained, tmp_path):
     recipe = recipe_for(world, "refine.steps=2", "refine.lr=1e-6", "refine.lr_end=0", model=FULL_SIZE)
     continued = train_refiner(recipe, tmp_path / "run", image_model=pretrained, pretrained=Path("lite"), quiet=True)
-    inputs = 2 * torch.rand(1, 4, 84, 84) - 1
+    inputs, trained = 2 * torch.rand(1, 4, 84, 84) - 1, load_any(continued.with_name("last.safetensors"))
     with torch.inference_mode():
-        before, after = (model(inputs).mask for model in (load_refiner(find_refiner("lite")), load_any(continued)))
+        before, after = (model(inputs).mask for model in (load_refiner(find_refiner("lite")), trained))
     torch.testing.assert_close(after, before, atol=0.1, rtol=0.02)  # the weights are saved in 16 bits
 
 

@@ -12,12 +12,14 @@ from safetensors.torch import load_file
 from typer.testing import CliRunner
 
 from gsanet.cli.app import app
+from gsanet.data.sample import SampleSpec
 from gsanet.training.config import load_config
 from gsanet.training.log import RunLog
 from gsanet.training.pretrain import pretrain
 from gsanet.training.run_folder import RunFolder, list_runs
 from gsanet.training.train_stage import TrainStage, train
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.input_files import protect_inputs
 from worlds import load_recipe
 
 
@@ -86,8 +88,31 @@ def test_data_may_be_moved_but_not_changed(world, pretrained, tmp_path):
     assert pretrain(moved, pretrained.parent, quiet=True) == pretrained
     for kind in ("RGB", "GT"):
         (tmp_path / "DUTS_train" / kind / "picture4.png").unlink()
-    with pytest.raises(GsanetError, match=r"differs in: data\)"):
+    with pytest.raises(GsanetError, match=r"masks have changed \(differs in: data\)") as caught:
         pretrain(moved, pretrained.parent, quiet=True)
+    assert f"another --out, with --pretrained {pretrained} " in str(caught.value)
+    assert "recipe" not in str(caught.value)
+
+
+def test_advice_never_repeats_the_refused_command(world, pretrained, pretrain_recipe):
+    run = pretrained.parent
+    with pytest.raises(GsanetError, match=r"other initial weights .*; resume it with the --pretrained "):
+        pretrain(pretrain_recipe, run, pretrained, quiet=True)
+    with pytest.raises(GsanetError, match=r"belongs to another stage of training: choose another --out$"):
+        train(pretrain_recipe, run, pretrained=None, quiet=True)
+    with protect_inputs([run / "recipe.toml"]), pytest.raises(GsanetError, match=r"seed\); undo these changes"):
+        pretrain(load_recipe(world, "pretrain.steps=2", "seed=9"), run, quiet=True)
+
+
+def test_a_batch_is_described_with_its_clips(world, tmp_path):
+    for file in (world / "DAVIS_train").glob("*/*.png"):
+        clip, frame = file.name.split("_")
+        (folder := tmp_path / "mine" / clip / file.parent.name).mkdir(parents=True, exist_ok=True)
+        shutil.copy(file, folder / frame)
+    stage = TrainStage(load_recipe(world, f"train.videos={tmp_path / 'mine'}", "train.held_out="), tmp_path / "cache")
+    assert stage.describe(SampleSpec((0,), (2, 0), (64, 64))) == "left/00002, left/00000"
+    assert stage.describe(SampleSpec((0,), (8,), (64, 64))) == "right/00002"
+    assert stage.describe(SampleSpec((0,), (1, 1), (64, 64), source=1)) == "picture1"
 
 
 @pytest.mark.parametrize(

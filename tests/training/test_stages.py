@@ -62,6 +62,7 @@ def test_train_starts_from_pretrained_and_records_its_recipe(pretrained, trained
 def test_train_continues_from_a_video_model(world, trained):
     recipe = load_recipe(world, *(change.format("train") for change in TINY_STEP))
     continued = train(recipe, world / "runs" / "second", pretrained=trained, quiet=True)
+    continued = continued.with_name("last.safetensors")
     before, after = load_file(trained), load_file(continued)
     assert before.keys() == after.keys()
     assert read_header(continued)[2]["started_from"] == f"pretrained, {len(before)} tensors"
@@ -72,6 +73,7 @@ def test_train_continues_from_a_video_model(world, trained):
 def test_pretrain_continues_from_pretrained_weights(world, pretrained, trained):
     changes = [change.format("pretrain") for change in TINY_STEP]
     continued = pretrain(load_recipe(world, *changes), world / "runs" / "more", pretrained=pretrained, quiet=True)
+    continued = continued.with_name("last.safetensors")
     before, after = load_file(pretrained), load_file(continued)
     assert read_header(continued)[2]["started_from"] == f"pretrained, {len(before)} tensors"
     weights = [name for name in before if name.endswith("weight")]

@@ -7,7 +7,7 @@ from typing import Annotated, Any
 
 import typer
 
-from gsanet.cli.app import add_options, command
+from gsanet.cli.app import add_options, command, parameters_of
 from gsanet.cli.choices import ACCELERATORS, choice
 from gsanet.cli.help import MACHINE
 from gsanet.cli.options import Model, WeightsFile
@@ -22,7 +22,9 @@ Quiet = Annotated[bool, typer.Option("--quiet", help="Print only the path of the
 
 
 def read_recipe(
-    config: Annotated[str | None, typer.Option(metavar="RECIPE", show_default="default settings")] = None,
+    config: Annotated[
+        str | None, typer.Option(metavar="RECIPE", show_default="the run's, else default settings")
+    ] = None,
     data: Annotated[Path | None, typer.Option(metavar="FOLDER", show_default="the recipe's, else data")] = None,
     changes: Annotated[list[str] | None, typer.Option("--set", metavar="NAME=VALUE")] = None,
     devices: Annotated[
@@ -41,22 +43,41 @@ def read_recipe(
         config: The recipe: a TOML file with the settings of the training, or the name of a packaged one (see `gsanet
             recipes`).
         data: Folder with the datasets, from `gsanet prepare`.
-        changes: Change one setting of the recipe. May be given several times.
+        changes: Change one setting of the recipe, as in train.videos=mine. May be given several times.
         devices: Number of GPUs of this machine (2), or which ones (0, cuda:1 or 0,1). On a CPU, number of processes.
         nodes: Number of machines that train together.
         accelerator: Where to compute.
     """
+    return _load_recipe(None, config, data, changes, devices=devices, nodes=nodes, accelerator=accelerator)
+
+
+def _load_recipe(
+    run: Path | None, config: str | None, data: Path | None, changes: list[str] | None, **hardware: Any
+) -> Any:
+    """Like :func:`read_recipe`. A run that continues in the folder *run* keeps its own recipe."""
     from gsanet.training.config import load_config
 
-    options = {"devices": devices, "nodes": nodes, "accelerator": accelerator, "data": str(data) if data else None}
-    return load_config(config, changes or [], {name: value for name, value in options.items() if value is not None})
+    options = {**hardware, "data": str(data) if data else None}
+    return load_config(
+        config, changes or [], {name: value for name, value in options.items() if value is not None}, run=run
+    )
+
+
+def _fixed_model_settings(options: dict[str, Any]) -> set[str]:
+    """Names of the model settings in ``--set``."""
+    names = (change.partition("=")[0].strip() for change in options["changes"] or ())
+    return {name.removeprefix("model.") for name in names if name.startswith("model.")}
+
+
+# The recipe depends on --out, so these commands load it themselves.
+_recipe_options = add_options("options", dict, parameters_of(read_recipe))
 
 
 @command(
     "gsanet pretrain --config lite --data DATA -o runs/images",
     "gsanet pretrain --config lite --data DATA --set pretrain.steps=100",
 )
-@add_options("recipe", read_recipe)
+@_recipe_options
 def pretrain(
     out: Out = Path("runs/pretrain"),
     pretrained: Annotated[
@@ -64,7 +85,7 @@ def pretrain(
     ] = None,
     quiet: Quiet = False,
     *,
-    recipe: Any,
+    options: dict[str, Any],
 ) -> None:
     """First stage of training: find objects in single images.
 
@@ -76,14 +97,14 @@ def pretrain(
     """
     from gsanet.training.pretrain import pretrain as run
 
-    _run_stage(run, out, quiet, pretrained=pretrained, recipe=recipe)
+    _run_stage(run, out, quiet, options, pretrained=pretrained, fixed=_fixed_model_settings(options))
 
 
 @command(
     "gsanet train --config lite --data DATA -o runs/mine --pretrained runs/images/best.safetensors",
     "gsanet train --config lite-finetune --data DATA -o runs/more --pretrained lite",
 )
-@add_options("recipe", read_recipe)
+@_recipe_options
 def train(
     out: Out = Path("runs/train"),
     pretrained: Annotated[
@@ -91,7 +112,7 @@ def train(
     ] = None,
     quiet: Quiet = False,
     *,
-    recipe: Any,
+    options: dict[str, Any],
 ) -> None:
     """Second stage of training: follow objects in videos.
 
@@ -106,7 +127,7 @@ def train(
     from gsanet.weights.packaged import find_weights
 
     with find_weights(pretrained) if pretrained else nullcontext() as file:
-        _run_stage(run, out, quiet, pretrained=file, recipe=recipe)
+        _run_stage(run, out, quiet, options, pretrained=file, fixed=_fixed_model_settings(options))
 
 
 @command(
@@ -114,7 +135,7 @@ def train(
     "gsanet export runs/refiner/best.safetensors -o exported",
     "gsanet segment holiday.mp4 -o out --refine exported/best.onnx",
 )
-@add_options("recipe", read_recipe)
+@_recipe_options
 def refiner(
     image_model: Annotated[Path, typer.Option(metavar="FILE")],
     out: Out = Path("runs/refiner"),
@@ -123,7 +144,7 @@ def refiner(
     ] = None,
     quiet: Quiet = False,
     *,
-    recipe: Any,
+    options: dict[str, Any],
 ) -> None:
     """Train a simpler tracker on your own data, for --refine.
 
@@ -139,11 +160,11 @@ def refiner(
     """
     from gsanet.compat.training_refiner import train_refiner as run
 
-    _run_stage(run, out, quiet, image_model=image_model, pretrained=pretrained, recipe=recipe)
+    _run_stage(run, out, quiet, options, image_model=image_model, pretrained=pretrained)
 
 
-def _run_stage(run: Callable[..., Path], out: Path, quiet: bool, **arguments: Any) -> None:
-    """Runs a training stage, and prints the path of the weights. Of several processes, only the first prints.
+def _run_stage(run: Callable[..., Path], out: Path, quiet: bool, options: dict[str, Any], **arguments: Any) -> None:
+    """Runs a training stage, and prints a summary and the path of the weights. Only the first process prints.
 
     Raises:
         GsanetError: the run would replace the weights from which it starts.
@@ -151,11 +172,13 @@ def _run_stage(run: Callable[..., Path], out: Path, quiet: bool, **arguments: An
     """
     from gsanet.training.cluster import is_first
     from gsanet.training.run_folder import RunFolder
+    from gsanet.training.summary import summarize
 
+    recipe = _load_recipe(out, **options)
     for name in ("best.safetensors", "last.safetensors"):
         check_not_input(out / name)
     try:
-        weights = run(out=out, quiet=quiet, progress=loading_progress(quiet), **arguments)
+        weights = run(recipe=recipe, out=out, quiet=quiet, progress=loading_progress(quiet), **arguments)
     except Interrupted:
         if is_first():
             raise
@@ -165,6 +188,9 @@ def _run_stage(run: Callable[..., Path], out: Path, quiet: bool, **arguments: An
         state = f"the same command resumes from {checkpoint}" if checkpoint.is_file() else "nothing was saved yet"
         raise Interrupted(f"stopped; {state}", stop_signal.code or 130) from None
     if is_first():
+        summary = summarize(weights)
+        if summary and not quiet:
+            typer.echo("\n".join(summary), err=True)
         typer.echo(weights)
 
 

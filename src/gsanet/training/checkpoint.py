@@ -1,6 +1,6 @@
 """Checkpoint of a training run, with everything that is needed to resume the run exactly."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from copy import deepcopy
 from dataclasses import dataclass
 from pathlib import Path
@@ -11,10 +11,14 @@ from torch import nn
 
 from gsanet.compat.training_checkpoints import FORMAT, Checkpoint, migrate
 from gsanet.training.config import merged
+from gsanet.training.stored_recipe import RECIPE
 from gsanet.utils.config import diff_settings
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import atomic_write
+from gsanet.utils.input_files import find_input
+from gsanet.utils.shell import quote_argument
 from gsanet.video.inputs.image_sequence import shorten_list
+from gsanet.weights.packaged import BEST
 
 _CHANGEABLE = ("steps", "accumulate")
 """Settings of a stage that may change when a run is resumed.
@@ -57,6 +61,10 @@ class TrainState:
     best_step: int = 0
     seconds: float = 0.0
     """Training time of all sessions."""
+    initial: float | None = None
+    """Score of the pretrained weights, before the first step. Without held-out data, it is that on training data."""
+    latest: float | None = None
+    """Latest score on the same data."""
 
 
 def save_state(path: Path, state: TrainState, parts: dict[str, Any], config: dict[str, Any]) -> None:
@@ -87,7 +95,8 @@ def load_state(path: Path, parts: dict[str, Any], config: dict[str, Any]) -> Tra
     Checkpoints of earlier versions are migrated (:mod:`gsanet.compat.training_checkpoints`).
 
     Raises:
-        GsanetError: the file is damaged, is of a newer version, or belongs to a run with another recipe.
+        GsanetError: the file is damaged, is of a newer version, or belongs to a run with another recipe, other
+            data or other initial weights.
     """
     saved = _read(path, parts)
     if saved.get("format", 1) > FORMAT:
@@ -97,15 +106,34 @@ def load_state(path: Path, parts: dict[str, Any], config: dict[str, Any]) -> Tra
     saved_config = merged(config, saved["config"])  # older versions stored fewer settings
     changed = [".".join(names) for names, _, _ in diff_settings(saved_config, config) if names[-1] not in _CHANGEABLE]
     if changed:
-        raise GsanetError(
-            f"{path} belongs to a run with another recipe (differs in: {shorten_list(changed)}); "
-            f"resume it with --config {path.with_name('recipe.toml')}, or choose another --out"
-        )
+        raise _cannot_resume(path, changed)
     if "optimiser" in parts:
         saved["optimiser"] = _reordered(saved, new)
     for name, part in parts.items():
         part.load_state_dict(saved[name])
     return TrainState(**saved["state"])
+
+
+def _cannot_resume(path: Path, changed: Sequence[str]) -> GsanetError:
+    """Error with the cause, the way to resume the run, and the way to start a new one."""
+    recipe, best = path.with_name(RECIPE), path.with_name(BEST)
+    settings = [name for name in changed if name not in ("data", "started_from", "pretrained")]
+    new_run = "choose another --out"
+    if "stage" in changed:
+        return GsanetError(f"{path} belongs to another stage of training: {new_run}")
+    if best.is_file():
+        new_run += f", with --pretrained {quote_argument(str(best))} to go on from what it has learned"
+    if settings:
+        cause, changed = "belongs to a run with another recipe", settings
+        remedy = f"resume it with --config {quote_argument(str(recipe))} and without these changes"
+        if find_input(recipe):
+            remedy = "undo these changes to resume it"
+    elif "data" in changed:
+        cause, remedy = "belongs to a run whose clips, images or masks have changed", "restore them to resume it"
+    else:
+        cause = "belongs to a run with other initial weights"
+        remedy = f"resume it with the --pretrained and backbone_weights of its command in {path.with_name('README.md')}"
+    return GsanetError(f"{path} {cause} (differs in: {shorten_list(changed)}); {remedy}, or {new_run}")
 
 
 def _read(path: Path, parts: Collection[str]) -> Checkpoint:

@@ -29,7 +29,7 @@ def _remove_entries(file: Path, first_step: int) -> None:
     A loss has the number of steps before it, a validation the number of steps after which it ran.
     """
     rows = [_HEADER]
-    if file.is_file():
+    if first_step and file.is_file():
         with file.open(newline="", encoding="utf-8", errors="replace") as lines:
             for row in csv.reader(lines):
                 if len(row) == len(_HEADER) and row[0].isdecimal() and row[2]:

@@ -7,33 +7,35 @@ Step *n* depends only on the recipe, the seed and the weights after step *n - 1*
 its last checkpoint with the same results. SIGINT and SIGTERM save a checkpoint first.
 """
 
-import errno
 import json
 import math
 import time
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import closing, contextmanager, nullcontext
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import closing, nullcontext
 from pathlib import Path
 from typing import Any, NoReturn
 
 import cv2
-import numpy as np
 import torch
 from lightning_fabric import Fabric
 from torch import Tensor, nn
 
 from gsanet.data.cache import digest
 from gsanet.data.sample import Sample
+from gsanet.model.network import GSANet
 from gsanet.runtime.allocator import keep_freed_memory
 from gsanet.runtime.precision import depthwise_in_float32, without_autocast_cache
 from gsanet.training.batches import iterate_batches, learning_rate, make_optimizer, micro_batch_specs, samples_of_step
 from gsanet.training.checkpoint import ModelEma, TrainState, load_state, save_state
 from gsanet.training.config import TrainingConfig, keep_normalization
+from gsanet.training.errors import readable_errors
 from gsanet.training.feature_cache import CachedSamples, cache_features
 from gsanet.training.log import RunLog
 from gsanet.training.parallel import all_gather, launch_fabric, lock_folder, prepare_norms, train_mode
+from gsanet.training.pretrained_model import adopt_model
 from gsanet.training.run_folder import RunFolder
 from gsanet.training.stage import Stage
+from gsanet.training.validation import training_score, validate
 from gsanet.training.warm_start import warm_start
 from gsanet.utils.errors import GsanetError, Interrupted
 from gsanet.utils.processes import Progress, handle_interrupts
@@ -54,6 +56,7 @@ def run_stage(
     quiet: bool = False,
     progress: Progress | None = None,
     load: Callable[[Path], AnyModel] = load_any,
+    fixed: Collection[str] = (),
 ) -> Path:
     """Train a *network* to the end of a stage, in the folder *out*. A second call resumes the run from ``out/last.pt``.
 
@@ -62,9 +65,11 @@ def run_stage(
 
     Args:
         open_stage: creates the stage from the recipe, a folder for decoded images, and *progress*.
-        pretrained: initial weights; None starts the backbones from their own pretrained weights.
+        pretrained: initial weights; None starts the backbones from their own pretrained weights. The run validates
+            them first, so they stay the best weights if every later score is lower.
         progress: called while images are decoded.
         load: reads *pretrained*.
+        fixed: model settings that *pretrained* never replaces (:func:`gsanet.training.pretrained_model.adopt_model`).
 
     Returns:
         The file of the best weights, ``out/best.safetensors``.
@@ -78,6 +83,8 @@ def run_stage(
     # Check the weights before decoding the data, which takes longer.
     weights = None if pretrained is None else load(pretrained)
     recipe = keep_normalization(recipe, out, None if weights is None else weights.config)
+    if weights is not None:
+        recipe = adopt_model(recipe, network, weights, fixed)
     fabric, cache = launch_fabric(recipe), out.parent / "cache"
     with fabric.rank_zero_first(local=True):  # the other processes then read its cache
         stage = open_stage(recipe, cache, progress)
@@ -88,6 +95,7 @@ def run_stage(
         cache_features(model, cache, stage.config.cached_layers)
         stage.dataset = CachedSamples(stage.dataset, recipe.workers)
     if weights is not None and gains_frozen_encoders(model, weights) and not RunFolder(out).checkpoint.is_file():
+        assert isinstance(model, GSANet) and isinstance(weights, GSANet)
         warm_start(model, weights, stage)
     weights_hash = "" if weights is None else fingerprint(weights)
     return _fit(fabric, stage, model, out, source, weights_hash, quiet)
@@ -101,32 +109,6 @@ def train_model(stage: Stage, model: nn.Module, out: Path, *, quiet: bool = Fals
 def _fit(fabric: Fabric, stage: Stage, model: nn.Module, out: Path, source: str, pretrained: str, quiet: bool) -> Path:
     with readable_errors(out, stage.name), lock_folder(fabric, folder := RunFolder(out)):
         return _Trainer(fabric, stage, model, folder, source, pretrained).fit(quiet)
-
-
-@contextmanager
-def readable_errors(out: Path, stage: str) -> Iterator[None]:
-    """Turn errors of a full disk or full memory into a :class:`GsanetError` of one line with a remedy."""
-    try:
-        yield
-    except OSError as error:
-        if error.errno not in (errno.ENOSPC, errno.EDQUOT):
-            raise
-        raise GsanetError(
-            f"cannot write in {out}: {error.strerror}. Free some space, then run the same command to resume"
-        ) from None
-    except RuntimeError as error:
-        # PyTorch has no exception classes for these errors. The error of a dead loader process can appear in any call,
-        # because a signal handler raises it.
-        message = str(error).partition("\n")[0].rstrip(" .")
-        if "DataLoader worker" in message:
-            raise GsanetError(
-                f"{message}: if memory is short, load images in the training process with --set workers=0"
-            ) from None
-        if "out of memory" in message or "allocate memory" in message:
-            raise GsanetError(
-                f"not enough memory for a batch: use --set {stage}.accumulate=N to split it into N parts"
-            ) from None
-        raise
 
 
 class _Trainer:
@@ -171,6 +153,8 @@ class _Trainer:
                 f"{checkpoint} already has {self.state.step} steps, more than the requested {self.config.steps}: "
                 "use another --out"
             )
+        # Earlier releases did not score the initial weights. Their runs keep their kind of validation.
+        stage.compares_with_start = bool(pretrained) and (self.state.step == 0 or self.state.initial is not None)
         self.specs = micro_batch_specs(stage, self.state.step, fabric.global_rank, fabric.world_size)
         self.wrapped, self.optimizer = fabric.setup(_LossWrapper(self.model, stage), optimizer, move_to_device=False)
 
@@ -195,6 +179,9 @@ class _Trainer:
                     f"{self.folder.path} is already finished: increase {self.stage.name}.steps to extend it, "
                     "or use another --out for a new run"
                 )
+            if self.stage.compares_with_start and self.state.step == 0:
+                self._validate(log)
+                self.state.initial = self.state.latest
             self._steps(batches, log, stop)
         if self.fabric.is_global_zero:
             self._save_weights("last.safetensors")
@@ -289,8 +276,8 @@ class _Trainer:
         checkpoint = self.folder.checkpoint
         saved = f"the last checkpoint is {checkpoint}" if checkpoint.is_file() else "no checkpoint was saved yet"
         raise GsanetError(
-            f"{problem} at step {step}, in a batch of {', '.join(names)}: lower the learning rate "
-            f"(--set {self.stage.name}.lr=...), or use --set precision=float32; {saved}"
+            f"{problem} at step {step}, in a batch of {', '.join(names)}: start a run in another --out with a lower "
+            f"learning rate (--set {self.stage.name}.lr=...), or with --set precision=float32; {saved}"
         )
 
     def _agreed(self, stop: StopSignal, due: bool) -> tuple[bool, bool]:
@@ -314,22 +301,15 @@ class _Trainer:
         self.fabric.barrier()
 
     def _validate(self, log: RunLog | None) -> None:
-        if self.fabric.world_size > 1:  # running statistics differ between processes
-            for buffer in self.chosen.buffers():
-                torch.distributed.broadcast(buffer, 0)
-        self.chosen.eval()
-        with torch.inference_mode(), self.fabric.autocast():
-            indices = range(self.fabric.global_rank, self.stage.validation_parts, self.fabric.world_size)
-            gathered = all_gather(self.fabric, {i: self.stage.validate_part(self.chosen, i) for i in indices})
-            by_part = {i: result for local_results in gathered for i, result in local_results.items()}
-            results = [by_part[i] for i in sorted(by_part)]
-            names = dict.fromkeys(name for result in results for name in result)
-            scores = {name: float(np.mean([r[name] for r in results if name in r])) for name in names}
-            if log:
-                log.images(self.state.step, self.stage.image_grid(self.chosen))
-                log.scores(self.state.step, scores)
-        if scores and scores["score"] > self.state.best:
-            self.state.best, self.state.best_step = scores["score"], self.state.step
+        state = self.state
+        scores = validate(self.fabric, self.stage, self.chosen, state.step, log)
+        if scores:
+            state.latest = scores["score"]
+        elif self.stage.compares_with_start and state.step in (0, self.config.steps):
+            state.latest = training_score(self.fabric, self.stage, self.chosen)
+        # Trained weights win a tie with the initial ones. A score of 0 for both says nothing about the training.
+        if scores and (scores["score"] > state.best or (scores["score"] == state.best and state.best_step == 0)):
+            state.best, state.best_step = scores["score"], state.step
             if self.fabric.is_global_zero:
                 self._save_weights(BEST, scores=scores)
 

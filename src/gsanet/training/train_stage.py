@@ -1,7 +1,8 @@
 """Stage 2: trains both streams and the slots on videos (docs/method.md, section 8.3)."""
 
 import logging
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
+from copy import copy
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -16,14 +17,15 @@ from gsanet.data.layout import FLOW, GT, Video, image_pairs, sequences
 from gsanet.data.sample import FlowVariation, Sample, SampleSpec, collate
 from gsanet.evaluation.metrics import boundary_accuracy, region_similarity
 from gsanet.flow.dis import DIS_METHODS
+from gsanet.model.input_size import network_size
 from gsanet.model.network import GSANet
 from gsanet.segment.networks.references import reference_indices
 from gsanet.segment.options import Options
+from gsanet.training.cluster import is_first
 from gsanet.training.config import TrainingConfig
 from gsanet.training.log import image_grid
 from gsanet.training.loop import run_stage
 from gsanet.training.losses import total_loss
-from gsanet.training.cluster import is_first
 from gsanet.training.sampling import EpochSampler, GroupSampler, WeightedSampler
 from gsanet.training.stage import Stage
 from gsanet.training.stage_config import VideoSource
@@ -31,9 +33,13 @@ from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import object_mask
 from gsanet.utils.processes import Progress
 from gsanet.utils.types import ImageArray
+from gsanet.video.images.io import read_size
 from gsanet.video.inputs.image_sequence import RGB, shorten_list
 
 log = logging.getLogger("gsanet")
+
+_TRAINING_VIDEOS, _TRAINING_FRAMES = 4, 8
+"""Videos, and frames of each, that a run without held-out data scores. They only show whether it has learned."""
 
 
 def _available_flow(variation: FlowVariation, datasets: Sequence[Path]) -> FlowVariation:
@@ -116,6 +122,9 @@ class TrainStage(Stage):
             held_out or videos_of[0], cache_folder, long_side=config.long_side, variation=plain_flow, progress=progress
         )
         self.validation_parts = len(held_out)
+        if not held_out and config.validate_frames:
+            self.training_parts = min(len(videos_of[0]), _TRAINING_VIDEOS)
+        self._first_images = [video.frames[0].rgb for video in held_out or videos_of[0]]
 
     def draw(self, rng: np.random.Generator, step: int, index: int, size: tuple[int, int]) -> SampleSpec:
         """Sample spec of a group: frames of a video, or one image with synthetic motion."""
@@ -128,8 +137,12 @@ class TrainStage(Stage):
         return SampleSpec(seed, frames, size, source)
 
     def describe(self, spec: SampleSpec) -> str:
-        names = self.sets[spec.source].item_names
-        return ", ".join(dict.fromkeys(names[i] for i in spec.items))
+        data, prefix = self.sets[spec.source], ""
+        if isinstance(data, VideoDataset):
+            prefix = next(
+                f"{name}/" for name, frames in zip(data.names, data.frames_of, strict=True) if spec.items[0] in frames
+            )
+        return ", ".join(dict.fromkeys(prefix + data.item_names[i] for i in spec.items))
 
     def loss(self, model: GSANet, batch: Sample) -> tuple[Tensor, dict[str, Tensor]]:
         """Sum of the losses of the ten supervised maps."""
@@ -146,10 +159,20 @@ class TrainStage(Stage):
         return total_loss(output.float(), mask, self.config.outline, self.config.loss_stride)
 
     def validate_part(self, model: GSANet, part: int) -> dict[str, float]:
-        """Mean J and F of one held-out sequence at the input size, over evenly spaced frames. J is the score."""
-        frames = self.validation_set.masked_of[part]
-        frames_per_video = max(1, self.config.validate_frames // self.validation_parts)
-        predictions = self._predict(model, frames, frames[:: max(1, len(frames) // frames_per_video)])
+        """Mean J and F of one sequence, over evenly spaced frames. J is the score.
+
+        A comparison with the initial weights has the input size, flow size and references of ``gsanet segment``. At the
+        training size, a step could beat these weights only because they never saw that size.
+        """
+        data, size = self.validation_set, self.config.sizes[0]
+        frames = data.masked_of[part]
+        references: Sequence[int] = frames
+        if self.compares_with_start:
+            data, references = copy(data), data.frames_of[part]
+            data.variation = replace(data.variation, long_side=model.config.flow_size or Options().flow_size)
+            size = network_size(*read_size(self._first_images[part]), model.config)
+        count = self.config.validate_frames // self.validation_parts if self.validation_parts else _TRAINING_FRAMES
+        predictions = self._predict(model, data, references, frames[:: max(1, len(frames) // max(1, count))], size)
         pairs = [(object_mask(probability), truth) for _, _, probability, truth, _ in predictions]
         j, f = (float(np.mean([metric(*pair) for pair in pairs])) for metric in (region_similarity, boundary_accuracy))
         return {"score": j, "F": f, self.validation_set.names[part]: j}
@@ -161,7 +184,10 @@ class TrainStage(Stage):
         """
         rows = []
         for frames in self.validation_set.masked_of[:4]:
-            for rgb, flow, p, gt, maps in self._predict(model, frames, frames[:: max(1, len(frames) // 2)][:2]):
+            selected = frames[:: max(1, len(frames) // 2)][:2]
+            for rgb, flow, p, gt, maps in self._predict(
+                model, self.validation_set, frames, selected, self.config.sizes[0]
+            ):
                 fine = [maps[name] for name in ("fine_fg_rgb", "fine_fg_flow") if name in maps]  # none without slots
                 rows.append([rgb, flow, gt, p, *fine])
         return image_grid(rows)
@@ -169,12 +195,14 @@ class TrainStage(Stage):
     def save(self, model: GSANet, path: Path, info: dict[str, Any]) -> None:
         super().save(model, path, {**info, "flow": self._flow_methods})
 
-    def _predict(self, model: GSANet, frames: Sequence[int], selected: Sequence[int]) -> Iterator[tuple[Any, ...]]:
-        """Image, flow, prediction, mask and slot maps of the *selected* of all *frames* of a video."""
-        device, size = next(model.parameters()).device, self.config.sizes[0]
+    def _predict(
+        self, model: GSANet, data: VideoDataset, frames: Sequence[int], selected: Sequence[int], size: tuple[int, int]
+    ) -> Iterator[tuple[Any, ...]]:
+        """Image, flow, prediction, mask and slot maps of the *selected* frames. The references come from *frames*."""
+        device = next(model.parameters()).device
 
         def load(numbers: Sequence[int]) -> Sample:
-            return collate([self.validation_set[SampleSpec((0,), (n,), size)] for n in numbers])
+            return collate([data[SampleSpec((0,), (n,), size)] for n in numbers])
 
         references = load([frames[i] for i in reference_indices(len(frames), model.config.references)])
         bank = model.encode_references(
@@ -229,7 +257,7 @@ def split_videos(videos: Sequence[Video], held_out: Sequence[str]) -> tuple[list
     if unknown:
         raise GsanetError(
             f"train.held_out has unknown sequences: {', '.join(unknown)}; there are {shorten_list(names, 30)}. "
-            "Use --set 'train.held_out=[]' to train on all of them"
+            "Use --set train.held_out= to train on all of them"
         )
     training = [video for video in videos if video.name not in held_out]
     if not training:
@@ -238,7 +266,13 @@ def split_videos(videos: Sequence[Video], held_out: Sequence[str]) -> tuple[list
 
 
 def train(
-    recipe: TrainingConfig, out: Path, *, pretrained: Path | None, quiet: bool = False, progress: Progress | None = None
+    recipe: TrainingConfig,
+    out: Path,
+    *,
+    pretrained: Path | None,
+    quiet: bool = False,
+    progress: Progress | None = None,
+    fixed: Collection[str] = (),
 ) -> Path:
     """Run stage 2 (:func:`gsanet.training.loop.run_stage`).
 
@@ -252,4 +286,4 @@ def train(
             "best.safetensors of `gsanet pretrain`",
             encoder,
         )
-    return run_stage(TrainStage, GSANet, recipe, out, pretrained, quiet=quiet, progress=progress)
+    return run_stage(TrainStage, GSANet, recipe, out, pretrained, quiet=quiet, progress=progress, fixed=fixed)
