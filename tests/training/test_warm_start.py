@@ -64,7 +64,8 @@ def test_runs_with_other_seeds_start_alike_and_keep_their_cached_layers(world, t
 
     def run(seed, steps):
         recipe = load_recipe(world, *changes, f"seed={seed}", f"train.steps={steps}")
-        return load_file(train(recipe, tmp_path / f"{seed}-{steps}", pretrained=start, quiet=True))
+        best = train(recipe, tmp_path / f"{seed}-{steps}", pretrained=start, quiet=True)
+        return load_file(best.with_name("last.safetensors"))
 
     first, second, trained = run(0, 0), run(1, 0), run(0, 2)
     fitted = "rgb.adapters.0.projections.1.0.weight"

@@ -4,6 +4,7 @@ import re
 import sys
 from pathlib import Path
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
@@ -35,7 +36,7 @@ def test_the_command_fits_the_installation(python, tool, commands, tmp_path, mon
     platform = "win32" if python.endswith(".exe") else "linux"
     monkeypatch.setattr(extras, "sys", SimpleNamespace(executable=python, prefix=tmp_path, platform=platform))
     monkeypatch.setattr(shell, "sys", extras.sys)
-    monkeypatch.setattr(extras, "find_spec", lambda name: sys.__spec__ if tool == name else None)
+    monkeypatch.setattr(extras, "PathFinder", Mock(find_spec=lambda name: sys.__spec__ if tool == name else None))
     assert extras.install_hint("heif") == f"run {commands}"
 
 

@@ -309,6 +309,7 @@ def adapt(
     from gsanet.utils.files import TempFolder, make_folder
     from gsanet.video.inputs.find_clips import find_clips
     from gsanet.weights.checkpoint import save_model
+    from gsanet.weights.fine_tuning import file_chooses_object
     from gsanet.weights.packaged import find_weights
 
     search = find_clips(clips)
@@ -322,7 +323,8 @@ def adapt(
     make_folder(output.parent)
     with find_weights(model) as weights, closing(TempFolder("adapt", output.parent)) as work:
         adapted = adapt_model(weights, search.clips, work.path, steps=steps, refine=refine, quiet=quiet, progress=show)
-    info = {"adapted_from": model, "clips": [clip.name for clip in search.clips]}
+        chooses = file_chooses_object(weights)
+    info = {"adapted_from": model, "chooses_object": chooses, "clips": [clip.name for clip in search.clips]}
     if refine is not None:
         info["refined_by"] = refine.name
     save_model(adapted, output, dtype=torch.float16, info=info)

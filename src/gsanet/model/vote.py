@@ -61,7 +61,7 @@ def vote(probability: Tensor, features: Tensor, tokens: Tensor, maps: Tensor) ->
     odds = ((best - OWN_COSINE) / REFERENCE_TEMPERATURE).exp() * is_other
     weights = odds / (1 + odds.sum(1, keepdim=True))  # a softmax in which the frame's own map has the remaining weight
     sums = torch.stack([(weights * votes).sum(1), weights.sum(1)], dim=1).view_as(features[:, :2])
-    voted, share = F.interpolate(sums, size=probability.shape[-2:], mode="bilinear").split(1, dim=1)
+    voted, share = F.interpolate(sums, size=probability.shape[-2:], mode="bilinear").chunk(2, dim=1)
     return probability + (voted - share * probability) / 2
 
 

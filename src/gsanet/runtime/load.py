@@ -143,9 +143,7 @@ def load_runtime(
             loaded: Runtime = _open_onnx(file, device, precision, has_graph)
         else:
             loaded = _open_torch(file, device, precision)
-        loaded.weights = hash_weights(file)
-        if file.suffix == ".safetensors":
-            loaded.chooses_object = file_chooses_object(file)
+        loaded.weights, loaded.chooses_object = hash_weights(file), file_chooses_object(file)
     return loaded
 
 

@@ -63,7 +63,7 @@ def cache_features(model: nn.Module, folder: Path, layers: Sequence[str] = ()) -
     for name, module in model.named_modules():
         if isinstance(module, Backbone | FrozenEncoder) or name in layers:
             module.requires_grad_(False)
-            module.forward = _CachedForward(module, name, folder)  # type: ignore[method-assign]
+            module.forward = _CachedForward(module, name, folder)
 
 
 class _CachedForward:
@@ -78,7 +78,7 @@ class _CachedForward:
     def __call__(self, *inputs: Tensor) -> list[Tensor] | Tensor:
         if any(tensor.requires_grad for tensor in inputs):
             raise GsanetError(f"cached_layers has {self._name}, whose input comes from trained layers: remove it")
-        per_image = (self._features(image) for image in zip(*(tensor.split(1) for tensor in inputs), strict=True))
+        per_image = (self._features(image) for image in zip(*(tensor.unsqueeze(1) for tensor in inputs), strict=True))
         stages = zip(*per_image, strict=True)
         features = [torch.cat(stage).to(inputs[0].device, torch.float32).permute(0, 3, 1, 2) for stage in stages]
         return features if self._is_encoder else features[0]

@@ -3,7 +3,7 @@
 import re
 import sys
 from contextlib import suppress
-from importlib.util import find_spec
+from importlib.machinery import PathFinder
 from pathlib import Path
 
 from gsanet.utils.shell import quote_argument
@@ -46,7 +46,8 @@ def package_hint(arguments: str) -> str:
     A plain ``pip`` belongs to another Python after pipx, uv or the installer for Windows. Environments of uv lack pip.
     """
     path = re.sub(r"pythonw\.exe$", "python.exe", sys.executable or "python")  # pythonw prints nothing
-    python, has_pip = quote_argument(path), find_spec("pip") is not None
+    # With importlib.util.find_spec, setuptools would assume that pip is running, and break the import of PyTorch 2.4.
+    python, has_pip = quote_argument(path), PathFinder.find_spec("pip") is not None
     if not has_pip and _is_made_by_uv():
         return f"run `uv pip install {arguments} --python {python}`"
     first = "" if has_pip else f"`{python} -m ensurepip`, then "

@@ -25,7 +25,9 @@ def chooses_object(mask_head: ArrayLike) -> bool:
 
 
 def file_chooses_object(weights: Path) -> bool:
-    """The same for a safetensors file. A result of ``gsanet adapt`` behaves like the model that it started from."""
+    """The same for a file. A result of ``gsanet adapt`` behaves like the model that it started from."""
+    if weights.suffix != ".safetensors":  # a checkpoint of the published code
+        return True
     info = read_header(weights)[2]
     if "adapted_from" in info:
         return bool(info.get("chooses_object"))
