@@ -130,13 +130,11 @@ def template(tiny_frames, short_clip, tiny_weights, tmp_path_factory):
     shutil.copytree(folder / "DATA/DAVIS_test", folder / "GT")
     shutil.copy(folder / "frames/00000.png", folder / "beach.jpg")
     shutil.copy(folder / "frames/00000.png", folder / "title.png")
-    for subfolder in ("clips", "runs/a", "runs/b", "runs/images", "runs/mine", "experiments", "benchmarks/paper"):
+    for subfolder in ("clips", "runs/a", "runs/b", "runs/images", "runs/mine", "experiments"):
         (folder / subfolder).mkdir(parents=True)
-    for recipe in ROOT.glob("benchmarks/paper/*.toml"):
-        shutil.copy(recipe, folder / "benchmarks/paper")
     for clip in ("holiday.mp4", "shot.mp4", "clip.mp4", "clips/a.mp4"):
         shutil.copy(short_clip, folder / clip)
-    for weights in ("my", "model", "runs/a/last", "runs/b/last", "runs/images/best", "runs/start"):
+    for weights in ("my", "model", "runs/a/last", "runs/b/last", "runs/images/best"):
         shutil.copy(tiny_weights, folder / f"{weights}.safetensors")
     with find_weights("lite") as lite:  # exported and averaged with itself
         for weights in ("mine", "runs/mine/best"):
@@ -154,7 +152,9 @@ def files(template, short_clip, tiny_weights, tmp_path, monkeypatch):
     monkeypatch.setattr("gsanet.video.sample_clip.sample_clip", lambda: short_clip)
     load = segmenter.load_runtime
     monkeypatch.setattr(
-        segmenter, "load_runtime", lambda model, *options: load(tiny_weights if model == "lite" else model, *options)
+        segmenter,
+        "load_runtime",
+        lambda model, *options: load(tiny_weights if model in ("lite", "base") else model, *options),
     )
     speeds = dict.fromkeys(("import", "load", "first_frame", "frames_per_second", "peak_mb", "serial_share"), 1.0)
     monkeypatch.setattr(profile, "profile_process", lambda *_: speeds)

@@ -84,7 +84,7 @@ def test_unknown_field_is_an_error_that_names_known_fields(name, message):
 
 def test_unknown_variant_is_an_error():
     with pytest.raises(
-        ValueError, match=r"unknown model variant 'mit_b9': choose one of lite, mit_b0, mit_b2, resnet101"
+        ValueError, match=r"unknown model variant 'mit_b9': choose one of lite, base, mit_b0, mit_b2, resnet101"
     ):
         variant("mit_b9")
 

@@ -32,6 +32,7 @@ def test_a_shown_object_needs_the_tracker():
 
 @pytest.mark.process
 def test_on_a_gpu_key_frames_and_propagation_run_at_the_same_time(tiny_runtime, tiny_frames, monkeypatch):
+    monkeypatch.setattr(tiny_runtime, "chooses_object", False)  # its random map alone has no object to propagate
     expected = Segmenter(tiny_runtime).segment(tiny_frames)
     threads = {}
 

@@ -1,5 +1,6 @@
 """A model with the packaged DINOv2 starts from one without frozen encoders."""
 
+from copy import deepcopy
 from dataclasses import replace
 from unittest.mock import MagicMock
 
@@ -34,6 +35,7 @@ def test_a_fitted_projection_repeats_an_affine_map(is_training):
 def test_the_new_model_repeats_the_features_of_the_trained_one(tiny_model, monkeypatch):
     """Two images have fewer patches than the encoder has channels, so a fit with little penalty is nearly exact."""
     monkeypatch.setattr(warm_start, "RIDGE", 1e-5)
+    tiny_model = deepcopy(tiny_model).to(memory_format=torch.contiguous_format)  # a runtime may have changed it
     torch.manual_seed(0)
     images, model = torch.randint(256, (2, 3, 64, 96), dtype=torch.uint8), GSANet(FROZEN)
     monkeypatch.setattr(warm_start, "IMAGES", 2)

@@ -77,7 +77,7 @@ class FixedSizeNetwork(OnnxSession):
         references: OnnxReferences | None = None,
     ) -> list[NDArray[np.float32]]:
         size = self._nearest(rgb.shape[:2])
-        inputs = (resize(rgb, size)[None], resize_mask(flow, size)[None], *(references.arrays if references else ()))
+        inputs = (resize(rgb, size)[None], resize_mask(flow, size)[None], *(references or ()))
         session = self._open_part("step" if references else "references", size)
         outputs = session.run(names, dict(zip(INPUTS, inputs, strict=False)))
         if names[0] == PROBABILITY:

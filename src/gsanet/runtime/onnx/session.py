@@ -6,12 +6,14 @@ import os
 from collections.abc import Iterable, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from functools import cached_property, partial
+from operator import itemgetter
 from pathlib import Path
-from typing import Any, NamedTuple, NoReturn
+from typing import Any, NoReturn
 from weakref import WeakSet
 
 import numpy as np
 from numpy.typing import NDArray
+from typing_extensions import Self
 
 from gsanet.model.config import GSANetConfig
 from gsanet.model.input_size import MULTIPLE, SMALLEST
@@ -36,28 +38,21 @@ from gsanet.utils.threads import parallel_map
 from gsanet.weights.protobuf import read_metadata
 
 
-class OnnxReferences(NamedTuple):
-    """Features of R reference frames."""
+class OnnxReferences(tuple[NDArray[np.float32], ...]):
+    """Features of R reference frames: (1,R,C,C) for each stream, and then the tokens and maps of a vote."""
 
-    rgb: NDArray[np.float32]
-    """(1,R,C,C)"""
-    flow: NDArray[np.float32]
-    """(1,R,C,C)"""
-    tokens: NDArray[np.float32] | None = None
-    """(1,R,n,K). None without a vote."""
-    maps: NDArray[np.float32] | None = None
-    """(1,R,n,1). None without a vote."""
+    def __new__(cls, rgb: NDArray[np.float32], flow: NDArray[np.float32], *voters: NDArray[np.float32]) -> Self:
+        return super().__new__(cls, (rgb, flow, *voters))
 
-    @property
-    def arrays(self) -> list[NDArray[np.float32]]:
-        """The fields that are not None, in order."""
-        return [array for array in self if array is not None]
+    def __getnewargs__(self) -> tuple[Any, ...]:  # for pickle and copy
+        return tuple(self)
+
+    rgb, flow = property(itemgetter(0)), property(itemgetter(1))
 
     @staticmethod
     def join(parts: Sequence[OnnxReferences]) -> OnnxReferences:
         """Concatenates references in order."""
-        fields = zip(*(part.arrays for part in parts), strict=True)
-        return OnnxReferences(*(np.concatenate(arrays, axis=1) for arrays in fields))
+        return OnnxReferences(*(np.concatenate(arrays, axis=1) for arrays in zip(*parts, strict=True)))
 
     @staticmethod
     def empty(config: GSANetConfig, size: Sequence[int]) -> OnnxReferences:
@@ -244,7 +239,7 @@ class OnnxSession(Runtime):
             references = OnnxReferences.empty(self.config, (height, width))
         elif references is None:  # the caller reads only the frame's own features
             references = OnnxReferences(*np.zeros((2, 1, 1, self.config.channels, self.config.channels), np.float32))
-        inputs = (rgb[None], flow[None], *references.arrays)
+        inputs = (rgb[None], flow[None], *references)
         outputs = self._graph.run(names, dict(zip(INPUTS + VOTE_INPUTS, inputs, strict=False)))
         self.device = self._graph.device
         return outputs

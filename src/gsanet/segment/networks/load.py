@@ -88,6 +88,11 @@ class Networks:
         """Sets the default input sizes of all networks."""
         return self.gsanet.config if self.gsanet else VARIANTS["lite"]
 
+    @property
+    def gsanet_chooses(self) -> bool:
+        """Whether GSA-Net's map says what the object is. The runtime of another program may lack this attribute."""
+        return getattr(self.gsanet, "chooses_object", False)
+
     def find_prominent(self, frame: FrameState) -> ProbMap:
         """Map (h,w) of what stands out in a *frame*, without GSA-Net and without motion."""
         return self.tracker.find_prominent(FrameFeatures.of(frame, self.tracker))
