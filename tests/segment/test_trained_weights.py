@@ -9,9 +9,14 @@ from safetensors.numpy import load_file, save_file
 
 from fake_networks import FakeGSANet, FakeTracker
 from gsanet import Segmenter
+from gsanet.results.clip_folder import segment_clip
+from gsanet.results.correct import correct_results
+from gsanet.results.jobs import plan_clips
 from gsanet.runtime.load import load_runtime
 from gsanet.runtime.onnx.export import export_weights
 from gsanet.segment.networks.detector import Detection, Kind
+from gsanet.video.images.io import read_mask, write_mask, write_rgb
+from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.weights.fine_tuning import MASK_HEAD, file_chooses_object
 from gsanet.weights.packaged import packaged_file
 from tiny import moving_square
@@ -69,3 +74,28 @@ def test_a_detected_person_around_the_map_stays_out(chooses, changes, keeps_pers
     runtime.chooses_object = chooses
     masks = Segmenter(runtime, backdrop="none", **changes).segment(moving_square(12, 64, 96))
     assert masks.any((1, 2)).all() and (masks.mean() > 0.4) == keeps_person
+
+
+@pytest.mark.fake_networks
+@pytest.mark.parametrize("chooses", [False, True])
+def test_the_tracker_adds_no_wide_part_in_a_run_or_in_its_correction(chooses, monkeypatch, tmp_path):
+    """This tracker completes each object to the lower border of its crop."""
+    monkeypatch.setattr(
+        FakeTracker, "segment", lambda self, crop, mask, *_, **__: np.maximum.accumulate(mask > 0.501).astype("f4")
+    )
+    runtime, clip = FakeGSANet(), tmp_path / "clip"
+    runtime.chooses_object = chooses
+    clip.mkdir()
+    for index, image in enumerate(moving_square(12, 128, 192)):
+        write_rgb(clip / f"{index:05d}.png", image)
+    (job,) = plan_clips([parse_clip(str(clip))], tmp_path / "out")
+    segment_clip(Segmenter(runtime, backdrop="none"), job, save=["masks"])
+    files = sorted(job.folder.glob("masks/*.png"))
+    assert read_mask(files[8])[95:].any() != chooses, "the square ends in row 85"
+
+    edited = read_mask(files[0])
+    edited[85:] = False
+    edited[35:43] = edited[60]
+    write_mask(files[0], edited)
+    correct_results(job.folder)
+    assert read_mask(files[8])[38].any() and read_mask(files[8])[95:].any() != chooses

@@ -176,12 +176,16 @@ class ObjectFollower(Follower):
                 found = self._network.predict(crop._replace(detected=hint.detected), crop.take(hint.mask), (), memory)
                 minimum = SETTINGS.visible if item.memory else 0  # a new object is always visible
             if self._exact:
-                shown = crop.take(hint.mask if frame.saliency is None else frame.saliency)
+                shown = crop.take(self._shown(frame, hint))
                 found = found._replace(probability=_without_added_parts(found.probability, shown))
             if hint.reach is not None:
                 found = found._replace(probability=found.probability * crop.take(hint.reach.astype(np.float32)))
             objects[item] = found if found.visibility >= minimum else found.hidden()
         return objects
+
+    def _shown(self, frame: FrameState, hint: Hint) -> ProbMap:
+        """The map (h,w) to which an *exact* follower adds no part."""
+        return hint.mask if frame.saliency is None else frame.saliency
 
     def _finish(self, frame: FrameState, segmented: CropPrediction) -> MapsByObject:
         """Sets the predicted IoU of a frame, and returns the map (h,w) of each object."""
