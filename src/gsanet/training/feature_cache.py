@@ -1,7 +1,7 @@
 """Caches for runs that repeat their samples (``cached_samples`` of a recipe).
 
-The outputs of frozen modules are on disk. The hashes of a module's weights and of its input name a file. Runs therefore
-share their files, and none is outdated. The samples themselves are in memory.
+The outputs of frozen modules are on disk. The precision and the hashes of a module's weights and of its input name a
+file. Runs therefore share their files, and none is outdated. The samples themselves are in memory.
 """
 
 import hashlib
@@ -78,23 +78,31 @@ class _CachedForward:
     def __call__(self, *inputs: Tensor) -> list[Tensor] | Tensor:
         if any(tensor.requires_grad for tensor in inputs):
             raise GsanetError(f"cached_layers has {self._name}, whose input comes from trained layers: remove it")
-        per_image = (self._features(image) for image in zip(*(tensor.unsqueeze(1) for tensor in inputs), strict=True))
-        stages = zip(*per_image, strict=True)
-        features = [torch.cat(stage).to(inputs[0].device, torch.float32).permute(0, 3, 1, 2) for stage in stages]
+        per_image = [self._features(image) for image in zip(*(tensor.unsqueeze(1) for tensor in inputs), strict=True)]
+        with autocast(torch.device("cpu"), None):  # with bfloat16, it refuses to concatenate float16
+            stages = [torch.cat(stage) for stage in zip(*per_image, strict=True)]
+        features = [stage.to(inputs[0].device, torch.float32).permute(0, 3, 1, 2) for stage in stages]
         return features if self._is_encoder else features[0]
 
     def _features(self, inputs: Sequence[Tensor]) -> list[Tensor]:
         """Inputs (1,.,H,W) for one image -> its feature maps (1,h,w,C) in float16."""
-        file = self._folder / f"{_hash(inputs)}.safetensors"
+        file = self._folder / f"{_hash(inputs)}{_precision_suffix(inputs[0].device)}.safetensors"
         with suppress(FileNotFoundError, SafetensorError):  # a power failure can leave an empty file
             return [feature for _, feature in sorted(load(file.read_bytes()).items())]
-        with torch.no_grad(), autocast(inputs[0].device, None):
+        with torch.no_grad():
             output = type(self._module).forward(self._module.eval(), *inputs)
         features = output if self._is_encoder else [output]
         features = [feature.permute(0, 2, 3, 1).to("cpu", torch.float16).contiguous() for feature in features]
         with atomic_write(file, parents=True) as temp_file:
             temp_file.write_bytes(save({str(index): feature for index, feature in enumerate(features)}))
         return features
+
+
+def _precision_suffix(device: torch.device) -> str:
+    """Names the precision of the current autocast context. It is empty for float32."""
+    if not (torch.amp.is_autocast_available(device.type) and torch.is_autocast_enabled(device.type)):
+        return ""
+    return "-" + str(torch.get_autocast_dtype(device.type)).removeprefix("torch.")
 
 
 def _hash(tensors: Iterable[Tensor]) -> str:
