@@ -5,7 +5,7 @@ from functools import cache
 from bundled_weights.clips.layers import Clip
 from gsanet.flow.methods import flow_method
 from gsanet.model.input_size import network_size
-from gsanet.runtime.interface import ModelInfo, NetworkInput
+from gsanet.runtime.interface import NetworkInput
 from gsanet.runtime.load import load_runtime
 from gsanet.segment.motion.inputs import flow_input_image
 from gsanet.utils.types import ImageArray, ProbMap
@@ -20,7 +20,6 @@ _load = cache(load_runtime)
 def find_moving(clip: Clip, time: int, image: ImageArray) -> ProbMap:
     """The map (h,w) of the *image* that a *clip* has at a *time*."""
     network = _load("lite", device="cpu", precision="int8")
-    assert not isinstance(network, ModelInfo)
     size = network_size(*clip.size, network.config, SIDE)
     image = resize(image, size)
     flow = flow_method("dis-sharp")(image, resize(clip.render(time + 1).image, size))

@@ -1,12 +1,12 @@
 """Writes the ONNX graphs that the package contains beside the weights of GSA-Net.
 
-    python -m bundled_weights.package_graphs DATA -o src/gsanet/weights            # all graphs; takes minutes
+    python -m bundled_weights.package_graphs DATA -o src/gsanet                    # all graphs; takes minutes
     python -m bundled_weights.package_graphs DATA -o FOLDER --only int8
 
-`lite.graph.onnx` and `base.graph.onnx` fit any weights with the structure of their model. Write them again when the
-structure or the exporter changes.
+`weights/lite.graph.onnx` and `free_weights/base.graph.onnx` fit any weights with the structure of their model.
+`free` has that of `base`. Write them again when the structure or the exporter changes.
 
-`lite.int8.graph.onnx` fits only the packaged weights. Its value ranges are measured on calibration images:
+`weights/lite.int8.graph.onnx` fits only the packaged weights. Its value ranges are measured on calibration images:
 
 - four frames of each sequence in DATA/DAVIS_train, with flow by `dis`. Six sequences (every fifth) are left out for the
   test of the int8 model;
@@ -30,6 +30,7 @@ from gsanet.segment.motion.frames import FrameInfo
 from gsanet.segment.motion.inputs import flow_input_image
 from gsanet.segment.motion.neighbors import FrameNeighbors
 from gsanet.segment.options import FlowKey
+from gsanet.utils.files import make_folder
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import read_rgb
 from gsanet.video.resize import limit_size, resize
@@ -54,15 +55,18 @@ def main() -> None:
     arguments = parser.parse_args()
     with find_weights("lite") as file:
         model = load_model(file)
-    float32_file = arguments.out / "lite.graph.onnx"
+    folder, free_folder = arguments.out / "weights", arguments.out / "free_weights"
+    make_folder(folder)
+    make_folder(free_folder)
+    float32_file = folder / "lite.graph.onnx"
     if arguments.only != "int8":
         float32_file.write_bytes(trace_graph(model))
         with find_weights("base") as file:
-            (arguments.out / "base.graph.onnx").write_bytes(trace_graph(load_model(file)))
+            (free_folder / "base.graph.onnx").write_bytes(trace_graph(load_model(file)))
     if arguments.only != "float32":
         graph = float32_file.read_bytes() if float32_file.is_file() else trace_graph(model)
         images = _calibration_images(arguments.data, arguments.sequences)
-        (arguments.out / "lite.int8.graph.onnx").write_bytes(quantize(graph, arrays_of(model), images))
+        (folder / "lite.int8.graph.onnx").write_bytes(quantize(graph, arrays_of(model), images))
 
 
 def _calibration_images(data: Path, max_sequences: int) -> Iterator[tuple[ImageArray, ImageArray]]:

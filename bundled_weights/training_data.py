@@ -20,6 +20,7 @@ from gsanet.model.backbone import Backbone, build_backbone
 from gsanet.utils.errors import GsanetError
 from gsanet.weights.checkpoint import load_model
 from gsanet.weights.imagenet import load_imagenet
+from gsanet.weights.packaged import FREE, packaged_files
 
 _HELD_OUT_GSANET = Path(__file__).parents[1] / "benchmarks" / "lite-fold1.safetensors"
 """Unlike the bundled GSA-Net, it has not seen the scored videos."""
@@ -44,7 +45,7 @@ class TrainingData(ABC):
     files: tuple[Path, ...]
     """Other inputs in the repository."""
     has_gsanet: bool
-    """Whether the decoder and the choice of subjects get the maps of GSA-Net."""
+    """Whether the tracker learns from the maps of the GSA-Net of ``lite``."""
 
     def __init__(self, folder: Path, labels: Path | None = None) -> None:
         self.folder, self.labels = folder, labels or self.labels
@@ -119,7 +120,8 @@ class DutsData(ResearchData):
 class FreeData(TrainingData):
     """That of the model ``free``. All of it allows commercial use."""
 
-    labels, files, has_gsanet = COMMITTED.with_name("free_labels.jsonl.xz"), (CREDITS,), False
+    labels, has_gsanet = COMMITTED.with_name("free_labels.jsonl.xz"), False
+    files = (CREDITS, *packaged_files(f"{FREE}*.safetensors"))  # the choice of subjects is fitted to its GSA-Net
 
     @cached_property
     def records(self) -> list[Record]:

@@ -92,9 +92,6 @@ class FakeTracker(Tracker):
             cv2.circle(probability, (int(click.x), int(click.y)), radius, int(click.on_object), cv2.FILLED)
         return probability
 
-    def find_prominent(self, frame):
-        return np.full(frame.size, 0.5, np.float32)
-
 
 _fake_gsanet = cache(FakeGSANet)
 

@@ -88,8 +88,6 @@ def print_statistics() -> None:
 
 def gsanet_hash(model: str) -> str:
     """Of the weights of GSA-Net, which are no part of its graph."""
-    if model == FREE:
-        return hashlib.sha1().hexdigest()
     with find_weights(model) as weights:
         return hashlib.sha1(weights.read_bytes()).hexdigest()
 

@@ -10,7 +10,6 @@ _PRIVATE = "engine.private_follower:PrivateFollower"
 
 RULES = (
     # Subjects
-    Rule("large rejected detection", f"{_CHOICE}.choose", "np.min([found", "found"),
     Rule(
         "background elsewhere",
         f"{_CHOICE}.choose",
@@ -49,22 +48,15 @@ RULES = (
         "0",
         "(self.total - SETTINGS.nearly_sure * value) / self.count + self.later > 0",
     ),
-    Rule("belongings", "engine.subjects:_belongings_and_subjects", "not is_living and", "False"),
+    Rule("belongings", "engine.subjects:_is_belonging", "thing.kind == Kind.OTHER and", "False"),
     Rule(
         "split twins",
-        "engine.subjects:_belongings_and_subjects",
+        "engine.subjects:_subjects",
         "_separate_pieces(",
         "[thing.probability]",
         "len(value)",
     ),
     Rule("tent", "engine.evidence:correct_kinds", "is_scenery(thing)", "False", "value and thing.is_candidate"),
-    Rule("motion in photographs", "engine.subject_features:subject_features", "flow is None or", "False"),
-    Rule(
-        "averaged photograph",
-        "engine.tracking_pipeline:TrackingPipeline._prepare",
-        "self.clip.length == 1 and",
-        "False",
-    ),
     # Objects
     Rule("hidden object", "engine.follower:ObjectFollower._predict", "found.hidden()", "found", "value.probability"),
     Rule(
@@ -74,7 +66,6 @@ RULES = (
         "False",
         "value * piece.sum() / area",
     ),
-    Rule("large piece", "engine.subject_follower:_drop_loose_pieces", "role is Role.LIVING and", "False"),
     Rule("filled interior", "engine.subject_follower:_subject_hint", "np.maximum(detected, region", "detected"),
     Rule(
         "withheld detection",

@@ -32,7 +32,7 @@ def main() -> None:
     if arguments.model == "base":  # its recipe has other samples in which the subject of a photograph moves
         write_pairs(DutsData(data, labels), data / "DUTS_pairs", count or 600, size=(384, 672), actions=1)
     else:
-        write_pairs(FreeData(data, labels), data / "FREE_pairs", count or 30_000)
+        write_pairs(FreeData(data, labels), data / "FREE_pairs", count or 3000)
 
 
 if __name__ == "__main__":

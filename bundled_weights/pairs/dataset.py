@@ -26,7 +26,7 @@ from gsanet.video.inputs.image_sequence import RGB
 
 SIZE = (256, 448)
 
-ACTIONS, STYLE = 0.6, Style(photographs=0.7, videos=0, sides=(0.3, 1.3), arms=0.3, speeds=(0.2, 0.8), has_passers=False)
+ACTIONS, STYLE = 0.5, Style(photographs=0.7, videos=0, sides=(0.3, 1.3), arms=0.3, speeds=(0.2, 0.8), has_passers=False)
 """Share of the clips with a traveling subject, and the style of the others."""
 
 NOISY = 0.3

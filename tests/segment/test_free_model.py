@@ -15,9 +15,17 @@ import pytest
 import gsanet
 from gsanet import GsanetError, Segmenter
 from gsanet.evaluation import region_similarity
-from gsanet.segment.networks.detector import Detection, Kind, prominence_map
+from gsanet.runtime.load import has_free_weights
+from gsanet.runtime.onnx.export import export_weights
+from gsanet.runtime.onnx.graph import observe_calls
+from gsanet.runtime.onnx.verdicts import GRAPHS
+from gsanet.segment.engine.open_pipeline import open_pipeline
+from gsanet.segment.gpu_check import sample_calls
+from gsanet.segment.networks.detector import Detection, Kind
+from gsanet.segment.networks.tracker import FrameFeatures
 from gsanet.segment.options import preset
 from gsanet.serve.sample import sample_results
+from gsanet.weights.packaged import packaged_file
 from tiny_transformers import save_sam2
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "serve"))
@@ -54,7 +62,8 @@ register()
 for arguments in (
     "clip.mp4 -o cutout.webm --crop",
     "photo.png -o cutout.png",
-    "clip.mp4 -o online --save matte --online --quality plain",
+    "clip.mp4 -o online --save matte --online",
+    "clip.mp4 -o plain --save masks,matte,slots --quality plain --size {SIDE}",
     "clip.mp4 -o people --save matte,ids --object people",
     "clip.mp4 -o hint --save matte --hint 10,10,70,45 --exclude 90,60",
     "clip.mp4 -o mask --save matte --mask 00000.png",
@@ -62,8 +71,11 @@ for arguments in (
     "clip.mp4 -o out --save masks,matte --resume",
 ):
     run(f"segment {{arguments}} --model free --refine-size {SIDE}")
-shutil.copy("00000.png", "out/clip/masks")
-run("correct out/clip")
+for name in ("out", "plain"):
+    shutil.copy("00000.png", f"{{name}}/clip/masks")
+    run(f"correct {{name}}/clip")
+run("export free -o exported")
+run("segment photo.png -o exported.png --model exported")
 with gsanet.Segmenter.from_pretrained("free", quality="fast", refine_size={SIDE}).live() as live:
     result = live.step(next(iter(gsanet.open_clip("photo.png"))).image)
 assert result.matte.any()
@@ -86,7 +98,9 @@ def test_no_command_needs_a_restricted_file(short_clip, tiny_frames, tmp_path):
     for name in ("online", "people", "hint", "mask", "out"):
         summary = json.loads((tmp_path / name / "clip" / "summary.json").read_text())
         assert (summary["model"], summary["options"]["refine"], summary["matting"]) == ("free", "free", "free")
-    assert cv2.imread(str(tmp_path / "cutout.png"), cv2.IMREAD_UNCHANGED)[..., 3].any()
+    assert any((tmp_path / "plain/clip/slots").iterdir())
+    for name in ("cutout.png", "exported.png"):
+        assert cv2.imread(str(tmp_path / name), cv2.IMREAD_UNCHANGED)[..., 3].any()
 
 
 @pytest.mark.slow
@@ -110,6 +124,7 @@ def test_the_server_needs_no_restricted_file(short_clip, tmp_path):
             assert client.post(f"{job}/things", files=form(time=0)).is_success
             corrected = finished(client.post(f"{job}/corrections", files=form(hint=[[48, 32]])))
             finished(client.post(f"{corrected}/exports", files=form(format="webm")))
+            finished(client.post(f"{job}/exports", files=form(format="maps")))
     finally:
         process.terminate()
         process.wait(60)
@@ -119,7 +134,6 @@ def test_the_server_needs_no_restricted_file(short_clip, tmp_path):
     ("changes", "message"),
     [
         ({"refine": "lite"}, "its own tracker"),
-        ({"refine": "none"}, "its own tracker"),
         ({"flow": "raft-small"}, "weights of its own"),
     ],
 )
@@ -135,16 +149,12 @@ def test_other_weights_are_refused(segmenter, tiny_frames, changes, message):
 def test_errors_name_a_remedy(segmenter, tiny_runtime, tiny_frames, monkeypatch):
     with pytest.raises(GsanetError, match="choose this model"):
         Segmenter(tiny_runtime, refine="free")
-    with pytest.raises(GsanetError, match="leave out precision"):
-        Segmenter.from_pretrained("free", precision="bfloat16")
-    with pytest.raises(GsanetError, match="no slot maps"):
-        segmenter.segment(tiny_frames[0], slots=True)
     monkeypatch.setenv("GSANET_MATTING", "lite")
     with pytest.raises(GsanetError, match="non-commercial"):
         [result.matte for result in segmenter.stream(tiny_frames[0])]
 
 
-@pytest.mark.parametrize("quality", ["fast", "balanced", "best", "plain"])
+@pytest.mark.parametrize("quality", ["fast", "balanced", "best"])
 def test_presets_get_free_weights(segmenter, quality):
     assert not preset(quality, {}).free_weights
     segmenter.options = preset(quality, {})
@@ -159,18 +169,43 @@ def test_it_finds_the_rabbit_of_the_sample(runtime):
     assert region_similarity(mask, expected.mask) > 0.7
 
 
+@pytest.mark.parametrize("changes", [{"quality": "plain"}, {"refine": "none"}])
+def test_its_gsanet_runs_alone(changes):
+    expected, segmenter = next(sample_results()), Segmenter.from_pretrained("free", **changes)
+    (result,) = segmenter.stream(expected.image, slots=True)
+    assert segmenter.options.refine is None and result.free_weights and len(result.slots) == 6
+    assert region_similarity(result.mask, expected.mask) > 0.7
+
+
+def test_its_gsanet_takes_the_features_of_the_detector(segmenter):
+    clip, calls = gsanet.open_clip([next(sample_results()).image]), []
+    pipeline = open_pipeline(segmenter.networks, clip, threads=False)
+    with observe_calls(calls.append):
+        (frame,) = pipeline.find(clip)
+        assert FrameFeatures.of(frame, segmenter.networks.tracker).things
+    assert [call.graph.name for call in calls] == ["tracker encoder", "GSA-Net after DINOv2", "detector"]
+    (with_own_encoder,) = segmenter.runtime([frame.get_inputs().full_frame(pipeline.plan.views[0])], [])
+    assert region_similarity(frame.saliency > 0.5, with_own_encoder.probability > 0.5) > 0.85
+
+
+def test_the_check_of_a_gpu_runs_all_its_graphs():
+    calls = sample_calls("free")
+    assert calls.keys() == {*GRAPHS["free"]}
+    sources = [own[0].graph.source("cpu") for own in calls.values()]
+    assert {Path(source).parent.name for source in sources if isinstance(source, str)} == {"free_weights"}
+
+
+def test_only_its_own_files_have_free_weights(tmp_path):
+    exported = export_weights(packaged_file("free"), tmp_path / "mine.onnx")
+    assert all(map(has_free_weights, ["free", packaged_file("free"), exported, tmp_path]))
+    assert not any(map(has_free_weights, ["lite", "base", "owner/name", tmp_path / "missing.onnx"]))
+
+
 def test_sam2_starts_from_the_free_networks(segmenter, tmp_path):
     networks = segmenter.with_options(refine=str(save_sam2(tmp_path))).networks
     assert networks.tracker._dino is segmenter.networks.tracker
     assert networks.propagation is segmenter.networks.propagation is not None
     assert networks.matting_fields["free_weights"]
-
-
-def test_the_prominence_of_detections_takes_the_place_of_gsanet():
-    main, second, bystander, _ = np.eye(4, dtype=np.float32)[:, None]
-    things = [Detection(own, Kind.PERSON, 0.8, logit) for own, logit in ((main, 3), (second, 2), (bystander, -3))]
-    assert prominence_map(things).round().tolist() == [[1, 1, 0, 0]]
-    assert np.array_equal(prominence_map(things[2:]), bystander)
 
 
 def test_key_frames_with_and_without_detections_can_be_compared(segmenter, tiny_frames, monkeypatch):

@@ -111,6 +111,17 @@ def test_cached_features_are_those_of_the_encoder_also_after_a_file_is_damaged(t
         next(tmp_path.glob("*/*")).write_bytes(b"")
 
 
+def test_each_precision_has_its_own_cached_features(tmp_path):
+    model, images = GSANet(CONFIG).eval(), torch.randn(2, 3, 64, 96)
+    expected = model.rgb.backbone(images)
+    cache_features(model, tmp_path)
+    with torch.autocast("cpu", torch.bfloat16):
+        rounded = model.rgb.backbone(images)
+    assert [own.shape for own in rounded] == [own.shape for own in expected]
+    torch.testing.assert_close(model.rgb.backbone(images), expected, rtol=2e-3, atol=1e-5)
+    assert len([*tmp_path.glob("*/*")]) == 2 * len(images)
+
+
 @pytest.mark.parametrize(
     ("layer", "message"), [("decoder", "choose from rgb.fusion.0, "), ("stream_fusion.0", "comes from trained layers")]
 )

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from gsanet import Segmenter
 from gsanet.model.network import GSANet, SaliencyNet
 from gsanet.training.config import load_config
 from gsanet.training.pretrained_model import adopt_model
@@ -39,6 +40,15 @@ def test_base_starts_from_stage_one_with_other_encoders(world, tmp_path, monkeyp
     save_model(SaliencyNet(config), start := tmp_path / "start.safetensors")
     recipe = load_config("base", [*SHORT, f"data={world}", "backbone_weights=none", "train.validate_frames=0"])
     assert read_header(train(recipe, tmp_path / "run", pretrained=start, quiet=True))[1] == config
+
+
+def test_weights_that_are_trained_from_free_keep_its_networks(world, tmp_path):
+    save_model(GSANet(replace(TINY, free_weights=True)), start := tmp_path / "start.safetensors")
+    recipe = replace(load_config("lite-finetune", [*SHORT, f"data={world}", "train.validate_frames=0"]), model=TINY)
+    segmenter = Segmenter.from_pretrained(
+        train(recipe, tmp_path / "run", pretrained=start, quiet=True), runtime="torch"
+    )
+    assert segmenter.networks.free_weights and segmenter.options.refine == "free" and segmenter.runtime.chooses_object
 
 
 def test_a_recipe_keeps_its_model_if_the_weights_fit_or_have_no_frozen_encoders():

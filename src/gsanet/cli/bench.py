@@ -13,7 +13,7 @@ from gsanet.cli.help import Group, examples
 from gsanet.cli.train import loading_progress, read_recipe
 from gsanet.segment.options import DEFAULT_QUALITY
 from gsanet.utils.files import write_text
-from gsanet.weights.packaged import FREE
+from gsanet.weights.packaged import FREE, REFINER
 
 bench = typer.Typer(rich_markup_mode=None)
 app.add_typer(bench, name="bench")
@@ -72,8 +72,8 @@ def segmenting(
     source = clip or sample_clip()
     kinds = parse_outputs(save)
     arguments = {"quality": DEFAULT_QUALITY, **arguments, "name_or_path": model}
-    if arguments.get("device", "auto") == "auto" and model != FREE:
-        _check_gpu()
+    if arguments.get("device", "auto") == "auto":
+        _check_gpu(model)
     runs = [profile_process(source, arguments, kinds) for _ in range(repeat)]
     segmenter = Segmenter.from_pretrained(**arguments)
     stages = profile_stages(segmenter, source, save=kinds)
@@ -105,13 +105,15 @@ def segmenting(
     typer.echo(f"\nThe busiest thread cannot divide {share:.0%} of the CPU time, so up to {1 / share:.0f} cores help.")
 
 
-def _check_gpu() -> None:
+def _check_gpu(model: str) -> None:
+    from gsanet.runtime.load import has_free_weights
     from gsanet.runtime.onnx.providers import find_gpu
     from gsanet.segment.gpu_check import check_gpu, unchecked_graphs
 
-    if (gpu := find_gpu()) and unchecked_graphs(gpu):
+    packaged = FREE if has_free_weights(model) else REFINER
+    if (gpu := find_gpu()) and unchecked_graphs(gpu, packaged):
         typer.echo(f"comparing {gpu} with the CPU; this happens only once", err=True)
-        check_gpu(gpu)
+        check_gpu(gpu, model=packaged)
 
 
 @command("gsanet bench loader --config lite --data DATA --seconds 5", within=bench)

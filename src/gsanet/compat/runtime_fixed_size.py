@@ -75,6 +75,7 @@ class FixedSizeNetwork(OnnxSession):
         rgb: NDArray[np.uint8],
         flow: NDArray[np.uint8],
         references: OnnxReferences | None = None,
+        features: NDArray[np.float32] | None = None,
     ) -> list[NDArray[np.float32]]:
         size = self._nearest(rgb.shape[:2])
         inputs = (resize(rgb, size)[None], resize_mask(flow, size)[None], *(references or ()))

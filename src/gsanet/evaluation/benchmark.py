@@ -24,7 +24,7 @@ from gsanet.utils.input_files import protect_inputs
 from gsanet.video.images.io import open_image, write_ids, write_mask
 from gsanet.video.readers.image_folder import ImageFolder
 from gsanet.weights.header import read_header
-from gsanet.weights.packaged import FREE, find_weights
+from gsanet.weights.packaged import find_weights
 
 if TYPE_CHECKING:
     from gsanet.segment.options import Quality
@@ -63,8 +63,6 @@ def _flow_as_trained(model: str, data: Path, default: str) -> str:
 
     Flow images of *data* are used if they are of the same method, or if one of both methods is unknown.
     """
-    if model == FREE:
-        return default
     if Path(model).suffix == ".onnx" or Path(model).is_dir():  # exported models do not name their flow
         return default
     with find_weights(model) as file:

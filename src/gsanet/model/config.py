@@ -123,6 +123,8 @@ class GSANetConfig:
     DINOv2. The paper has no vote."""
     flow_size: Annotated[int, Field(ge=0, le=MAX_FLOW_SIDE)] = 0
     """Long side of the frames for optical flow at test time. 0 is the default of the option ``flow_size``."""
+    free_weights: bool = False
+    """Whether the other networks of the engine are those of the model ``free``. Training from weights keeps this."""
 
     def __post_init__(self) -> None:
         if len(ENCODER_ARCHITECTURES.keys() & self.frozen_encoders) != len(self.frozen_encoders):

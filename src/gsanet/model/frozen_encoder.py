@@ -9,6 +9,7 @@ from torch import Tensor, nn
 
 from gsanet.model.backbone import STRIDES, feature_size
 from gsanet.model.config import ENCODER_ARCHITECTURES, IMAGENET_MEAN, IMAGENET_STD, PACKAGED_DINOV2, GSANetConfig
+from gsanet.model.input_size import TOKEN_STRIDE
 from gsanet.model.layers import conv_bn
 
 _PACKAGED_NORMALIZATION = ((0.5, 0.5, 0.5), (0.5, 0.5, 0.5))
@@ -64,7 +65,7 @@ class DINOv2(FrozenEncoder):
 
     def forward(self, x: Tensor) -> list[Tensor]:
         """(B,3,H,W) -> one feature map at stride 16. The images shrink, because a patch has 14 pixels."""
-        return [torch.cat(self.encode(x, [14 * side for side in feature_size(x, 16)]), dim=1)]
+        return [torch.cat(self.encode(x, [14 * side for side in feature_size(x, TOKEN_STRIDE)]), dim=1)]
 
 
 class Hiera(FrozenEncoder):

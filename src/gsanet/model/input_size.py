@@ -6,6 +6,9 @@ from gsanet.utils.errors import GsanetError
 MULTIPLE = 32
 """Stride of the deepest stage. Sides that are multiples of it waste no computation."""
 
+TOKEN_STRIDE = 16
+"""Side of the cell of a token of DINOv2, in pixels of GSA-Net's input."""
+
 SMALLEST = 64
 """Minimum side in pixels."""
 

@@ -8,8 +8,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-STRIDE = 16
-"""Side of a token's cell, in pixels of the network's input."""
+from gsanet.model.input_size import TOKEN_STRIDE
 
 NEIGHBORS = 4
 """Number of the most similar tokens that a cell reads in each reference."""
@@ -36,7 +35,7 @@ def voters(features: Tensor, probability: Tensor) -> tuple[Tensor, Tensor]:
     Returns:
         tokens with unit length (B,1,h*w,K), and the mean probability in the cell of each (B,1,h*w,1).
     """
-    cells = F.avg_pool2d(probability, STRIDE, ceil_mode=True)
+    cells = F.avg_pool2d(probability, TOKEN_STRIDE, ceil_mode=True)
     return _unit_tokens(features.float()), cells.flatten(2).unsqueeze(-1)
 
 

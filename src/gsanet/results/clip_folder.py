@@ -90,6 +90,7 @@ def segment_clip(
     options, started = segmenter.options, time.perf_counter()
     settings = result_settings(segmenter, job, save, background, truth)
     settings["source_facts"] = source_fingerprint(job.source)
+    settings |= {"free_weights": True} if segmenter.networks.free_weights else {}
     clip = open_clip(job.source, **job.time_range.to_dict())
     inputs = input_files([job.source], background, job.edits.behind, truth, options.flow, *mask_files(options.masks))
     with protect_inputs(inputs), nullcontext() if already_locked else lock_folders([job.folder]):

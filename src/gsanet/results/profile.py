@@ -6,7 +6,7 @@ import tempfile
 import time
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from contextlib import closing, nullcontext, suppress
+from contextlib import closing, suppress
 from multiprocessing.connection import Connection
 from pathlib import Path
 from statistics import median
@@ -80,7 +80,7 @@ def profile_stages(
     whole = open_clip(source)
     clip = _TimedClip(whole, TimeRange(end=frames / float(whole.fps)))
     clock = time.process_time if segmenter.runtime.device == "cpu" else time.perf_counter
-    timed_parts = gsanet.timed(timed) if (gsanet := segmenter.networks.gsanet) else nullcontext()
+    timed_parts = segmenter.runtime.timed(timed)
     with measure_stages(clock) as seconds, timed_parts, tempfile.TemporaryDirectory() as folder:
         pipeline = open_pipeline(segmenter.networks, clip, threads=False)
         with timed("write"), ClipWriter(Path(folder), clip, save) as writer, timed("other"):

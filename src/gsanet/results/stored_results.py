@@ -146,8 +146,9 @@ class StoredResults:
 
     @property
     def free_weights(self) -> bool:
-        """Whether the results are of the model ``free``. Their corrections and cut-outs keep it."""
-        return FREE in (self.summary.get("weights"), self.options.get("refine"))
+        """Whether the results have the networks of the model ``free``. Their corrections and cut-outs keep them."""
+        is_earlier_free = FREE in (self.summary.get("weights"), self.options.get("refine"))  # up to 0388be68
+        return bool(self.summary.get("free_weights", is_earlier_free))
 
     @property
     def cutout_fields(self) -> dict[str, Any]:

@@ -2,13 +2,12 @@
 
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import AbstractContextManager, nullcontext
-from dataclasses import dataclass
 from typing import Literal, NamedTuple, Protocol, TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.model.config import VARIANTS, GSANetConfig
+from gsanet.model.config import GSANetConfig
 
 RuntimeName = Literal["auto", "torch", "onnx"]
 Precision = Literal["auto", "float32", "bfloat16", "int8"]
@@ -36,20 +35,6 @@ class Prediction(NamedTuple):
     """(h,w)"""
     slots: dict[str, NDArray[np.float32]]
     """Slot maps by name (:meth:`gsanet.model.GSANetOutput.slot_maps`), each (h/16,w/16). Empty unless requested."""
-
-
-@dataclass(frozen=True)
-class ModelInfo:
-    """Metadata of a model without a GSA-Net, for summaries. The fields are those of :class:`Runtime`."""
-
-    name: RuntimeName
-    device: str
-    weights: str
-    precision: str = "float32"
-    config: GSANetConfig = VARIANTS["lite"]
-    """Only sets the size of flow images."""
-    batch: int = 1
-    workers: int = 1
 
 
 class Runtime(Protocol):
@@ -105,3 +90,17 @@ class Runtime(Protocol):
             references: features of the same view. If empty, each image is its own reference.
             slots: whether predictions have slot maps.
         """
+
+    def predict_with_features(
+        self,
+        inputs: Sequence[NetworkInput],
+        features: Sequence[NDArray[np.float32]],
+        references: Sequence[Reference],
+        slots: bool = False,
+    ) -> list[Prediction]:
+        """Like :meth:`__call__`. A runtime may take the *features* instead of running its own DINOv2.
+
+        Args:
+            features: of the packaged DINOv2 for each image, (h,w,K) with any number of patches.
+        """
+        return self(inputs, references, slots)

@@ -17,6 +17,7 @@ import re
 import shutil
 import sysconfig
 import warnings
+from contextlib import suppress
 from functools import cache
 from importlib import import_module, metadata, util
 from importlib.machinery import ModuleSpec
@@ -25,8 +26,8 @@ from typing import TYPE_CHECKING, get_args
 
 from gsanet.compat.runtime_fixed_size import FixedSizeNetwork, has_fixed_size
 from gsanet.runtime.allocator import give_back_freed_memory, share_freed_memory
-from gsanet.runtime.interface import ModelInfo, Runtime, RuntimeName
-from gsanet.runtime.onnx.metadata import packaged_graph
+from gsanet.runtime.interface import Runtime, RuntimeName
+from gsanet.runtime.onnx.metadata import KEY, OnnxMetadata, packaged_graph
 from gsanet.runtime.onnx.providers import ONLY_ONNX, find_gpu, has_provider, import_onnxruntime, session_providers
 from gsanet.runtime.onnx.session import OnnxSession
 from gsanet.utils.errors import GsanetError
@@ -36,7 +37,8 @@ from gsanet.utils.version import __version__
 from gsanet.weights.file_hash import hash_weights
 from gsanet.weights.fine_tuning import file_chooses_object
 from gsanet.weights.header import read_config
-from gsanet.weights.packaged import FREE, find_weights, packaged_weights
+from gsanet.weights.packaged import find_weights, packaged_file, packaged_weights
+from gsanet.weights.protobuf import read_metadata
 
 if TYPE_CHECKING:
     from gsanet.model import GSANet
@@ -106,12 +108,12 @@ def load_runtime(
     runtime: RuntimeName = "auto",
     device: str = "auto",
     precision: str = "auto",
-) -> Runtime | ModelInfo:
+) -> Runtime:
     """Loads trained weights into a runtime.
 
     Args:
-        name_or_path: name of packaged weights (``lite``), a file, a repository on the hub (``owner/name``), or an
-            exported ``.onnx`` file or its folder. Also ``free``, the model for commercial use, which has no GSA-Net.
+        name_or_path: name of packaged weights (``lite``, ``base`` or ``free``), a file, a repository on the hub
+            (``owner/name``), or an exported ``.onnx`` file or its folder.
         runtime: ``torch``, ``onnx`` or ``auto``. ``auto`` is PyTorch with ``gsanet[torch]`` and a GPU. It is
             also PyTorch if ONNX Runtime does not support the device, the precision or the structure of the model.
             Otherwise it is ONNX Runtime, which starts in a tenth of the time and is about as fast on a CPU
@@ -121,8 +123,6 @@ def load_runtime(
         GsanetError: the weights do not exist, or this runtime cannot run them here.
     """
     _checked(runtime)
-    if name_or_path == FREE:
-        return _open_free(device, precision)
     on_gpu = device not in _INT8_DEVICES or (device == "auto" and runtime != "onnx" and has_gpu())
     if precision == "int8" and on_gpu:
         raise GsanetError("int8 only speeds up CPUs: use precision auto on a GPU, or the device cpu")
@@ -147,13 +147,13 @@ def load_runtime(
     return loaded
 
 
-def _open_free(device: str, precision: str) -> ModelInfo:
-    """Runtime and precision concern GSA-Net. The check of a GPU for ``auto`` would open it, too."""
-    if precision not in ("auto", "float32"):
-        raise GsanetError(f"the model {FREE} has no GSA-Net to run in {precision}: leave out precision")
-    share_freed_memory()
-    device = resolve_device(device)
-    return ModelInfo("onnx", "cpu" if device == "auto" else device, FREE)
+def has_free_weights(name_or_path: str | os.PathLike[str]) -> bool:
+    """Whether this is the model ``free``, or a file that was trained or exported from it. No network is opened."""
+    with suppress(GsanetError, OSError, KeyError, ValueError):  # :func:`load_runtime` reports the cause
+        if exported := _exported_file(name_or_path):
+            return OnnxMetadata.from_json(read_metadata(exported.read_bytes())[KEY]).config.free_weights
+        return read_config(packaged_file(os.fspath(name_or_path)) or Path(name_or_path)).free_weights
+    return False
 
 
 def _require_onnx_can(device: str, precision: str) -> None:

@@ -12,6 +12,7 @@ from collections import defaultdict
 from collections.abc import Callable, Sequence
 from contextlib import closing, suppress
 from functools import cache
+from itertools import chain
 from multiprocessing.connection import Connection
 from pathlib import Path
 
@@ -31,6 +32,7 @@ from gsanet.utils.processes import cpu_count, thread_count
 from gsanet.utils.worker_process import WorkerProcess
 from gsanet.video.open_clip import open_clip
 from gsanet.video.sample_clip import sample_clip
+from gsanet.weights.packaged import REFINER
 
 TIME_LIMIT = 120.0
 """Seconds for one graph. The first one also waits for the inputs."""
@@ -42,21 +44,21 @@ _TIMED_PASSES = 2
 
 
 def uses_verdicts(networks: Networks) -> bool:
-    """Whether the verdicts choose the device of packaged graphs. The check opens all packaged weights."""
-    options = networks.options
-    is_packaged = options.refine in (None, PACKAGED) and matting_name(options.matting) == PACKAGED
+    """Whether the verdicts choose the device of packaged graphs. The check opens all weights of their model."""
+    options, model = networks.options, networks.packaged_model
+    is_packaged = options.refine in (None, model) and matting_name(options.matting) in (PACKAGED, model)
     return is_packaged and graph_device(networks.device) == "auto"
 
 
 @cache
-def start_check() -> None:
+def start_check(model: str = REFINER) -> None:
     """Starts :func:`check_gpu` if a verdict is missing. Its process may outlive this one, so nothing waits for it."""
     gpu = find_gpu()
-    if gpu is None or not unchecked_graphs(gpu) or getattr(sys, "frozen", False):
+    if gpu is None or not unchecked_graphs(gpu, model) or getattr(sys, "frozen", False):
         return
     with suppress(OSError, RuntimeError):  # a later run tries again
         process = subprocess.Popen(
-            [sys.executable, "-c", f"from {__name__} import check_gpu; check_gpu({gpu!r})"],
+            [sys.executable, "-c", f"from {__name__} import check_gpu; check_gpu({gpu!r}, model={model!r})"],
             stdin=subprocess.DEVNULL,
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,
@@ -68,49 +70,51 @@ def start_check() -> None:
         threading.Thread(target=process.wait, daemon=True).start()
 
 
-def unchecked_graphs(gpu: str) -> list[str]:
-    """Names of the graphs without a verdict."""
+def unchecked_graphs(gpu: str, model: str = REFINER) -> list[str]:
+    """Names of the graphs of a packaged *model* without a verdict."""
     verdicts = read_verdicts(gpu)
-    return [name for name in GRAPHS if name not in verdicts]
+    return [name for name in GRAPHS[model] if name not in verdicts]
 
 
-def judge_graphs(pipe: Connection, gpu: str, names: Sequence[str]) -> None:
+def judge_graphs(pipe: Connection, gpu: str, names: Sequence[str], model: str) -> None:
     """Main function of the child process. It sends the verdict of each graph."""
-    calls = sample_calls()
+    calls = sample_calls(model)
     for name in names:
         pipe.send(judge(calls[name][0].graph, gpu, [call.inputs for call in calls[name]]))
 
 
-def check_gpu(gpu: str, child: Callable[..., None] = judge_graphs, time_limit: float = TIME_LIMIT) -> None:
-    """Adds the missing verdicts of a device, unless another process is doing so.
+def check_gpu(
+    gpu: str, child: Callable[..., None] = judge_graphs, time_limit: float = TIME_LIMIT, model: str = REFINER
+) -> None:
+    """Adds the missing verdicts of a device for a packaged *model*, unless another process is doing so.
 
     After a crash or a timeout, no graph uses the device: the same driver would run the others.
     """
     lock_file = verdicts_file(gpu).with_suffix(".lock")
     make_folder(lock_file.parent)
     with lock_file.open("w") as lock:
-        if try_lock(lock, inherited=True) is False or not (names := unchecked_graphs(gpu)):
+        if try_lock(lock, inherited=True) is False or not (names := unchecked_graphs(gpu, model)):
             return
         verdicts = read_verdicts(gpu)
-        with closing(WorkerProcess(child, gpu, names)) as process:
+        with closing(WorkerProcess(child, gpu, names, model)) as process:
             process.begin()
             try:
                 for name in names:
                     verdicts[name] = process.receive(time_limit)
             except GsanetError as error:
-                verdicts = dict.fromkeys(GRAPHS, Verdict(False, f"in the check of {name}, {error}"))
+                verdicts = dict.fromkeys(chain(*GRAPHS.values()), Verdict(False, f"in the check of {name}, {error}"))
         write_verdicts(gpu, verdicts)
 
 
-def sample_calls() -> dict[str, list[GraphRun]]:
+def sample_calls(model: str = REFINER) -> dict[str, list[GraphRun]]:
     """The first and the last call of each graph, in a cut-out of the sample clip on the CPU. Their sizes differ."""
     calls: dict[str, list[GraphRun]] = defaultdict(list)
-    runtime = load_runtime("lite", "onnx", "cpu")
+    runtime = load_runtime(model, "onnx", "cpu")
     wide = np.stack([frame.image for frame in open_clip(sample_clip(), start=1.6, end=1.7)])
     margin = (wide.shape[2] - wide.shape[1]) // 2
     with observe_calls(lambda call: calls[call.graph.name].append(call)):
         for frames, side in ((wide, None), (wide[:, :, margin:-margin], 336)):
-            options = preset(None, {"refine_size": side, "matting": PACKAGED})
+            options = preset(None, {"refine_size": side, "matting": model})
             for result in open_pipeline(Networks.of(runtime, options), open_clip(frames), threads=False).run():
                 result.estimate_alpha()
     return {name: [own[0], own[-1]] for name, own in calls.items()}

@@ -289,8 +289,6 @@ class Options:
             "flow_directions": self.flow == "none" and self.flow_directions == "both" and "without flow",
             "mask_start": (isinstance(self.masks, Mapping) or not self.masks) and "without mask files",
         }
-        if self.free_weights:
-            reasons |= dict.fromkeys(("flip", "flow_directions"), f"with the model {FREE}")
         for name in self._given[1]:
             if (reason := reasons.get(name)) and (value := getattr(self, name)) is not None:
                 warn_no_effect(f"--{'no-' * (value is False)}{name.replace('_', '-')}", str(reason))
@@ -314,13 +312,13 @@ class Options:
         """A copy in which the tracker of the model ``free`` replaces that of the preset. One of the user stays.
 
         Raises:
-            GsanetError: the user has chosen the tracker ``lite`` or none, or flow with weights.
+            GsanetError: the user has chosen the tracker ``lite``, or flow with weights.
         """
         from gsanet.flow.methods import METHODS
 
         if any("weights" in METHODS[name].settings for name in self.methods):
             raise GsanetError(f"flow {self.flow} has weights of its own, which the model {FREE} avoids: leave out flow")
-        if self.refine not in (None, REFINER):
+        if self.refine != REFINER:
             return self
         if "refine" in self.given:
             raise GsanetError(f"the model {FREE} has its own tracker: leave out refine")

@@ -14,7 +14,7 @@ from weakref import WeakSet
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.runtime.interface import ModelInfo, Precision, Runtime, RuntimeName
+from gsanet.runtime.interface import Precision, Runtime, RuntimeName
 from gsanet.runtime.load import load_runtime, make_runtime, renamed_runtime
 from gsanet.segment.engine.live import keyframe_threads
 from gsanet.segment.engine.open_pipeline import open_pipeline
@@ -75,7 +75,7 @@ class Segmenter:
 
     def __init__(
         self,
-        model: GSANet | Runtime | ModelInfo,
+        model: GSANet | Runtime,
         options: Options | None = None,
         *,
         quality: Quality | None = None,
@@ -89,7 +89,7 @@ class Segmenter:
     ) -> None:
         options = _resolve_options(options, quality, changes)
         runtime = renamed_runtime(runtime, backend)
-        self.runtime = model if isinstance(model, ModelInfo) else make_runtime(model, device, precision, runtime)
+        self.runtime = make_runtime(model, device, precision, runtime)
         self.options = options
         self.name = name or self.runtime.config.backbone
         self.batch = _check_batch(self.runtime.batch if batch is None else batch)
@@ -269,7 +269,7 @@ class LiveSegmenter:
 
     def __init__(
         self,
-        runtime: Runtime | ModelInfo,
+        runtime: Runtime,
         options: Options,
         fps: Fraction,
         slots: bool,
@@ -344,7 +344,7 @@ def _then_check_gpu(
         yield from results
     finally:
         if uses_verdicts(networks):
-            start_check()
+            start_check(networks.packaged_model)
 
 
 def _resolve_options(options: Options | None, quality: Quality | None, changes: Mapping[str, Any]) -> Options:

@@ -24,7 +24,7 @@ from gsanet.results.panel import colormap
 from gsanet.results.renderer import Renderer
 from gsanet.results.two_passes import MAX_OBJECTS, Progress
 from gsanet.results.writer import ClipWriter
-from gsanet.runtime.interface import ModelInfo, Runtime
+from gsanet.runtime.interface import Runtime
 from gsanet.runtime.load import resolve_device
 from gsanet.segment import FrameResult, Segmenter
 from gsanet.segment.result import result_from_masks
@@ -34,7 +34,7 @@ from gsanet.serve.job import RESULTS, STORED, ServedJob
 from gsanet.serve.preview_options import NO_CUTOUT, ExportOptions
 from gsanet.serve.previews import SOUND, decode_mask, read_mask, write_sound
 from gsanet.serve.strokes import painted_in_frame
-from gsanet.serve.worker import Messages, pack, publish, run_jobs
+from gsanet.serve.worker import Messages, open_segmenter, pack, publish, run_jobs
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip
 from gsanet.video.open_clip import open_clip
@@ -42,7 +42,6 @@ from gsanet.video.readers.source_colors import SourceColors
 from gsanet.video.resize import limited_size, resize
 from gsanet.video.trim import TimeRange, TrimmedClip
 from gsanet.video.writers.output_file import OutputFile
-from gsanet.weights.packaged import FREE
 
 _MIN_SIDE = 64
 """Long side in pixels below which an image gets no smaller to save bytes."""
@@ -56,7 +55,7 @@ _MAP_SIZE = 480
 
 def run_exports(pipe: Connection, arguments: Mapping[str, Any]) -> None:
     """Main function of the export process. It loads the network only for slot maps. *arguments* as for the worker."""
-    load_segmenter = cache(partial(Segmenter.from_pretrained, **arguments))
+    load_segmenter = cache(partial(open_segmenter, arguments))
 
     def run(job: ServedJob) -> Messages:
         job.device = resolve_device(arguments.get("device", "auto"))
@@ -65,9 +64,7 @@ def run_exports(pipe: Connection, arguments: Mapping[str, Any]) -> None:
         folder = Path(RESULTS)
         folder.mkdir()
         if job.export.format == "maps":
-            if job.free_weights:
-                raise GsanetError(f"the model {FREE} has no GSA-Net, and so no slot maps")
-            _write_maps(job, load_segmenter().runtime, folder)
+            _write_maps(job, load_segmenter(job.free_weights).runtime, folder)
             return [], []
         span = job.request.span
         end = min((end for end in (job.export.end, span.end) if end is not None), default=None)
@@ -203,7 +200,7 @@ def _results(
         on_frame(done)
 
 
-def _write_maps(job: ServedJob, network: Runtime | ModelInfo, folder: Path) -> None:
+def _write_maps(job: ServedJob, network: Runtime, folder: Path) -> None:
     """Optical flow and slot maps of the first frame of the job, as JPEG images."""
     start = job.views[0].time
     clip = open_clip(job.clip, start=start, end=start + 0.5)

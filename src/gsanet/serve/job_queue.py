@@ -13,6 +13,7 @@ from itertools import chain
 from pathlib import Path
 from typing import Any
 
+from gsanet.runtime.load import has_free_weights
 from gsanet.serve.clicks import ClickedMasks
 from gsanet.serve.exports import run_exports
 from gsanet.serve.finished_frames import read_finished
@@ -48,7 +49,8 @@ class JobQueue:
     Attributes:
         probe: reads the metadata of uploads.
         source: reads the frames of uploads.
-        free_weights: whether all jobs get the model ``free``. Otherwise, only those with the option ``commercial`` do.
+        free_weights: whether all jobs get the model ``free``, or one that was trained from it.
+            Otherwise, only those with the option ``commercial`` do.
         clicked_masks: corrects masks of single frames. Its process starts with the first click.
     """
 
@@ -64,7 +66,7 @@ class JobQueue:
         self.root, self.limits, arguments = root, limits or Limits(), arguments or {}
         self.probe = MediaProbe(self.limits)
         self.source = SourceReader()
-        self.free_weights = arguments.get("name_or_path") == FREE
+        self.free_weights = has_free_weights(arguments.get("name_or_path", REFINER))
         self._model = Path(arguments.get("name_or_path", REFINER)).name  # clients see no folders of the server
         self.clicked_masks = ClickedMasks(arguments.get("device", "auto"), self.free_weights)
         self._jobs = {job.id: job for job in _stored_jobs(root, keeps_work)}
@@ -128,7 +130,7 @@ class JobQueue:
             if not job.over:
                 job.free_weights |= self.free_weights or job.options.get("commercial", False)
                 if job.kind == "segmentation" and not job.frames:  # finished frames keep the license of their model
-                    job.model = FREE if job.free_weights else self._model
+                    job.model = FREE if job.free_weights and not self.free_weights else self._model
                 job.save()
                 self._groups[job.kind].submit(job)
             self._jobs[job.id] = job
@@ -219,7 +221,7 @@ class JobQueue:
     def _license_warnings(self, job: ServedJob) -> list[str]:
         """An earlier server may have made the masks of a clip with other weights than the free ones of this server."""
         first = self.find(job.origin) or job
-        if self.free_weights and self._model_of(job) != FREE and first.ended is not None:
+        if self.free_weights and self._model_of(job) not in (FREE, self._model) and first.ended is not None:
             return [f"{job.name} was not cut out with the model {FREE}: for commercial use, upload it again"]
         return []
 

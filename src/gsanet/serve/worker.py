@@ -6,6 +6,7 @@ import os
 import shutil
 import zipfile
 from collections.abc import Callable, Iterator, Mapping
+from functools import cache, partial
 from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Any
@@ -16,6 +17,7 @@ from gsanet.results.clip_folder import segment_clip
 from gsanet.results.jobs import ClipJob
 from gsanet.results.two_passes import Progress
 from gsanet.results.writer import parse_outputs
+from gsanet.runtime.load import has_free_weights
 from gsanet.segment import Segmenter
 from gsanet.serve.corrections import JobCorrections
 from gsanet.serve.drafts import Drafts
@@ -28,7 +30,7 @@ from gsanet.video.clip import Clip
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.inputs.file_kinds import SUMMARY
 from gsanet.video.open_clip import open_clip
-from gsanet.weights.packaged import FREE
+from gsanet.weights.packaged import FREE, REFINER
 
 _NICENESS = 5
 """Niceness of worker processes. The server still responds while they use all CPU cores."""
@@ -47,12 +49,19 @@ def run_worker(pipe: Connection, arguments: Mapping[str, Any], max_frames: int) 
         arguments: of :meth:`gsanet.Segmenter.from_pretrained`.
         max_frames: maximum number of frames of a clip. It does not depend on the length in the file header.
     """
-    segmenter = Segmenter.from_pretrained(**arguments)
+    load_segmenter = cache(partial(open_segmenter, arguments))
+    is_free = has_free_weights(arguments.get("name_or_path", REFINER))
+    segmenter = load_segmenter(is_free)
     pipe.send("ready")
     _ = segmenter.networks.tracker  # before the first job needs it
-    is_free = segmenter.networks.free_weights
-    free = segmenter if is_free else Segmenter.from_pretrained(FREE, device=arguments.get("device", "auto"))
-    run_jobs(pipe, lambda job: _segment(pipe, free if job.free_weights else segmenter, max_frames, job))
+    run_jobs(pipe, lambda job: _segment(pipe, load_segmenter(is_free or job.free_weights), max_frames, job))
+
+
+def open_segmenter(arguments: Mapping[str, Any], free_weights: bool) -> Segmenter:
+    """The model of the server. A job that needs *free_weights* gets the model ``free``, unless that one has them."""
+    if free_weights and not has_free_weights(arguments.get("name_or_path", REFINER)):
+        return Segmenter.from_pretrained(FREE, device=arguments.get("device", "auto"))
+    return Segmenter.from_pretrained(**arguments)
 
 
 def run_jobs(pipe: Connection, run: Callable[[ServedJob], Messages]) -> None:

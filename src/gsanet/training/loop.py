@@ -32,7 +32,7 @@ from gsanet.training.errors import readable_errors
 from gsanet.training.feature_cache import CachedSamples, cache_features
 from gsanet.training.log import RunLog
 from gsanet.training.parallel import all_gather, launch_fabric, lock_folder, prepare_norms, train_mode
-from gsanet.training.pretrained_model import adopt_model
+from gsanet.training.pretrained_model import adopt_model, keep_free_weights
 from gsanet.training.run_folder import RunFolder
 from gsanet.training.stage import Stage
 from gsanet.training.validation import training_score, validate
@@ -84,7 +84,7 @@ def run_stage(
     weights = None if pretrained is None else load(pretrained)
     recipe = keep_normalization(recipe, out, None if weights is None else weights.config)
     if weights is not None:
-        recipe = adopt_model(recipe, network, weights, fixed)
+        recipe = keep_free_weights(adopt_model(recipe, network, weights, fixed), weights)
     fabric, cache = launch_fabric(recipe), out.parent / "cache"
     with fabric.rank_zero_first(local=True):  # the other processes then read its cache
         stage = open_stage(recipe, cache, progress)

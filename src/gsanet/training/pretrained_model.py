@@ -36,6 +36,13 @@ def adopt_model(
     return _without_cached_layers(replace(recipe, model=model))
 
 
+def keep_free_weights(recipe: TrainingConfig, pretrained: AnyModel) -> TrainingConfig:
+    """Recipe whose model runs with the networks of ``free`` if *pretrained* does. The others are non-commercial."""
+    if not pretrained.config.free_weights:
+        return recipe
+    return replace(recipe, model=replace(recipe.model, free_weights=True))
+
+
 def _fits(recipe: TrainingConfig, network: type[AnyModel], pretrained: AnyModel) -> bool:
     if recipe.model == pretrained.config:
         return True

@@ -12,14 +12,14 @@ from gsanet.weights.header import read_header
 MASK_HEAD = "decoder.heads.0.weight"
 """A small tensor that each training changes."""
 
-_FITTED = {"6c9832fbcd97c930": "lite", "c083c2313d4752e4": "lite-fold1"}
-"""Hashes of that tensor. The benchmarks use the second model in place of the first."""
+_FITTED = {"6c9832fbcd97c930": "lite", "c083c2313d4752e4": "lite-fold1", "72dc2dae459950f6": "free"}
+"""Hashes of that tensor. The benchmarks use ``lite-fold1`` in place of ``lite``."""
 
 
 def chooses_object(mask_head: ArrayLike) -> bool:
     """Whether the map of a GSA-Net with this :data:`MASK_HEAD` says what the object is.
 
-    It does for all weights but ``lite``. Its map is only one input of the choice of subjects (docs/engine.md).
+    It does for all weights but ``lite`` and ``free``. Their maps are only one input of the choice of subjects.
     """
     return hashlib.sha256(np.asarray(mask_head, "<f2").tobytes()).hexdigest()[:16] not in _FITTED
 

@@ -22,6 +22,9 @@ REFINER = "lite"
 FREE = "free"
 """Name of the model whose weights all allow commercial use, of its tracker, and of its matting network."""
 
+FREE_BACKBONES = "free.backbones"
+"""Name of the file with the frozen ImageNet weights in the GSA-Net of that model."""
+
 _FOLDERS = {
     REFINER: Path(str(resources.files("gsanet") / "weights")),
     FREE: Path(str(resources.files("gsanet") / "free_weights")),  # commercial products delete the files of the other
@@ -62,8 +65,6 @@ def find_weights(name_or_path: str | os.PathLike[str]) -> Iterator[Path]:
         yield file
     elif name == REFINER:
         raise GsanetError(f"this installation lacks the non-commercial weights {REFINER}: choose the model {FREE}")
-    elif name == FREE:
-        raise GsanetError(f"the model {FREE} only segments: it has no GSA-Net to train or to export")
     elif Path(name).is_dir():  # a run's folder such as runs/mine, not a repository
         raise GsanetError(f"{name} is a folder: give a weights file. For a training run, this is {Path(name, BEST)}")
     elif _REPOSITORY.fullmatch(name) and not name.endswith((".safetensors", ".pth", ".pt")):
@@ -110,20 +111,23 @@ def find_refiner(name_or_path: str | os.PathLike[str]) -> Path:
 
 def packaged_file(name: str) -> Path | None:
     """File of the weights with this name inside the package. None if there is none."""
-    file = Path(str(resources.files("gsanet") / "weights" / f"{name}.safetensors"))
-    return file if "/" not in name and "\\" not in name and file.is_file() else None
+    return next((file for file in packaged_files("*.safetensors") if file.stem == name), None)
 
 
 def packaged_weights() -> list[str]:
-    """Names of the weights inside the package."""
-    files = (resources.files("gsanet") / "weights").iterdir()
-    return sorted(Path(file.name).stem for file in files if file.name.endswith(".safetensors"))
+    """Names of the models inside the package."""
+    return sorted(file.stem for file in packaged_files("*.safetensors") if file.stem != FREE_BACKBONES)
+
+
+def packaged_files(pattern: str) -> list[Path]:
+    """The files with weights or graphs inside the package whose names match a *pattern*."""
+    return sorted(file for folder in _FOLDERS.values() for file in folder.glob(pattern))
 
 
 def license_of(name_or_path: str) -> str:
     """License of the weights, as far as it is known."""
     if name_or_path in packaged_weights():
-        return "CC BY-NC 4.0"
+        return "MIT" if name_or_path == FREE else "CC BY-NC 4.0"
     return "that of the weights it was made from"
 
 

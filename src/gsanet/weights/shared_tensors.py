@@ -1,7 +1,7 @@
 """Frozen tensors that a model shares with other files of the package. This module does not import torch.
 
-The file of ``base`` has only its trained tensors. Its header names those that it takes from ``lite``. Files of users
-are complete, so they stay valid if a later release has other packaged weights.
+The files of ``base`` and ``free`` have only their trained tensors. Their headers name the others, and the files with
+them. Files of users are complete, so they stay valid if a later release has other packaged weights.
 """
 
 from pathlib import Path

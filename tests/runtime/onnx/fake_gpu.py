@@ -46,7 +46,7 @@ class FakeSession:
         return [output * factor for output in self._session.run(names, inputs)]
 
 
-def judge_graphs(fault, pipe, gpu, names):
+def judge_graphs(fault, pipe, gpu, names, model):
     """Main function of the child process. The matting network stands for all graphs."""
     graph.new_session, FakeSession.fault, time.perf_counter = FakeSession, fault, lambda: FakeSession.clock
     verdict = gpu_check.judge(graph.Graph.open(PACKAGED_MATTING), gpu, [matting_inputs(64, 64), matting_inputs(64, 96)])

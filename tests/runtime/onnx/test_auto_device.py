@@ -32,7 +32,7 @@ def gpu(monkeypatch, tmp_path):
 @pytest.fixture
 def trusted(monkeypatch):
     monkeypatch.setattr(graph, "new_session", FakeSession)
-    write_verdicts(GPU, dict.fromkeys(GRAPHS, Verdict(True, "fast")))
+    write_verdicts(GPU, dict.fromkeys(GRAPHS["lite"], Verdict(True, "fast")))
 
 
 @pytest.mark.parametrize(

@@ -53,7 +53,7 @@ def on_swiftshader(program, *arguments):
 
 def test_rewritten_graphs_have_the_same_results():
     calls = sample_calls()
-    assert calls.keys() == {*GRAPHS}
+    assert calls.keys() == {*GRAPHS["lite"]}
     for name, (first, last) in calls.items():
         assert [own.shape for own in first.inputs.values()] != [own.shape for own in last.inputs.values()], name
         source = first.graph.source("webgpu")
@@ -94,7 +94,7 @@ def test_a_clip_runs_all_graphs_on_webgpu(tmp_path):
     """The software GPU needs about half an hour of CPU time for these three frames."""
     options = ["-o", tmp_path / "gpu.webm", "--start", 1.6, "--end", 1.72, "--device", "webgpu"]
     lines = on_swiftshader(COMMAND, "segment", sample_clip(), *options).splitlines()
-    assert {f"{name} on webgpu" for name in GRAPHS} <= {*lines} and not any(" on cpu" in line for line in lines)
+    assert {f"{name} on webgpu" for name in GRAPHS["lite"]} <= {*lines} and not any(" on cpu" in line for line in lines)
     expected = masks_of(segment_to_file(sample_clip(), tmp_path / "cpu.webm", start=1.6, end=1.72))
     actual = masks_of(tmp_path / "gpu.webm")
     assert len(actual) == 3 and (actual & expected).sum() / (actual | expected).sum() >= 0.98

@@ -286,15 +286,3 @@ def test_a_rejected_thing_needs_clear_votes_to_appear(later, is_chosen):
     things = [[MAN, Detection(WOMAN.probability, Kind.OTHER, 0.9, vote)] for vote in [-0.1] * 6 + [later] * 6]
     found = choose(things, [MAN.probability] * 12, weights={"prominence": 1})
     assert shows(found[-1], WOMAN.probability) == is_chosen
-
-
-@pytest.mark.parametrize(("only_things", "rows", "stays"), [(False, 99, True), (True, 99, False), (True, 1, True)])
-def test_a_large_rejected_thing_leaves_a_saliency_that_consists_of_detections(only_things, rows, stays):
-    car = np.zeros(SHAPE, np.float32)
-    car[:rows, 20:] = 1
-    things = [MAN._replace(prominence=1), Detection(car, Kind.OTHER, 0.9, -1)]
-    network = SimpleNamespace(detect=lambda _: things, subject_weights={"prominence": 1})
-    frame = FrameState(FrameInfo(0, 0, "", SHAPE, draw(things)), None, saliency=MAN.probability + car)
-    choice = SubjectChoice(network, plan_for(lookahead=0, saliency_from_detector=only_things))
-    ((chosen,),) = empty_shot(choice=choice).step(frame, is_last=True)
-    assert shows(chosen.foreground, MAN.probability) and shows(chosen.foreground, car) == stays

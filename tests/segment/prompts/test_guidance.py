@@ -9,7 +9,9 @@ from PIL import Image
 
 from gsanet import open_clip
 from gsanet.segment import Options
+from gsanet.segment.engine.pipeline import Pipeline
 from gsanet.segment.networks.load import Networks
+from gsanet.segment.networks.saliency import SaliencyFunction
 from gsanet.segment.networks.tracker import INPUT_SIDE
 from gsanet.segment.prompts import guidance
 from gsanet.segment.result import FrameResult
@@ -65,7 +67,7 @@ def find_too_much(clip):
 def results_of(frames, found=lambda frame: np.zeros(SIZE, np.float32), **options):
     """The function *found* takes the place of GSA-Net."""
     networks = Networks(Options(keyframe_interval=2, refine_size=INPUT_SIDE, **options))
-    with patch.object(Networks, "find_prominent", staticmethod(found)):
+    with patch.object(Pipeline, "_open_saliency", return_value=SaliencyFunction(found)):
         return [*guidance.follow_prompts(networks, open_clip(frames))]
 
 

@@ -3,12 +3,18 @@
 import json
 from pathlib import Path
 
+import torch
+from safetensors.torch import load_file
+
 import bundled_weights
 from bundled_weights.labels.credits import CREDITS_PAGE, format_credits
 from bundled_weights.labels.free_images import CREDITS
 from bundled_weights.samples import sha256
 from bundled_weights.training_data import FreeData
-from gsanet.weights.packaged import PACKAGED_ENCODER, PACKAGED_REFINER, TRACKER_FILES
+from gsanet.model.backbone import build_backbone
+from gsanet.weights.header import read_header
+from gsanet.weights.imagenet import load_imagenet
+from gsanet.weights.packaged import FREE_BACKBONES, PACKAGED_ENCODER, PACKAGED_REFINER, TRACKER_FILES, packaged_file
 
 
 def test_all_bundled_networks_after_the_first_are_of_the_logged_run():
@@ -23,12 +29,23 @@ def test_all_bundled_networks_after_the_first_are_of_the_logged_run():
 def test_every_input_of_the_model_free_allows_commercial_use():
     manifest = json.loads((Path(bundled_weights.__file__).parent / "log" / "free" / "manifest.json").read_text())
     data, folder = FreeData(Path()), TRACKER_FILES["free"].parent
-    assert manifest["inputs"] == {file.name: sha256(file) for file in (data.labels, CREDITS, PACKAGED_ENCODER)}
+    assert manifest["inputs"] == {file.name: sha256(file) for file in (data.labels, *data.files, PACKAGED_ENCODER)}
+    assert {CREDITS.name, "free.safetensors", "free.backbones.safetensors"} <= manifest["inputs"].keys()
     assert manifest["licenses"] == data.licenses()
     assert {*manifest["licenses"].values()} <= {"Apache-2.0", "MIT", "CC BY 2.0", "CC BY 4.0", "no known restrictions"}
-    trained = {*folder.glob("*.onnx"), *folder.glob("*.json")} - {PACKAGED_ENCODER}
+    trained = {*folder.glob("*.onnx"), *folder.glob("*.json")} - {PACKAGED_ENCODER, folder / "base.graph.onnx"}
     logged = {name: digest for name, digest in manifest["files"].items() if name.startswith("weights/")}
     assert {f"weights/{file.name}": sha256(file) for file in trained} == logged
+
+
+def test_the_gsanet_of_free_has_imagenet_backbones_and_only_rendered_data():
+    _, config, info = read_header(packaged_file("free"))
+    assert [line.partition(":")[0] for line in info["data"]] == ["FREE_pairs"]
+    assert info["recipe"]["train"]["synthetic"] == info["recipe"]["train"]["distractor"] == 0
+    load_imagenet(backbone := build_backbone(config.backbone), config.backbone)
+    expected = backbone.state_dict()
+    for name, tensor in load_file(packaged_file(FREE_BACKBONES)).items():
+        assert torch.equal(tensor, expected[name.partition(".backbone.")[2]].to(tensor.dtype)), name
 
 
 def test_the_package_credits_each_photograph_of_the_model_free():

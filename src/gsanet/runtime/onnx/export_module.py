@@ -11,11 +11,11 @@ import torch.nn.functional as F
 from timm.layers import Conv2dSame
 from torch import Tensor, nn
 
-from gsanet.model.input_size import MULTIPLE
+from gsanet.model.input_size import MULTIPLE, TOKEN_STRIDE
 from gsanet.model.network import GSANet, ReferenceFeatures
-from gsanet.model.vote import STRIDE, vote, voters
+from gsanet.model.vote import vote, voters
 from gsanet.runtime.fuse import fold_batch_norms, replace_modules
-from gsanet.runtime.onnx.metadata import PROBABILITY, reference_names
+from gsanet.runtime.onnx.metadata import FEATURES, PROBABILITY, reference_names
 
 
 class ExportModule(nn.Module):
@@ -55,7 +55,7 @@ class ExportModule(nn.Module):
     ) -> dict[str, Tensor]:
         """Images (1,H,W,3) uint8 and the fields of :class:`ReferenceFeatures` -> probability, slot maps, own features.
 
-        With R = 0 the frame is its own reference.
+        With R = 0 the frame is its own reference. The features of DINOv2 are an output only so that they get a name.
         """
         model = self.model
         images = [model.normalize(image.permute(0, 3, 1, 2)) for image in (rgb, flow)]
@@ -73,7 +73,8 @@ class ExportModule(nn.Module):
             own_features.tokens, own_features.maps = voters(stages[0][4], probability)
             probability = vote(probability, stages[0][4], references_tokens, references_maps)
         own_outputs = dict(zip(reference_names(model.config).values(), own_features.tensors, strict=True))
-        return {PROBABILITY: probability[:, 0], **maps, **own_outputs}
+        features = {FEATURES: stages[0][4]} if model.config.frozen_encoders else {}
+        return {PROBABILITY: probability[:, 0], **maps, **own_outputs, **features}
 
     def example(self, size: tuple[int, int], references: int) -> tuple[Tensor, ...]:
         """Example inputs with smooth color patches. With noise, rounding would decide clusters and neighbors."""
@@ -85,7 +86,7 @@ class ExportModule(nn.Module):
         # Cloned, because the exporter would merge two views of one tensor into one input.
         features = [torch.rand(1, references, channels, channels, generator=generator) for _ in range(2)]
         if self.model.config.vote:
-            cells, width = size[0] * size[1] // STRIDE**2, self.model.config.token_channels
+            cells, width = size[0] * size[1] // TOKEN_STRIDE**2, self.model.config.token_channels
             tokens, maps = (torch.rand(1, 2 * references + 1, cells, last, generator=generator) for last in (width, 1))
             features += [F.normalize(tokens - 0.5, dim=-1), maps]
         return (images[:1].clone(), images[1:].clone(), *features)

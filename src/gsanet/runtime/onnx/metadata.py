@@ -6,7 +6,6 @@ import json
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from functools import cache
-from importlib import resources
 from pathlib import Path
 from typing import Any, Literal
 
@@ -14,6 +13,7 @@ from gsanet.model.config import GSANetConfig
 from gsanet.utils.limits import THRESHOLD
 from gsanet.utils.text_files import parse_json
 from gsanet.weights.onnx_constants import TRANSPOSED
+from gsanet.weights.packaged import packaged_files
 from gsanet.weights.protobuf import read_metadata
 
 KEY = "gsanet"
@@ -27,6 +27,9 @@ INPUTS = ("rgb", "flow", "references_rgb", "references_flow")
 
 VOTE_INPUTS = ("references_tokens", "references_maps")
 """Further inputs of a model with the vote: (1,R,n,K) and (1,R,n,1), for the n cells of a frame at stride 16."""
+
+FEATURES = "features"
+"""Inner value of a model with the packaged DINOv2: the output of this encoder, (1,K,H/16,W/16)."""
 
 ENCODER_INPUTS = ("rgb", "merged")
 """Inputs of its encoder: uint8 (1,H,W,3), and int64 (n,4), the numbers of the patches that share a token. A patch with
@@ -170,7 +173,7 @@ def reference_names(config: GSANetConfig) -> dict[str, str]:
 
 def same_network(a: GSANetConfig, b: GSANetConfig) -> bool:
     """Whether both configurations have the same graph. Fields that do not affect the graph may differ."""
-    ignored = ("references", "size", "square", "dropout", "flow_size")
+    ignored = ("references", "size", "square", "dropout", "flow_size", "free_weights")
     relevant = [{k: v for k, v in config.to_dict().items() if k not in ignored} for config in (a, b)]
     return relevant[0] == relevant[1]
 
@@ -194,6 +197,5 @@ def packaged_graph(config: GSANetConfig, precision: str = "float32", weights: st
 @cache
 def _graphs() -> list[tuple[OnnxMetadata, bytes]]:
     """All packaged graphs, two megabytes in total. Cached, because a start reads them several times."""
-    files = (resources.files("gsanet") / "weights").iterdir()
-    graphs = [file.read_bytes() for file in files if file.name.endswith(SUFFIX)]
+    graphs = [file.read_bytes() for file in packaged_files(f"*{SUFFIX}")]
     return [(OnnxMetadata.from_json(read_metadata(graph)[KEY]), graph) for graph in graphs]

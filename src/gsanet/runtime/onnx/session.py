@@ -11,16 +11,18 @@ from pathlib import Path
 from typing import Any, NoReturn
 from weakref import WeakSet
 
+import cv2
 import numpy as np
 from numpy.typing import NDArray
 from typing_extensions import Self
 
 from gsanet.model.config import GSANetConfig
-from gsanet.model.input_size import MULTIPLE, SMALLEST
+from gsanet.model.input_size import MULTIPLE, SMALLEST, TOKEN_STRIDE
 from gsanet.runtime.allocator import give_back_freed_memory
 from gsanet.runtime.interface import NetworkInput, Prediction, Reference, Runtime
 from gsanet.runtime.onnx.graph import Graph
 from gsanet.runtime.onnx.metadata import (
+    FEATURES,
     INPUTS,
     KEY,
     PROBABILITY,
@@ -30,12 +32,14 @@ from gsanet.runtime.onnx.metadata import (
     reference_names,
 )
 from gsanet.runtime.onnx.providers import find_gpu, import_onnxruntime
-from gsanet.runtime.onnx.verdicts import GSANET
-from gsanet.runtime.onnx.weights import add_weights, fingerprint, read_arrays
+from gsanet.runtime.onnx.split_encoder import encoder_graph, graph_after_encoder
+from gsanet.runtime.onnx.verdicts import GSANET, GSANET_AFTER_DINOV2
+from gsanet.runtime.onnx.weights import DINOV2_PREFIX, add_weights, fingerprint, read_arrays
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.processes import thread_count
 from gsanet.utils.threads import parallel_map
 from gsanet.weights.protobuf import read_metadata
+from gsanet.weights.shared_tensors import read_packaged_dinov2
 
 
 class OnnxReferences(tuple[NDArray[np.float32], ...]):
@@ -57,7 +61,7 @@ class OnnxReferences(tuple[NDArray[np.float32], ...]):
     @staticmethod
     def empty(config: GSANetConfig, size: Sequence[int]) -> OnnxReferences:
         """No references, for frames of this *size* (h,w). The graph then takes the frame itself."""
-        cells = size[0] * size[1] // 16**2
+        cells = size[0] * size[1] // TOKEN_STRIDE**2
         shapes = [(config.channels, config.channels)] * 2 + [(cells, config.token_channels), (cells, 1)] * config.vote
         return OnnxReferences(*(np.zeros((1, 0, *shape), np.float32) for shape in shapes))
 
@@ -144,7 +148,7 @@ class OnnxSession(Runtime):
             if precision not in ("auto", actual := exported.precision):
                 raise GsanetError(f"{file} computes in {actual}, not in {precision}: use precision {actual}")
             return exported
-        config, tensors = read_arrays(file)
+        config, tensors = read_arrays(file, with_dinov2=False)
         if precision == "int8":
             graph = packaged_graph(config, precision, fingerprint(tensors))
             if graph is None:
@@ -156,6 +160,8 @@ class OnnxSession(Runtime):
                 f"{file} has another structure than the packaged models and cannot run without PyTorch: export it with "
                 f"`gsanet export {file} -o FOLDER`"
             )
+        if config.frozen_encoders:
+            graph = graph_after_encoder(graph)
         network = cls(graph, tensors, name=str(file), device=device)
         network.config = config
         if network.device == "cpu":  # it has no other device to fall back to
@@ -165,6 +171,19 @@ class OnnxSession(Runtime):
     @property
     def _graph(self) -> Graph:
         return self._opening.result()
+
+    @cached_property
+    def _encoder(self) -> Graph:
+        """The DINOv2 of a checkpoint, for frames without features. It opens at the first such frame."""
+        graph = encoder_graph(packaged_graph(self.config) or b"")
+        info = self._read_info(graph)
+        encoder = Graph(
+            f"the encoder of {self._name}",
+            lambda device: add_weights(graph, info, read_packaged_dinov2(DINOV2_PREFIX)),
+            device=self.chosen_device,
+        )
+        give_back_freed_memory()
+        return encoder
 
     @cached_property
     def _step_outputs(self) -> list[str]:
@@ -182,9 +201,18 @@ class OnnxSession(Runtime):
     def __call__(
         self, inputs: Sequence[NetworkInput], references: Sequence[Reference], slots: bool = False
     ) -> list[Prediction]:
-        parts = [features for features in references if isinstance(features, OnnxReferences)]
+        return self.predict_with_features(inputs, [None] * len(inputs), references, slots)
+
+    def predict_with_features(
+        self,
+        inputs: Sequence[NetworkInput],
+        features: Sequence[NDArray[np.float32] | None],
+        references: Sequence[Reference],
+        slots: bool = False,
+    ) -> list[Prediction]:
+        parts = [part for part in references if isinstance(part, OnnxReferences)]
         joined = OnnxReferences.join(parts) if parts else None
-        outputs = [self.step(frame.rgb, frame.flow, joined, slots) for frame in inputs]
+        outputs = [self.step(*frame, joined, slots, own) for frame, own in zip(inputs, features, strict=True)]
         return [Prediction(maps.pop(PROBABILITY), maps) for maps in outputs]
 
     def references(self, rgb: NDArray[np.uint8], flow: NDArray[np.uint8]) -> OnnxReferences:
@@ -202,12 +230,14 @@ class OnnxSession(Runtime):
         flow: NDArray[np.uint8],
         references: OnnxReferences | None = None,
         slots: bool = True,
+        features: NDArray[np.float32] | None = None,
     ) -> dict[str, NDArray[np.float32]]:
         """Predicts one frame from its RGB and flow images, (h,w,3) each.
 
         Args:
             references: of the clip. If None, the frame is its own reference. Only CoreML then needs more time.
             slots: whether to return the slot maps too.
+            features: as for :meth:`Runtime.predict_with_features`. Exported models ignore them.
 
         Returns:
             ``probability`` (h,w) and slot maps by name (h/16,w/16).
@@ -218,7 +248,7 @@ class OnnxSession(Runtime):
         if references is None and not self._takes_no_references:
             references = self.references(rgb[None], flow[None])
         names = self._step_outputs if slots else [PROBABILITY]
-        outputs = self._run(names, rgb, flow, references)
+        outputs = self._run(names, rgb, flow, references, features)
         return {name: value[0] for name, value in zip(names, outputs, strict=True)}
 
     def _run(
@@ -227,6 +257,7 @@ class OnnxSession(Runtime):
         rgb: NDArray[np.uint8],
         flow: NDArray[np.uint8],
         references: OnnxReferences | None = None,
+        features: NDArray[np.float32] | None = None,
     ) -> list[NDArray[np.float32]]:
         height, width, *channels = rgb.shape
         if flow.shape != rgb.shape or channels != [3] or any(n < SMALLEST or n % MULTIPLE for n in (height, width)):
@@ -239,10 +270,19 @@ class OnnxSession(Runtime):
             references = OnnxReferences.empty(self.config, (height, width))
         elif references is None:  # the caller reads only the frame's own features
             references = OnnxReferences(*np.zeros((2, 1, 1, self.config.channels, self.config.channels), np.float32))
-        inputs = (rgb[None], flow[None], *references)
-        outputs = self._graph.run(names, dict(zip(INPUTS + VOTE_INPUTS, inputs, strict=False)))
+        inputs = dict(zip(INPUTS + VOTE_INPUTS, (rgb[None], flow[None], *references), strict=False))
+        if self._graph.inputs[-1].name == FEATURES:
+            inputs[FEATURES] = self._features(rgb, features)
+        outputs = self._graph.run(names, inputs)
         self.device = self._graph.device
         return outputs
+
+    def _features(self, rgb: NDArray[np.uint8], given: NDArray[np.float32] | None) -> NDArray[np.float32]:
+        """The value :data:`FEATURES` of an image. *given* features are resized, and the others are computed."""
+        if given is None:
+            return self._encoder.run(None, {INPUTS[0]: rgb[None]})[0]
+        size = (rgb.shape[1] // TOKEN_STRIDE, rgb.shape[0] // TOKEN_STRIDE)
+        return np.stack([cv2.resize(channel, size) for channel in given.transpose(2, 0, 1)], dtype=np.float32)[None]
 
     def _read_info(self, graph: bytes) -> OnnxMetadata:
         try:
@@ -262,12 +302,13 @@ class OnnxSession(Runtime):
         def source(device: str) -> bytes:
             return content if tensors is None or info.plan is None else add_weights(content, info, tensors)
 
-        has_verdict = info.plan is not None and info.precision == "float32" and not info.config.frozen_encoders
-        graph = Graph(GSANET if has_verdict else self._name, source, device=self.device)
+        has_verdict = info.plan is not None and info.precision == "float32"
+        packaged_name = GSANET_AFTER_DINOV2 if info.config.frozen_encoders else GSANET
+        graph = Graph(packaged_name if has_verdict else self._name, source, device=self.device)
         give_back_freed_memory()  # opening has left several copies of the weights
         self.device = graph.device
         inputs, outputs = ({value.name for value in values} for values in (graph.inputs, graph.outputs))
-        if not inputs <= {*INPUTS, *VOTE_INPUTS} or PROBABILITY not in outputs:
+        if not inputs <= {*INPUTS, *VOTE_INPUTS, FEATURES} or PROBABILITY not in outputs:
             raise GsanetError(f"{self._name} is not a gsanet model: its inputs are {', '.join(sorted(inputs)[:5])}")
         return graph
 
@@ -283,4 +324,6 @@ if hasattr(os, "register_at_fork"):  # not on Windows
 def _release_weights(content: bytes, info: OnnxMetadata, checkpoint: Path, opened: Future[Graph]) -> None:
     """Lets an *opened* graph read its *checkpoint* again if it needs another session. This frees 20 MB."""
     if opened.exception() is None:
-        opened.result().source = lambda device: add_weights(content, info, read_arrays(checkpoint)[1])
+        opened.result().source = lambda device: add_weights(
+            content, info, read_arrays(checkpoint, with_dinov2=False)[1]
+        )

@@ -16,6 +16,7 @@ from gsanet.model.input_size import MULTIPLE
 from gsanet.model.network import GSANet
 from gsanet.runtime.onnx.export_module import ExportModule
 from gsanet.runtime.onnx.metadata import (
+    FEATURES,
     INPUTS,
     KEY,
     OWN,
@@ -131,6 +132,8 @@ def trace(graph: ExportModule, checkpoint: set[str]) -> tuple[bytes, WeightMappi
             _or_own(model, name, default)
         _share_constants(model, weights)
         optimizer.remove_unused_nodes(model)
+    if outputs[-1] == FEATURES:
+        model.graph.outputs.pop()
     for value in list(model.graph.initializers.values()):
         if value.name in weights or value.name.endswith(TRANSPOSED):
             value.name = value.name.removeprefix(_PREFIX)

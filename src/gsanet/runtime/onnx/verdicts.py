@@ -16,21 +16,30 @@ from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import cache_folder, make_folder, write_text
 from gsanet.utils.text_files import read_json
 from gsanet.utils.version import __version__
-from gsanet.weights.packaged import PACKAGED_ENCODER, PACKAGED_MATTING, PACKAGED_REFINER
+from gsanet.weights.packaged import FREE, MATTING_FILES, PACKAGED_ENCODER, REFINER, TRACKER_FILES
 
-GSANET = "GSA-Net"
+GSANET, GSANET_AFTER_DINOV2 = "GSA-Net", "GSA-Net after DINOv2"
 
-GRAPH_FILES = {
-    PACKAGED_ENCODER: "tracker encoder",
-    PACKAGED_REFINER: "tracker decoder",
-    part_file(PACKAGED_REFINER, "things"): "detector",
-    part_file(part_file(PACKAGED_REFINER, "propagation"), "encoder"): "propagation encoder",
-    part_file(PACKAGED_REFINER, "propagation"): "propagation decoder",
-    PACKAGED_MATTING: "matting",
+
+def _graph_files(model: str) -> dict[Path, str]:
+    tracker = TRACKER_FILES[model]
+    return {
+        PACKAGED_ENCODER: "tracker encoder",
+        tracker: "tracker decoder",
+        part_file(tracker, "things"): "detector",
+        part_file(part_file(tracker, "propagation"), "encoder"): "propagation encoder",
+        part_file(tracker, "propagation"): "propagation decoder",
+        MATTING_FILES[model]: "matting",
+    }
+
+
+GRAPH_FILES = _graph_files(REFINER) | _graph_files(FREE)
+"""The name of each file. Those of both models differ only in their weights, so they share their verdicts."""
+
+GRAPHS = {
+    model: (gsanet, *_graph_files(model).values()) for model, gsanet in ((REFINER, GSANET), (FREE, GSANET_AFTER_DINOV2))
 }
-
-GRAPHS = (GSANET, *GRAPH_FILES.values())
-"""Names of the packaged graphs."""
+"""Names of the graphs of each packaged model."""
 
 
 @dataclass(frozen=True)
@@ -68,7 +77,7 @@ def auto_device(graph: str) -> tuple[str, str]:
     """The device that ``auto`` gives the *graph* with this name, and the reason."""
     if (gpu := find_gpu()) is None:
         return "cpu", "ONNX Runtime finds no GPU"
-    if graph not in GRAPHS:
+    if not any(graph in names for names in GRAPHS.values()):
         return "cpu", f"only packaged graphs are checked: try --device {gpu}"
     verdict = read_verdicts(gpu).get(graph, Verdict(False, "not checked yet"))
     return gpu if verdict.use_gpu else "cpu", f"{gpu}: {verdict.reason}"

@@ -32,11 +32,14 @@ from gsanet.weights.packaged import PACKAGED_ENCODER, find_refiner
 from gsanet.weights.protobuf import read_metadata, with_weights
 from gsanet.weights.shared_tensors import read_packaged_dinov2, read_shared_tensors
 
+DINOV2_PREFIX = "rgb.adapters.0.frozen.encoder."
+"""Of the tensors of the packaged DINOv2 in a GSA-Net."""
 
-def read_arrays(path: Path) -> tuple[GSANetConfig, dict[str, NDArray[Any]]]:
+
+def read_arrays(path: Path, *, with_dinov2: bool = True) -> tuple[GSANetConfig, dict[str, NDArray[Any]]]:
     """Configuration and tensors of a video model's file, in the precision of the file.
 
-    They include the tensors that it shares with files of the package.
+    They include the tensors that it shares with files of the package. Those of DINOv2 take 90 MB.
 
     Raises:
         GsanetError: the file is missing, not from gsanet, not a video model, or in a precision that NumPy lacks.
@@ -48,8 +51,8 @@ def read_arrays(path: Path) -> tuple[GSANetConfig, dict[str, NDArray[Any]]]:
         raise GsanetError(f"{path} is not a safetensors file of float16 or float32 ({error})") from None
     if not all(np.isfinite(tensor).all() for tensor in tensors.values()):
         raise not_finite(path)
-    if config.frozen_encoders == (PACKAGED_DINOV2,):
-        tensors |= read_packaged_dinov2("rgb.adapters.0.frozen.encoder.")
+    if with_dinov2 and config.frozen_encoders == (PACKAGED_DINOV2,):
+        tensors |= read_packaged_dinov2(DINOV2_PREFIX)
     return config, tensors
 
 

@@ -6,7 +6,7 @@ It decodes and links the frames, has a subclass segment them, and turns them int
 from abc import ABC, abstractmethod
 from collections.abc import Container, Generator, Iterable, Iterator
 from contextlib import closing, nullcontext
-from functools import cached_property, partial
+from functools import cached_property
 from typing import Literal, TypeAlias
 
 from gsanet.runtime.allocator import give_back_freed_memory
@@ -27,7 +27,6 @@ from gsanet.segment.options import NO_BACKDROP
 from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.segment.result import FrameResult
 from gsanet.segment.resume_point import ResumePoint
-from gsanet.utils.errors import GsanetError
 from gsanet.utils.threads import prefetch
 from gsanet.video.clip import Clip, Frame
 from gsanet.video.color.yuv import Pixels
@@ -95,11 +94,9 @@ class Pipeline(ABC):
         self._queue_size = max(1, min(2 * batch, queue_depth("decoded", clip)))
         self._saliency = saliency or self._open_saliency(batch, slots)
 
-    def _open_saliency(self, batch: int, slots: bool | Literal["keyframes"]) -> SaliencyPredictor | SaliencyFunction:
-        if (runtime := self.networks.gsanet) is None:
-            if self._has_all_slots:
-                raise GsanetError("this model has no GSA-Net, and so no slot maps: use the model lite for them")
-            return SaliencyFunction(partial(self.networks.find_saliency, view=self.plan.views[0]))
+    def _open_saliency(self, batch: int, slots: bool | Literal["keyframes"]) -> SaliencyPredictor:
+        runtime = self.networks.gsanet
+        assert runtime is not None
         return SaliencyPredictor(
             runtime,
             self.plan.views,
@@ -109,6 +106,7 @@ class Pipeline(ABC):
             batch=batch,
             # All threads work on the newest frame of a live clip.
             workers=1 if self.clip.live or not self._threads else runtime.workers,
+            features=self.networks.detector_features if self.networks.shares_encoder else None,
         )
 
     @property

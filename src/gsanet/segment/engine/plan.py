@@ -39,9 +39,6 @@ class EnginePlan:
     """Whether another network follows GSA-Net."""
     propagates: bool
     """Whether the propagation network segments every frame. Otherwise, maps are warped along the flow."""
-    saliency_from_detector: bool
-    """Whether the detections take the place of GSA-Net's map."""
-
     gsanet_chooses: bool
     """Whether GSA-Net's map says what the object is. Otherwise, the subjects are chosen among the detections."""
 
@@ -136,7 +133,6 @@ def make_plan(networks: Networks, clip: Clip, *, has_prompts: bool = False, wait
     return EnginePlan(
         refines=bool(options.refine),
         propagates=propagates,
-        saliency_from_detector=networks.free_weights,
         gsanet_chooses=options.kind is None and networks.gsanet_chooses,
         views=tuple(views),
         tracker_side=side,

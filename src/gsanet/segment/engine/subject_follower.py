@@ -150,7 +150,7 @@ class SubjectFollower(ObjectFollower):
             difference = None if frame.frame_difference is None else crop.take(frame.frame_difference)
             for item, region in regions.items():
                 detected = crop.take(frame.subjects * region)
-                objects[item] = _drop_loose_pieces(objects[item], item.role, detected, difference)
+                objects[item] = _drop_loose_pieces(objects[item], detected, difference)
         for item, prediction in recalled.items():
             if objects[item].iou:  # the mask of a subject gets a low score if it leaves out other subjects
                 objects[item] = objects[item]._replace(iou=max(prediction.iou, objects[item].iou))
@@ -211,22 +211,17 @@ def _subject_hint(frame: FrameState, item: ClipObject, region: Mask) -> Hint:
     return Hint(less_certain(found) if item.memory else found, detected, region)
 
 
-def _drop_loose_pieces(found: ScoredMap, role: Role, detected: ProbMap, difference: ProbMap | None) -> ScoredMap:
+def _drop_loose_pieces(found: ScoredMap, detected: ProbMap, difference: ProbMap | None) -> ScoredMap:
     """Drops the pieces that lie apart from the *detected* subject, unless they may be thrown. All maps are of one crop.
 
-    A thrown ball shows in the frame *difference*, and is smaller than its person or animal. A scrolling text is larger.
+    A thrown ball shows in the frame *difference*.
     """
     mask, kept = object_mask(found.probability), object_mask(detected)
-    if not (area := np.count_nonzero(kept)):
+    if not kept.any():
         return found
-
-    def may_be_thrown(piece: Mask) -> bool:
-        rests = difference is not None and 1 - difference[piece].mean() >= SETTINGS.still
-        is_too_large = role is Role.LIVING and piece.sum() > area
-        return not (rests or is_too_large)
-
     for piece in large_components(mask | kept, 0):
-        if kept[piece].any() or may_be_thrown(piece):
+        rests = difference is not None and 1 - difference[piece].mean() >= SETTINGS.still
+        if kept[piece].any() or not rests:
             kept |= piece
     if not (loose := mask & ~kept).any():
         return found

@@ -169,13 +169,14 @@ class SubjectChoice:
             (thing._replace(probability=resize(thing.probability, found.shape[:2])), votes)
             for thing, votes in zip(evidence.things, key.votes, strict=True)
         ]
-        # A thing that only one of several key frames shows may be an error, unless it is a reliable person or animal.
+        # Rule "two sightings": a thing that only one of several key frames shows may be an error.
         confirmed = [
             (thing, votes) for thing, votes in things if votes.count > 1 or thing.is_living or neighbor is None
         ]
+        if self._kind is not None:  # its vote ignores the score, so a ball that is once taken for an animal would count
+            things = confirmed
         has_owner = False
-        # The vote for a kind ignores the score, so a ball that is once taken for an animal would be an owner.
-        for thing, votes in things if self._kind is None else confirmed:
+        for thing, votes in things:
             if self._kind is None and thing.is_living and not votes.is_reviewed:
                 self._review(votes)
             if self._keeps_decisions and thing.score >= SETTINGS.reliable:
@@ -185,12 +186,11 @@ class SubjectChoice:
             elif _is_owner(thing, votes):
                 subjects = np.minimum(subjects + thing.probability, 1)
                 has_owner |= thing.is_living
-        belongings, detections = _belongings_and_subjects(confirmed, evidence.time, subjects)
+        near_owners = around(object_mask(subjects))
+        belongings = _belongings(things, evidence.time, near_owners)
+        detections = _subjects(confirmed, evidence.time, near_owners)
         subjects = np.minimum(sum(belongings, subjects), 1)  # their maximum would have seams
         subjects = np.max([subjects, *(thing.probability for thing in detections)], axis=0)
-        if self._plan.saliency_from_detector and subjects.any():  # a smaller rejected thing may be held
-            rejected = (thing.probability for thing, votes in things if votes.score <= 0)
-            found = np.min([found, *(1 - pixels for pixels in rejected if pixels.sum() > subjects.sum())], axis=0)
         difference = None if neighbor is None else evidence.difference(neighbor)
         background = np.zeros_like(found)
         if self._kind is not None:
@@ -264,25 +264,31 @@ class SubjectChoice:
         return [Evidence(frame, self._network) for frame in frames]
 
 
-def _belongings_and_subjects(
-    things: Iterable[tuple[Detection, Votes]], time: float, owners: ProbMap
-) -> tuple[list[ProbMap], list[DetectedSubject]]:
-    """The maps of the belongings among the *things*, and the subjects. The decoder decides about all other pixels.
+def _belongings(things: Iterable[tuple[Detection, Votes]], time: float, near_owners: Mask) -> list[ProbMap]:
+    """The maps of the chosen *things* that belong to a person or an animal. They need no second sighting."""
+    chosen = (thing for thing, votes in things if _is_chosen(thing, votes, time))
+    return [thing.probability for thing in chosen if _is_belonging(thing, near_owners)]
 
-    Args:
-        owners: the map (h,w) of the chosen people and animals.
-    """
-    belongings, subjects, near_owners = [], [], around(object_mask(owners))
+
+def _subjects(things: Iterable[tuple[Detection, Votes]], time: float, near_owners: Mask) -> list[DetectedSubject]:
+    """The other chosen *things*. The decoder decides about all other pixels."""
+    subjects = []
     for thing, votes in things:
-        is_living, is_chosen = thing.kind != Kind.OTHER, votes.score > 0 and time >= votes.passes_until
-        if not is_chosen or thing.score < (SETTINGS.candidate if is_living else SETTINGS.reliable):
-            continue
-        if not is_living and near_owners[object_mask(thing.probability)].any():
-            belongings.append(thing.probability)
-        else:
+        if _is_chosen(thing, votes, time) and not _is_belonging(thing, near_owners):
+            # Rule "split twins"
             maps = _separate_pieces(thing) if votes.stays_apart else [thing.probability]
-            subjects += [DetectedSubject(probability, is_living) for probability in maps]
-    return belongings, subjects
+            subjects += [DetectedSubject(probability, thing.kind != Kind.OTHER) for probability in maps]
+    return subjects
+
+
+def _is_chosen(thing: Detection, votes: Votes, time: float) -> bool:
+    min_score = SETTINGS.reliable if thing.kind == Kind.OTHER else SETTINGS.candidate
+    return votes.score > 0 and time >= votes.passes_until and thing.score >= min_score
+
+
+def _is_belonging(thing: Detection, near_owners: Mask) -> bool:
+    """Rule "belongings": an inanimate thing touches the pixels (h,w) around the chosen people and animals."""
+    return thing.kind == Kind.OTHER and bool(near_owners[object_mask(thing.probability)].any())
 
 
 def _separate_pieces(thing: Detection) -> list[ProbMap]:

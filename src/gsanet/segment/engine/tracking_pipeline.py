@@ -125,8 +125,6 @@ class TrackingPipeline(Pipeline):
         """Completes the saliency of a key frame. With *reread*, a large skipped frame waits without its image."""
         if network := self.networks.photo_network:
             average_saliency(frame, lambda keyframe: network(keyframe.image))
-        elif self.clip.length == 1 and self.plan.kind is None and not self.plan.gsanet_chooses:
-            average_saliency(frame, self.networks.find_prominent)
         is_large = window_length(frame) < WINDOW and self._image_side is None
         if reread and frame.is_skipped and is_large and isinstance(frame.pixels, YuvImage):  # RGB costs more time
             frame.release_image(reread)

@@ -3,7 +3,7 @@
 Each patch proposes the mask of the thing that it lies on. ``bundled_weights/things`` trains it.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from enum import IntEnum
 from typing import NamedTuple
 
@@ -101,12 +101,3 @@ def suppress_overlaps(
 def find_living(things: Iterable[Detection], size: tuple[int, int]) -> list[ProbMap]:
     """Maps of the reliable people and animals among *things*, with *size* (h,w)."""
     return [resize(own.probability, size) for own in things if own.is_living]
-
-
-def prominence_map(things: Sequence[Detection]) -> ProbMap:
-    """Map (h,w) of the *things* that a photographer meant. Each counts relative to the likeliest one."""
-    weights = [thing.score / (1 + np.exp(-thing.prominence)) for thing in things]
-    maps = [
-        thing.probability * np.float32(weight / max(weights)) for thing, weight in zip(things, weights, strict=True)
-    ]
-    return np.sum(maps, axis=0).clip(max=1)

@@ -23,7 +23,6 @@ from gsanet.segment.networks.crops import crop_input_size
 from gsanet.segment.networks.detector import Detection, detect
 from gsanet.segment.networks.merged_patches import MergedPatches, merge_patches, single_patches
 from gsanet.segment.networks.tracker import (
-    FULL_FRAME,
     INPUT_SIDE,
     Click,
     EncodedCrop,
@@ -42,9 +41,6 @@ from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.color.brightness import brighten_shadows
 from gsanet.video.resize import limit_size, resize
 from gsanet.weights.packaged import PACKAGED_ENCODER
-
-_DETECTOR_SIDE = 280
-"""Size of the input for the detector, as in its training."""
 
 _QUARTER = REFINER_MULTIPLE // 4
 """Side of a quarter of a patch, in pixels."""
@@ -164,7 +160,7 @@ class DinoTracker(Tracker):
     def detect(self, frame: FrameFeatures) -> list[Detection]:
         if self._detector is None:
             return []
-        return detect(self._detector, frame.encode(FULL_FRAME, _DETECTOR_SIDE).features)
+        return detect(self._detector, frame.detector_crop.features)
 
     def remember(self, crop: EncodedCrop, mask: ProbMap) -> MemoryFrame:
         features = crop.patch_features

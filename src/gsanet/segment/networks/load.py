@@ -6,11 +6,13 @@ from functools import cache, cached_property
 from pathlib import Path
 from typing import Any
 
+import numpy as np
+
 from gsanet.compat.segment_refiner import CorrectionNetwork
-from gsanet.model.config import VARIANTS, GSANetConfig
+from gsanet.model.config import PACKAGED_DINOV2, VARIANTS, GSANetConfig
 from gsanet.model.refiner_task import TASK_INPUT
 from gsanet.runtime.allocator import give_back_freed_memory
-from gsanet.runtime.interface import ModelInfo, Runtime
+from gsanet.runtime.interface import Runtime
 from gsanet.runtime.load import graph_device, has_torch
 from gsanet.runtime.onnx.graph import Graph
 from gsanet.runtime.onnx.int8_encoder import multiply_in_int8
@@ -19,17 +21,14 @@ from gsanet.runtime.onnx.verdicts import GRAPH_FILES
 from gsanet.runtime.onnx.weights import find_encoder
 from gsanet.segment.matting.network import PACKAGED, matting_name
 from gsanet.segment.motion.frames import FrameState
-from gsanet.segment.networks.detector import prominence_map
 from gsanet.segment.networks.dino_tracker import DinoTracker, QuantizedDinoTracker
 from gsanet.segment.networks.image_network import ImageNetwork
-from gsanet.segment.networks.tracker import FrameFeatures, Tracker
-from gsanet.segment.options import InputView, Options
+from gsanet.segment.networks.tracker import Features, FrameFeatures, Tracker
+from gsanet.segment.options import Options
 from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.extras import install_hint
 from gsanet.utils.processes import thread_count
-from gsanet.utils.types import ProbMap
-from gsanet.video.resize import resize
 from gsanet.weights.packaged import (
     FREE,
     REFINER,
@@ -56,31 +55,32 @@ class Networks:
     device: str = "cpu"
     """From :func:`gsanet.runtime.load.resolve_device`."""
     gsanet: Runtime | None = None
-    """Says what moves or stands out. Without it, :meth:`find_saliency` does, or stored masks."""
+    """Says what moves or stands out. Corrections of stored masks need none."""
     free_weights: bool = False
     """Whether the packaged networks are those of the model ``free``. The others must not be opened then."""
 
     @classmethod
-    def of(cls, model: Runtime | ModelInfo, options: Options) -> "Networks":
+    def of(cls, model: Runtime, options: Options) -> "Networks":
         """The networks of a *model*, on its device. Their options name the tracker that it needs.
 
         Raises:
             GsanetError: the *options* mix the model ``free`` with other weights.
         """
-        if isinstance(model, ModelInfo):
-            return cls(options.with_free_weights(), model.device, free_weights=True)
-        if options.free_weights:
+        if is_free := model.config.free_weights:
+            options = options.with_free_weights()
+        elif options.free_weights:
             raise GsanetError(f"refine {FREE} is a part of the model {FREE}: choose this model, and leave out refine")
         if model.config.flow_size and "flow_size" not in options.given:
             options = options.with_defaults(flow_size=model.config.flow_size)
-        return cls(options, getattr(model, "chosen_device", model.device), model)
+        return cls(options, getattr(model, "chosen_device", model.device), model, is_free)
 
     def with_options(self, **changes: Any) -> "Networks":
         """The same model with other options."""
         return replace(self, options=self.options.change(changes))
 
     @property
-    def _packaged_model(self) -> str:
+    def packaged_model(self) -> str:
+        """Name of the model whose packaged networks run beside GSA-Net."""
         return FREE if self.free_weights else REFINER
 
     @property
@@ -93,17 +93,15 @@ class Networks:
         """Whether GSA-Net's map says what the object is. The runtime of another program may lack this attribute."""
         return getattr(self.gsanet, "chooses_object", False)
 
-    def find_prominent(self, frame: FrameState) -> ProbMap:
-        """Map (h,w) of what stands out in a *frame*, without GSA-Net and without motion."""
-        return self.tracker.find_prominent(FrameFeatures.of(frame, self.tracker))
+    @property
+    def shares_encoder(self) -> bool:
+        """Whether GSA-Net can take the detector's features. The detector runs only if GSA-Net does not choose."""
+        has_dinov2 = self.config.frozen_encoders == (PACKAGED_DINOV2,) and not self.gsanet_chooses
+        return has_dinov2 and self.options.refine is not None and isinstance(self.tracker, QuantizedDinoTracker)
 
-    def find_saliency(self, frame: FrameState, view: InputView) -> ProbMap:
-        """The map that takes the place of GSA-Net's for a *view*. With the model ``free``, it is the detector's."""
-        if not self.free_weights:
-            return self.find_prominent(frame)
-        _ = frame.get_inputs().flows[view.flow_key]  # the choice of subjects reads only flow that is computed
-        things = FrameFeatures.of(frame, self.tracker).things
-        return resize(prominence_map(things) if things else self.find_prominent(frame), view.size)
+    def detector_features(self, frame: FrameState) -> Features:
+        """Of the patches of a *frame*, (h,w,K)."""
+        return np.asarray(FrameFeatures.of(frame, self.tracker).detector_crop.features)
 
     @property
     def photo_network(self) -> ImageNetwork | None:
@@ -113,7 +111,7 @@ class Networks:
     @cached_property
     def tracker(self) -> Tracker:
         """Segments objects in key frames, from its memory or from clicks. :meth:`Tracker.detect` is the detector."""
-        return load_tracker(self.options.refine, self.device, self.options.refine_size, self._packaged_model)
+        return load_tracker(self.options.refine, self.device, self.options.refine_size, self.packaged_model)
 
     @cached_property
     def image_refiner(self) -> ImageRefiner | None:
@@ -121,14 +119,14 @@ class Networks:
         if self.options.refine in (None, *TRACKER_FILES):
             return None
         network = load_refinement_network(
-            str(self.options.refine), self.device, self.options.refine_size, self._packaged_model
+            str(self.options.refine), self.device, self.options.refine_size, self.packaged_model
         )
         return network if isinstance(network, ImageRefiner) else None
 
     @cached_property
     def propagation(self) -> PropagationNetwork | None:
         """Segments every frame. Without it, maps are warped along the flow."""
-        return load_propagation_network(self.tracker, self.options.matting, self.device, self._packaged_model)
+        return load_propagation_network(self.tracker, self.options.matting, self.device, self.packaged_model)
 
     @property
     def matting_fields(self) -> dict[str, Any]:

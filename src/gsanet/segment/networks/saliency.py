@@ -1,4 +1,4 @@
-"""Says what moves or stands out in the frames of a clip: GSA-Net, or what a model has in its place."""
+"""Says what moves or stands out in the frames of a clip: GSA-Net, or stored masks in its place."""
 
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import closing
@@ -8,9 +8,9 @@ from typing import TypeVar
 
 import numpy as np
 
-from gsanet.runtime.interface import Prediction, Runtime
-from gsanet.segment.motion.frames import FrameState, References
-from gsanet.segment.motion.inputs import FrameInputs
+from gsanet.runtime.interface import Prediction, Reference, Runtime
+from gsanet.segment.motion.frames import FrameState
+from gsanet.segment.networks.tracker import Features
 from gsanet.segment.options import InputView
 from gsanet.utils.threads import DeferredErrors, parallel_map
 from gsanet.utils.timing import timed
@@ -37,6 +37,8 @@ class SaliencyPredictor:
     """Frames per forward pass."""
     workers: int = 1
     """Frames in parallel, with one thread each. Threads that share one frame synchronize after every layer."""
+    features: Callable[[FrameState], Features] | None = None
+    """Returns the detector's features of a frame. They replace those of GSA-Net's own DINOv2."""
 
     def predict_frames(self, frames: Iterable[FrameState]) -> Generator[FrameState, None, None]:
         """Sets what the network finds in the frames that need it."""
@@ -69,32 +71,37 @@ class SaliencyPredictor:
         """Runs the network on the full frames of a batch, where that is needed."""
         selected = [frame for frame in batch if (frame.is_keyframe and frame.saliency is None) or self.slots]
         if selected:
-            inputs = [frame.get_inputs() for frame in selected]
-            maps, slots = self._predict_full_frames(inputs, selected[0].references)
+            maps, slots = self._predict_full_frames(selected)
             for frame, probability, slot_maps in zip(selected, maps, slots, strict=True):
                 frame.saliency, frame.slots = probability, slot_maps
         return batch
 
     @timed("network")
-    def _predict_full_frames(
-        self, frames: Sequence[FrameInputs], references: References
-    ) -> tuple[list[ProbMap], list[dict[str, ProbMap]]]:
+    def _predict_full_frames(self, frames: Sequence[FrameState]) -> tuple[list[ProbMap], list[dict[str, ProbMap]]]:
         """The probability map of each frame, averaged over the views, and its slot maps."""
-        with timed("prepare"):
-            inputs = [[frame.full_frame(view) for frame in frames] for view in self.views]
-        references = references or [()] * len(self.views)  # each frame is its own reference
-        # Slot maps come from the first view.
-        slots = self.slots or self.keyframe_slots
-        predictions = [self.runtime(view, references[k], slots and k == 0) for k, view in enumerate(inputs)]
+        references = frames[0].references or [()] * len(self.views)  # each frame is its own reference
+        slots = self.slots or self.keyframe_slots  # they come from the first view
+        predictions = [
+            self._predict_view(frames, view, references[k], slots and k == 0) for k, view in enumerate(self.views)
+        ]
         maps = [average_views(frame_predictions, self.views) for frame_predictions in zip(*predictions, strict=True)]
         return maps, [prediction.slots for prediction in predictions[0]]
+
+    def _predict_view(
+        self, frames: Sequence[FrameState], view: InputView, references: Sequence[Reference], slots: bool
+    ) -> list[Prediction]:
+        with timed("prepare"):
+            inputs = [frame.get_inputs().full_frame(view) for frame in frames]
+        if self.features is None or view.mirrored:
+            return self.runtime(inputs, references, slots)
+        return self.runtime.predict_with_features(inputs, [*map(self.features, frames)], references, slots)
 
     def find(self, frame: FrameState) -> ProbMap:
         """What the network finds in a frame. It runs now, if it has not been asked before."""
         if frame.saliency is not None:
             return frame.saliency
         # With as many threads as in other frames, which changes the rounding.
-        ((maps, slots),) = self._parallel([partial(self._predict_full_frames, [frame.get_inputs()], frame.references)])
+        ((maps, slots),) = self._parallel([partial(self._predict_full_frames, [frame])])
         frame.slots = slots[0]
         return maps[0]
 

@@ -23,8 +23,8 @@ from gsanet.video.resize import resize
 INPUT_SIDE = 364
 """Side of a square with as many pixels as the input, whose aspect ratio is that of the crop."""
 
-_PROMINENT_SIDE = 196
-"""The same where the network looks for the prominent object. More pixels find no more."""
+_DETECTOR_SIDE = 280
+"""The same for the detector, as in its training."""
 
 _MIN_DETAIL = 0.7
 """Of a crop that replaces another one, relative to that one."""
@@ -205,11 +205,6 @@ class Tracker(Protocol):
         """Features (h,w,C) of a crop, by which an object is recognized. Arguments as for :meth:`encode`."""
         return self.encode(image, box, side).patch_features
 
-    def find_prominent(self, frame: "FrameFeatures") -> ProbMap:
-        """Map (h,w) of what stands out in a *frame*. It needs no motion, but may take a whole group."""
-        crop = frame.encode(FULL_FRAME, _PROMINENT_SIDE)
-        return self.segment(crop, np.full(crop.rgb.shape[:2], 0.5, np.float32))
-
 
 class FrameFeatures:
     """The encoded crops and the things of an *image* (H,W,3). Each is computed at its first use.
@@ -225,6 +220,7 @@ class FrameFeatures:
         self.network, self._pixels, self._side, self._min_share = network, image, side, min_share
         self.size = (image.shape[0], image.shape[1])
         self._crops: list[EncodedCrop] = []
+        self._detector_crop: EncodedCrop | None = None
 
     @classmethod
     def of(cls, frame: FrameState, network: Tracker) -> "FrameFeatures":
@@ -237,6 +233,13 @@ class FrameFeatures:
     def image(self) -> ImageArray:
         """RGB (H,W,3)."""
         return as_rgb(self._pixels)
+
+    @property
+    def detector_crop(self) -> EncodedCrop:
+        """The full frame as the detector sees it. The GSA-Net of the model ``free`` reads it, too."""
+        if self._detector_crop is None:
+            self._detector_crop = self.encode(FULL_FRAME, _DETECTOR_SIDE)
+        return self._detector_crop
 
     @cached_property
     def things(self) -> list[Detection]:
@@ -254,7 +257,7 @@ class FrameFeatures:
 
     def keep_only(self, crop: EncodedCrop) -> None:
         """Releases the other crops."""
-        self._crops = [crop]
+        self._crops, self._detector_crop = [crop], None
 
     def _cached_crop(self, box: CropBox, side: int) -> EncodedCrop | None:
         earlier = [crop for crop in self._crops if self.network.can_reuse(crop, box, side, self._min_share)]

@@ -154,7 +154,6 @@ export class Editor {
     for (const part of ['timeline', 'work', 'previous', 'play', 'next', 'overview-toggle', 'position']) $(part).hidden = isImage;
     $('again').hidden = job?.options.quality === 'best' || (isImage && job?.corrections.length > 0); // its only mask would stay
     $('again-commercial').hidden = !job || job.model === 'free' || !$('commercial').checked;
-    $('maps').hidden = job?.model === 'free'; // it has no GSA-Net
     const backdrop = job?.options.backdrop ?? 'auto', isColor = backdrop.startsWith('#');
     if (!sending) $('backdrop').value = isColor ? 'named' : backdrop;
     if (isColor && !sending) $('backdrop-color').value = backdrop;
