@@ -61,7 +61,7 @@ def switchable(rules: Iterable[Rule]) -> Iterator[Switches]:
     """Adds a switch to each of the *rules*. Raises a GsanetError if one is no longer in its function."""
     switches, by_function = Switches(), defaultdict(list)
     for rule in rules:
-        by_function[_find_function(rule.function)].append(rule)
+        by_function[find_function(rule.function)].append(rule)
     originals = {function: function.__code__ for function in by_function}
     try:
         for function, its_rules in by_function.items():
@@ -74,7 +74,8 @@ def switchable(rules: Iterable[Rule]) -> Iterator[Switches]:
             function.__globals__.pop("SWITCHES", None)
 
 
-def _find_function(name: str) -> FunctionType:
+def find_function(name: str) -> FunctionType:
+    """The function of a rule, by its :attr:`Rule.function`."""
     found = pkgutil.resolve_name(f"gsanet.segment.{name}")
     return inspect.unwrap(found.fget if isinstance(found, property) else found)
 

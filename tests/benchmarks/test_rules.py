@@ -1,6 +1,8 @@
 """The switches for the rules of the engine, and the table of their gains."""
 
+import inspect
 from collections import defaultdict
+from pathlib import Path
 from types import SimpleNamespace
 
 import numpy as np
@@ -12,7 +14,7 @@ from benchmarks.quality.sets import Clip
 from benchmarks.rules import gains
 from benchmarks.rules.places import RULES, SHORTCUTS
 from benchmarks.rules.savings import saving
-from benchmarks.rules.switches import Rule, switchable
+from benchmarks.rules.switches import Rule, find_function, switchable
 from gsanet import GsanetError
 from gsanet.segment.engine.cleaning import remove_specks
 
@@ -29,6 +31,12 @@ def stray_pixels(count):
 def test_each_rule_is_still_in_the_code():
     with switchable([*RULES, *SHORTCUTS]):
         assert stray_pixels(3) == 0
+
+
+@pytest.mark.parametrize("rule", RULES, ids=lambda rule: rule.name)
+def test_the_code_and_the_table_name_each_rule(rule):
+    assert f'ule "{rule.name}"' in inspect.getsource(find_function(rule.function))
+    assert f"| {rule.name} |" in Path(gains.__file__).with_name("README.md").read_text(encoding="utf-8")
 
 
 def test_a_switch_records_the_effect_turns_the_rule_off_and_leaves_no_trace():

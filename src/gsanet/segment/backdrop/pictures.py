@@ -34,7 +34,7 @@ def round_picture_with_title(distance: ImageArray) -> Mask | None:
     if disk.sum() < _ROUND * area or pieces[0].sum() < _FILLED * area:
         return None
     title, pale = (distance >= STRONG) & ~dilated(disk, 1), eroded(pieces[0] & (distance < STRONG), 1)
-    return eroded(disk, 1) if min(title.sum(), pale.sum()) >= _MIN_PART * area else None
+    return eroded(disk, 1) if min(title.sum(), pale.sum()) >= _MIN_PART * area else None  # rule "round logo"
 
 
 def is_scene(things: Separation) -> bool:

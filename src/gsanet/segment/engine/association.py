@@ -29,7 +29,7 @@ def reaches_in(mask: Mask) -> bool:
 
 def only_hands(living: Iterable[ProbMap]) -> bool:
     """Whether there are maps (h,w) of *living* subjects, and all of them reach in."""
-    return {reaches_in(object_mask(probability)) for probability in living} == {True}
+    return {reaches_in(object_mask(probability)) for probability in living} == {True}  # rule "hands"
 
 
 def around(mask: Mask) -> Mask:
@@ -104,7 +104,7 @@ def unknown_objects(seeds: Masks, foreground: Mask) -> dict[ClipObject, Mask]:
 
     Beside a person or an animal, there is none. Only their map tells a thrown ball from a reflection.
     """
-    if any(item.role is Role.LIVING for item in seeds):
+    if any(item.role is Role.LIVING for item in seeds):  # rule "no unknown beside people"
         return {}
     pieces = large_components(foreground, SETTINGS.min_component)
     unexplained = (piece for piece in pieces if not any(mask[piece].any() for mask in seeds.values()))

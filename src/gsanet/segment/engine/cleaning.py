@@ -28,7 +28,7 @@ class Cleaner:
     def step(self, frame: FrameState, *, is_last: bool) -> Iterable[FrameState]:
         """Adds the next frame, and returns the frames that are clean. No other frame votes on the objects of a user."""
         if self._plan.removes_specks:
-            frame = replace(frame, probability=without_specks(frame, self._plan.threshold))
+            frame = replace(frame, probability=without_specks(frame, self._plan.threshold))  # rule "specks"
         return self._vote.step(frame, is_last=is_last) if self._vote and not frame.from_user else [frame]
 
 
@@ -50,7 +50,7 @@ def join_objects(maps: Sequence[ProbMap]) -> ProbMap:
     surroundings = [dilated(object_mask(probability), 2 * radius) for probability in maps]
     between = np.sum(surroundings, axis=0, dtype=np.uint16) > 1
     closed = cv2.morphologyEx(total, cv2.MORPH_CLOSE, np.ones((2 * radius + 1,) * 2, np.uint8))
-    return np.where(between, closed, total)
+    return np.where(between, closed, total)  # rule "seams"
 
 
 def without_specks(frame: FrameState, threshold: float) -> ProbMap:

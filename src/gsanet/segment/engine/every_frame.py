@@ -67,6 +67,7 @@ class Interpolator:
         frame.restore_image()
         self._last = frame.info
         maps = self._separate({id: propagator.step(frame) for id, propagator in self._propagators.items()})
+        # Rule "doubtful frame"
         if all(propagator.doubt < self._plan.max_doubt for propagator in self._propagators.values()):
             return maps
         corrected = self._follower.segment_between(frame, maps)

@@ -119,4 +119,4 @@ def correct_kinds(things: Sequence[Detection], saliency: ProbMap) -> list[Detect
         sure = (other for other in things if other.kind != Kind.OTHER and not other.may_be_other)
         return any(is_found(other) and other.probability.sum() < thing.probability.sum() for other in sure)
 
-    return [thing._replace(kind=Kind.OTHER) if is_scenery(thing) else thing for thing in things]
+    return [thing._replace(kind=Kind.OTHER) if is_scenery(thing) else thing for thing in things]  # rule "tent"

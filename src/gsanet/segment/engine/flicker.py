@@ -72,6 +72,7 @@ class FlickerVote:
             if has_pieces and len(self._voters) > 1:
                 voters, position = [*self._voters], len(self._voters) - len(self._waiting)
                 past, future = voters[position::-1][: self._radius + 1], voters[position:]
+                # Rule "flicker vote"
                 frame.probability = _clean(frame.get_probability(), self._threshold, past, future)
             self._waiting.popleft()
             yield frame

@@ -179,10 +179,11 @@ class ObjectFollower(Follower):
                 minimum = SETTINGS.visible if item.memory else 0  # a new object is always visible
             if self._gsanet_chooses:
                 shown = crop.take(hint.mask if frame.saliency is None else frame.saliency)
+                # Rule "added parts"
                 found = found._replace(probability=found.probability * ~added_parts(found.probability, shown))
             if hint.reach is not None:
                 found = found._replace(probability=found.probability * crop.take(hint.reach.astype(np.float32)))
-            objects[item] = found if found.visibility >= minimum else found.hidden()
+            objects[item] = found if found.visibility >= minimum else found.hidden()  # rule "hidden object"
         return objects
 
     def _finish(self, frame: FrameState, segmented: CropPrediction) -> MapsByObject:

@@ -87,7 +87,7 @@ class PrivateFollower(SubjectFollower):
         frame.foreground = frame.subjects = _sum_maps([subject.probability for subject in frame.detections], size)
         chosen = object_mask(frame.subjects)
         for item in self._objects:
-            if time - self._chosen_at[item] > SETTINGS.resting_time:
+            if time - self._chosen_at[item] > SETTINGS.resting_time:  # rule "timeout"
                 self._objects.retire(item)
         maps = super().step(frame)
         for item in self._objects:
@@ -108,23 +108,24 @@ class PrivateFollower(SubjectFollower):
         living = [thing for thing in living if kind in (None, thing.kind)]
         areas = [object_mask(thing.probability).mean() for thing in living if thing.is_living]
         self._largest = max([self._largest, *areas])
-        resting_area = max(SETTINGS.resting_area, self._largest / 2)
-        living = [thing for thing in living if _is_alive(thing, changed, followed, resting_area)]
+        resting_area = max(SETTINGS.resting_area, self._largest / 2)  # rule "coat"
+        living = [thing for thing in living if _is_alive(thing, changed, followed, resting_area)]  # rule "portrait"
         if self._gsanet_chooses and living:
             frame.saliency = self._find(frame)  # it is read twice
         moving = (
             [] if (living and not self._gsanet_chooses) or kind is not None else self._moving_things(frame, now, last)
         )
+        # Rule "distance"
         subjects = [DetectedSubject(thing.probability, is_living=True) for thing in self._nearest(living, followed)]
         if self._gsanet_chooses and subjects:
             subjects = _found_parts(resize(self._find(frame), size), subjects)
         # A screen that lights up changes only once.
-        if self._had_motion or any(item.role is Role.THING for item in self._objects):
+        if self._had_motion or any(item.role is Role.THING for item in self._objects):  # rule "repeated motion"
             subjects += moving
         self._had_motion = bool(moving)
         if self._choice and self._choice.is_largest:
             # Followed pixels count twice, so that two similar people do not take turns.
-            weight = 1 + np.any([np.zeros(size, bool), *followed], axis=0)
+            weight = 1 + np.any([np.zeros(size, bool), *followed], axis=0)  # rule "incumbent"
             largest = sorted(subjects, key=lambda subject: float((weight * subject.probability).sum()))[-1:]
             self._had_rival |= len(subjects) > 1
             return [self._without_neighbor(frame, subject) for subject in largest] if self._had_rival else largest
@@ -137,6 +138,7 @@ class PrivateFollower(SubjectFollower):
             if item.role is Role.LIVING:
                 expected = object_mask(resize(frame.from_keyframe(item.probability), size))
                 near = around(expected)
+                # Rule "joined neighbor"
                 if share_in(expected, mask) > THRESHOLD and (mask & ~near).sum() > SETTINGS.near_area * expected.sum():
                     return subject._replace(probability=subject.probability * near)
         return subject

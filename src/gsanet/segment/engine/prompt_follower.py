@@ -144,6 +144,7 @@ class PromptFollower(ObjectFollower):
         if frame.saliency is not None:
             for item, probability in last.items():
                 others = np.any([object_mask(warped) for other, warped in last.items() if other is not item], axis=0)
+                # Rule "mixed saliency"
                 hints[item] = Hint(_expect(probability, resize(frame.saliency, probability.shape[:2]) * ~others))
         maps = self._finish_keyframe(frame, self._segment_or_search(frame, hints))
         for item in self._given:
@@ -158,9 +159,10 @@ class PromptFollower(ObjectFollower):
         for item in objects.keys() & self._missing.keys():
             if (mask := object_mask(crop.paste(objects[item].probability, crop.frame_size))).any():
                 view = Appearance.of(frame.image, mask, self._network)
+                # Rule "stranger"
                 if all(view.similarity(known) < SETTINGS.same_appearance for known in self._missing[item]):
                     objects[item] = objects[item].hidden()._replace(visibility=0)
-        return objects | self._share_union(frame, crop, hints, objects)
+        return objects | self._share_union(frame, crop, hints, objects)  # rule "touching objects"
 
     def _share_union(self, frame: FrameState, crop: EncodedCrop, hints: Hints, objects: Predictions) -> Predictions:
         """Segments the touching *objects* as one mask, and adds each of its pixels to the nearest of them."""
@@ -181,6 +183,7 @@ class PromptFollower(ObjectFollower):
         if segmented.crop.box == FULL_FRAME or all(is_sure[item] for item in self._given):
             return segmented
         searched = self._segment(frame, {item: Hint(hint.mask * is_sure[item]) for item, hint in hints.items()})
+        # Rule "full-frame search"
         return max(segmented, searched, key=lambda attempt: sum(attempt.objects[item].iou for item in self._given))
 
 

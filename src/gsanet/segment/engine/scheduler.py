@@ -58,9 +58,9 @@ class KeyframeScheduler:
         if frame.link is None or flow is None:
             self._first_index = self._key_index = frame.info.index
             frame.is_keyframe = True
-        elif frame.is_keyframe or is_last or self._is_lost(frame.link.backward):
+        elif frame.is_keyframe or is_last or self._is_lost(frame.link.backward):  # rule "lost flow"
             frame.to_keyframe = flow
-            is_needed = self._is_due(frame, is_last) or self._is_uncertain(flow)
+            is_needed = self._is_due(frame, is_last) or self._is_uncertain(flow)  # rule "unreliable flow"
             frame.is_keyframe = is_needed or self._has_new_content(frame, {})
         if frame.is_keyframe:
             self._add_keyframe(frame)
@@ -105,8 +105,8 @@ class KeyframeScheduler:
         changed = photometric_similarity(images[0], images[1], resize_flow(frame.to_keyframe.flow, size)) < THRESHOLD
         before = resize(self._foreground, size)
         objects = object_mask(_union([before, frame.from_keyframe(before), *maps.values()], size))
-        area = min(float(object_mask(before).mean()), self._limits.large_area)
-        return bool(np.mean(changed & ~around(objects)) > self._max_change * area)
+        area = min(float(object_mask(before).mean()), self._limits.large_area)  # rule "small newcomer"
+        return bool(np.mean(changed & ~around(objects)) > self._max_change * area)  # rule "new content"
 
     def _add_keyframe(self, frame: FrameState) -> None:
         """Tries the tracker alone. GSA-Net runs if there is something to decide, and later stages then run, too."""

@@ -34,7 +34,7 @@ class SecondPass(ObjectFollower):
         self._objects, maps = _remembered_objects(frame.neighbors), visible_maps(frame)
         if not maps and frame.next_keyframe:  # the first pass may have missed the objects, so the memory searches them
             nothing = {id: 0 * probability for id, probability in frame.next_keyframe.first_maps.items()}
-            return self.segment_between(frame, nothing)
+            return self.segment_between(frame, nothing)  # rule "empty first frame"
         item = next((item for item in self._objects if item.id == UNION_ID), None)
         if frame.is_confirmed or not (maps and item and item.memory.read(frame.info.index)):
             return frame.first_maps
@@ -43,7 +43,7 @@ class SecondPass(ObjectFollower):
         segmented = self._segment_around(frame, known, predict, np.stack(known), is_wide=False)
         if not segmented.objects[item].iou:  # it differs from its memory, but the first pass has seen it
             return frame.first_maps
-        return _split_by_id(self._finish(frame, segmented)[item], maps)
+        return _split_by_id(self._finish(frame, segmented)[item], maps)  # rule "second pass"
 
 
 def _split_by_id(probability: ProbMap, maps: ObjectMaps) -> ObjectMaps:

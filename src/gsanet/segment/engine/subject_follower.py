@@ -136,7 +136,7 @@ class SubjectFollower(ObjectFollower):
             subjects |= {item: object_mask(crop.paste(part, foreground.shape[:2])) for item, part in maps.items()}
         seeds = associate(subjects, detections, foreground)
         takes_all = self._gsanet_chooses or not any(item.memory for item in subjects)
-        if takes_all or (not seeds and self._are_gone(recalled, frame.info.time)):
+        if takes_all or (not seeds and self._are_gone(recalled, frame.info.time)):  # rule "waiting"
             seeds |= unknown_objects(seeds, foreground)
         regions = divide_frame(seeds)
         hints = {
@@ -173,9 +173,9 @@ class SubjectFollower(ObjectFollower):
         for item in self._objects:
             if item in objects and item not in regions:
                 minimum = SETTINGS.min_score if item.role is Role.UNKNOWN else SETTINGS.certain
-                if objects[item].iou < minimum:
+                if objects[item].iou < minimum:  # rule "unsure object"
                     objects[item] = objects[item].hidden()
-            if ends_unknown and item.role is Role.UNKNOWN and item not in regions:
+            if ends_unknown and item.role is Role.UNKNOWN and item not in regions:  # rule "retired unknown"
                 self._objects.retire(item)  # only GSA-Net has spoken for it
             elif not regions or (item in objects and object_mask(objects[item].probability).any()):
                 item.last_seen = time
@@ -204,9 +204,9 @@ def _subject_hint(frame: FrameState, item: ClipObject, region: Mask) -> Hint:
     """
     found, detected = frame.get_foreground() * region, None
     if frame.subjects is not None:
-        detected = frame.subjects * (region & (item.role is not Role.THING))
+        detected = frame.subjects * (region & (item.role is not Role.THING))  # rule "withheld detection"
         outside = ~fill_holes(object_mask(detected))
-        detected = np.maximum(detected, region & ~around(outside))
+        detected = np.maximum(detected, region & ~around(outside))  # rule "filled interior"
         found = np.maximum(found, detected)
     return Hint(less_certain(found) if item.memory else found, detected, region)
 
@@ -220,7 +220,7 @@ def _drop_loose_pieces(found: ScoredMap, detected: ProbMap, difference: ProbMap 
     if not kept.any():
         return found
     for piece in large_components(mask | kept, 0):
-        rests = difference is not None and 1 - difference[piece].mean() >= SETTINGS.still
+        rests = difference is not None and 1 - difference[piece].mean() >= SETTINGS.still  # rule "resting piece"
         if kept[piece].any() or not rests:
             kept |= piece
     if not (loose := mask & ~kept).any():

@@ -66,6 +66,7 @@ class Votes:
     @property
     def score(self) -> float:
         """Positive for a subject."""
+        # Rule "first rejection"
         return (self.total - SETTINGS.nearly_sure * bool(self.is_rejected)) / self.count + self.later
 
     def record_decision(self) -> None:
@@ -89,7 +90,7 @@ class _KeyFrame(NamedTuple):
         """Takes back its votes for furniture. They would outweigh the few key frames after a person has entered."""
         for votes, thing, vote in zip(self.votes, self.evidence.things, self.evidence.votes, strict=True):
             if thing.kind == Kind.OTHER:
-                votes.total -= max(0, vote)
+                votes.total -= max(0, vote)  # rule "withdrawn votes"
 
 
 class SubjectChoice:
@@ -195,6 +196,7 @@ class SubjectChoice:
         background = np.zeros_like(found)
         if self._kind is not None:
             found = subjects
+        # Rule "empty scene"
         elif not has_owner and self._is_furniture(evidence, object_mask(subjects if subjects.any() else found)):
             found, subjects = np.zeros_like(found), np.zeros_like(found)
             key.withdraw_votes()
@@ -202,7 +204,8 @@ class SubjectChoice:
             active = found if difference is None else np.maximum(found, difference)
             objects = [*belongings, *(thing.probability for thing in detections if not thing.is_living)]
             # A chosen bowl rests, and stays whole.
-            beside_objects = np.all([probability < CERTAIN for probability in objects], axis=0)
+            beside_objects = np.all([probability < CERTAIN for probability in objects], axis=0)  # rule "resting bowl"
+            # Rule "background elsewhere"
             background = self._find_background(evidence, subjects * beside_objects, active) * beside_objects
         frame.foreground = foreground = np.maximum(found, subjects) * (1 - background)
         frame.subjects, frame.frame_difference = subjects * (1 - background), difference
@@ -220,7 +223,7 @@ class SubjectChoice:
     def _review(self, votes: Votes) -> None:
         """Lets later frames vote: a newcomer may only pass by, and somebody who rests may act later."""
         now, visible = self._recent[-1]
-        if votes.is_newcomer and votes.score > 0:
+        if votes.is_newcomer and votes.score > 0:  # rule "passer-by"
             votes.is_reviewed = True
             if votes not in visible:
                 votes.passes_until = now.time
@@ -233,6 +236,7 @@ class SubjectChoice:
             if now.things[number].score >= SETTINGS.reliable:
                 votes.is_reviewed, samples, thing = True, self._later(), (now, number, SETTINGS.same_appearance)
                 if any(later.may_vote_for(*thing) for later in samples):
+                    # Rule "resting person"
                     votes.later = max(0, sum(vote for later in samples for vote in later.votes_for(*thing)))
 
     def _neighbor(self, evidence: Evidence) -> Evidence | None:

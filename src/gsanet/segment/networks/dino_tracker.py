@@ -153,7 +153,7 @@ class DinoTracker(Tracker):
             if crop.detected is not None:
                 named[DETECTED_INPUT] = crop.take(crop.detected)[None]
         (probability,), *scores = decoder.run(None, named)
-        probability = _without_excluded(probability, crop, memory)
+        probability = _without_excluded(probability, crop, memory)  # rule "given part"
         return ScoredMap(probability, *scores[0][0].tolist()) if scores else ScoredMap.of(probability)
 
     @timed("things")
