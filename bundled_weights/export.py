@@ -11,10 +11,10 @@ import torch
 from onnx.numpy_helper import to_array
 from torch import Tensor, nn
 
+from bundled_weights.detector.network import FEATURES, Detector
 from bundled_weights.matting.network import MattingNetwork
 from bundled_weights.propagation.network import FEATURE_CHANNELS, POSITION_UNIT, FrozenEncoder, PropagationUNet
 from bundled_weights.samples import sha256
-from bundled_weights.things.network import FEATURES, ThingsHead
 from gsanet.model.mask_refiner import MaskRefiner
 from gsanet.runtime.onnx import export_refiner
 from gsanet.runtime.onnx.export_refiner import save_graph
@@ -27,21 +27,21 @@ from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import atomic_write, write_text
 
 
-def export_head(head: ThingsHead, file: Path) -> None:
-    """Writes the head for features of any size."""
+def export_detector(detector: Detector, file: Path) -> None:
+    """Writes the detector for features of any size."""
     sizes = {1: torch.export.Dim("height", min=2, max=256), 2: torch.export.Dim("width", min=2, max=256)}
     example, outputs = (torch.zeros(1, 14, 26, FEATURES),), ["masks", "kinds", "scores", "prominence"]
-    save_graph(export_module(head, example, (sizes,), ["features"], outputs), file)
+    save_graph(export_module(detector, example, (sizes,), ["features"], outputs), file)
 
 
-def export_decoder(decoder: MaskRefiner, file: Path) -> None:
+def export_tracker(decoder: MaskRefiner, file: Path) -> None:
     """Writes a *decoder* without a backbone. It uses the bundled encoder."""
     whole = MaskRefiner(decoder.config)
     whole.load_state_dict(whole.state_dict() | decoder.state_dict())
     export_refiner.export_decoder(whole, file)
 
 
-def export_edges(network: MattingNetwork, file: Path) -> None:
+def export_matting(network: MattingNetwork, file: Path) -> None:
     """Writes the matting network, for any number of tiles."""
     height, width = torch.export.Dim("height", min=1), torch.export.Dim("width", min=1)
     tile = matting.CELL * matting.MULTIPLE

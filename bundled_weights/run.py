@@ -13,9 +13,9 @@ from bundled_weights import export
 from bundled_weights.choice.fit import Examples, describe_errors, find_examples, fit_weights
 from bundled_weights.choice.real_clips import CHOICES
 from bundled_weights.choice.rendered_clips import RenderedClip
-from bundled_weights.decoder.prompts import Proposals, propose
-from bundled_weights.decoder.segments import Segments, find_segments
-from bundled_weights.decoder.stage import DecoderStage
+from bundled_weights.detector.network import Detector
+from bundled_weights.detector.stage import DetectorStage
+from bundled_weights.detector.validation import EncodedPhotograph, encode_photograph
 from bundled_weights.labels.sources import COCO_VALIDATION, image_file
 from bundled_weights.matting.network import MattingNetwork
 from bundled_weights.matting.samples import FramePair, draw_pair
@@ -26,9 +26,9 @@ from bundled_weights.propagation.stage import PropagationStage
 from bundled_weights.recipe import Recipe
 from bundled_weights.samples import Samples
 from bundled_weights.stage import WEIGHTS
-from bundled_weights.things.network import ThingsHead
-from bundled_weights.things.stage import ThingsStage
-from bundled_weights.things.validation import EncodedPhotograph, encode_photograph
+from bundled_weights.tracker.prompts import Proposals, propose
+from bundled_weights.tracker.segments import Segments, find_segments
+from bundled_weights.tracker.stage import TrackerStage
 from bundled_weights.training_data import TrainingData
 from bundled_weights.views import StoredViews, draw_views
 from gsanet import Segmenter
@@ -43,7 +43,7 @@ from gsanet.segment.propagation.network import Encoder, PropagationNetwork
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import write_text
 
-STAGES = ("labels", "views", "head", "decoder", "propagation", "edges", "choice", "export")
+STAGES = ("labels", "views", "detector", "tracker", "propagation", "matting", "choice", "export")
 
 
 @dataclass
@@ -56,11 +56,11 @@ class Run:
     pretrained: Path | None = None
     """A folder with exported weights. They replace stages that do not run.
 
-    The decoder and the propagation network continue from them."""
+    The tracker and the propagation network continue from them."""
 
     def __post_init__(self) -> None:
         self.refiner = self.out / "weights" / f"{self.recipe.model}.refiner.onnx"
-        self._head, self._propagation = part_file(self.refiner, "things"), part_file(self.refiner, "propagation")
+        self._detector, self._propagation = part_file(self.refiner, "things"), part_file(self.refiner, "propagation")
         self._matting, self._choice = self.refiner.with_name("matting.onnx"), subject_weights_file(self.refiner)
         self._views = Samples(self.out / "views" / "clips", StoredViews, self.recipe.clips("views"))
         if self.pretrained and not self.refiner.parent.exists():
@@ -76,7 +76,7 @@ class Run:
             image_file(self.data.folder, record.source, record.name)
 
     def views(self) -> None:
-        """Renders and encodes the key frames for the head and the decoder."""
+        """Renders and encodes the key frames for the detector and the tracker."""
 
         def draw(number: int) -> StoredViews:
             rng = np.random.default_rng((*self._seed("views"), number))
@@ -84,23 +84,23 @@ class Run:
 
         self._views.write(draw, [self.data.labels])
 
-    def head(self) -> None:
-        """Trains the head for whole things."""
+    def detector(self) -> None:
+        """Trains the detector."""
         records = [record for record in self.data.records if record.source == COCO_VALIDATION]
-        photographs = Samples(self.out / "head" / "clips", EncodedPhotograph, len(records))
+        photographs = Samples(self.out / "detector" / "clips", EncodedPhotograph, len(records))
         photographs.write(lambda number: encode_photograph(self.data.folder, records[number]), [self.data.labels])
-        stage = ThingsStage(self.recipe.training("head"), self._views, photographs)
+        stage = DetectorStage(self.recipe.training("detector"), self._views, photographs)
         torch.manual_seed(stage.recipe.seed)
-        stage.fit(ThingsHead(), self.out / "head", export.export_head, self._head)
+        stage.fit(Detector(), self.out / "detector", export.export_detector, self._detector)
 
-    def decoder(self) -> None:
-        """Trains the decoder, on the proposals of the head and on segments of the background."""
-        proposals = Samples(self.out / "decoder" / "clips", Proposals, len(self._views))
-        head, recipe = new_session(str(self._head), str(self._head), 1), self.recipe.training("decoder")
-        proposals.write(lambda number: propose(head, self._views[number]), [self._head])
-        segments = Samples(self.out / "decoder" / "segments", Segments, self.recipe.clips("segments"))
+    def tracker(self) -> None:
+        """Trains the tracker's decoder, on the proposals of the detector and on segments of the background."""
+        proposals = Samples(self.out / "tracker" / "clips", Proposals, len(self._views))
+        detector, recipe = new_session(str(self._detector), str(self._detector), 1), self.recipe.training("tracker")
+        proposals.write(lambda number: propose(detector, self._views[number]), [self._detector])
+        segments = Samples(self.out / "tracker" / "segments", Segments, self.recipe.clips("segments"))
         segments.write(
-            lambda number: find_segments(np.random.default_rng((*self._seed("decoder"), number)), self._views[number]),
+            lambda number: find_segments(np.random.default_rng((*self._seed("tracker"), number)), self._views[number]),
             [self.data.labels],
         )
         torch.manual_seed(recipe.seed)
@@ -109,12 +109,12 @@ class Run:
         else:
             decoder = MaskRefiner(recipe.model)
         del decoder.backbone  # the views are encoded, so the checkpoints can be small
-        DecoderStage(recipe, self._views, proposals, segments, self.recipe.tables["segments"]["share"]).fit(
-            decoder, self.out / "decoder", export.export_decoder, self.refiner
+        TrackerStage(recipe, self._views, proposals, segments, self.recipe.tables["segments"]["share"]).fit(
+            decoder, self.out / "tracker", export.export_tracker, self.refiner
         )
 
     def propagation(self) -> None:
-        """Trains the propagation network, on the key frames of the decoder."""
+        """Trains the propagation network, on the key frames of the tracker."""
         recipe, (library, labels) = self.recipe.training("propagation"), self.data.for_propagation()
         torch.manual_seed(recipe.seed)
         if self.pretrained:
@@ -128,14 +128,14 @@ class Run:
         stage = PropagationStage(recipe, clips)
         stage.fit(network, self.out / "propagation", export.export_propagation, self._propagation)
 
-    def edges(self) -> None:
+    def matting(self) -> None:
         """Trains the matting network, on the maps of the propagation network."""
-        pairs = Samples(self.out / "edges" / "clips", FramePair, self.recipe.clips("edges"))
+        pairs = Samples(self.out / "matting" / "clips", FramePair, self.recipe.clips("matting"))
         draw = partial(draw_pair, self.data.library, self._tracker, PropagationNetwork(self._propagation))
-        pairs.draw(draw, self._seed("edges"), [self.data.labels, self.refiner, self._propagation])
-        stage = MattingStage(self.recipe.training("edges"), pairs)
+        pairs.draw(draw, self._seed("matting"), [self.data.labels, self.refiner, self._propagation])
+        stage = MattingStage(self.recipe.training("matting"), pairs)
         torch.manual_seed(stage.recipe.seed)
-        stage.fit(MattingNetwork(), self.out / "edges", export.export_edges, self._matting)
+        stage.fit(MattingNetwork(), self.out / "matting", export.export_matting, self._matting)
 
     def choice(self) -> None:
         """Fits the weights that choose the subjects among the detections."""
@@ -143,9 +143,9 @@ class Run:
         segmenter = Segmenter.from_pretrained(self.recipe.model, runtime="onnx", device="cpu", refine=str(self.refiner))
         find = partial(find_examples, segmenter, data=self.data.folder)
         real = Samples(self.out / "choice" / "clips", Examples, len(clips))
-        real.write(lambda number: find(clips[number]), [self._head, CHOICES])
+        real.write(lambda number: find(clips[number]), [self._detector, CHOICES])
         rendered = Samples(self.out / "choice" / "rendered", Examples, self.recipe.clips("choice"))
-        rendered.draw(lambda rng: find(RenderedClip(rng, library)), self._seed("choice"), [self._head])
+        rendered.draw(lambda rng: find(RenderedClip(rng, library)), self._seed("choice"), [self._detector])
         fitted = [real[number] for number, clip in enumerate(clips) if not clip.is_held_out]
         weights = fit_weights(Examples.join([*fitted, *(rendered[number] for number in range(len(rendered)))]))
         if held_out := [real[number] for number, clip in enumerate(clips) if clip.is_held_out]:
@@ -154,8 +154,8 @@ class Run:
 
     def export(self) -> None:
         """Writes the log of all stages, and the manifest."""
-        trained = [self.out / name for name in ("head", "decoder", "propagation", "edges")]
-        files = [self.refiner, self._head, self._propagation, part_file(self._propagation, "encoder")]
+        trained = [self.out / name for name in ("detector", "tracker", "propagation", "matting")]
+        files = [self.refiner, self._detector, self._propagation, part_file(self._propagation, "encoder")]
         files += [self._matting, self._choice, *(folder / WEIGHTS for folder in trained)]
         inputs = [self.data.labels, find_encoder(self.refiner), *self.data.files]
         export.write_manifest(self.out, files, inputs, self.data.licenses(), self.recipe.tables)

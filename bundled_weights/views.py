@@ -1,4 +1,4 @@
-"""Two key frames of each clip, encoded once by the frozen DINOv2. The head and the decoder both train on them."""
+"""Two key frames of each clip, encoded once by the frozen DINOv2. The detector and the decoder both train on them."""
 
 from collections.abc import Sequence
 from functools import cached_property
@@ -26,7 +26,7 @@ from gsanet.video.images.io import Mask
 from gsanet.video.resize import limit_size, resize, resize_mask
 
 SIZES = ((196, 364), (280, 280), (224, 336), (336, 224), (224, 336), (280, 280), (364, 196))
-"""Of the views of consecutive clips. The engine gives the head about as many pixels."""
+"""Of the views of consecutive clips. The engine gives the detector about as many pixels."""
 
 STYLE = Style(photographs=0.55, videos=0.12, sides=(0.25, 1.5), arms=0.1, titles=0.03)
 

@@ -1,6 +1,6 @@
 """The trainer of ``gsanet refiner``. It serves the recipes and run folders of that command.
 
-``bundled_weights/decoder`` trains the bundled decoder, and gets all new work. It cannot continue these runs: it has
+``bundled_weights/tracker`` trains the bundled decoder, and gets all new work. It cannot continue these runs: it has
 other samples, and learns from non-commercial weights.
 """
 

@@ -4,7 +4,7 @@ import pytest
 import torch
 
 from bundled_weights import encoder
-from bundled_weights.decoder.stage import NOISE
+from bundled_weights.tracker.stage import NOISE
 from gsanet import open_clip, sample_clip
 from gsanet.model.mask_refiner import _PatchEmbedding
 from gsanet.video.resize import resize

@@ -13,12 +13,12 @@ from safetensors.torch import load_file
 from bundled_weights import run as stages
 from bundled_weights import views
 from bundled_weights.choice.real_clips import ClipWithBoxes
-from bundled_weights.decoder.segments import Segments
 from bundled_weights.labels.records import write_records
 from bundled_weights.matting import samples as edges
 from bundled_weights.recipe import RECIPE, Recipe
 from bundled_weights.run import STAGES, Run
 from bundled_weights.samples import sha256
+from bundled_weights.tracker.segments import Segments
 from bundled_weights.training_data import ResearchData
 from gsanet import Segmenter
 from gsanet.model.mask_refiner import MaskRefiner
@@ -35,7 +35,7 @@ from gsanet.weights.packaged import PACKAGED_MATTING
 pytestmark = pytest.mark.process
 
 SHORT = [
-    *("loop.log_every=1", "views.clips=4", "segments.clips=4", "propagation.clips=2", "edges.clips=2"),
+    *("loop.log_every=1", "views.clips=4", "segments.clips=4", "propagation.clips=2", "matting.clips=2"),
     *(f"{stage}.{change}" for stage in STAGES[2:6] for change in ("steps=2", "batch=2", "validate_frames=1")),
 ]
 
@@ -44,7 +44,7 @@ SHORT = [
 def make_run(data, monkeypatch):
     monkeypatch.setattr(views, "SIZES", ((84, 112), (112, 84)))
     monkeypatch.setattr("bundled_weights.first_network.SIDE", 96)
-    monkeypatch.setattr("bundled_weights.things.validation.SIDE", 84)
+    monkeypatch.setattr("bundled_weights.detector.validation.SIDE", 84)
     monkeypatch.setattr("bundled_weights.keyframes.INPUT_SIDES", (84,))
     monkeypatch.setattr(edges, "STYLE", edges.Style(0.2, 0, (0.5, 1), edges=["fur"]))  # natural ones need pymatting
     monkeypatch.setattr(stages, "find_segments", lambda _, stored: Segments(stored.ids[:1] == 0))  # instead of SAM
@@ -63,17 +63,17 @@ def assert_trained(folder):
 def test_the_head_continues_bit_for_bit(make_run, tmp_path, monkeypatch):
     exports = []
 
-    def export_head(_, file):  # the real one is slow
+    def export_detector(_, file):  # the real one is slow
         exports.append(file)
         write_text(file, "", parents=True)
 
-    monkeypatch.setattr(stages.export, "export_head", export_head)
+    monkeypatch.setattr(stages.export, "export_detector", export_detector)
 
     def weights_after(name, steps):
-        run = make_run(tmp_path / name, f"head.steps={steps}")
+        run = make_run(tmp_path / name, f"detector.steps={steps}")
         run.views()
-        run.head()
-        return load_file(run.out / "head" / "last.safetensors")
+        run.detector()
+        return load_file(run.out / "detector" / "last.safetensors")
 
     first, continued = weights_after("continued", 1), weights_after("continued", 2)
     assert not torch.equal(first["project.weight"], continued["project.weight"])
@@ -81,22 +81,22 @@ def test_the_head_continues_bit_for_bit(make_run, tmp_path, monkeypatch):
     weights_after("whole", 2)
     assert len(exports) == 3, "more steps give a new file, and a finished stage keeps its own"
     with pytest.raises(GsanetError, match="another recipe"):
-        make_run(tmp_path / "whole", "head.steps=3", "head.lr=1").head()
+        make_run(tmp_path / "whole", "detector.steps=3", "detector.lr=1").detector()
     assert exports[-1].exists()
-    assert "val/held" in (tmp_path / "whole" / "head" / "metrics.csv").read_text()
+    assert "val/held" in (tmp_path / "whole" / "detector" / "metrics.csv").read_text()
 
 
-@pytest.mark.parametrize("stage", ["decoder", "propagation", "edges"])
+@pytest.mark.parametrize("stage", ["tracker", "propagation", "matting"])
 def test_a_stage_learns_from_the_files_before_it(make_run, tmp_path, monkeypatch, stage):
     """The bundled files stand for those of the earlier stages. The exports are slow."""
     run = replace(make_run(tmp_path), pretrained=PACKAGED_MATTING.parent)
-    for name in ("export_decoder", "export_propagation_encoder", "export_propagation", "export_edges"):
+    for name in ("export_tracker", "export_propagation_encoder", "export_propagation", "export_matting"):
         monkeypatch.setattr(stages.export, name, lambda *_: None)
-    if stage == "decoder":
+    if stage == "tracker":
         run.views()
     getattr(run, stage)()
     assert_trained(tmp_path / stage)
-    assert stage != "decoder" or "val/segment" in (tmp_path / stage / "metrics.csv").read_text()
+    assert stage != "tracker" or "val/segment" in (tmp_path / stage / "metrics.csv").read_text()
 
 
 def test_the_model_free_learns_without_gsanet_and_other_data_sets(make_run, free_data, tmp_path, monkeypatch):
@@ -112,7 +112,7 @@ def test_the_model_free_learns_without_gsanet_and_other_data_sets(make_run, free
 
 @pytest.mark.slow
 def test_the_files_of_a_whole_run_work_in_the_engine(make_run, tmp_path, tiny_frames, tiny_clip, monkeypatch):
-    monkeypatch.setattr("bundled_weights.decoder.prompts.TASKS", {Task.SUBJECT: 1})  # four samples may lack this task
+    monkeypatch.setattr("bundled_weights.tracker.prompts.TASKS", {Task.SUBJECT: 1})  # four samples may lack this task
     boxes = {"0": [[444, 444, 556, 556]]}, {"0": [[0, 0, 111, 111]]}
     clips = [ClipWithBoxes("owner/name", str(tiny_clip), 0, is_held_out, *boxes) for is_held_out in (False, True)]
     monkeypatch.setattr("bundled_weights.training_data.read_choices", lambda: clips)
@@ -122,7 +122,7 @@ def test_the_files_of_a_whole_run_work_in_the_engine(make_run, tmp_path, tiny_fr
     people = [Detection(own, Kind.PERSON, 0.9, 0) for own in maps]
     for stage in STAGES:
         with monkeypatch.context() as patch:
-            if stage == "choice":  # after two steps, the head finds nothing
+            if stage == "choice":  # after two steps, the detector finds nothing
                 patch.setattr(type(run._tracker), "detect", lambda *_: people)
             getattr(run, stage)()
     manifest = json.loads((tmp_path / "manifest.json").read_text())["files"]
@@ -131,7 +131,7 @@ def test_the_files_of_a_whole_run_work_in_the_engine(make_run, tmp_path, tiny_fr
     assert Segmenter.from_pretrained(refine=str(run.refiner)).segment(tiny_frames).shape == tiny_frames.shape[:3]
 
     # One file has all tasks. PyTorch, which runs it on a GPU, computes the same.
-    example, _ = decoder_inputs(MaskRefiner(run.recipe.training("decoder").model))
+    example, _ = decoder_inputs(MaskRefiner(run.recipe.training("tracker").model))
     inputs = {
         name: torch.rand(own.shape).to(own.dtype).numpy() for name, own in zip(REFINER_INPUTS, example, strict=True)
     }

@@ -7,8 +7,18 @@ import numpy as np
 import pytest
 import torch
 
-from bundled_weights.decoder import samples as decoder
-from bundled_weights.decoder.prompts import (
+from bundled_weights.detector import loss as detector_loss
+from bundled_weights.detector import stage as detector
+from bundled_weights.detector.network import Detector
+from bundled_weights.labels.photographs import UNLABELLED, Instance
+from bundled_weights.matting.loss import loss_of
+from bundled_weights.matting.map_errors import with_false_gap
+from bundled_weights.matting.samples import FramePair, random_crop
+from bundled_weights.propagation.samples import FRAMES, SIDE, ClipSample, random_window
+from bundled_weights.recipe import Recipe
+from bundled_weights.samples import Samples
+from bundled_weights.tracker import samples as decoder
+from bundled_weights.tracker.prompts import (
     Proposals,
     Target,
     choose_target,
@@ -18,18 +28,8 @@ from bundled_weights.decoder.prompts import (
     piece_of_room,
     show_object,
 )
-from bundled_weights.decoder.segments import Segments, find_segments
-from bundled_weights.decoder.stage import MISLED, OWNERS, DecoderStage, Source
-from bundled_weights.labels.photographs import UNLABELLED, Instance
-from bundled_weights.matting.loss import loss_of
-from bundled_weights.matting.map_errors import with_false_gap
-from bundled_weights.matting.samples import FramePair, random_crop
-from bundled_weights.propagation.samples import FRAMES, SIDE, ClipSample, random_window
-from bundled_weights.recipe import Recipe
-from bundled_weights.samples import Samples
-from bundled_weights.things import loss as head_loss
-from bundled_weights.things import stage as head
-from bundled_weights.things.network import ThingsHead
+from bundled_weights.tracker.segments import Segments, find_segments
+from bundled_weights.tracker.stage import MISLED, OWNERS, Source, TrackerStage
 from bundled_weights.views import StoredViews, View
 from gsanet.model.refiner_task import Task
 from gsanet.segment.networks.detector import Kind
@@ -50,7 +50,7 @@ def view():
 
 @pytest.fixture
 def clip(view):
-    """The head has missed the held thing."""
+    """The detector has missed the held thing."""
     proposals = np.stack([255 * (view.ids[::7, ::7] == id) for id in (1, 3)]).astype(np.uint8)
     return StoredViews.pack([view, view], THINGS, 1), Proposals(proposals, proposals)
 
@@ -64,7 +64,7 @@ def test_stored_views_keep_their_content(view, clip, tmp_path):
 
 
 def test_a_folder_continues_and_rejects_other_weights(tmp_path):
-    made, weights = [], tmp_path / "head.onnx"
+    made, weights = [], tmp_path / "detector.onnx"
 
     def write(count):
         make = lambda number: made.append(number) or Proposals(np.zeros(1), np.zeros(1))  # noqa: E731
@@ -80,21 +80,21 @@ def test_a_folder_continues_and_rejects_other_weights(tmp_path):
 
 
 def test_the_head_learns_a_held_thing_on_its_own(view):
-    batch = head.make_sample(view, THINGS)
+    batch = detector.make_sample(view, THINGS)
     assert batch.masks[0, :4].sum((1, 2)).tolist() == pytest.approx([40, 16, 4, 0])
     assert batch.kinds[0, :3].tolist() == [Kind.PERSON, Kind.ANIMAL, Kind.OTHER]
-    assert batch.importance[0, :3].tolist() == [1, 1, head.HELD_IMPORTANCE]
+    assert batch.importance[0, :3].tolist() == [1, 1, detector.HELD_IMPORTANCE]
     assert float(batch.valid.sum()) == pytest.approx(12 * 16 - 4)
 
 
 def test_a_seed_on_the_background_learns_to_propose_nothing(view, monkeypatch):
-    batch, network = head.make_sample(view, THINGS), ThingsHead()
+    batch, network = detector.make_sample(view, THINGS), Detector()
     background, patch = torch.tensor([[batch.masks.shape[1] - 1]]), torch.tensor([[7]])
-    monkeypatch.setattr(head_loss, "draw_seeds", lambda *_: (background, patch))
+    monkeypatch.setattr(detector_loss, "draw_seeds", lambda *_: (background, patch))
     person, score = (8 * batch.masks[:, :1] - 4).requires_grad_(), torch.zeros(1, 1, requires_grad=True)
     propose = network.propose
     monkeypatch.setattr(network, "propose", lambda *inputs: propose(*inputs)._replace(masks=person, scores=score))
-    head_loss.loss_of(network, batch).backward()
+    detector_loss.loss_of(network, batch).backward()
     assert score.grad > 0 and (person.grad[person > 0] > 0).all()
 
 
@@ -140,8 +140,8 @@ def test_taking_a_neighbor_costs_as_much_as_dropping_a_belonging(view, clip):
 def test_the_decoder_draws_more_subjects_with_belongings(view, clip, monkeypatch):
     monkeypatch.setattr("bundled_weights.views.SIZES", (view.ids.shape,))
     held_out, animal, person = clip[0], StoredViews.pack([view, view], THINGS, 3), clip[0]
-    recipe = Recipe(changes=["decoder.validate_frames=1"]).training("decoder")
-    stage = DecoderStage(recipe, [held_out, animal, person], [clip[1]] * 3, [], 0.22)
+    recipe = Recipe(changes=["tracker.validate_frames=1"]).training("tracker")
+    stage = TrackerStage(recipe, [held_out, animal, person], [clip[1]] * 3, [], 0.22)
     specs = [stage.draw(np.random.default_rng(step), step, 0, (0, 0)) for step in range(400)]
     owners = [spec for spec in specs if spec.items[0] == Source.SUBJECT]
     assert len(owners) / len(specs) == pytest.approx(OWNERS, abs=0.05)
@@ -153,8 +153,8 @@ def test_the_decoder_draws_more_subjects_to_which_gsanet_adds_background(view, c
     monkeypatch.setattr("bundled_weights.views.SIZES", (view.ids.shape,))
     right, wrong = (view._replace(found=np.isin(view.ids[::2, ::2], ids).astype(np.float32)) for ids in ([3], [0, 3]))
     clips = [StoredViews.pack([own, own], THINGS, 3) for own in (wrong, right, wrong)]
-    stage = DecoderStage(
-        Recipe(changes=["decoder.validate_frames=1"]).training("decoder"), clips, [clip[1]] * 3, [], 0.22
+    stage = TrackerStage(
+        Recipe(changes=["tracker.validate_frames=1"]).training("tracker"), clips, [clip[1]] * 3, [], 0.22
     )
     specs = [stage.draw(np.random.default_rng(step), step, 0, (0, 0)) for step in range(400)]
     misled = [spec.items[1] for spec in specs if spec.items[0] == Source.SUBJECT]
@@ -165,7 +165,7 @@ def test_a_segment_is_the_largest_mask_that_lies_in_the_background(view, clip, m
     wall, stain, with_person, everything = masks = np.zeros((4, *view.ids.shape), bool)
     wall[:, 82:], stain[:10, 100:], with_person[:, 42:84], everything[:] = True, True, True, True
     sam = SimpleNamespace(set_image=lambda _: None, masks_at=lambda _: [*masks])
-    monkeypatch.setattr("bundled_weights.decoder.segments.load_sam", lambda: sam)
+    monkeypatch.setattr("bundled_weights.tracker.segments.load_sam", lambda: sam)
     (found,) = find_segments(np.random.default_rng(0), clip[0]).masks
     np.testing.assert_array_equal(found, wall & (view.ids == 0))
     sam.masks_at = lambda _: []
@@ -198,13 +198,13 @@ def test_the_object_is_hidden_in_another_clip_with_and_without_a_soft_mask(clip)
 
 
 def test_soft_masks_have_the_errors_of_the_head(view, clip, monkeypatch):
-    monkeypatch.setattr("bundled_weights.decoder.prompts.REAL_ERRORS", 1)
+    monkeypatch.setattr("bundled_weights.tracker.prompts.REAL_ERRORS", 1)
     mask = expected_map(np.random.default_rng(0), view, clip[1].first, Target(Task.SUBJECT, [1, 2], [1], True))
     assert mask[view.ids == 1].mean() > 0.8 and mask[view.ids > 1].mean() < 0.1
 
 
 def test_a_subject_of_unknown_prominence_gets_its_part_of_the_map_of_gsanet(view, clip, monkeypatch):
-    monkeypatch.setattr("bundled_weights.decoder.prompts.REAL_SUBJECTS", 1)
+    monkeypatch.setattr("bundled_weights.tracker.prompts.REAL_SUBJECTS", 1)
     found = np.isin(view.ids[::2, ::2], [1, 2, 3]).astype(np.float32)
     found[30:, 35:45] = 1
     as_in_coco = {id: thing._replace(prominent=np.nan) for id, thing in THINGS.items()}
@@ -216,7 +216,7 @@ def test_a_subject_of_unknown_prominence_gets_its_part_of_the_map_of_gsanet(view
 
 
 def test_the_soft_mask_does_not_show_the_true_outline_of_another_subject(view, clip, monkeypatch):
-    monkeypatch.setattr("bundled_weights.decoder.prompts.REAL_SUBJECTS", 1)
+    monkeypatch.setattr("bundled_weights.tracker.prompts.REAL_SUBJECTS", 1)
     view.ids[68:70, 28:60] = 3  # a thin leg before the person
     view = view._replace(found=np.isin(view.ids[::2, ::2], [1, 2, 3]).astype(np.float32))
     target = Target(Task.SUBJECT, [1, 2], [1], True, [3])
@@ -237,15 +237,17 @@ def test_only_a_subject_has_the_map_of_the_head_and_its_soft_mask_includes_it(vi
         batch = decoder.make_sample(rng, choose_task(rng), clip, clip)
         mask, detected = torch.nn.functional.avg_pool2d(batch.image[0, 0, 3:] / 255, 2)[0], batch.detected[0, 0, 0]
         assert batch.task[0, 0] == Task.SUBJECT or not batch.detected.any()
-        assert (mask > detected - 0.01).all() and detected[ids == 2].mean() < 0.5, "the head has missed the held thing"
+        assert (mask > detected - 0.01).all() and detected[ids == 2].mean() < 0.5, (
+            "the detector has missed the held thing"
+        )
         with_map += bool(detected[ids == 1].mean() > 0.8)
     assert with_map > 3
 
 
 @pytest.mark.parametrize("share", [0, 1])
 def test_the_map_of_the_head_may_lack_a_part_of_the_subject(view, clip, monkeypatch, share):
-    monkeypatch.setattr("bundled_weights.decoder.prompts.UNDETECTED", 0)
-    monkeypatch.setattr("bundled_weights.decoder.prompts.MISSED_PART", share)
+    monkeypatch.setattr("bundled_weights.tracker.prompts.UNDETECTED", 0)
+    monkeypatch.setattr("bundled_weights.tracker.prompts.MISSED_PART", share)
     target = Target(Task.SUBJECT, [1], [1], is_prominent=False)
     maps = [first_prompt(np.random.default_rng(seed), view, clip[1].first, target).detected for seed in range(20)]
     missed = np.mean([own[view.ids == 1] < 0.5 for own in maps])
@@ -333,9 +335,9 @@ def test_an_enlarged_crop_keeps_its_image_and_alpha_aligned(monkeypatch):
 
 
 def test_a_trial_scales_the_recipe():
-    full, trial = Recipe(), Recipe(changes=["edges.steps=7"], scale=0.1)
+    full, trial = Recipe(), Recipe(changes=["matting.steps=7"], scale=0.1)
     assert trial.clips("views") == full.clips("views") // 10
-    assert trial.training("decoder").train.steps == full.training("decoder").train.steps // 10
-    assert trial.training("edges").train.steps == 7
+    assert trial.training("tracker").train.steps == full.training("tracker").train.steps // 10
+    assert trial.training("matting").train.steps == 7
     with pytest.raises(GsanetError, match="one of the tables"):
         Recipe(changes=["steps=7"])

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 import torch
 
-from bundled_weights.export import export_edges
+from bundled_weights.export import export_matting
 from bundled_weights.matting.network import MattingNetwork
 from gsanet.segment.matting.network import INPUTS, open_matting
 
@@ -14,7 +14,7 @@ from gsanet.segment.matting.network import INPUTS, open_matting
 def test_the_exported_edges_equal_the_trained_ones(tiny_frames, tmp_path):
     torch.manual_seed(0)
     network, inputs = MattingNetwork().eval(), (tiny_frames[:1], np.tri(64, 96, dtype=np.float32)[None, None])
-    export_edges(network, tmp_path / "matting.onnx")
+    export_matting(network, tmp_path / "matting.onnx")
     outputs = open_matting(str(tmp_path / "matting.onnx"), "cpu").run(None, dict(zip(INPUTS, inputs, strict=True)))
     for output, expected in zip(outputs, network(*map(torch.from_numpy, inputs)), strict=True):
         np.testing.assert_allclose(output, expected.detach(), atol=1e-3)

@@ -10,11 +10,11 @@ from torch import Tensor
 
 from bundled_weights.clips.layers import Size
 from bundled_weights.clips.library import pick
-from bundled_weights.decoder.prompts import Proposals, choose_task
-from bundled_weights.decoder.samples import Batch, make_sample, make_segment_sample
-from bundled_weights.decoder.segments import Segments
 from bundled_weights.precision import lower_precision, mixed_precision
 from bundled_weights.samples import Samples
+from bundled_weights.tracker.prompts import Proposals, choose_task
+from bundled_weights.tracker.samples import Batch, make_sample, make_segment_sample
+from bundled_weights.tracker.segments import Segments
 from bundled_weights.views import StoredViews, ViewStage, group_by_size, size_of
 from gsanet.data.prompts import click_on_errors, draw_clicks
 from gsanet.data.sample import SampleSpec
@@ -49,8 +49,8 @@ class Source(IntEnum):
     SUBJECT = 2
 
 
-class DecoderStage(ViewStage):
-    """Trains on the *views*, with the *proposals* of the trained head.
+class TrackerStage(ViewStage):
+    """Trains on the *views*, with the *proposals* of the trained detector.
 
     The first clips have *segments* of the background, too. A user shows one in the *segment_share* of the samples.
     """

@@ -1,4 +1,4 @@
-"""The head that sees whole things, on the features of the frozen encoder.
+"""The detector of whole things, on the features of the frozen encoder.
 
 A patch is a seed: it predicts a kernel, and the product of this kernel with the features of all cells is a first mask
 (Wang et al., "SOLOv2", NeurIPS 2020). The mean of the patches in that mask gives a better kernel, the kind of the thing
@@ -18,7 +18,7 @@ FEATURES, WIDTH, KERNEL = 768, 128, 32
 
 
 class Patches(NamedTuple):
-    """What the head computes once for an image with n = h*w patches."""
+    """What the detector computes once for an image with n = h*w patches."""
 
     tokens: Tensor
     """(B,n,WIDTH)"""
@@ -44,7 +44,7 @@ class Proposals(NamedTuple):
     """(B,S)"""
 
 
-class ThingsHead(nn.Module):
+class Detector(nn.Module):
     """Proposes a thing for each patch."""
 
     def __init__(self) -> None:

@@ -26,7 +26,7 @@ TASKS = {Task.OBJECT: 0.2, Task.SUBJECT: 0.27, Task.CLICKS: 0.53}
 """Their shares in the first key frame. After clicks, the object is followed like any other."""
 
 REAL_ERRORS = 0.6
-"""Share of the soft masks that come from the head and GSA-Net, if these have found the object."""
+"""Share of the soft masks that come from the detector and GSA-Net, if these have found the object."""
 
 REAL_SUBJECTS = 0.9
 """The same for subjects in clips on which GSA-Net has run. In the engine, a subject always has its map."""
@@ -38,10 +38,10 @@ GSA-Net adds such pieces to somebody who hardly moves. In rendered clips, it rar
 """
 
 UNDETECTED, DETECTED_ROOM = 0.2, 0.2
-"""Share of the subjects without a map of the head, and share of the pieces of the room that this map includes, too."""
+"""Share of the subjects without a map of the detector, and of the pieces of the room that this map includes."""
 
 MISSED_PART = 0.35
-"""Share of the head's maps that lack a part of the subject. The head misses few parts in its own training views."""
+"""Share of the detector's maps that lack a part of the subject. It misses few parts in its own training views."""
 
 NEW_OBJECT, BOX = 0.6, 0.45
 """Share of the clicks that show an object and correct no mask, and share of the boxes among these."""
@@ -62,17 +62,17 @@ Clicks = NDArray[np.int8]
 
 
 class Proposals(NamedTuple):
-    """The things that the trained head finds in the two views of a clip, (K,h,w) each."""
+    """The things that the trained detector finds in the two views of a clip, (K,h,w) each."""
 
     first: NDArray[np.uint8]
     second: NDArray[np.uint8]
 
 
-def propose(head: Any, stored: StoredViews) -> Proposals:
-    """Runs the session of a *head* on both views."""
+def propose(detector: Any, stored: StoredViews) -> Proposals:
+    """Runs the session of a *detector* on both views."""
     maps = []
     for features in (stored.view(number).features for number in range(2)):
-        things = [255 * thing.probability for thing in detect(head, features)]
+        things = [255 * thing.probability for thing in detect(detector, features)]
         maps.append(np.reshape(things, (-1, 2 * features.shape[0], 2 * features.shape[1])).astype(np.uint8))
     return Proposals(*maps)
 
@@ -97,7 +97,7 @@ class Prompt(NamedTuple):
     mask: ProbMap
     clicks: Clicks
     detected: ProbMap
-    """The head's map of a subject. The soft mask includes it."""
+    """The detector's map of a subject. The soft mask includes it."""
 
     @classmethod
     def of(cls, mask: ProbMap) -> "Prompt":
@@ -182,7 +182,7 @@ def later_prompt(
 
 
 def _found_object(rng: Generator, view: View, proposals: NDArray[np.uint8], target: Target) -> Prompt:
-    """The :func:`expected_map`. A subject also has the map of the head, and may include a piece of the room."""
+    """The :func:`expected_map`. A subject also has the map of the detector, and may include a piece of the room."""
     mask, clicks, detected = Prompt.of(expected_map(rng, view, proposals, target))
     truth = np.isin(view.ids, target.ids)
     if target.task != Task.SUBJECT or not truth.any():
@@ -206,7 +206,7 @@ def _head_map(rng: Generator, view: View, proposals: NDArray[np.uint8], target: 
     chosen = resize(np.isin(view.ids, ids).astype(np.float32), proposals.shape[1:3])
     on_target = (proposals * chosen).sum((1, 2)) > 0.5 * proposals.sum((1, 2))
     coarse = proposals[on_target].max(0, initial=0) / np.float32(255)
-    # In the engine, the head sees the whole frame. So the map of a small object has few cells.
+    # In the engine, the detector sees the whole frame. So the map of a small object has few cells.
     return resize(limit_size(coarse, int(rng.integers(12, 70))), view.ids.shape[:2])
 
 
@@ -227,7 +227,7 @@ def piece_of_room(rng: Generator, view: View, subject: Mask) -> Mask:
 
 
 def expected_map(rng: Generator, view: View, proposals: NDArray[np.uint8], target: Target) -> ProbMap:
-    """The map (H,W) of the *target*, with the real errors of the head and GSA-Net, or with imitated ones."""
+    """The map (H,W) of the *target*, with the real errors of the detector and GSA-Net, or with imitated ones."""
     size, truth = view.ids.shape[:2], np.isin(view.ids, target.ids)
     is_found_subject = target.task == Task.SUBJECT and view.found.any()
     if rng.random() < (REAL_SUBJECTS if is_found_subject else REAL_ERRORS):

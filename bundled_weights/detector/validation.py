@@ -1,4 +1,4 @@
-"""Scores a head on photographs of COCO that training leaves out."""
+"""Scores a detector on photographs of COCO that training leaves out."""
 
 from pathlib import Path
 from typing import NamedTuple
@@ -19,7 +19,7 @@ from gsanet.video.color.brightness import brighten_shadows
 from gsanet.video.resize import resize
 
 SIDE = 280
-"""Of the head's input in the engine."""
+"""Of the detector's input in the engine."""
 
 MIN_AREAS = {"people": 0.02, "held": 0.005}
 """Of the box of a thing that counts, relative to its image."""

@@ -1,4 +1,4 @@
-"""Samples and validation of the head for whole things."""
+"""Samples and validation of the detector."""
 
 import math
 from collections import defaultdict
@@ -8,12 +8,12 @@ import numpy as np
 import torch
 from torch import Tensor
 
+from bundled_weights.detector.loss import Batch, loss_of
+from bundled_weights.detector.network import Detector
+from bundled_weights.detector.validation import EncodedPhotograph, found_things
 from bundled_weights.labels.photographs import UNKNOWN, UNLABELLED, Instance
 from bundled_weights.precision import lower_precision
 from bundled_weights.samples import Samples
-from bundled_weights.things.loss import Batch, loss_of
-from bundled_weights.things.network import ThingsHead
-from bundled_weights.things.validation import EncodedPhotograph, found_things
 from bundled_weights.views import StoredViews, View, ViewStage
 from gsanet.data.sample import SampleSpec
 from gsanet.segment.networks.detector import MAX_DETECTIONS, Detection, Kind, suppress_overlaps
@@ -32,7 +32,7 @@ HELD_IMPORTANCE = 2.0
 """Held things are small, but a cut-out without them has a hole."""
 
 
-class ThingsStage(ViewStage):
+class DetectorStage(ViewStage):
     """Trains on the *views*, and validates on other *photographs*."""
 
     def __init__(
@@ -51,7 +51,7 @@ class ThingsStage(ViewStage):
         return loss_of(model, batch), {}
 
     def validate_part(self, model: Any, part: int) -> dict[str, float]:
-        """The shares of all people and of all held things that the head finds."""
+        """The shares of all people and of all held things that the detector finds."""
         found: defaultdict[str, list[bool]] = defaultdict(list)
         for photograph in (self._photographs[number] for number in range(len(self._photographs))):
             for name, values in found_things(photograph, _find(model, photograph)).items():
@@ -94,8 +94,8 @@ def _has_labels(stored: StoredViews) -> bool:
     return stored.things[int(stored.focus)].kind != UNKNOWN
 
 
-def _find(head: ThingsHead, photograph: EncodedPhotograph) -> list[Detection]:
-    outputs = head(torch.from_numpy(photograph.features).float()[None])
+def _find(detector: Detector, photograph: EncodedPhotograph) -> list[Detection]:
+    outputs = detector(torch.from_numpy(photograph.features).float()[None])
     return suppress_overlaps(*(output[0].float().numpy() for output in outputs))
 
 

@@ -9,7 +9,9 @@ from numpy.random import Generator
 from torch import Tensor
 
 from bundled_weights.clips.library import pick
-from bundled_weights.decoder.prompts import (
+from bundled_weights.labels.photographs import Instance
+from bundled_weights.precision import lower_precision
+from bundled_weights.tracker.prompts import (
     Prompt,
     Proposals,
     Target,
@@ -18,9 +20,7 @@ from bundled_weights.decoder.prompts import (
     later_prompt,
     show_object,
 )
-from bundled_weights.decoder.segments import Segments
-from bundled_weights.labels.photographs import Instance
-from bundled_weights.precision import lower_precision
+from bundled_weights.tracker.segments import Segments
 from bundled_weights.views import StoredViews, View
 from gsanet.data.mask_errors import add_mask_errors
 from gsanet.data.prompts import draw_clicks
@@ -55,7 +55,7 @@ class Batch(NamedTuple):
     features: Tensor
     """(B,2,n,2C)"""
     detected: Tensor
-    """The head's map of a subject, (B,2,1,H/2,W/2)."""
+    """The detector's map of a subject, (B,2,1,H/2,W/2)."""
     task: Tensor
     """(B,2)"""
     truth: Tensor

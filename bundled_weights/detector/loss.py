@@ -1,4 +1,4 @@
-"""The loss of the head for whole things."""
+"""The loss of the detector."""
 
 from typing import NamedTuple
 
@@ -6,8 +6,8 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from bundled_weights.detector.network import FEATURES, Detector, Patches, coordinates
 from bundled_weights.precision import lower_precision, mixed_precision
-from bundled_weights.things.network import FEATURES, Patches, ThingsHead, coordinates
 from gsanet.segment.networks.detector import Kind
 
 SEEDS = 20
@@ -37,13 +37,13 @@ class Batch(NamedTuple):
     """(B,K): factor of a thing's share of the seeds."""
 
 
-def loss_of(head: ThingsHead, batch: Batch) -> Tensor:
+def loss_of(detector: Detector, batch: Batch) -> Tensor:
     """The loss of a batch."""
     features, masks, valid, kinds, prominent, importance = batch
     for shape in ((len(features), 1, 1, FEATURES), features.shape[1:]):  # noise of each view, and of each patch
         features = features + lower_precision(NOISE / 2**0.5 * torch.randn(shape))
     with mixed_precision():
-        patches = Patches(*(tensor.float() for tensor in head.embed(features)))
+        patches = Patches(*(tensor.float() for tensor in detector.embed(features)))
     background = (1 - masks.sum(1, keepdim=True)).clip(0)
     by_kind = torch.einsum("bkc,bkhw->bchw", F.one_hot(kinds, len(Kind)).float(), masks)
     loss = (F.cross_entropy(patches.kinds, torch.cat([by_kind, background], 1), reduction="none") * valid[:, 0]).mean()
@@ -54,7 +54,7 @@ def loss_of(head: ThingsHead, batch: Batch) -> Tensor:
     loss += 2 * (errors * masks).sum() / masks.sum().clip(1)
 
     owners, seeds = draw_seeds(masks, background * valid, importance)
-    proposals = head.propose(patches, seeds)
+    proposals = detector.propose(patches, seeds)
     rows, on_thing = torch.arange(len(features))[:, None], (owners < masks.shape[1] - 1).float()
     truth = masks[rows, owners]
     for logits in (proposals.first_masks, proposals.masks):

@@ -1,1 +1,0 @@
-"""Labels, training and export of the network that sees whole things."""

@@ -1,0 +1,1 @@
+"""Trains the tracker's decoder. It segments subjects, objects, and what clicks or a box show."""
