@@ -3,7 +3,7 @@
     python -m benchmarks.rules.gains [--sets subjects,cases] [--rules 'tent,second pass'] [--most 10]
 
 A first run of each clip records how much each rule of places.py changes in it. Each rule is then switched off for
-the clips in which it changes most, until it has gained on three. The labels have no part in this order.
+those clips, the most affected ones first. The labels have no part in this order. Its net gain is the sum over them.
 
 All sets take some hours on one core. A stopped run continues from `runs/rules`. Delete that folder when the engine
 has changed.
@@ -30,9 +30,6 @@ from gsanet.utils.files import write_text
 
 MIN_GAIN = 1
 """A smaller change of a clip's score is neither a gain nor a loss."""
-
-ENOUGH_GAINS = 3
-"""A rule that gains on this many clips stays."""
 
 
 @dataclass
@@ -71,10 +68,8 @@ def gains_of(records: Mapping[str, Record], rule: str) -> dict[str, float]:
 
 
 def next_clip(records: Mapping[str, Record], rule: str, most: int) -> str | None:
-    """The clip to score without a *rule*. None after enough gains, or after the *most* affected clips."""
+    """The clip to score without a *rule*. None after the *most* affected clips."""
     gains = gains_of(records, rule)
-    if sum(gain >= MIN_GAIN for gain in gains.values()) >= ENOUGH_GAINS:
-        return None
     return next((name for name in affected_clips(records, rule)[:most] if name not in gains), None)
 
 
@@ -85,8 +80,8 @@ def table_row(records: Mapping[str, Record], rule: str) -> str:
     better, worse = (
         ", ".join(f"{name} {sign * gain:.1f}" for name, gain in ordered if sign * gain >= MIN_GAIN) for sign in (1, -1)
     )
-    mean = f"{sum(gains.values()) / len(gains):+.1f}" if gains else ""
-    return f"| {rule} | {len(gains)} of {len(affected_clips(records, rule))} | {mean} | {better} | {worse} |"
+    net = f"{sum(gains.values()):+.1f}" if gains else ""
+    return f"| {rule} | {len(gains)} of {len(affected_clips(records, rule))} | {net} | {better} | {worse} |"
 
 
 def open_clips(
@@ -143,7 +138,7 @@ def main() -> None:
     arguments = parser.parse_args()
     records, plans = Records(arguments.out / arguments.model), plan_sets(arguments.sets, arguments.clips, {})
     measure(records, [plan for plan in plans if plan.clips], arguments)
-    print("| rule | clips scored | mean gain | gains | losses |\n|---|---|---|---|---|")
+    print("| rule | clips scored | net gain | gains | losses |\n|---|---|---|---|---|")
     for rule in arguments.rules:
         print(table_row(records, rule))
     for plan in plans:

@@ -66,16 +66,18 @@ def test_only_the_most_affected_clips_run_again_and_a_second_run_repeats_none(tm
     for _ in range(2):
         gains.measure(gains.Records(tmp_path), plans, SimpleNamespace(rules=["specks"], most=2, cache=tmp_path))
     assert runs == [0, 5, 1, 2, 5, 2]
-    assert gains.table_row(gains.Records(tmp_path), "specks") == "| specks | 2 of 3 | +3.5 | set/5 5.0, set/2 2.0 |  |"
+    assert gains.table_row(gains.Records(tmp_path), "specks") == "| specks | 2 of 3 | +7.0 | set/5 5.0, set/2 2.0 |  |"
 
 
-def test_a_rule_with_three_gains_needs_no_further_clip():
+def test_three_gains_do_not_hide_the_loss_of_a_further_clip():
     records = {name: gains.Record(90, {"specks": 1}, {"specks": 80}) for name in "ab"}
     records |= {name: gains.Record(90, {"specks": 0.5}) for name in "cde"}
     records["c"].without["specks"] = 89.5
     assert gains.next_clip(records, "specks", most=10) == "d"
     records["d"].without["specks"] = 89
-    assert gains.next_clip(records, "specks", most=10) is None
+    assert gains.next_clip(records, "specks", most=10) == "e"
+    records["e"].without["specks"] = 120
+    assert gains.next_clip(records, "specks", most=10) is None and "| -8.5 |" in gains.table_row(records, "specks")
 
 
 def test_a_saving_is_a_share_of_the_run_without_the_shortcut():
