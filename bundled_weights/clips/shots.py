@@ -20,7 +20,7 @@ from bundled_weights.labels.photographs import OWNER_KINDS, UNKNOWN, Instance, P
 from bundled_weights.matting.natural_edges import has_plain_background
 from gsanet.data.shadows import add_shadow, match_colors
 from gsanet.segment.networks.detector import Kind
-from gsanet.utils.types import ImageArray
+from gsanet.utils.types import ImageArray, ProbMap
 
 _MAX_ZOOM, _MAX_VIDEO_ZOOM = 2.5, 1.6
 """Of a photograph and of a video, unless it needs more to cover the frame."""
@@ -66,7 +66,11 @@ def draw_clip(rng: Generator, library: Library, size: Size, style: Style) -> Cli
     if not (style.lights and rng.random() < style.lights):
         return clip
     light = FlashingLight(rng)
-    return replace(clip, record=lambda image, time: clip.record(light(image, time), time))
+
+    def subject(time: int) -> ProbMap:
+        return clip.render(time).alpha(clip.subject_with_belongings)
+
+    return replace(clip, record=lambda image, time: clip.record(light(image, time, subject), time))
 
 
 def _draw_shot(rng: Generator, library: Library, size: Size, style: Style) -> Clip:
@@ -186,7 +190,7 @@ class _Shot:
     def title(self) -> Clip:
         """Lettering on a plain backdrop. Unlike other things, it has wide gaps.
 
-        Its kind is unknown, so the head does not learn to propose captions and logos.
+        Its kind is unknown, so the detector does not learn to propose captions and logos.
         """
         rng, scene, id = self._rng, self._scene, 1
         backdrop = backdrops.plain_backdrop(rng, scene.size)

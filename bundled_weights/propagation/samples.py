@@ -18,7 +18,7 @@ from gsanet.segment.propagation.background import MaskedImage, align_plate, upda
 from gsanet.segment.propagation.inputs import LAST_ERROR, PLATE_MASK, Context
 from gsanet.segment.propagation.memory import centroid, remember
 from gsanet.segment.propagation.network import MULTIPLE, Encoder
-from gsanet.utils.masks import eroded
+from gsanet.utils.masks import eroded, object_mask
 from gsanet.utils.types import Place
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize
@@ -40,13 +40,16 @@ STYLE = Style(
     edges=EDGES,
     arms=2,
     speeds=(0.25, 0.9),
-    lights=0.4,
+    lights=0.5,
     camouflage=0.35,
 )
 """The limbs are fast, because the network has to find what the flow loses."""
 
 FEATURE_STEPS = 24
 """Features are stored as int8, with this many steps for 1."""
+
+_HOLES = 0.3
+"""Share of the samples whose first map has a false hole, which the key frame lacks."""
 
 _CHANGES = 0.15
 """Share of the samples whose subject changes."""
@@ -92,6 +95,8 @@ def draw_sample(library: Library, decoder: Tracker, encode: Encoder, rng: np.ran
     for time, chance in ((key_time, 0.7), (0, 0.25)):
         if rng.random() < chance:
             known[time] = segment_keyframe(rng, decoder, known[time])
+    if rng.random() < _HOLES:
+        known[0] = _with_hole(rng, known[0])
     plate = update_plate(align_plate(known[plate_time], CameraTracker(*known[earlier_time])), known[earlier_time])
     remembered = ((known[time], _place_around(known[time])) for time in (earlier_time, key_time))
     memories = [remember(frame, own, encode(frame.image[own])) for frame, own in remembered]
@@ -122,6 +127,15 @@ def _place_around(frame: MaskedImage) -> Place:
     corner = centroid(frame.probability)[::-1] - SIDE / 2
     top, left = corner.clip(0, np.subtract(frame.probability.shape, SIDE)).astype(int).tolist()
     return np.s_[top : top + SIDE, left : left + SIDE]
+
+
+def _with_hole(rng: np.random.Generator, frame: MaskedImage) -> MaskedImage:
+    """The frame with a hole just inside the outline. The tracker makes such holes where two faces or limbs touch."""
+    mask, size = object_mask(frame.probability), (frame.image.shape[0], frame.image.shape[1])
+    if not (places := eroded(mask, 6) & ~eroded(mask, 20)).any():
+        return frame
+    hole = random_ellipse(rng, size, random_pixel(rng, places), rng.uniform(4, 12)).astype(np.float32)
+    return MaskedImage(frame.image, np.asarray(frame.probability * (1 - cv2.blur(hole, (3, 3))), np.float32))
 
 
 def _imitate_errors(rng: np.random.Generator, frame: MaskedImage) -> MaskedImage:

@@ -89,6 +89,14 @@ def test_a_waving_hand_stays_and_leaves_no_trail(online, keyframes):
     assert min(map(region_similarity, masks, truth[:, 0] > 0)) > 0.93
 
 
+def test_a_false_hole_of_the_first_key_frame_closes_at_once():
+    frames, truth, _ = waving()
+    given = truth[:, :1].copy()
+    cv2.circle(given[0, 0], (66, 95), 7, 0, -1)
+    masks = segment(frames, Oracle(given))[:, 0]
+    assert all(mask[92:99, 63 + index : 70 + index].all() for index, mask in enumerate(masks) if index)
+
+
 def test_a_neighbor_beside_the_crops_of_the_key_frames_stays_out(shared):
     given = shared / "cases/161_backwards_takes_neighbor/00008.png"
     masks = Segmenter.from_pretrained().segment(shared / "cases/150_finetune_without_effect/dog.mp4", masks=[given])

@@ -5,6 +5,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
+from bundled_weights.clips import lights
 from bundled_weights.clips.layers import Clip, Layer, Sprite
 from bundled_weights.clips.limbs import camouflage
 from bundled_weights.clips.motion import Motion, transform
@@ -118,6 +119,16 @@ def test_a_light_falls_on_some_frames_and_leaves_the_alpha(library):
             np.testing.assert_array_equal(first.ids(), second.ids())
             changes.append(np.abs(first.image.astype(int) - second.image).max())
     assert np.count_nonzero(np.equal(changes, 0)) >= 15 and np.count_nonzero(np.greater(changes, 20)) >= 8
+
+
+def test_a_lamp_lights_the_subject_more_than_the_backdrop_beside_it(monkeypatch):
+    monkeypatch.setattr(lights, "_LAMPS", 1)
+    image, alpha = np.full((*SIZE, 3), 60, np.uint8), np.zeros(SIZE, np.float32)
+    alpha[:, :64] = 1
+    lamps = [lights.FlashingLight(np.random.default_rng(seed)) for seed in range(8)]
+    frames = [lamp(image, time, lambda _: alpha) for lamp in lamps for time in range(8)]
+    changes = np.abs(np.array(frames, int) - image).mean((0, 1, 3))
+    assert changes[63] > 1.5 * changes[64] > 0
 
 
 def test_a_camouflaged_limb_has_the_color_behind_it_and_keeps_its_alpha():
