@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import sys
 from pathlib import Path
+from unittest.mock import Mock
 
 import cv2
 import httpx
@@ -14,6 +15,7 @@ import pytest
 
 import gsanet
 from gsanet import GsanetError, Segmenter
+from gsanet.compat.segment_summaries import journal_in_this_release
 from gsanet.evaluation import region_similarity
 from gsanet.runtime.load import has_free_weights
 from gsanet.runtime.onnx.export import export_weights
@@ -177,13 +179,16 @@ def test_its_gsanet_runs_alone(changes):
     assert region_similarity(result.mask, expected.mask) > 0.7
 
 
-def test_its_gsanet_takes_the_features_of_the_detector(segmenter):
+def test_its_gsanet_takes_the_features_of_the_detector(segmenter, monkeypatch):
     clip, calls = gsanet.open_clip([next(sample_results()).image]), []
     pipeline = open_pipeline(segmenter.networks, clip, threads=False)
+    tracker = segmenter.networks.tracker
+    monkeypatch.setattr(tracker, "features", encode := Mock(wraps=tracker.features))
     with observe_calls(calls.append):
         (frame,) = pipeline.find(clip)
-        assert FrameFeatures.of(frame, segmenter.networks.tracker).things
-    assert [call.graph.name for call in calls] == ["tracker encoder", "GSA-Net after DINOv2", "detector"]
+        assert FrameFeatures.of(frame, tracker).things
+    others = [call.graph.name for call in calls if call.graph.name != "tracker encoder"]  # tests cache that one
+    assert encode.call_count == 1 and others == ["GSA-Net after DINOv2", "detector"]
     (with_own_encoder,) = segmenter.runtime([frame.get_inputs().full_frame(pipeline.plan.views[0])], [])
     assert region_similarity(frame.saliency > 0.5, with_own_encoder.probability > 0.5) > 0.85
 
@@ -199,6 +204,12 @@ def test_only_its_own_files_have_free_weights(tmp_path):
     exported = export_weights(packaged_file("free"), tmp_path / "mine.onnx")
     assert all(map(has_free_weights, ["free", packaged_file("free"), exported, tmp_path]))
     assert not any(map(has_free_weights, ["lite", "base", "owner/name", tmp_path / "missing.onnx"]))
+
+
+def test_a_stopped_run_of_the_release_without_its_gsanet_continues():
+    settings = {"model": "free", "weights": "0123abcd", "options": {"refine": "free"}}
+    assert journal_in_this_release(settings | {"weights": "free"}, settings) == settings
+    assert journal_in_this_release(settings | {"weights": "4567"}, settings) != settings
 
 
 def test_sam2_starts_from_the_free_networks(segmenter, tmp_path):

@@ -17,6 +17,9 @@ from gsanet.weights.packaged import FREE, packaged_weights
 Presets = Mapping[str, Mapping[str, Any]]
 """Name of a preset -> all its options. The first one is the default."""
 
+RETIRED_PLAN_FIELDS = {"saliency_from_detector": False}
+"""Fields of a summary's plan that the engine no longer has. Programs may still read them."""
+
 _DEFAULTS_1: dict[str, Any] = {
     "size": None, "flow": "dis", "flow_weights": None, "flow_size": 448, "online": False, "flip": False,
     "scales": [1.0], "flow_directions": "forward", "smooth": True,
@@ -145,6 +148,11 @@ def may_lack_shots(summary: Mapping[str, Any]) -> bool:
     """Whether the clip may have cuts that its summary omits. Up to 0.4, a run with prompts listed only one shot."""
     has_prompts = not {"masks", "exclude", "hint"}.isdisjoint(summary.get("options") or ())
     return "shots" not in summary or (has_prompts and release_of(summary).startswith(("0.1.", "0.2.", "0.3.", "0.4.")))
+
+
+def journal_in_this_release(stored: Mapping[str, Any], settings: Mapping[str, Any]) -> dict[str, Any]:
+    """The *stored* settings of a journal. Up to 0388be68, ``free`` had no GSA-Net, and its name stood for the hash."""
+    return {**stored, "weights": settings.get("weights")} if stored.get("weights") == FREE else dict(stored)
 
 
 def predates_free_matting(summary: Mapping[str, Any]) -> bool:

@@ -17,6 +17,7 @@ from typing import Any
 import cv2
 from typing_extensions import Unpack
 
+from gsanet.compat.segment_summaries import RETIRED_PLAN_FIELDS
 from gsanet.results.background import DEFAULT_BACKGROUND, check_background
 from gsanet.results.edits import Edits
 from gsanet.results.folders import atomic_folder, copy_tree, lock_folders
@@ -138,7 +139,7 @@ def segment_clip(
             copy_tree(job.folder, folder, ignore=partial(is_output_of, summary=replaced))
             summary = _summary(segmenter, clip, job, save, writer.summary, time.perf_counter() - started) | settings
             plan = make_plan(segmenter.networks.with_options(**tracked), clip, has_prompts=options.has_prompts)
-            summary["plan"] = json.loads(json.dumps(asdict(plan)))
+            summary["plan"] = json.loads(json.dumps(asdict(plan))) | RETIRED_PLAN_FIELDS
             write_summary(folder, summary)
         journal.remove()
     return summary

@@ -12,8 +12,9 @@ from gsanet.results.mends import CorrectedFrames, Mends
 from gsanet.results.two_passes import Results
 from gsanet.segment.label_images import visible_ids
 from gsanet.segment.networks.load import Networks
+from gsanet.segment.networks.saliency import StoredMaps
 from gsanet.segment.options import Options
-from gsanet.segment.prompts.follow import StoredMaps, follow_objects
+from gsanet.segment.prompts.follow import follow_objects
 from gsanet.segment.prompts.other_objects import MaskedFrame
 from gsanet.segment.prompts.user_prompts import OTHER
 from gsanet.segment.result import FrameResult

@@ -14,6 +14,7 @@ from itertools import islice
 from pathlib import Path
 from typing import Any, BinaryIO, TypeVar, cast
 
+from gsanet.compat.segment_summaries import journal_in_this_release
 from gsanet.results.journal_records import Record, encode_record, read_records
 from gsanet.results.two_passes import Results
 from gsanet.segment.motion.large_frames import clip_changed_error
@@ -65,7 +66,8 @@ class Journal:
                 with self._path.open("rb") as file:
                     stored = json.loads(_read_header(file))
                 stored.pop("version", None)  # gsanet 0.5 stored its own version, and no format
-                return bool(stored.pop("format", 1) <= FORMAT and stored == self._settings)
+                is_readable = stored.pop("format", 1) <= FORMAT
+                return bool(is_readable and journal_in_this_release(stored, self._settings) == self._settings)
         return False
 
     def remove(self) -> None:

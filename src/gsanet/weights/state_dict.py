@@ -98,7 +98,7 @@ def load_tensors(model: nn.Module, tensors: Mapping[str, Tensor], source: str) -
 def fingerprint(model: nn.Module) -> str:
     """Hash of all weights and of the model's ``config``, 16 hexadecimal digits."""
     config = model.config.to_dict()  # type: ignore[union-attr,operator]
-    for name in ("frozen_encoders", "vote", "flow_size"):
+    for name in ("frozen_encoders", "vote", "flow_size", "free_weights"):
         if not config[name]:  # runs of releases without this field have stored the hash
             del config[name]
     digest = hashlib.sha256(json.dumps(config, sort_keys=True).encode())

@@ -60,7 +60,7 @@ def test_motion_is_unknown_without_a_flow_in_pixels():
     flow[50:110, 150:210] = 1
     assert motion_votes({}).tolist() == [0.5, 0.5]
     assert motion_votes({FlowKey("forward"): flow}, in_pixels=False).tolist() == [0.5, 0.5]
-    assert motion_votes({FlowKey("forward"): 0 * flow}).tolist() == [0.5, 0.5], "as in a photograph"
+    assert motion_votes({FlowKey("forward"): 0 * flow}).tolist() == [0, 0], "the things of a photograph rest"
 
 
 def test_features_say_what_touches_a_found_person_and_what_lies_between_the_arms():

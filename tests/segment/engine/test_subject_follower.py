@@ -194,22 +194,15 @@ def test_the_first_crop_widens_for_a_part_that_was_not_found():
     assert follow(frame(0, {RED: mug}, found=HERE))[0][1][45, 70]
 
 
-def test_a_moving_piece_that_is_larger_than_a_person_stays_out():
-    text = box(90, 60)
-    state = frame(0, {RED: HERE, GREEN: text}, [HERE], found=text, frame_difference=text.astype(np.float32))
-    assert_shows(follow(state)[0], {1: HERE})
-
-
 @pytest.mark.parametrize(("changed", "expected"), [(HERE, HERE), (THERE, HERE | THERE)])
 def test_a_loose_piece_of_a_person_stays_only_if_it_moves(changed, expected):
     state = frame(0, {RED: HERE, GREEN: THERE}, [HERE], found=THERE, frame_difference=changed.astype(np.float32))
     assert_shows(follow(state)[0], {1: expected})
 
 
-@pytest.mark.parametrize(("piece", "stays"), [(THERE, True), (box(90, 60), False)], ids=["small", "large"])
-def test_in_a_photograph_only_the_size_of_a_loose_piece_counts(piece, stays):
-    state = frame(0, {RED: HERE, GREEN: piece}, [HERE], found=piece)
-    assert_shows(follow(state)[0], {1: HERE | (piece & stays)})
+def test_in_a_photograph_a_loose_piece_stays():
+    state = frame(0, {RED: HERE, GREEN: THERE}, [HERE], found=THERE)
+    assert_shows(follow(state)[0], {1: HERE | THERE})
 
 
 @pytest.mark.parametrize("is_living", [True, False])

@@ -214,11 +214,12 @@ def test_a_thing_beside_a_subject_gets_one_decision_from_all_frames(moves, is_in
     assert [shows(frame.subjects, cup.probability) for frame in frames] == [is_in] * 3
 
 
-def test_a_thing_of_a_single_key_frame_is_no_detection():
-    cup = Detection(square(14), Kind.OTHER, 0.8, 5)
+@pytest.mark.parametrize(("left", "is_held"), [(26, False), (14, True)])
+def test_a_thing_of_a_single_key_frame_is_no_detection_but_may_be_a_belonging(left, is_held):
+    cup = Detection(square(left), Kind.OTHER, 0.8, 5)
     frames = decide([[MAN], [MAN, cup], [MAN]], [MAN.probability + cup.probability] * 3)
     assert detected_kinds(frames) == [["living"]] * 3
-    assert not any(shows(frame.subjects, cup.probability) for frame in frames)
+    assert [shows(frame.subjects, cup.probability) for frame in frames] == [False, is_held, False]
 
 
 def test_a_reliable_person_of_a_single_key_frame_is_a_detection():

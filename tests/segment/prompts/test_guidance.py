@@ -11,7 +11,7 @@ from gsanet import open_clip
 from gsanet.segment import Options
 from gsanet.segment.engine.pipeline import Pipeline
 from gsanet.segment.networks.load import Networks
-from gsanet.segment.networks.saliency import SaliencyFunction
+from gsanet.segment.networks.saliency import StoredSaliency
 from gsanet.segment.networks.tracker import INPUT_SIDE
 from gsanet.segment.prompts import guidance
 from gsanet.segment.result import FrameResult
@@ -64,10 +64,10 @@ def find_too_much(clip):
         yield FrameResult(frame.index, frame.time, frame.name, frame.image, probability, None, {}, ids=ids)
 
 
-def results_of(frames, found=lambda frame: np.zeros(SIZE, np.float32), **options):
-    """The function *found* takes the place of GSA-Net."""
+def results_of(frames, found=lambda index: np.zeros(SIZE, np.float32), **options):
+    """The function *found* of a frame's index takes the place of GSA-Net."""
     networks = Networks(Options(keyframe_interval=2, refine_size=INPUT_SIDE, **options))
-    with patch.object(Pipeline, "_open_saliency", return_value=SaliencyFunction(found)):
+    with patch.object(Pipeline, "_open_saliency", return_value=StoredSaliency(found, range(100))):
         return [*guidance.follow_prompts(networks, open_clip(frames))]
 
 
@@ -201,7 +201,7 @@ def test_an_excluded_object_does_not_return_where_it_touches_the_other_one(frame
 
     monkeypatch.setattr("gsanet.segment.networks.load.load_tracker", lambda *arguments: Greedy())
     monkeypatch.setattr(guidance, "run_pipeline", lambda pipeline: find_both(pipeline.clip))
-    for result in results_of(frames, lambda frame: np.float32(both(int(frame.info.name))), exclude=f"96,46@{4 / 24}"):
+    for result in results_of(frames, lambda index: np.float32(both(index)), exclude=f"96,46@{4 / 24}"):
         assert overlap(result.mask, square_at(result.index)) > 0.7
         assert [item.id for item in result.objects] == [1]
 

@@ -66,5 +66,6 @@ def test_the_recipe_needs_no_other_data(free_data, tmp_path):
     dataset.write_pairs(free_data, tmp_path / "only/FREE_pairs", 3, SIZE)
     recipe = load_config(Path(dataset.__file__).with_name("recipe.toml"), options={"data": str(tmp_path / "only")})
     stage = TrainStage(recipe, tmp_path / "cache")
-    sample = stage.dataset[samples_of_step(stage, 0)[0]]
-    assert recipe.backbone_weights == "" and sample.mask.any() and sample.flow.float().std() > 0
+    samples = [stage.dataset[spec] for spec in samples_of_step(stage, 0)]
+    assert recipe.backbone_weights == "" and recipe.model.free_weights and all(own.mask.any() for own in samples)
+    assert sum(own.flow.float().std() > 0 for own in samples) >= 4, "the recipe blanks the flow of a few samples"

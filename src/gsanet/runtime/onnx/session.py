@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from functools import cached_property, partial
 from operator import itemgetter
@@ -38,6 +38,8 @@ from gsanet.runtime.onnx.weights import DINOV2_PREFIX, add_weights, fingerprint,
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.processes import thread_count
 from gsanet.utils.threads import parallel_map
+from gsanet.weights.fine_tuning import file_chooses_object
+from gsanet.weights.header import read_config
 from gsanet.weights.protobuf import read_metadata
 from gsanet.weights.shared_tensors import read_packaged_dinov2
 
@@ -148,7 +150,10 @@ class OnnxSession(Runtime):
             if precision not in ("auto", actual := exported.precision):
                 raise GsanetError(f"{file} computes in {actual}, not in {precision}: use precision {actual}")
             return exported
-        config, tensors = read_arrays(file, with_dinov2=False)
+        # A GSA-Net that does not choose the object runs beside the detector, which has the same encoder.
+        shares_encoder = bool(read_config(file).frozen_encoders) and not file_chooses_object(file)
+        read = partial(read_arrays, file, with_dinov2=not shares_encoder)
+        config, tensors = read()
         if precision == "int8":
             graph = packaged_graph(config, precision, fingerprint(tensors))
             if graph is None:
@@ -160,12 +165,12 @@ class OnnxSession(Runtime):
                 f"{file} has another structure than the packaged models and cannot run without PyTorch: export it with "
                 f"`gsanet export {file} -o FOLDER`"
             )
-        if config.frozen_encoders:
+        if shares_encoder:
             graph = graph_after_encoder(graph)
         network = cls(graph, tensors, name=str(file), device=device)
         network.config = config
         if network.device == "cpu":  # it has no other device to fall back to
-            network._opening.add_done_callback(partial(_release_weights, graph, network.info, file))
+            network._opening.add_done_callback(partial(_release_weights, graph, network.info, lambda: read()[1]))
         return network
 
     @property
@@ -237,7 +242,7 @@ class OnnxSession(Runtime):
         Args:
             references: of the clip. If None, the frame is its own reference. Only CoreML then needs more time.
             slots: whether to return the slot maps too.
-            features: as for :meth:`Runtime.predict_with_features`. Exported models ignore them.
+            features: as for :meth:`Runtime.predict_with_features`. Only the checkpoint of ``free`` takes them.
 
         Returns:
             ``probability`` (h,w) and slot maps by name (h/16,w/16).
@@ -302,7 +307,8 @@ class OnnxSession(Runtime):
         def source(device: str) -> bytes:
             return content if tensors is None or info.plan is None else add_weights(content, info, tensors)
 
-        has_verdict = info.plan is not None and info.precision == "float32"
+        has_dinov2 = any(name.startswith(DINOV2_PREFIX) for name in tensors or ())
+        has_verdict = info.plan is not None and info.precision == "float32" and not has_dinov2
         packaged_name = GSANET_AFTER_DINOV2 if info.config.frozen_encoders else GSANET
         graph = Graph(packaged_name if has_verdict else self._name, source, device=self.device)
         give_back_freed_memory()  # opening has left several copies of the weights
@@ -321,9 +327,9 @@ if hasattr(os, "register_at_fork"):  # not on Windows
     os.register_at_fork(before=lambda: wait([network._opening for network in _networks]))
 
 
-def _release_weights(content: bytes, info: OnnxMetadata, checkpoint: Path, opened: Future[Graph]) -> None:
-    """Lets an *opened* graph read its *checkpoint* again if it needs another session. This frees 20 MB."""
+def _release_weights(
+    content: bytes, info: OnnxMetadata, read: Callable[[], Mapping[str, NDArray[Any]]], opened: Future[Graph]
+) -> None:
+    """Lets an *opened* graph *read* its tensors again if it needs another session. This frees 20 MB."""
     if opened.exception() is None:
-        opened.result().source = lambda device: add_weights(
-            content, info, read_arrays(checkpoint, with_dinov2=False)[1]
-        )
+        opened.result().source = lambda device: add_weights(content, info, read())

@@ -22,7 +22,7 @@ from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.motion.planning import plan_frames
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.references import ReferenceBank, build_reference_bank
-from gsanet.segment.networks.saliency import SaliencyFunction, SaliencyPredictor
+from gsanet.segment.networks.saliency import SaliencyPredictor, StoredSaliency
 from gsanet.segment.options import NO_BACKDROP
 from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.segment.result import FrameResult
@@ -72,7 +72,7 @@ class Pipeline(ABC):
         images: bool = True,
         threads: bool = True,
         wait: bool | None = True,
-        saliency: SaliencyFunction | None = None,
+        saliency: StoredSaliency | None = None,
         resume: ResumePoint | None = None,
     ) -> None:
         self.networks, self.clip, runtime = networks, clip, networks.gsanet

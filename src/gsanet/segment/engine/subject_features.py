@@ -40,6 +40,8 @@ def subject_features(
         moved = resize(residual_motion(resize_flow(flow, limited_size(flow.shape[:2], _SIDE))), found.shape)
     speeds = (maps * moved).sum((1, 2)) / areas
     motion = speeds / (speeds + 1 + 2 * np.median(moved))  # parallax moves the background, too
+    if flow is None:  # flow images do not show whether things rest
+        motion = np.full(len(things), 0.5)
     masks, is_living = object_mask(maps), np.array([thing.kind != Kind.OTHER for thing in things])
     others = mean * (1 - np.eye(len(things)))
     portraits = share * is_living * (1 - maps[:, 0].max(1))  # hands at work mostly reach in from the top

@@ -19,6 +19,9 @@ from gsanet.video.resize import resize
 
 Result = TypeVar("Result")
 
+StoredMaps = Callable[[int], ProbMap | None]
+"""Returns the map (h,w) of the frame with an index in earlier results, if it has one."""
+
 
 @dataclass(frozen=True)
 class SaliencyPredictor:
@@ -107,10 +110,17 @@ class SaliencyPredictor:
 
 
 @dataclass(frozen=True)
-class SaliencyFunction:
-    """Takes the place of a :class:`SaliencyPredictor` in a run without GSA-Net."""
+class StoredSaliency:
+    """Takes the place of a :class:`SaliencyPredictor` in a correction, which has the maps of earlier results."""
 
-    find: Callable[[FrameState], ProbMap]
+    read: StoredMaps
+    indices: range
+    """The index in these results of each frame of the run."""
+
+    def find(self, frame: FrameState) -> ProbMap:
+        """The stored map of a frame. It is empty if there is none."""
+        probability = self.read(self.indices[frame.info.index])
+        return np.zeros((1, 1), np.float32) if probability is None else probability
 
     def predict_frames(self, frames: Iterable[FrameState]) -> Generator[FrameState, None, None]:
         """Sets the saliency of the key frames."""

@@ -1,29 +1,22 @@
 """Follows the objects of a user in both directions. The pipeline goes forwards, so earlier frames are reversed."""
 
-from collections.abc import Callable, Generator, Iterator, Sequence
+from collections.abc import Generator, Iterator, Sequence
 from contextlib import closing
 from itertools import islice
 from types import MappingProxyType
 from typing import Any
 
-import numpy as np
-
 from gsanet.segment.engine.tracking_pipeline import TrackingPipeline
-from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.networks.load import Networks
-from gsanet.segment.networks.saliency import SaliencyFunction
+from gsanet.segment.networks.saliency import StoredMaps, StoredSaliency
 from gsanet.segment.prompts.other_objects import MaskedFrame
 from gsanet.segment.prompts.user_prompts import Clicks, Masks, UserPrompts
 from gsanet.segment.result import FrameResult
 from gsanet.segment.resume_point import ResumePoint
 from gsanet.segment.selection.result_buffer import ResultBuffer
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.types import ProbMap
 from gsanet.video.clip import Clip
 from gsanet.video.frame_range import FrameRange
-
-StoredMaps = Callable[[int], ProbMap | None]
-"""Returns the map (h,w) of the frame with an index in earlier results, if it has one."""
 
 
 def follow_objects(
@@ -104,13 +97,6 @@ def _with_objects_of(source: FrameResult, result: FrameResult) -> FrameResult:
     return result.copy_with(**{name: getattr(source, name) for name in names})
 
 
-def _saliency(stored: StoredMaps | None, indices: range) -> SaliencyFunction | None:
+def _saliency(stored: StoredMaps | None, indices: range) -> StoredSaliency | None:
     """The *stored* maps for a run through the frames with these *indices*."""
-    if stored is None:
-        return None
-
-    def find(frame: FrameState) -> ProbMap:
-        probability = stored(indices[frame.info.index])
-        return np.zeros((1, 1), np.float32) if probability is None else probability
-
-    return SaliencyFunction(find)
+    return None if stored is None else StoredSaliency(stored, indices)
