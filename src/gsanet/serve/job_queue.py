@@ -221,7 +221,9 @@ class JobQueue:
     def _license_warnings(self, job: ServedJob) -> list[str]:
         """An earlier server may have made the masks of a clip with other weights than the free ones of this server."""
         first = self.find(job.origin) or job
-        if self.free_weights and self._model_of(job) not in (FREE, self._model) and first.ended is not None:
+        model = self._model_of(job)
+        is_free = model == FREE or (model == self._model and first.free_weights)  # other files have the same name
+        if self.free_weights and not is_free and first.ended is not None:
             return [f"{job.name} was not cut out with the model {FREE}: for commercial use, upload it again"]
         return []
 
