@@ -20,6 +20,7 @@ ROWS = {
     "balanced": "`balanced`, the default",
     "fast": "`fast`",
     "best": "`best`",
+    "base-best": "`best` with `--model base`",
     "free": "`balanced` with `--model free`",
     "mask": "`balanced` with the true first mask",
     "plain": "`plain`: GSA-Net alone, as in papers",
@@ -29,7 +30,8 @@ ROWS = {
 
 def model_and_quality(row: str) -> tuple[str, str]:
     """The model of a *row*, and its preset or ``mask``."""
-    return {"free": ("free", "balanced"), "base": ("base", "plain")}.get(row, ("lite", row))
+    others = {"free": ("free", "balanced"), "base": ("base", "plain"), "base-best": ("base", "best")}
+    return others.get(row, ("lite", row))
 
 
 def write_masks(row: str, data: Path, out: Path) -> None:
