@@ -64,7 +64,7 @@ RULES = (
         "engine.subject_follower:_drop_loose_pieces",
         "difference is not None and",
         "False",
-        "value * piece.sum() / area",
+        "value * piece.sum() / kept.sum()",
     ),
     Rule("filled interior", "engine.subject_follower:_subject_hint", "np.maximum(detected, region", "detected"),
     Rule(

@@ -1,5 +1,7 @@
 """The switches for the rules of the engine, and the table of their gains."""
 
+import builtins
+import dis
 import inspect
 from collections import defaultdict
 from pathlib import Path
@@ -28,9 +30,19 @@ def stray_pixels(count):
     return int(remove_specks(probability, 0.5).sum()) - 1600
 
 
-def test_each_rule_is_still_in_the_code():
+def unknown_names(code, namespace):
+    """The global names that a function and its inner functions read, and that do not exist."""
+    names = {step.argval for step in dis.get_instructions(code) if step.opname == "LOAD_GLOBAL"}
+    inner = (unknown_names(constant, namespace) for constant in code.co_consts if inspect.iscode(constant))
+    return (names - namespace.keys() - vars(builtins).keys()).union(*inner)
+
+
+def test_each_rule_is_still_in_the_code_and_its_switch_reads_only_what_exists():
     with switchable([*RULES, *SHORTCUTS]):
         assert stray_pixels(3) == 0
+        for rule in (*RULES, *SHORTCUTS):
+            function = find_function(rule.function)
+            assert not unknown_names(function.__code__, function.__globals__), rule.name
 
 
 @pytest.mark.parametrize("rule", RULES, ids=lambda rule: rule.name)
