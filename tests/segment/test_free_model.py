@@ -203,7 +203,13 @@ def test_the_check_of_a_gpu_runs_all_its_graphs():
 def test_only_its_own_files_have_free_weights(tmp_path):
     exported = export_weights(packaged_file("free"), tmp_path / "mine.onnx")
     assert all(map(has_free_weights, ["free", packaged_file("free"), exported, tmp_path]))
-    assert not any(map(has_free_weights, ["lite", "base", "owner/name", tmp_path / "missing.onnx"]))
+    assert not any(map(has_free_weights, ["lite", "base", "missing", tmp_path / "missing.onnx"]))
+
+
+@pytest.mark.parametrize("model", ["free", "lite"])
+def test_a_model_on_the_hub_has_the_license_of_its_file(model, monkeypatch):
+    monkeypatch.setattr("gsanet.weights.packaged._download", lambda _: packaged_file(model))
+    assert has_free_weights("owner/name") == (model == "free")
 
 
 def test_a_stopped_run_of_the_release_without_its_gsanet_continues():

@@ -37,7 +37,7 @@ from gsanet.utils.version import __version__
 from gsanet.weights.file_hash import hash_weights
 from gsanet.weights.fine_tuning import file_chooses_object
 from gsanet.weights.header import read_config
-from gsanet.weights.packaged import find_weights, packaged_file, packaged_weights
+from gsanet.weights.packaged import find_weights, packaged_weights
 from gsanet.weights.protobuf import read_metadata
 
 if TYPE_CHECKING:
@@ -148,11 +148,12 @@ def load_runtime(
 
 
 def has_free_weights(name_or_path: str | os.PathLike[str]) -> bool:
-    """Whether this is the model ``free``, or a file that was trained or exported from it. No network is opened."""
+    """Whether this is the model ``free``, or was trained or exported from it. No network is opened."""
     with suppress(GsanetError, OSError, KeyError, ValueError):  # :func:`load_runtime` reports the cause
         if exported := _exported_file(name_or_path):
             return OnnxMetadata.from_json(read_metadata(exported.read_bytes())[KEY]).config.free_weights
-        return read_config(packaged_file(os.fspath(name_or_path)) or Path(name_or_path)).free_weights
+        with find_weights(name_or_path) as file:
+            return read_config(file).free_weights
     return False
 
 
