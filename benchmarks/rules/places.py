@@ -58,7 +58,6 @@ RULES = (
     ),
     Rule("tent", "engine.evidence:correct_kinds", "is_scenery(thing)", "False", "value and thing.is_candidate"),
     # Objects
-    Rule("hidden object", "engine.follower:ObjectFollower._predict", "found.hidden()", "found", "value.probability"),
     Rule(
         "resting piece",
         "engine.subject_follower:_drop_loose_pieces",

@@ -87,10 +87,8 @@ class EngineSettings:
     """Frames in the memory of an object, beside the given ones. They are evenly spread over the shot."""
     certain: float = 0.6
     """Minimum predicted IoU of a mask that needs no other evidence."""
-    visible: float = 0.7
-    """Minimum predicted visibility of a remembered object. Below it, the object is hidden."""
     returned: float = 0.88
-    """Minimum predicted visibility at which a lost object has returned."""
+    """Minimum predicted visibility at which a prompted object is found in the frame of an earlier prompt."""
     lost: float = 2e-4
     """An object with a smaller part of the frame is lost. The network then searches the full frame."""
     part_width: float = 0.03

@@ -45,16 +45,14 @@ def test_distractors_do_not_widen_the_crop():
     assert network.box.right < 0.5 and overlap(maps[1] > 0.5, HERE[0] > 0) > 0.9
 
 
-@pytest.mark.parametrize(
-    ("certainty", "stays", "is_back"), [(0.6, False, False), (0.75, True, False), (0.9, True, True)]
-)
-def test_a_given_object_must_be_more_certain_to_come_back_than_to_stay(certainty, stays, is_back):
+@pytest.mark.parametrize("before", [HERE, 0 * HERE], ids=["followed", "lost"])
+@pytest.mark.parametrize(("visibility", "shows"), [(0.4, False), (0.6, True)])
+def test_the_tracker_decides_whether_an_object_shows(before, visibility, shows):
     class Finding(Network):
-        def segment(self, crop, mask, clicks=(), memory=()):
-            return crop.take(HERE[0]) * np.float32(certainty)
+        def predict(self, crop, mask, clicks=(), memory=()):
+            return ScoredMap(crop.take(HERE[0]), 0.9, visibility)
 
-    assert with_prompt(Finding(), KnownFrame(IMAGE, HERE)).step(frame(1))[1].any() == stays
-    assert with_prompt(Finding(), KnownFrame(IMAGE, 0 * HERE)).step(frame(1))[1].any() == is_back
+    assert with_prompt(Finding(), KnownFrame(IMAGE, before)).step(frame(1))[1].any() == shows
 
 
 class Scoring(Network):

@@ -23,7 +23,7 @@ from gsanet.segment.networks.tracker import (
     box_around,
 )
 from gsanet.segment.settings import SETTINGS
-from gsanet.utils.masks import object_mask, uncertain_pixels
+from gsanet.utils.masks import THRESHOLD, object_mask, uncertain_pixels
 from gsanet.utils.timing import timed
 from gsanet.utils.types import Maps, ProbMap
 from gsanet.video.images.io import Mask
@@ -173,17 +173,17 @@ class ObjectFollower(Follower):
             if hint.is_lost:  # it may be anywhere, but hardly in the place of another one
                 others = (1 - crop.take(rival.mask) for other, rival in hints.items() if other is not item)
                 mask = reduce(np.minimum, others, np.full(crop.rgb.shape[:2], 0.5, np.float32))
-                found, minimum = self._network.predict(crop, mask, memory=memory), SETTINGS.returned
+                found = self._network.predict(crop, mask, memory=memory)
             else:
                 found = self._network.predict(crop._replace(detected=hint.detected), crop.take(hint.mask), (), memory)
-                minimum = SETTINGS.visible if item.memory else 0  # a new object is always visible
             if self._gsanet_chooses:
                 shown = crop.take(hint.mask if frame.saliency is None else frame.saliency)
                 # Rule "added parts"
                 found = found._replace(probability=found.probability * ~added_parts(found.probability, shown))
             if hint.reach is not None:
                 found = found._replace(probability=found.probability * crop.take(hint.reach.astype(np.float32)))
-            objects[item] = found if found.visibility >= minimum else found.hidden()  # rule "hidden object"
+            is_new = not (item.memory or hint.is_lost)  # without a memory, the tracker cannot predict the visibility
+            objects[item] = found if is_new or found.visibility > THRESHOLD else found.hidden()
         return objects
 
     def _finish(self, frame: FrameState, segmented: CropPrediction) -> MapsByObject:
