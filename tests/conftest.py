@@ -130,7 +130,7 @@ def tiny_model():
     """
     import torch
 
-    from gsanet.model import GSANet
+    from gsanet.model.network import GSANet
 
     random_state = torch.random.get_rng_state()
     torch.manual_seed(0)

@@ -8,7 +8,6 @@ import pytest
 import typer
 
 from gsanet.cli.app import app
-from gsanet.cli.commands import DEPRECATED_COMMANDS, DEPRECATED_OPTIONS
 
 ROOT = Path(__file__).parents[1]
 RECIPES = ROOT / "src" / "gsanet" / "recipes"
@@ -108,16 +107,10 @@ def test_names_after_a_link_are_in_the_linked_file(page):
 def test_commands_and_their_options_exist(page):
     for line in commands_in(page):
         words = line.split()
-        assert words[0] not in DEPRECATED_COMMANDS, (
-            f"{name_of(page)}: `gsanet {words[0]}` is called {DEPRECATED_COMMANDS[words[0]]} now"
-        )
         command = options_of(words)
         assert command, f"{name_of(page)}: no command `gsanet {words[0]}`"
         for option in re.findall(r"(?<![\w-])--[a-z][a-z-]*", line):
             assert option in command[1], f"{name_of(page)}: `gsanet {words[0]}` has no {option}"
-            assert option not in DEPRECATED_OPTIONS, (
-                f"{name_of(page)}: {option} is called {DEPRECATED_OPTIONS[option]} now"
-            )
         for recipe in re.findall(r"--config (\S+)", line):
             file = ROOT / recipe if recipe.endswith(".toml") else RECIPES / f"{recipe}.toml"
             # Names in capitals are placeholders.

@@ -15,6 +15,7 @@ LAYERS = (
     ("data",),
     ("flow", "runtime"),
     ("weights",),
+    ("migrations",),
     ("video", "model"),
     ("utils",),
 )
@@ -93,14 +94,11 @@ def imports(name):
 
 
 IMPORTS = {name: imports(name) for name in MODULES}
-IMPORTS["gsanet.segment"] = set()  # it loads names of `results` on first use, because releases had them here
 
 
 def folder(name):
-    """Folder whose layer a module is in. Files of `compat` begin with the name of the folder that uses them."""
-    first, *others = name.split(".")[1:] or [""]
-    user = others[0].split("_")[0] if first == "compat" and others else first
-    return user if user in LEVEL or first != "compat" else "utils"
+    """Folder whose layer a module is in."""
+    return name.removeprefix("gsanet").lstrip(".").partition(".")[0]
 
 
 def test_every_file_is_in_a_layer():

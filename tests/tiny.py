@@ -2,7 +2,7 @@
 
 import numpy as np
 
-from gsanet.model import GSANetConfig
+from gsanet.model.config import GSANetConfig
 
 TINY = GSANetConfig(
     backbone="test_efficientnet",

@@ -28,9 +28,10 @@ from torch import Tensor
 from gsanet.data.augment import warp_flow, warp_mask
 from gsanet.evaluation.metrics import region_similarity
 from gsanet.flow import flow_method, flow_to_picture
-from gsanet.model import VARIANTS, GSANet, SaliencyNet, variant
 from gsanet.model.clustering import kmeans
+from gsanet.model.config import VARIANTS, variant
 from gsanet.model.input_size import network_size
+from gsanet.model.network import GSANet, SaliencyNet
 from gsanet.runtime.cost import model_cost
 from gsanet.training.losses import mask_loss
 from gsanet.video import VideoFile

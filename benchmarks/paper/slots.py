@@ -19,7 +19,7 @@ from benchmarks.paper.sequence_scores import METRICS, score_cells, store_sequenc
 from gsanet import Segmenter
 from gsanet.evaluation.benchmark import benchmark
 from gsanet.evaluation.compare import compare
-from gsanet.model import GSANet
+from gsanet.model.network import GSANet
 from gsanet.runtime.interface import NetworkInput, Reference
 from gsanet.runtime.torch_runtime import TorchRuntime
 from gsanet.training.feature_cache import cache_features

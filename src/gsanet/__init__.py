@@ -11,11 +11,9 @@ from gsanet.utils.startup import stop_signal
 stop_signal.install()
 
 import os
-import sys
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from gsanet.compat.names import OldModules, old_names
 from gsanet.utils.version import __version__ as __version__
 
 if TYPE_CHECKING:
@@ -49,7 +47,6 @@ _HOMES = {
 # ONNX Runtime 1.29 and later send telemetry from the moment they are imported. Child processes inherit this setting.
 os.environ.setdefault("ORT_DISABLE_TELEMETRY", "1")
 
-sys.meta_path.insert(0, OldModules)
 
 __all__ = ["__version__", *_HOMES]
 
@@ -57,7 +54,7 @@ __all__ = ["__version__", *_HOMES]
 def __getattr__(name: str) -> Any:
     if name in _HOMES:
         return getattr(import_module(f"gsanet.{_HOMES[name]}"), name)
-    return old_names(__name__, stacklevel=4)(name)
+    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
 
 
 def __dir__() -> list[str]:

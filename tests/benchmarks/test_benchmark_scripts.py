@@ -16,7 +16,7 @@ import numpy as np
 import pytest
 import torch
 
-from gsanet.model import GSANet
+from gsanet.model.network import GSANet
 from gsanet.runtime.interface import NetworkInput
 from gsanet.training.config import load_config
 from gsanet.video.images.io import write_mask, write_rgb

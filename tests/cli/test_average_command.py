@@ -8,7 +8,8 @@ import pytest
 import torch
 from safetensors.torch import load_file
 
-from gsanet.model import GSANet, SaliencyNet, variant
+from gsanet.model.config import variant
+from gsanet.model.network import GSANet, SaliencyNet
 from gsanet.utils.errors import GsanetError
 from gsanet.weights.checkpoint import load_model, load_saliency, read_header, save_model
 

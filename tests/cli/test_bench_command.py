@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 
 from gsanet.results import profile
-from gsanet.segment import Segmenter
+from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 
 
@@ -33,7 +33,7 @@ def test_zero_means_the_default_and_an_old_runtime_is_replaced(gsanet, monkeypat
 
     monkeypatch.setattr(Segmenter, "from_pretrained", from_pretrained)
     command = ("score", "lite", "--data", "DATA")
-    code, _, err = gsanet(*command, "--size", 0, "--flow-size", 0, "--batch", 0, "--backend", "compile")
+    code, _, err = gsanet(*command, "--size", 0, "--flow-size", 0, "--batch", 0, "--runtime", "torch")
     assert code == 1 and "--runtime compile was removed; using --runtime torch" in err
     assert received["runtime"] == "torch"
     assert not {"size", "flow_size", "batch"} & set(received)

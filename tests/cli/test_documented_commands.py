@@ -17,12 +17,10 @@ import typer
 
 import gsanet as package
 from gsanet.cli.app import app
-from gsanet.model.mask_refiner import MaskRefiner
 from gsanet.results import profile
 from gsanet.segment import segmenter
 from gsanet.video.images.io import write_mask, write_rgb
-from gsanet.weights.checkpoint import save_model
-from gsanet.weights.packaged import find_refiner, find_weights
+from gsanet.weights.packaged import find_weights
 
 ROOT = Path(__file__).parents[2]
 PAGES = {page.stem: page.read_text() for page in (ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md")))}
@@ -32,7 +30,7 @@ NOT_RUN = {
     r"DATA/FBMS_test": "needs the official download; tests/evaluation/test_evaluator.py",
     r"prepare coco export.zip": "export of CVAT; tests/prepare has a small one",
     r"bench loader": "tests/training/test_loader_profile.py",
-    r"--method raft|--flow (gmflow|raft)": "needs a GPU or downloaded weights",
+    r"--method raft|--flow raft": "needs a GPU or downloaded weights",
     r"rtsp:|segment 0 |s3:|SLURM|segment - ": "needs a camera, a pipe, a network or a cluster",
     r"import ": "published checkpoint; tests/cli/test_import_command.py makes one",
     r"adapt|mine.safetensors": "trains for minutes; tests/training/test_adapt.py",
@@ -167,21 +165,8 @@ def files(template, short_clip, tiny_weights, tmp_path, monkeypatch):
             shutil.copy(tiny_weights, out / f"{name}.safetensors")
         return out / "best.safetensors"
 
-    def train_refiner(recipe, out, *, image_model, **_):
-        assert image_model.is_file() and recipe.refine.steps
-        save_model(MaskRefiner(recipe.model), out / "best.safetensors")
-        shutil.copy(out / "best.safetensors", out / "last.safetensors")
-        return out / "best.safetensors"
-
-    def export_refiner(weights, file):  # takes half a minute; test_refine_stage.py runs the real one
-        assert weights.is_file()
-        file.parent.mkdir(parents=True, exist_ok=True)
-        return shutil.copy(find_refiner("lite"), file)
-
-    monkeypatch.setattr("gsanet.runtime.onnx.export_refiner.export_refiner", export_refiner)
     monkeypatch.setattr("gsanet.training.pretrain.pretrain", train)
     monkeypatch.setattr("gsanet.training.train_stage.train", train)
-    monkeypatch.setattr("gsanet.compat.training_refiner.train_refiner", train_refiner)
     return folder
 
 

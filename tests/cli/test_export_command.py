@@ -4,13 +4,7 @@ from __future__ import annotations
 
 import re
 
-import numpy as np
-import onnxruntime
 import pytest
-
-from gsanet import Segmenter
-from gsanet.runtime.onnx.session import OnnxSession
-from tiny import moving_square
 
 
 def test_mistakes_are_one_line(gsanet, tmp_path):
@@ -53,30 +47,3 @@ def test_packaged_model_is_exported_and_segments(gsanet, short_clip, tmp_path):
     assert '"runtime": "onnx"' in (tmp_path / "out" / "short" / "summary.json").read_text()
     code, _, err = gsanet(*command, "--overwrite", "--runtime", "torch")
     assert code == 1 and re.fullmatch(r"gsanet: .*lite\.onnx is an exported model, .*\n", err)
-
-
-@pytest.mark.process
-@pytest.mark.fake_networks
-def test_two_files_of_the_first_release(gsanet, tmp_path):
-    """They run as its documentation showed: all references in one call, then single frames."""
-    code, out, err = gsanet("export", "lite", "--size", "64x96", "-o", tmp_path)
-    assert code == 0 and len(out.splitlines()) == 2, err
-    options = onnxruntime.SessionOptions()
-    options.graph_optimization_level = onnxruntime.GraphOptimizationLevel.ORT_DISABLE_ALL  # opens faster
-    encoder, step = (
-        onnxruntime.InferenceSession(tmp_path / f"{part}_64x96.onnx", options) for part in ("references", "step")
-    )
-    frames = moving_square(3, 64, 96)
-    references = encoder.run(None, {"rgb": frames, "flow": 255 - frames})
-    network = OnnxSession.open(tmp_path / "step_64x96.onnx")
-    for actual, expected in zip(references, network.references(frames, 255 - frames), strict=True):
-        np.testing.assert_allclose(actual, expected, rtol=1e-3, atol=1e-4)
-    inputs = {
-        "rgb": frames[:1],
-        "flow": 255 - frames[:1],
-        "references_rgb": references[0],
-        "references_flow": references[1],
-    }
-    assert step.run(["probability"], inputs)[0].shape == (1, 64, 96)
-    # tests/released opens such a model by its file name.
-    assert Segmenter.from_pretrained(tmp_path).segment(frames).shape == (3, 64, 96)

@@ -6,7 +6,6 @@ import numpy as np
 import pytest
 import torch
 
-from gsanet.compat.flow_gmflow_network import GMFlow
 from gsanet.flow.flo_files import read_vectors
 from gsanet.flow.raft import build_raft
 from gsanet.video.images.io import read_rgb, write_rgb
@@ -42,7 +41,7 @@ def test_raft_with_a_file_of_weights(gsanet, root, tmp_path):
     weights = tmp_path / "raft.pth"
     torch.save(build_raft("small").state_dict(), weights)
     write_rgb(root / "RGB" / "cat_3.png", read_rgb(root / "RGB" / "cat_2.png"))
-    command = ("flow", root, "--method", "raft-small", "--weights", weights, "--iterations", 1)
+    command = ("flow", root, "--method", "raft-small", "--flow-weights", weights, "--iterations", 1)
     command += ("--device", "cpu", "--batch", 2, "--save", "picture,flo", "--direction", "both")
     code, out, err = gsanet(*command)
     assert (code, out) == (0, f"1 sequence: 8 frames' flow written, 0 kept, in {root}\n"), err
@@ -63,26 +62,11 @@ def test_raft_with_a_file_of_weights(gsanet, root, tmp_path):
     code, out, _ = gsanet(*command)
     assert code == 0 and "1 frames' flow written, 7 kept" in out
 
-    code, _, err = gsanet("flow", root, "--weights", weights)
+    code, _, err = gsanet("flow", root, "--flow-weights", weights)
     assert code == 1 and "gsanet: flow by dis takes no weights" in err
-    code, _, err = gsanet("flow", root, "--overwrite", "--method", "raft-large", "--weights", weights)
+    code, _, err = gsanet("flow", root, "--overwrite", "--method", "raft-large", "--flow-weights", weights)
     assert code == 1 and last_line(err).startswith("gsanet: ")
     assert "does not fit the model" in last_line(err) and "pass torchvision's raft_large" in last_line(err)
-
-
-def test_gmflow_over_a_gap(gsanet, root, tmp_path):
-    torch.save(GMFlow().state_dict(), tmp_path / "flownet.pkl")
-    command = ("flow", root, "--method", "gmflow", "--device", "cpu", "--flow-size", 32, "--save", "npz", "--gap", 2)
-    code, out, err = gsanet(*command, "--flow-weights", tmp_path / "flownet.pkl", "-o", tmp_path / "o")
-    assert (code, out) == (0, f"1 sequence: 3 frames' flow written, 0 kept, in {tmp_path / 'o'}\n"), err
-    files = sorted((tmp_path / "o" / "FLOW_GAP2_RAW").glob("cat*"))
-    assert [file.name for file in files] == [f"cat_{i}.npz" for i in range(3)]
-    assert read_vectors(files[0]).shape == (48, 64, 2) and read_vectors(files[0]).any()
-    assert not read_vectors(files[1]).any()
-
-    code, _, err = gsanet(*command)
-    assert code == 1
-    assert last_line(err).startswith("gsanet: flow by gmflow needs a file of weights: --flow-weights FILE")
 
 
 def test_broken_frame_is_one_line(gsanet, root):

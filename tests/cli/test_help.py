@@ -16,7 +16,7 @@ import typer
 
 from gsanet.cli import choices
 from gsanet.cli.app import app
-from gsanet.cli.commands import DEPRECATED_OPTIONS, FILES, GROUPS
+from gsanet.cli.commands import FILES, GROUPS
 from gsanet.results.edits import Edits
 
 JARGON = ("GsanetError", "METHOD", "founder", "mission", "docstring", "stage 1", "stage 2", "nothing to say", "TODO")
@@ -235,19 +235,6 @@ def test_defaults_of_the_quality_presets_are_shown():
             for name in names.split(" and ")
         }
         assert {name: format_value(name, field) for name in QUALITY} == {**dict.fromkeys(QUALITY, default), **shown}
-
-
-def test_old_names_are_accepted_and_not_shown(help_page):
-    for command_name, command in COMMANDS.items():
-        assert not [old for old in DEPRECATED_OPTIONS if re.search(rf"{old}\b", help_page(command_name))], command_name
-        for param in command.params:
-            old = [name for name in param.opts if name in DEPRECATED_OPTIONS]
-            assert all(DEPRECATED_OPTIONS[name] in param.opts for name in old), command_name
-
-
-def test_every_old_name_belongs_to_an_option():
-    declared = {name for command in COMMANDS.values() for param in command.params for name in param.opts}
-    assert set(DEPRECATED_OPTIONS) <= declared
 
 
 @pytest.mark.process

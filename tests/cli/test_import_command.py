@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 import torch
 
-from gsanet.model import SaliencyNet
 from gsanet.model.config import VARIANTS, GSANetConfig
+from gsanet.model.network import SaliencyNet
 from gsanet.runtime.cost import ModelCost
 from gsanet.weights.checkpoint import load_saliency, read_header
 from gsanet.weights.published import published_names

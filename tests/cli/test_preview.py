@@ -9,9 +9,11 @@ import pytest
 from rich.console import Console
 
 from gsanet.cli.progress import Preview, frame_progress, half_blocks
+from gsanet.results.clip_folder import segment_clip
 from gsanet.results.jobs import plan_clips
-from gsanet.segment import FrameResult, Segmenter, segment_clip
 from gsanet.segment.matting.overlay import TINT
+from gsanet.segment.result import FrameResult
+from gsanet.segment.segmenter import Segmenter
 
 
 def result():

@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 import torch
 
-from gsanet.model import GSANet
+from gsanet.model.network import GSANet
 from gsanet.video.images.io import write_mask, write_rgb
 from gsanet.weights.checkpoint import save_model
 from tiny import TINY
@@ -79,13 +79,3 @@ def test_mistakes_are_reported_before_the_model_runs(gsanet, data, tmp_path):
     ):
         code, _, err = gsanet("score", *args, "--data", data)
         assert code == 1 and message in err
-
-
-def test_old_name_benchmark_works_and_prints_the_new_one(gsanet, data, tmp_path):
-    notice = "gsanet: `gsanet benchmark` is called `gsanet score` now"
-    code, _, err = gsanet("benchmark", tmp_path / "none.safetensors", "--data", data, "--workers", 1)
-    first, error = err.splitlines()
-    assert code == 1 and first == notice and "no weights" in error
-    code, out, err = gsanet("benchmark", "--help")
-    assert (code, err) == (0, f"{notice}\n")
-    assert out.startswith("Usage: gsanet score MODEL --data FOLDER")

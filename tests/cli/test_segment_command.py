@@ -38,7 +38,9 @@ def test_results_and_a_second_run(gsanet, short_clip, tiny_weights, tmp_path, mo
     assert code == 0 and "finished already, kept in" in out
 
     # Mistakes in the paths are reported before the model is loaded.
-    monkeypatch.setattr("gsanet.segment.Segmenter.from_pretrained", lambda *_, **__: pytest.fail("model loaded"))
+    monkeypatch.setattr(
+        "gsanet.segment.segmenter.Segmenter.from_pretrained", lambda *_, **__: pytest.fail("model loaded")
+    )
     code, out, err = gsanet(*command)
     assert (code, out) == (1, "")
     assert re.fullmatch(r"gsanet: .*short exists already: --resume keeps .*\n", err)
@@ -76,7 +78,6 @@ def test_options_reach_the_segmenter(gsanet, short_clip, tiny_weights, tmp_path)
         "clean": True,
         "backdrop": "auto",
         "flow_directions": "forward",
-        "fovea": "instead",
         "keyframes": True,
         "keyframe_interval": 8,
         "keyframe_overlap": 0.87,
@@ -84,11 +85,11 @@ def test_options_reach_the_segmenter(gsanet, short_clip, tiny_weights, tmp_path)
         "refine_size": 476,
         "threshold": 0.6,
     }
-    options = ("--overwrite", "--online", "--flow", "none", "--fovea", "off", "--keyframes")
+    options = ("--overwrite", "--online", "--flow", "none", "--keyframes")
     code, _, err = gsanet(*command, *options, "--keyframe-interval", 6, "--keyframe-overlap", 0.5)
     assert code == 0, err
     summary = json.loads((tmp_path / "short" / "summary.json").read_text())
-    expected = {"online": True, "flow": "none", "fovea": "off", "keyframes": True}
+    expected = {"online": True, "flow": "none", "keyframes": True}
     expected |= {"keyframe_interval": 6, "keyframe_overlap": 0.5}
     assert expected.items() <= summary["options"].items()
 
@@ -99,7 +100,7 @@ def test_flow_weights_that_are_missing_or_not_needed(gsanet, short_clip, tiny_we
     code, _, err = gsanet(*command, "--flow", "raft-small")
     assert code == 1 and re.fullmatch(r"gsanet: no such file of weights: .*gone\.pth.*", err.splitlines()[-1])
     code, _, err = gsanet(*command)
-    message = "flow by dis-sharp takes no weights: that is for raft-small, raft-large and gmflow"
+    message = "flow by dis-sharp takes no weights: that is for raft-small and raft-large"
     assert (code, err) == (1, f"gsanet: {message}\n")
 
 
@@ -149,7 +150,7 @@ def test_mistakes_are_one_line(gsanet, tiny_weights, tmp_path, monkeypatch):
         ("x.mp4 --device tpu9", "device 'tpu9' cannot be used"),
         ("x.mp4 --precision int4", "--precision must be auto, .*, not 'int4'"),
         ("x.mp4 --quality bset", "--quality must be fast, balanced, best or plain, not 'bset'"),
-        ("x.mp4 --backend tensorrt", "--runtime must be auto, torch or onnx, not 'tensorrt'"),
+        ("x.mp4 --runtime tensorrt", "--runtime must be auto, torch or onnx, not 'tensorrt'"),
         ("x.mp4 --resume --overwrite", "exclude each other"),
         ("x.mp4 --truth GT", "--truth needs `--save panel`"),
         ("x.mp4 --model gone.safetensors", "no weights 'gone.safetensors'"),

@@ -61,6 +61,6 @@ def test_mask_start(gsanet, short_clip, tiny_frames, tiny_weights, tmp_path):
 @pytest.mark.fake_networks
 def test_each_option_without_effect_gives_one_warning(gsanet, short_clip, tiny_weights, tmp_path, caplog):
     warn_no_effect.cache_clear()
-    options = ("--fovea", "off", "--piece", 5, "--background", "red", "--save", "masks", "--model", tiny_weights)
+    options = ("--no-smooth", "--background", "red", "--save", "masks", "--model", tiny_weights)
     assert gsanet("segment", short_clip, "-o", tmp_path / "a.mp4", *options)[0] == 0
-    assert sorted(message.split()[0] for message in caplog.messages) == ["--background", "--fovea", "--piece"]
+    assert sorted(message.split()[0] for message in caplog.messages) == ["--background", "--no-smooth"]

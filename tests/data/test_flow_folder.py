@@ -266,9 +266,7 @@ def test_invalid_arguments(tmp_path):
         fill_flow(tmp_path)
     with pytest.raises(GsanetError, match="unknown flow method 'tvl1': choose one of dis,"):
         fill_flow(tmp_path, method="tvl1")
-    with pytest.raises(
-        GsanetError, match="flow by dis takes no weights: that is for raft-small, raft-large and gmflow"
-    ):
+    with pytest.raises(GsanetError, match="flow by dis takes no weights: that is for raft-small and raft-large"):
         fill_flow(tmp_path, weights=tmp_path / "w.pth")
     with pytest.raises(GsanetError, match="unknown --save exr: choose from picture, flo, npz"):
         fill_flow(tmp_path, save=["picture", "exr"])

@@ -4,7 +4,7 @@ import cv2
 import numpy as np
 import pytest
 
-from gsanet.data.props import add_belonging, add_furniture
+from gsanet.data.props import add_belonging
 from gsanet.utils.masks import distance_to
 
 MASK = cv2.circle(np.zeros((120, 160), np.uint8), (80, 60), 35, 1, -1) > 0
@@ -20,14 +20,6 @@ def test_a_belonging_touches_its_owner_and_changes_only_its_own_pixels(seed):
     np.testing.assert_array_equal(image, again)
 
 
-@pytest.mark.parametrize("seed", range(6))
-def test_furniture_stays_behind_the_object(seed):
-    image, prop = add_furniture(np.random.default_rng(seed), IMAGE, MASK)
-    inside = distance_to(~MASK) > 3
-    assert prop.any() and not prop[MASK].any()
-    np.testing.assert_array_equal(image[inside], IMAGE[inside])
-
-
 def test_an_empty_mask_gets_no_prop():
     rng, empty = np.random.default_rng(0), np.zeros_like(MASK)
-    assert not add_belonging(rng, IMAGE, empty, IMAGE)[1].any() and not add_furniture(rng, IMAGE, empty)[1].any()
+    assert not add_belonging(rng, IMAGE, empty, IMAGE)[1].any()

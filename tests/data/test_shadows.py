@@ -4,11 +4,7 @@ import cv2
 import numpy as np
 import pytest
 
-from gsanet.compat import data_refiner_dataset as refiner_dataset
-from gsanet.compat.data_refiner_dataset import RefinerDataset
-from gsanet.compat.data_refiner_views import View
-from gsanet.data.sample import SampleSpec
-from gsanet.data.shadows import add_reflection, add_shadow, match_colors
+from gsanet.data.shadows import add_shadow, match_colors
 
 SIZE = (84, 112)
 
@@ -49,32 +45,3 @@ def test_colors_match_on_one_side_of_the_outline(disk):
         nearest = np.abs(tinted[changed].astype(int) - other).sum(-1).min()
         assert nearest < np.abs(color - other).sum()
     assert {True} in sides and {False} in sides and {True, False} not in sides
-
-
-def test_masks_include_the_shadow_and_the_truth_does_not(disk, monkeypatch):
-    monkeypatch.setattr(refiner_dataset, "CONFUSED", 1)
-    monkeypatch.setattr(refiner_dataset, "CONFUSION_REMEMBERED", 1)
-    for other_error in ("HIDDEN", "UNKNOWN", "PREDICTED", "MOSTLY_LOST"):
-        monkeypatch.setattr(refiner_dataset, other_error, 0)
-    monkeypatch.setattr(refiner_dataset, "add_mask_errors", lambda rng, image, mask: mask.astype(np.float32))
-    image, shadow = add_shadow(np.random.default_rng(0), np.full((*SIZE, 3), 200, np.uint8), disk)
-    masks = np.uint8(255) * np.stack([disk, shadow])
-    held, features = np.zeros_like(masks[0]), np.zeros((48, 2), np.float16)
-    view = View(image, masks[:1], masks[0], held, masks[1], np.zeros(1, np.uint8), features)
-    dataset = RefinerDataset([[view, view]])
-    for index in range(10):
-        sample = dataset[SampleSpec((0, 2, index), (0, 0), SIZE)]  # the third step has three earlier frames
-        clicked = sample.clicks[0, 0].numpy() != 0
-        assert (sample.image[0, 3].numpy()[shadow & ~clicked] > 127).all()
-        assert (sample.memory_masks[0].numpy()[:, shadow] > 127).all()
-        assert sample.mask[0, 0].numpy()[shadow[::2, ::2]].mean() < 64
-
-
-def test_a_reflection_is_a_faint_mirror_image_below_the_object():
-    mask = np.zeros((60, 40), bool)
-    mask[10:30, 15:25] = mask[10:15, 5:15] = True
-    image = np.where(mask[..., None], np.uint8(240), np.uint8(40)).repeat(3, -1)
-    glossy, reflection = add_reflection(np.random.default_rng(0), image, mask)
-    np.testing.assert_array_equal(glossy[mask], image[mask])
-    assert reflection[46, 10] and not reflection[33, 10] and not (reflection & mask).any()
-    assert 80 < glossy[38, 20, 0] < 190

@@ -14,7 +14,7 @@ from PIL import Image
 from gsanet.data.flow_folder import fill_flow
 from gsanet.evaluation import evaluate
 from gsanet.evaluation.benchmark import benchmark, open_segmenter
-from gsanet.model import GSANet
+from gsanet.model.network import GSANet
 from gsanet.segment.motion import flow_source
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError

@@ -3,7 +3,7 @@
 import pytest
 import torch
 
-from gsanet.model import GSANet
+from gsanet.model.network import GSANet
 
 
 @pytest.fixture(scope="class")

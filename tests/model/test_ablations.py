@@ -5,7 +5,8 @@ import torch
 from torch import nn
 from variant_case import SMALL, VariantCase, frames, references
 
-from gsanet.model import GSANet, variant
+from gsanet.model.config import variant
+from gsanet.model.network import GSANet
 from gsanet.training.losses import supervised_maps
 
 TINY = {**SMALL, "backbone": "test_efficientnet", "detail_channels": 12}

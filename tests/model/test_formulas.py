@@ -7,9 +7,10 @@ import numpy as np
 import pytest
 import torch
 
-from gsanet.model import GSANet, variant
 from gsanet.model.aggregation import FeatureAggregationTransformer, cosine_map, nearest_features
+from gsanet.model.config import variant
 from gsanet.model.fusion import MultiScaleFusion, StreamFusion, TopDownDecoder
+from gsanet.model.network import GSANet
 from gsanet.model.slots import GuidedSlots, region_features
 from gsanet.model.standard_slot_attention import StandardSlotAttention
 

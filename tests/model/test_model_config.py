@@ -8,7 +8,7 @@ from dataclasses import FrozenInstanceError
 
 import pytest
 
-from gsanet.model import VARIANTS, GSANetConfig, variant
+from gsanet.model.config import VARIANTS, GSANetConfig, variant
 from gsanet.utils.errors import GsanetError
 
 

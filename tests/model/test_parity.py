@@ -7,8 +7,7 @@ import numpy as np
 import pytest
 import torch
 
-from gsanet.model import GSANet
-from gsanet.model.network import resize_logits
+from gsanet.model.network import GSANet, resize_logits
 from gsanet.weights.published import import_published
 
 FOLDER = Path(__file__).parent / "parity"

@@ -6,7 +6,8 @@ import pytest
 import torch
 from variant_case import SMALL, VariantCase, frames, references
 
-from gsanet.model import VARIANTS, GSANet, GSANetConfig, SaliencyNet, variant
+from gsanet.model.config import VARIANTS, GSANetConfig, variant
+from gsanet.model.network import GSANet, SaliencyNet
 from gsanet.runtime.cost import model_cost
 
 TINY = {**SMALL, "backbone": "test_efficientnet"}

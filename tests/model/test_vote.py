@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 import torch
 
-from gsanet.model import GSANetConfig
+from gsanet.model.config import GSANetConfig
 from gsanet.model.vote import vote, voters
 
 

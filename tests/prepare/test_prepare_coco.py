@@ -14,7 +14,8 @@ from pycocotools import mask as coco
 
 from gsanet.data.layout import sequences
 from gsanet.prepare import PrepareOptions, prepare_dataset
-from gsanet.segment import Segmenter, segment_to_folder
+from gsanet.results.clip_folder import segment_to_folder
+from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 
 pytestmark = pytest.mark.filterwarnings("ignore:__array__ implementation:DeprecationWarning")  # of pycocotools

@@ -16,7 +16,8 @@ from timm.models._efficientnet_builder import decode_arch_def, round_channels
 from timm.models.efficientnet import _create_effnet
 
 from gsanet import Segmenter
-from gsanet.model import GSANet, GSANetConfig
+from gsanet.model.config import GSANetConfig
+from gsanet.model.network import GSANet
 from gsanet.runtime.onnx.export import export_onnx
 from gsanet.runtime.onnx.metadata import ModelCardInfo
 
@@ -77,7 +78,7 @@ def random_model() -> GSANet:
 def main(folder: Path) -> None:
     """Write ``exported.onnx`` and ``exported_masks.npz``."""
     file = export_onnx(random_model(), folder / "exported.onnx", ModelCardInfo("miniature", "CC0"))
-    segmenter = Segmenter.from_pretrained(file, flow="dis", smooth=False, fovea="off", keyframes=False)
+    segmenter = Segmenter.from_pretrained(file, flow="dis", smooth=False, keyframes=False)
     np.savez_compressed(folder / "exported_masks.npz", masks=np.packbits(segmenter.segment(moving_square(6, 64, 96))))
 
 

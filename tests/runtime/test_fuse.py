@@ -10,7 +10,8 @@ import timm
 import torch
 from torch import nn
 
-from gsanet.model import GSANet, variant
+from gsanet.model.config import variant
+from gsanet.model.network import GSANet
 from gsanet.runtime.fuse import fold_batch_norms
 from gsanet.runtime.torch_runtime import TorchRuntime
 from tiny import moving_square

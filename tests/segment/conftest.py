@@ -6,7 +6,8 @@ from fractions import Fraction
 
 import pytest
 
-from gsanet.segment import Options, Segmenter
+from gsanet.segment.options import Options
+from gsanet.segment.segmenter import Segmenter
 from gsanet.video import VideoWriter
 
 

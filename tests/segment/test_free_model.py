@@ -15,8 +15,8 @@ import pytest
 
 import gsanet
 from gsanet import GsanetError, Segmenter
-from gsanet.compat.segment_summaries import journal_in_this_release
 from gsanet.evaluation import region_similarity
+from gsanet.results.old_summaries import journal_in_this_release
 from gsanet.runtime.load import has_free_weights
 from gsanet.runtime.onnx.export import export_weights
 from gsanet.runtime.onnx.graph import observe_calls

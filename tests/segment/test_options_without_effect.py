@@ -2,8 +2,8 @@
 
 import pytest
 
-from gsanet.segment import Segmenter
 from gsanet.segment.options import Options, preset, warn_no_effect
+from gsanet.segment.segmenter import Segmenter
 
 
 @pytest.fixture(autouse=True)
@@ -14,7 +14,6 @@ def _no_earlier_warnings():
 @pytest.mark.parametrize(
     ("quality", "changes", "option"),
     [
-        (None, {"fovea": "off"}, "--fovea"),
         (None, {"smooth": False}, "--no-smooth"),
         (None, {"refine": "none", "refine_size": 224}, "--refine-size"),
         ("plain", {"keyframe_interval": 3}, "--keyframe-interval"),
@@ -32,9 +31,9 @@ def test_only_given_options_without_effect_are_named(caplog, quality, changes, o
 
 
 def test_the_api_warns_once_for_all_clips(tiny_runtime, tiny_frames, caplog):
-    segmenter = Segmenter(tiny_runtime, Options(fovea="off"))
+    segmenter = Segmenter(tiny_runtime, Options(mask_start=1))
     for _ in range(2):
         segmenter.segment(tiny_frames[0])
-    assert caplog.messages == ["--fovea has no effect in this version: leave it out"]
+    assert caplog.messages == ["--mask-start has no effect without mask files: leave it out"]
     segmenter.live(keyframe_interval=3).close()
     assert caplog.messages[1:] == ["--keyframe-interval has no effect without key frames: leave it out"]

@@ -8,11 +8,13 @@ import threading
 import numpy as np
 import pytest
 
-from gsanet.segment import Options, Segmenter, segment_to_folder
+from gsanet.results.clip_folder import segment_to_folder
 from gsanet.segment.engine.subject_follower import SubjectFollower
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.saliency import SaliencyPredictor
+from gsanet.segment.options import Options
 from gsanet.segment.propagation.propagator import Propagator
+from gsanet.segment.segmenter import Segmenter
 
 
 @pytest.mark.process

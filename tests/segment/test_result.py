@@ -15,7 +15,7 @@ from movers import draw, with_ids
 from PIL import Image
 
 from gsanet import FrameResult, GsanetError, Segmenter
-from gsanet.segment.result import TrackedObject, no_image
+from gsanet.segment.result import TrackedObject
 
 IMAGE = np.full((8, 10, 3), 7, np.uint8)
 FLOW = np.full((4, 5, 3), 9, np.uint8)
@@ -71,25 +71,6 @@ def test_result_is_copied_with_changes(tiny_runtime, tiny_frames):
     empty = np.zeros(mask.shape, np.float32)
     assert not replace(result, probability=empty).mask.any()
     assert replace(result, image=IMAGE).image is IMAGE
-
-
-def test_arguments_of_an_earlier_release():
-    with pytest.warns(DeprecationWarning) as warnings:
-        result = FrameResult(
-            0, 0.0, "", picture=IMAGE, map=np.ones((4, 5), np.float32), drawn=FLOW, slots={}, size=(8, 10)
-        )
-    assert result.image is IMAGE and result.flow is FLOW and result.mask.shape == (8, 10)
-    new_names = sorted(str(warning.message).partition("use ")[2] for warning in warnings)
-    assert new_names == ["flow=", "image=", "probability="]
-
-
-@pytest.mark.filterwarnings("ignore::DeprecationWarning")
-def test_attributes_of_an_earlier_release(result):
-    result.size = (16, 20)
-    assert result.map.shape == (8, 10) and result.picture is IMAGE and result.drawn is FLOW
-    result.map = np.zeros((8, 10), np.float32)
-    assert not result.mask.any()
-    assert result.copy_with(image=no_image).picture is None
 
 
 def test_class_can_be_inspected():

@@ -12,12 +12,12 @@ import pytest
 from gsanet.model.config import VARIANTS, variant
 from gsanet.runtime.precision import PRECISIONS, choose_precision
 from gsanet.runtime.torch_runtime import TorchRuntime, choose_device
-from gsanet.segment import Options, Segmenter
 from gsanet.segment.engine.open_pipeline import open_pipeline
 from gsanet.segment.networks.dino_tracker import DinoTracker
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.tracker import Tracker
-from gsanet.segment.options import QUALITY, measured_quality
+from gsanet.segment.options import QUALITY, Options, measured_quality
+from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import write_rgb
 from gsanet.video.readers.memory import ArrayClip
@@ -233,21 +233,6 @@ def test_quality_presets_and_single_options(tiny_model, tiny_runtime):
     assert both.change({"flow": "none"}).flow_directions == "forward"
     with pytest.raises(GsanetError, match="unknown quality 'great': choose one of fast, balanced, best"):
         Segmenter(tiny_runtime, quality="great")
-
-
-def test_arguments_of_the_first_release(tiny_model, tiny_weights, tiny_frames):
-    with pytest.warns(DeprecationWarning, match="runtime='torch'"):
-        segmenter = Segmenter.from_pretrained(tiny_weights, backend="compile", scales=[0.75, 1])
-    assert segmenter.runtime.name == "torch" and segmenter.options.scales == (0.75, 1)
-    with pytest.warns(DeprecationWarning, match="Segmenter.network is deprecated: use runtime"):
-        assert segmenter.network is segmenter.runtime
-    with pytest.warns(DeprecationWarning, match="use runtime.name"):
-        assert segmenter.backend == "torch"
-    with pytest.warns(DeprecationWarning, match="use runtime='torch'"):
-        segmenter = Segmenter(tiny_model, backend="torch", flow="dis")
-    assert segmenter.segment(tiny_frames[:2], slots=True).shape == (2, 64, 96)
-    with pytest.warns(DeprecationWarning), pytest.raises(GsanetError, match="unknown runtime 'tvm'"):
-        Segmenter(tiny_model, backend="tvm")
 
 
 def test_path_as_an_option(tmp_path):

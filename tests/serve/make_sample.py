@@ -8,7 +8,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from gsanet.segment import Segmenter
+from gsanet.segment.segmenter import Segmenter
 from gsanet.serve.sample import MASKS, QUALITY, TIMES, sample_results
 from gsanet.video.color.layer import Layer
 from gsanet.video.open_clip import open_clip

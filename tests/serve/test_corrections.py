@@ -254,7 +254,7 @@ def test_earlier_frames_can_keep_their_masks(queue, source, correct):
 
 
 def test_frames_near_the_click_come_first_without_gsanet(source, correct, monkeypatch):
-    monkeypatch.delattr("gsanet.segment.Segmenter.stream")
+    monkeypatch.delattr("gsanet.segment.segmenter.Segmenter.stream")
     messages = []
     job = correct(source, time=0.5, hint=[ADDED], on_message=lambda *message: messages.append(message))
     assert [message[1] for message in messages if message[0] == "draft"] == [6, 7, 5, 8, 4, 9, 3, 10, 2, 11, 1, 0]
@@ -355,7 +355,7 @@ def free_model(monkeypatch):
         assert segmenter.networks.free_weights
         return (result_from_masks(frame, (ids > 0).astype(np.float32), ids) for frame in clip)
 
-    monkeypatch.setattr("gsanet.segment.Segmenter.stream", stream)
+    monkeypatch.setattr("gsanet.segment.segmenter.Segmenter.stream", stream)
 
 
 @pytest.mark.parametrize(("objects", "places"), [(None, {ADDED, SQUARE, SMALL}), ([3], {ADDED, SQUARE})])
@@ -372,7 +372,7 @@ def test_a_removed_object_stays_out_if_new_masks_join_it_with_a_kept_one(source,
     ids = np.uint16(decode_ids(read_mask(source.folder, source.views[0]), (64, 96)) > 0)
     corrected = correct(source, time=0.25, marks=[{"points": [ADDED]}], removed=[4])
     results = lambda _, clip: (result_from_masks(frame, np.float32(ids), ids) for frame in clip)  # noqa: E731
-    monkeypatch.setattr("gsanet.segment.Segmenter.stream", results)
+    monkeypatch.setattr("gsanet.segment.segmenter.Segmenter.stream", results)
     assert shown(correct(corrected, backdrop="none")) == {ADDED, SQUARE}
 
 

@@ -5,7 +5,7 @@ import pytest
 import torch
 
 from gsanet import Segmenter
-from gsanet.compat.segment_refiner import CorrectionNetwork
+from gsanet.segment.networks.correction_network import CorrectionNetwork
 from gsanet.training.adapt import adapt, sample_chunks, write_sequence
 from gsanet.utils.errors import GsanetError
 from gsanet.video.inputs.clip_spec import parse_clip

@@ -228,20 +228,13 @@ def test_lists_of_names_need_no_quotes(change, names):
 
 
 @pytest.mark.parametrize(
-    ("name", "value", "tables"),
-    [
-        ("pretrain.synthetic", "0.5", "[train]"),
-        ("pretrain.flow.blank", "0.5", "[train]"),
-        ("pretrain.held_out", '["a"]', "[train] and [refine]"),
-        ("train.only_clicks", "true", "[refine]"),
-        ("refine.sampler", '"epoch"', "[train]"),
-    ],
+    ("name", "value"), [("pretrain.synthetic", "0.5"), ("pretrain.flow.blank", "0.5"), ("pretrain.held_out", '["a"]')]
 )
-def test_a_setting_that_its_stage_ignores_gives_a_warning(name, value, tables, tmp_path, caplog):
+def test_a_setting_that_its_stage_ignores_gives_a_warning(name, value, tmp_path, caplog):
     (file := tmp_path / "recipe.toml").write_text(f"{name} = {value}")
     load_config(file)
     load_config(None, [f"{name}={value}"])
-    assert caplog.messages == [f"{name} has no effect: this setting works only in {tables}"] * 2
+    assert caplog.messages == [f"{name} has no effect: this setting works only in [train]"] * 2
 
 
 def test_options_override_set_and_whole_numbers_become_floats():

@@ -9,10 +9,10 @@ from safetensors.torch import load_file, save_file
 from transformers import Dinov2Config, Dinov2Model, Sam2HieraDetConfig, Sam2HieraDetModel
 
 from gsanet import GsanetError, Segmenter
-from gsanet.model import GSANet, GSANetConfig
 from gsanet.model.backbone import Backbone
+from gsanet.model.config import GSANetConfig
 from gsanet.model.frozen_encoder import DINOv2, Hiera
-from gsanet.model.network import normalize
+from gsanet.model.network import GSANet, normalize
 from gsanet.training.feature_cache import cache_features
 from gsanet.training.pretrain import pretrain
 from gsanet.training.train_stage import train

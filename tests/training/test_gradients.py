@@ -6,7 +6,7 @@ import pytest
 import torch
 from torch.optim.optimizer import register_optimizer_step_pre_hook
 
-from gsanet.model import GSANet
+from gsanet.model.network import GSANet
 from gsanet.training.parallel import prepare_norms
 from gsanet.training.pretrain import pretrain
 from gsanet.training.train_stage import TrainStage, train

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from gsanet.data.flow_folder import fill_flow
 from gsanet.data.flow_info import trained_flow
-from gsanet.model import GSANet
+from gsanet.model.network import GSANet
 from gsanet.training import train_stage
 from gsanet.training.pretrain import PretrainStage
 from gsanet.training.train_stage import TrainStage, train

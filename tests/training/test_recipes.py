@@ -24,7 +24,6 @@ NAMES = [
     "lite",
     "lite-closer",
     "lite-finetune",
-    "lite-refiner",
     "paper-mit-b2",
     "paper-mit-b2-ytvos",
 ]

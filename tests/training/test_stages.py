@@ -12,7 +12,7 @@ from typer.testing import CliRunner
 
 from gsanet.cli.app import app
 from gsanet.data.sample import collate
-from gsanet.model import GSANet
+from gsanet.model.network import GSANet
 from gsanet.segment.networks.references import reference_indices
 from gsanet.training import train_stage
 from gsanet.training.batches import learning_rate, samples_of_step

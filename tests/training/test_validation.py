@@ -4,7 +4,7 @@ import pytest
 import torch
 from safetensors.torch import load_file
 
-from gsanet.model import GSANet
+from gsanet.model.network import GSANet
 from gsanet.training.train_stage import TrainStage
 from gsanet.weights.checkpoint import save_model
 from worlds import load_recipe

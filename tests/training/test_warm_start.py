@@ -9,8 +9,8 @@ import torch
 from safetensors.torch import load_file
 
 from gsanet import GsanetError
-from gsanet.model import GSANet
 from gsanet.model.layers import conv_bn
+from gsanet.model.network import GSANet
 from gsanet.training import warm_start
 from gsanet.training.train_stage import train
 from gsanet.weights.checkpoint import save_model

@@ -5,7 +5,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from gsanet.model import variant
+from gsanet.model.config import variant
 from gsanet.model.input_size import network_size
 from gsanet.utils.errors import GsanetError
 from gsanet.video.resize import limit_size, resize

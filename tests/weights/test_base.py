@@ -10,8 +10,8 @@ from safetensors.numpy import load_file
 
 from gsanet import GsanetError, Segmenter, open_clip, sample_clip
 from gsanet.evaluation import region_similarity
-from gsanet.model import VARIANTS
-from gsanet.runtime.onnx.export import export_pair, export_weights
+from gsanet.model.config import VARIANTS
+from gsanet.runtime.onnx.export import export_weights
 from gsanet.runtime.onnx.weights import read_arrays
 from gsanet.weights import shared_tensors
 from gsanet.weights.packaged import packaged_file
@@ -82,8 +82,6 @@ def test_the_exported_file_gives_the_same_maps(segmenter, frames, tmp_path):
     exported = Segmenter.from_pretrained(export_weights(FILE, tmp_path / "base.onnx"), **SMALL)
     assert np.array_equal(maps(exported, frames), maps(segmenter, frames))
     assert exported.runtime.chooses_object
-    with pytest.raises(GsanetError, match="leave out --size"):
-        export_pair(FILE, tmp_path, (64, 64))
 
 
 def test_its_flow_size_holds_unless_the_user_gives_one(segmenter):

@@ -12,7 +12,8 @@ import torch
 from safetensors import safe_open
 from safetensors.torch import load_file, save_file
 
-from gsanet.model import GSANet, SaliencyNet, variant
+from gsanet.model.config import variant
+from gsanet.model.network import GSANet, SaliencyNet
 from gsanet.utils.errors import GsanetError
 from gsanet.weights.checkpoint import load_any, load_model, load_saliency, read_header, save_model
 from gsanet.weights.state_dict import fingerprint, load_tensors, module_tensors

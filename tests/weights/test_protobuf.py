@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 import torch
 
-from gsanet.model import GSANetConfig
+from gsanet.model.config import GSANetConfig
 from gsanet.runtime.onnx.export_module import ExportModule
 from gsanet.runtime.onnx.metadata import ModelCardInfo, OnnxMetadata, WeightMapping, same_network
 from gsanet.runtime.onnx.trace import arrays_of

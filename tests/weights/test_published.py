@@ -11,7 +11,8 @@ import pytest
 import torch
 from torch import Tensor
 
-from gsanet.model import GSANet, GSANetConfig, SaliencyNet
+from gsanet.model.config import GSANetConfig
+from gsanet.model.network import GSANet, SaliencyNet
 from gsanet.utils.errors import GsanetError
 from gsanet.weights.checkpoint import load_model, load_saliency
 from gsanet.weights.published import canonical, import_published, published_names

@@ -7,7 +7,7 @@ from functools import cache
 
 import pytest
 
-from gsanet.segment import Segmenter
+from gsanet.segment.segmenter import Segmenter
 from gsanet.video.images.io import write_rgb
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.open_clip import open_clip

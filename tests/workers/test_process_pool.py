@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 from small import count_different_masks, load_segmenter, make_clip, read_files, run_in_process
 
-from gsanet.segment import segment_to_folder
+from gsanet.results.clip_folder import segment_to_folder
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.processes import exit_reason
 from gsanet.video.inputs.clip_spec import parse_clip

@@ -12,7 +12,7 @@ from threading import Timer
 import pytest
 from small import count_different_masks, load_segmenter, make_clip, read_files
 
-from gsanet.segment import segment_to_folder
+from gsanet.results.clip_folder import segment_to_folder
 from gsanet.utils.errors import GsanetError
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.trim import TimeRange

@@ -11,7 +11,7 @@ import fsspec
 import pytest
 from small import count_different_masks, load_segmenter, make_clip, read_files, run_in_process
 
-from gsanet.segment import segment_to_folder
+from gsanet.results.clip_folder import segment_to_folder
 from gsanet.utils.errors import GsanetError
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.trim import TimeRange

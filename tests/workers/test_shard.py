@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from gsanet.segment import plan_clips
+from gsanet.results.jobs import plan_clips
 from gsanet.utils.errors import GsanetError
 from gsanet.workers.batch import parse_shard
 

@@ -10,7 +10,7 @@ import fsspec
 import pytest
 from small import load_segmenter, make_clip, read_files
 
-from gsanet.segment import segment_to_folder
+from gsanet.results.clip_folder import segment_to_folder
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import is_url
 from gsanet.video.inputs.clip_spec import parse_clip

@@ -8,7 +8,7 @@ import fsspec
 import pytest
 from small import load_segmenter, make_clip, run_in_process
 
-from gsanet.segment import Segmenter
+from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError, RetryableError
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.trim import TimeRange

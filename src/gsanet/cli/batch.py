@@ -14,7 +14,6 @@ import typer
 from gsanet.cli.choices import ENGINES, choice
 from gsanet.cli.progress import BatchProgress, Preview, frame_progress, result_line, table
 from gsanet.cli.stopping import FINISHED_ARE_KEPT, handle_stop, how_to_continue
-from gsanet.segment.options import warn_no_effect
 from gsanet.utils.errors import GsanetError, Interrupted
 from gsanet.utils.files import is_url
 from gsanet.utils.startup import stop_signal
@@ -22,7 +21,7 @@ from gsanet.utils.startup import stop_signal
 if TYPE_CHECKING:
     from gsanet.results.edits import Edits
     from gsanet.results.jobs import ClipJob
-    from gsanet.segment import Segmenter
+    from gsanet.segment.segmenter import Segmenter
     from gsanet.video.inputs.clip_spec import ClipSpec
     from gsanet.video.trim import TimeRange
     from gsanet.workers.report import BatchReport, ClipReport
@@ -40,7 +39,6 @@ class BatchRun:
         address: Address of the Ray cluster: auto, HOST:6379 or ray://HOST:10001.
         shard: Segment only the I-th of N shares of the clips, for schedulers such as Slurm. Give every share the same
             clips.
-        piece: Has no effect: one process segments each clip.
         retries: With --jobs or --engine ray: number of retries for a clip whose process was killed or
             whose disk failed.
         report: Also write the state of each clip, as JSON.
@@ -57,15 +55,12 @@ class BatchRun:
         None
     )
     shard: Annotated[str | None, typer.Option(metavar="I/N", show_default="all clips")] = None
-    piece: Annotated[int | None, typer.Option(min=0, metavar="FRAMES", hidden=True)] = None
     retries: Annotated[int, typer.Option(min=0, metavar="N")] = 2
     report: Annotated[Path | None, typer.Option(metavar="FILE", show_default="none")] = None
 
     def __post_init__(self) -> None:
         from gsanet.workers.batch import parse_shard
 
-        if self.piece is not None:
-            warn_no_effect("--piece", "in this version")
         if self.address is not None and self.engine != "ray":
             raise GsanetError("--address needs --engine ray")
         if self.jobs not in ("", "auto") and not (self.jobs.isdecimal() and int(self.jobs)):

@@ -66,7 +66,7 @@ def segmenting(
         profile_stages,
     )
     from gsanet.results.writer import parse_outputs
-    from gsanet.segment import Segmenter
+    from gsanet.segment.segmenter import Segmenter
     from gsanet.video.sample_clip import sample_clip
 
     source = clip or sample_clip()

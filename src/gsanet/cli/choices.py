@@ -9,7 +9,6 @@ from typing import Any, cast
 
 import typer
 
-from gsanet.cli.commands import VALUES
 from gsanet.utils.errors import GsanetError
 
 Meanings = dict[str, str]
@@ -31,7 +30,7 @@ FLOW_DIRECTIONS: Meanings = {
     "both": "also the previous frame: the network runs once with each",
 }
 FLOW_PRECISIONS: Meanings = {
-    "auto": "on a GPU float16, for GMFlow bfloat16; else float32",
+    "auto": "on a GPU float16, else float32",
     "float32": "exact",
     "float16": "for GPUs",
     "bfloat16": "for newer GPUs and processors",
@@ -49,7 +48,6 @@ FLOWS: Meanings = {
     "dis-ultrafast": "coarser and faster still",
     "raft-small": "RAFT, a network: slow without a GPU",
     "raft-large": "RAFT, the larger one",
-    "gmflow": "GMFlow, a network for large motion: slow without a GPU, needs --flow-weights",
 }
 SAVES: Meanings = {
     "masks": "black and white PNG, one per frame",
@@ -112,7 +110,6 @@ ACCELERATORS: Meanings = {"auto": "a GPU if there is one", "cpu": "", "cuda": "N
 FRAMES: Meanings = {"all": "every annotated frame", "inner": "without the first and the last"}
 RESOLUTIONS: Meanings = {"480p": "", "full": ""}
 ROWS: Meanings = {"markdown": "", "latex": ""}
-FORMATS: Meanings = {"onnx": ""}
 
 DEVICE = "auto|cpu|webgpu|cuda|cuda:1|mps|directml|coreml"
 """Examples of device names, for the help. Any number may follow ``cuda:``."""
@@ -121,7 +118,6 @@ DEVICE = "auto|cpu|webgpu|cuda|cuda:1|mps|directml|coreml"
 def choice(
     name: str,
     choices: Meanings,
-    *also: str,
     several: bool = False,
     default: str | bool = True,
     panel: str | None = None,
@@ -131,7 +127,6 @@ def choice(
     Its help has a line for each choice with a description.
 
     Args:
-        also: other names of the option.
         several: accept several values, separated by commas.
         default: text for the help, if the default is not in *choices*.
     """
@@ -139,10 +134,6 @@ def choice(
     def check(param: typer.CallbackParam, value: str | None) -> str | None:
         if not value:  # selects the default; an empty list is an error later
             return value if several else cast("str | None", param.default)
-        replacement = VALUES.get(name, {}).get(value)
-        if replacement is not None:
-            typer.echo(f"gsanet: {name} {value} was removed; using {name} {replacement}", err=True)
-            return replacement
         unknown = [item for item in (split_commas(value) if several else [value]) if item not in choices]
         if unknown:
             commas = ", or several of them with commas between" if several else ""
@@ -157,7 +148,7 @@ def choice(
     if not name.startswith("-"):
         return typer.Argument(metavar=name, **shared)
     metavar = "A,B,..." if several else "|".join(choices) if len(choices) < 8 else "NAME"
-    return typer.Option(name, *also, metavar=metavar, show_default=default, rich_help_panel=panel, **shared)
+    return typer.Option(name, metavar=metavar, show_default=default, rich_help_panel=panel, **shared)
 
 
 def split_commas(text: str) -> list[str]:

@@ -16,7 +16,7 @@ GROUPS = {
     "Measure": {"score": "evaluate", "evaluate": "evaluate", "bench": "bench"},
     "Train": {
         **dict.fromkeys(("prepare", "flow"), "prepare"),
-        **dict.fromkeys(("pretrain", "train", "refiner", "adapt", "average", "recipes", "runs"), "train"),
+        **dict.fromkeys(("pretrain", "train", "adapt", "average", "recipes", "runs"), "train"),
     },
     "Models": {"info": "models", "export": "models", "import": "models"},
 }
@@ -35,19 +35,3 @@ def register(asked: Sequence[str] = ()) -> None:
     name = asked[0] if asked else ""
     for file in [FILES[name]] if name in FILES else FILES.values():
         import_module(f"gsanet.cli.{file}")
-
-
-DEPRECATED_COMMANDS = {"benchmark": "score"}
-"""Old name -> new name. The old name still works and prints a notice."""
-
-DEPRECATED_OPTIONS = {
-    "--output": "--out",
-    "--backend": "--runtime",
-    "--long-side": "--flow-size",
-    "--weights": "--flow-weights",
-    "--workers": "--jobs",
-}
-"""Old name -> new name. Commands that had the old name declare both, and the help hides the old one."""
-
-VALUES = {"--runtime": {"compile": "torch"}}
-"""Option -> old value -> new value. The old value still works and prints a notice."""

@@ -30,7 +30,7 @@ def _measurement(
     stability: Annotated[bool, typer.Option("--stability", rich_help_panel=RESULTS)] = False,
     jobs: Annotated[
         int | None,
-        typer.Option("--jobs", "--workers", min=0, metavar="N", show_default="one per core", rich_help_panel=MACHINE),
+        typer.Option("--jobs", min=0, metavar="N", show_default="one per core", rich_help_panel=MACHINE),
     ] = None,
 ) -> dict[str, Any]:
     """Arguments that measure masks, for :func:`gsanet.evaluation.evaluate` and its benchmark.

@@ -11,10 +11,9 @@ from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
-import typer
 from typer.core import TyperArgument, TyperCommand, TyperGroup
 
-from gsanet.cli.commands import DEPRECATED_COMMANDS, DEPRECATED_OPTIONS, GROUPS
+from gsanet.cli.commands import GROUPS
 from gsanet.cli.short_help import SHORT_HELP
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import check_writable
@@ -114,7 +113,7 @@ class Command(TyperCommand):
 
 
 class Group(TyperGroup):
-    """Command with subcommands. Their old names still work."""
+    """Command with subcommands."""
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         """Parses the command line up to the subcommand."""
@@ -124,14 +123,6 @@ class Group(TyperGroup):
         """Runs the command or its subcommand."""
         with _protected_inputs(self, ctx):
             return super().invoke(ctx)
-
-    def resolve_command(self, ctx: Any, args: list[str]) -> tuple[str | None, Any, list[str]]:
-        """Finds the command that the first of *args* names."""
-        if args and args[0] in DEPRECATED_COMMANDS:
-            new = DEPRECATED_COMMANDS[args[0]]
-            typer.echo(f"gsanet: `gsanet {args[0]}` is called `gsanet {new}` now", err=True)
-            args = [new, *args[1:]]
-        return super().resolve_command(ctx, args)
 
     def format_options(self, ctx: Any, formatter: Any) -> None:
         """Writes the first examples, subcommands in the order of :data:`gsanet.cli.commands.GROUPS`, and options."""
@@ -196,8 +187,6 @@ def _write_parameters(command: Any, ctx: Any, formatter: Any) -> None:
         if record is None:  # a hidden option
             continue
         names, text = record
-        for old in DEPRECATED_OPTIONS:
-            names = names.replace(f", {old}", "")
         notes = text.removeprefix(param.help).replace("\\[", "[")  # earlier versions of Typer escape it for Rich
         # Each line after the first has a choice and its meaning, separated by two spaces (gsanet.cli.choices).
         first, *choices = param.help.split("\n")

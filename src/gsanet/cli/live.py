@@ -57,9 +57,9 @@ def live(
 
     from gsanet.results.background import BLUR, TRANSPARENT, open_background
     from gsanet.results.edits import Edits
-    from gsanet.segment import Segmenter
     from gsanet.segment.engine.private_pipeline import check_private
     from gsanet.segment.options import NO_BACKDROP, preset
+    from gsanet.segment.segmenter import Segmenter
     from gsanet.serve.live import Demand, cut_out_live, open_virtual_camera
     from gsanet.serve.live_stream import LiveImage, serve_frames, stored_token
     from gsanet.utils.latest import LatestValue

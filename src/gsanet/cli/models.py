@@ -1,6 +1,5 @@
 """``gsanet info``, ``gsanet export`` and ``gsanet import``."""
 
-import re
 from pathlib import Path
 from typing import Annotated
 
@@ -8,7 +7,6 @@ import typer
 
 from gsanet.cli import options as opt
 from gsanet.cli.app import command
-from gsanet.cli.choices import FORMATS, choice
 from gsanet.utils.errors import GsanetError
 
 CLIP = 60
@@ -36,7 +34,7 @@ def info() -> None:
     import torch
 
     from gsanet.evaluation.table import align_columns
-    from gsanet.model import VARIANTS
+    from gsanet.model.config import VARIANTS
     from gsanet.runtime.cost import model_cost
 
     devices = [f"cpu ({torch.get_num_threads()} threads)"]
@@ -68,8 +66,6 @@ def info() -> None:
 def export(
     out: Annotated[Path, typer.Option("--out", "-o", metavar="FOLDER|FILE.onnx")],
     model: opt.TrainedModel = "lite",
-    size: Annotated[str, typer.Option(metavar="HxW", show_default="one file")] = "",
-    format_: Annotated[str, choice("--format", FORMATS)] = "onnx",
     licence: Annotated[str, typer.Option(metavar="TEXT", show_default="what is known of them")] = "",
 ) -> None:
     """Write a model as one ONNX file, which runs without PyTorch.
@@ -79,11 +75,9 @@ def export(
 
     Args:
         out: Folder for the file, or the file.
-        size: Write two files for this frame size, as gsanet 0.1 did: step_HxW.onnx and references_HxW.onnx.
-        format_: Format of the file.
         licence: License of the weights, for the metadata of the file.
     """
-    from gsanet.runtime.onnx.export import export_pair, export_weights
+    from gsanet.runtime.onnx.export import export_weights
     from gsanet.runtime.onnx.metadata import ModelCardInfo
     from gsanet.weights.packaged import find_weights, license_of
 
@@ -92,15 +86,8 @@ def export(
         stem = file.stem if Path(model).is_file() else name
         is_file_name = out.suffix == ".onnx" and not out.is_dir()
         card_info = ModelCardInfo(name, licence or license_of(model))
-        if size:
-            sides = re.fullmatch(r"(\d+)[xX](\d+)", size)
-            if not sides:
-                raise GsanetError(f"--size must be height x width, such as 224x384; got {size!r}")
-            paths = export_pair(file, out, (int(sides[1]), int(sides[2])), card_info)
-        else:
-            paths = [export_weights(file, out if is_file_name else out / f"{stem}.onnx", card_info)]
-    for path in paths:
-        typer.echo(f"{path}: {path.stat().st_size / 1e6:.1f} MB")
+        path = export_weights(file, out if is_file_name else out / f"{stem}.onnx", card_info)
+    typer.echo(f"{path}: {path.stat().st_size / 1e6:.1f} MB")
 
 
 @command("gsanet import best.pth -o published.safetensors", name="import")

@@ -35,9 +35,7 @@ def _safetensors(output: Path) -> Path:
 
 WeightsFile = Annotated[
     Path,
-    typer.Option(
-        "--out", "-o", "--output", help="The file to write, .safetensors.", metavar="FILE", callback=_safetensors
-    ),
+    typer.Option("--out", "-o", help="The file to write, .safetensors.", metavar="FILE", callback=_safetensors),
 ]
 
 
@@ -149,7 +147,7 @@ def _runtime_options(
     ] = None,
     device: Annotated[str, typer.Option(metavar=choices.DEVICE, rich_help_panel=MACHINE)] = "auto",
     precision: Annotated[str, choices.choice("--precision", choices.PRECISIONS, panel=MACHINE)] = "auto",
-    runtime: Annotated[str, choices.choice("--runtime", choices.RUNTIMES, "--backend", panel=MACHINE)] = "auto",
+    runtime: Annotated[str, choices.choice("--runtime", choices.RUNTIMES, panel=MACHINE)] = "auto",
     batch: Annotated[
         int | None, typer.Option(min=0, metavar="N", show_default="16 on an NVIDIA GPU", rich_help_panel=MACHINE)
     ] = None,
@@ -210,7 +208,6 @@ def _mask_option(name: str, field: Any) -> inspect.Parameter:
             text += f" {' and '.join(limits).capitalize()}{'; 0 is the default' if name in _ZERO_IS_DEFAULT else ''}."
         option = typer.Option(flag, help=choices.meanings(_CHOICES.get(name, {})), metavar=_METAVARS.get(name, "N"))
     option.help = text + (option.help or "")
-    option.hidden = name == "fovea"  # has no effect
     option.show_default = name not in _LISTS and _default_text(name, field.default)
     option.rich_help_panel = _PANELS.get(name, MOTION if name.startswith("flow") else QUALITY)
     typed = list[str] if name in _LISTS else kind if kind in (int, float, bool) else str

@@ -124,25 +124,23 @@ def _warn(part: PartReport) -> None:
 
 @dataclass
 class Network:
-    """Options for flow by a network.
+    """Options of RAFT.
 
     Args:
-        weights: Weights of RAFT (torchvision's .pth) or GMFlow (.pkl, .pth), or either's as .safetensors.
+        weights: Weights of RAFT: torchvision's .pth, or a .safetensors file.
         device: Where to compute; auto takes a GPU if there is one.
         precision: Number format of the network.
         batch: Pairs of frames per batch.
-        iterations: Steps of refinement, for RAFT.
+        iterations: Steps of refinement.
     """
 
     weights: Annotated[
         Path | None,
-        typer.Option("--flow-weights", "--weights", metavar="FILE", show_default="for RAFT: downloaded when needed"),
+        typer.Option("--flow-weights", metavar="FILE", show_default="downloaded when needed"),
     ] = None
     device: Annotated[str, typer.Option(metavar=choices.DEVICE)] = "auto"
     precision: Annotated[str, choices.choice("--precision", choices.FLOW_PRECISIONS)] = "auto"
-    batch: Annotated[int | None, typer.Option(min=1, metavar="N", show_default="8 on a GPU (GMFlow 4), 1 on a CPU")] = (
-        None
-    )
+    batch: Annotated[int | None, typer.Option(min=1, metavar="N", show_default="8 on a GPU, 1 on a CPU")] = None
     iterations: Annotated[int | None, typer.Option(min=1, metavar="N", show_default="12")] = None
 
 
@@ -151,12 +149,12 @@ class Network:
     "gsanet flow DATA/DAVIS_train --method raft-large --device cuda",
     "gsanet flow DATA/DAVIS_train --save picture,flo --direction both",
 )
-@add_options("network", Network, panel="For RAFT and GMFlow")
+@add_options("network", Network, panel="For RAFT")
 def flow(
     root: Annotated[Path, typer.Argument(metavar="FOLDER")],
     method: Annotated[str, choices.choice("--method", choices.FLOWS)] = "dis",
     flow_size: Annotated[
-        int | None, typer.Option("--flow-size", "--long-side", min=16, metavar="N", show_default="the frames' own size")
+        int | None, typer.Option("--flow-size", min=16, metavar="N", show_default="the frames' own size")
     ] = None,
     save: Annotated[str, choices.choice("--save", choices.FLOW_FILES, several=True)] = "picture",
     direction: Annotated[str, choices.choice("--direction", choices.DIRECTIONS)] = "forward",

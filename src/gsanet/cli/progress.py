@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from rich.progress import ProgressColumn, Task, TaskID
     from rich.text import Text
 
-    from gsanet.segment import FrameResult
+    from gsanet.segment.result import FrameResult
     from gsanet.workers.report import BatchReport, ClipReport
     from gsanet.workers.scheduler import Event
 

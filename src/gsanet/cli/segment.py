@@ -189,7 +189,7 @@ def _write_files(
     from gsanet.results.file_writer import choose_content
     from gsanet.results.folders import unique_folder_names
     from gsanet.results.provenance import has_file
-    from gsanet.segment import Segmenter
+    from gsanet.segment.segmenter import Segmenter
     from gsanet.video.inputs.image_sequence import shorten_list
 
     content = choose_content(file, options["save"], options["background"], edits)

@@ -1,4 +1,4 @@
-"""Training commands: ``pretrain``, ``train``, ``refiner``, ``adapt``, ``average``, ``recipes`` and ``runs``."""
+"""Training commands: ``pretrain``, ``train``, ``adapt``, ``average``, ``recipes`` and ``runs``."""
 
 from collections.abc import Callable
 from contextlib import ExitStack, nullcontext
@@ -130,39 +130,6 @@ def train(
         _run_stage(run, out, quiet, options, pretrained=file, fixed=_fixed_model_settings(options))
 
 
-@command(
-    "gsanet refiner --config lite-refiner --data DATA --image-model runs/images/best.safetensors",
-    "gsanet export runs/refiner/best.safetensors -o exported",
-    "gsanet segment holiday.mp4 -o out --refine exported/best.onnx",
-)
-@_recipe_options
-def refiner(
-    image_model: Annotated[Path, typer.Option(metavar="FILE")],
-    out: Out = Path("runs/refiner"),
-    pretrained: Annotated[
-        Path | None, typer.Option(metavar="FILE", show_default="an encoder trained by DINOv2")
-    ] = None,
-    quiet: Quiet = False,
-    *,
-    options: dict[str, Any],
-) -> None:
-    """Train a simpler tracker on your own data, for --refine.
-
-    Reads DUTS_train and DUTS_val in the folder --data. The same command resumes a stopped run. `gsanet export` converts
-    best.safetensors in the folder of the run for `gsanet segment --refine`.
-
-    This tracker has no detector, and does not learn what a subject holds or wears. `gsanet recipes lite-refiner` prints
-    its settings, and how to train it for clicks.
-
-    Args:
-        image_model: Weights of a `gsanet pretrain`. The network learns to correct masks of that model.
-        pretrained: Weights to start from, of another `gsanet refiner`, or lite for those in the package.
-    """
-    from gsanet.compat.training_refiner import train_refiner as run
-
-    _run_stage(run, out, quiet, options, image_model=image_model, pretrained=pretrained)
-
-
 def _run_stage(run: Callable[..., Path], out: Path, quiet: bool, options: dict[str, Any], **arguments: Any) -> None:
     """Runs a training stage, and prints a summary and the path of the weights. Only the first process prints.
 
@@ -265,7 +232,7 @@ def average(models: Annotated[list[str], typer.Argument(metavar="MODEL")], outpu
     import torch
 
     from gsanet.data.flow_info import trained_flow
-    from gsanet.model import GSANet
+    from gsanet.model.network import GSANet
     from gsanet.video.inputs.clip_spec import expand_patterns
     from gsanet.weights.average import average_of
     from gsanet.weights.checkpoint import save_model

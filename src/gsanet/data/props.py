@@ -204,28 +204,6 @@ def add_belonging(
     return _composite(image, canvas, rng.uniform(0.3, 0.7)), object_mask(canvas.alpha)
 
 
-def add_furniture(rng: Generator, image: ImageArray, mask: Mask) -> tuple[ImageArray, Mask]:
-    """Draws a prop behind the object. It is out of focus, or has the object's colors. See :func:`add_belonging`."""
-    side, distance = np.sqrt(mask.sum()), distance_to(mask)
-    around = (distance > 0.15 * side) & (distance < 0.4 * side)
-    if not (mask.any() and around.any()):
-        return image, np.zeros_like(mask)
-    colors = np.array([image[random_pixel(rng, mask)] for _ in range(9)]).reshape(3, 3, 3)
-    canvas = _Canvas(rng, around, colors)
-    if rng.random() < 0.5:
-        (_draw_pole if rng.random() < 0.7 else _draw_box)(canvas, 0)
-        blur = rng.uniform(1, 2.5)
-    else:
-        lump = _oval(side * rng.uniform(0.12, 0.35, 2))[::6] * rng.uniform(0.8, 1.2, (8, 1))
-        canvas.paint(canvas.polygon(canvas.point_in(around) + lump))
-        grain = cv2.cvtColor(image, cv2.COLOR_RGB2GRAY).astype(np.float32) + 20
-        light = grain / cv2.GaussianBlur(grain, (0, 0), 6)
-        canvas.color = (resize(colors, mask.shape[:2]) * light[..., None]).clip(0, 255).astype(np.uint8)
-        blur = rng.uniform(0.5, 1.2)
-    in_front = np.asarray(cv2.GaussianBlur(mask.astype(np.float32), (0, 0), 0.6))
-    return blend(_composite(image, canvas, blur), image, in_front), object_mask(canvas.alpha) & ~mask
-
-
 def _composite(image: ImageArray, canvas: _Canvas, blur: float) -> ImageArray:
     """The canvas over an *image*, blurred with this standard deviation."""
     alpha = canvas.alpha[..., None]

@@ -34,15 +34,6 @@ def add_shadow(rng: np.random.Generator, image: ImageArray, mask: Mask) -> tuple
     return (image * light[..., None]).astype(np.uint8), dark
 
 
-def add_reflection(rng: np.random.Generator, image: ImageArray, mask: Mask) -> tuple[ImageArray, Mask]:
-    """Mirrors the object at its lowest row, as water or a glossy floor does. Returns what :func:`add_shadow` does."""
-    matrix = np.array([[1.0, 0, 0], [0, -1, 2 * np.flatnonzero(mask.any(1)).max(initial=0)]])
-    mirrored = cv2.warpAffine(np.dstack([image, mask]).astype(np.float32), matrix, mask.shape[::-1])
-    mirrored = cv2.GaussianBlur(mirrored, (0, 0), rng.uniform(0.3, 1.5)) * ~mask[..., None]
-    alpha = rng.uniform(0.25, 0.7) * mirrored[..., 3:]
-    return (image + alpha * (mirrored[..., :3] - image)).astype(np.uint8), mirrored[..., 3] > 0.5
-
-
 def match_colors(rng: np.random.Generator, image: ImageArray, mask: Mask) -> ImageArray:
     """Gives a part of the object the mean color of the background beside it, as shade does, or the other way around.
 

@@ -150,7 +150,7 @@ def describe_options(options: Mapping[str, Any]) -> str:
             value = "on" if value else "off"
         elif isinstance(value, list | tuple):
             value = "+".join(f"{scale:.3g}" for scale in value)
-        if value is not None and name != "fovea":  # it has no effect
+        if value is not None:
             texts.append(f"{name} {value}")
     return f"Mask options: {', '.join(texts)}."
 

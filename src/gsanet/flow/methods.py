@@ -16,12 +16,6 @@ def _raft(size: str, **settings: Any) -> FlowMethod:
     return load_raft(size, **settings)
 
 
-def _gmflow(**settings: Any) -> FlowMethod:
-    from gsanet.compat.flow_gmflow import load_gmflow  # imported here for the same reason
-
-    return load_gmflow(**settings)
-
-
 class FlowMethodSpec(NamedTuple):
     """How to create a flow method."""
 
@@ -36,7 +30,6 @@ METHODS: dict[str, FlowMethodSpec] = {
     **{name: FlowMethodSpec(partial(DISFlow, preset)) for name, preset in DIS_METHODS.items()},
     "raft-small": FlowMethodSpec(partial(_raft, "small"), _RAFT),
     "raft-large": FlowMethodSpec(partial(_raft, "large"), _RAFT),
-    "gmflow": FlowMethodSpec(_gmflow, ("weights", "device", "precision", "batch")),
 }
 
 _WHERE = ("device", "precision")
@@ -93,6 +86,6 @@ def check_methods(names: Iterable[str], **settings: Any) -> None:
 
 
 def parse_methods(text: str) -> tuple[str, ...]:
-    """Splits ``dis+gmflow`` into unique method names. Empty if a name is unknown."""
+    """Splits ``dis+raft-small`` into unique method names. Empty if a name is unknown."""
     names = tuple(dict.fromkeys(text.split("+")))
     return names if all(name in METHODS for name in names) else ()

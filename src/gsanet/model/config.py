@@ -54,7 +54,7 @@ ENCODER_ARCHITECTURES = {
 
 @config_dataclass
 class GSANetConfig:
-    """Configuration of a :class:`~gsanet.model.GSANet`. Every checkpoint contains it.
+    """Configuration of a :class:`~gsanet.model.network.GSANet`. Every checkpoint contains it.
 
     The defaults are the published model (docs/method.md, symbols). Some fields exist only to load published
     checkpoints, or to compare with them. Their descriptions say so.

@@ -21,7 +21,6 @@ from gsanet.model.fusion import MultiScaleFusion, StreamFusion, TopDownDecoder
 from gsanet.model.input_size import SMALLEST
 from gsanet.model.slots import GuidedSlots, SlotState
 from gsanet.model.vote import vote, voters
-from gsanet.utils.deprecation import renamed_attributes
 from gsanet.utils.device import autocast
 
 
@@ -161,7 +160,6 @@ class Stream(nn.Module):
         return [*stages.values(), *frozen]
 
 
-@renamed_attributes(normalise="normalize")
 class BaseNetwork(nn.Module):
     """What both models have in common."""
 

@@ -13,7 +13,6 @@ from gsanet.prepare.empty_masks import EmptyMasks, remove_skipped, skip_unlabele
 from gsanet.prepare.plan import DatasetFormat, Part, Plan, PrepareOptions
 from gsanet.prepare.preview import write_preview
 from gsanet.prepare.write import WriteJob, WriteReport, jobs_of, require_space, write_jobs
-from gsanet.utils.deprecation import renamed_arguments
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import make_folder
 from gsanet.utils.input_files import protect_inputs
@@ -72,7 +71,6 @@ class Report:
         return {**asdict(self), "root": str(self.root)}
 
 
-@renamed_arguments(options="choices")
 def prepare_dataset(
     name: str,
     paths: Sequence[Path | str],

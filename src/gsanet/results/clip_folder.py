@@ -17,7 +17,6 @@ from typing import Any
 import cv2
 from typing_extensions import Unpack
 
-from gsanet.compat.segment_summaries import RETIRED_PLAN_FIELDS
 from gsanet.results.background import DEFAULT_BACKGROUND, check_background
 from gsanet.results.edits import Edits
 from gsanet.results.folders import atomic_folder, copy_tree, lock_folders
@@ -140,7 +139,7 @@ def segment_clip(
             copy_tree(job.folder, folder, ignore=partial(is_output_of, summary=replaced))
             summary = _summary(segmenter, clip, job, save, writer.summary, time.perf_counter() - started) | settings
             plan = make_plan(segmenter.networks.with_options(**tracked), clip, has_prompts=options.has_prompts)
-            summary["plan"] = json.loads(json.dumps(asdict(plan))) | RETIRED_PLAN_FIELDS
+            summary["plan"] = json.loads(json.dumps(asdict(plan)))
             write_summary(folder, summary)
         journal.remove()
     return summary
@@ -264,8 +263,6 @@ def _summary(
         },
         **({"given_masks": " ".join(map(str, given_frames(clip, masks)))} if masks else {}),
         **values,
-        "backend": segmenter.runtime.name,  # the old name of the runtime
-        "request": segmenter.options.given,  # the old name of "given"
         "device": device,
         "refine_device": segmenter.networks.tracker_device,
         "saved": sorted(save),

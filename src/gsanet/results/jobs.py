@@ -16,7 +16,6 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, get_args
 
-from gsanet.compat.segment_summaries import predates_free_matting, release_of, settings_in_this_release
 from gsanet.results.background import DEFAULT_BACKGROUND, background_hash
 from gsanet.results.behind import behind_hash
 from gsanet.results.damaged_results import find_empty_output, has_edited_masks
@@ -24,6 +23,7 @@ from gsanet.results.edits import NO_EDITS, Edits
 from gsanet.results.folders import journal_path, unique_folder_names
 from gsanet.results.ground_truth import PANELS, find_ground_truth
 from gsanet.results.journal import Journal
+from gsanet.results.old_summaries import predates_free_matting, release_of, settings_in_this_release
 from gsanet.results.output_paths import is_output
 from gsanet.results.stored_masks import missing_sources
 from gsanet.results.summary_file import matting_hash, read_summary, source_mismatch
@@ -33,7 +33,6 @@ from gsanet.segment.matting.network import NONE, PACKAGED
 from gsanet.segment.motion.flow_source import flow_files
 from gsanet.segment.prompts.mask_sources import hash_masks
 from gsanet.utils.config import diff_settings
-from gsanet.utils.deprecation import renamed_attributes
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.input_files import check_not_input, protect_inputs
 from gsanet.utils.shell import quote_argument
@@ -58,7 +57,6 @@ settings. ``resume`` keeps finished clips with the same source and the same sett
 """
 
 
-@renamed_attributes(part="time_range", problem="error", made="previous_summary")
 @dataclass(frozen=True)
 class ClipJob:
     """One clip and its output folder."""
@@ -143,7 +141,7 @@ def skip_finished(
     If all missing outputs can be made from the stored masks, the job gets :attr:`ClipJob.added_outputs`.
     A stopped run that was overwriting results continues, unless they have changed since its start.
 
-    Results of an earlier release are kept if the user gave the same options (:mod:`gsanet.compat.segment_summaries`).
+    Results of an earlier release are kept if the user gave the same options (:mod:`gsanet.results.old_summaries`).
     A job whose results have other settings gets an :attr:`ClipJob.error`. The other clips are not affected.
 
     Args:

@@ -14,8 +14,8 @@ from itertools import islice
 from pathlib import Path
 from typing import Any, BinaryIO, TypeVar, cast
 
-from gsanet.compat.segment_summaries import journal_in_this_release
 from gsanet.results.journal_records import Record, encode_record, read_records
+from gsanet.results.old_summaries import journal_in_this_release
 from gsanet.results.two_passes import Results
 from gsanet.segment.motion.large_frames import clip_changed_error
 from gsanet.segment.result import FrameResult

@@ -13,12 +13,12 @@ from typing import Any
 
 import numpy as np
 
-from gsanet.compat.segment_summaries import may_lack_shots
 from gsanet.results.background import DEFAULT_BACKGROUND, background_hash, check_background
 from gsanet.results.behind import behind_hash
 from gsanet.results.edits import Edits
 from gsanet.results.folders import atomic_folder, copy_tree
 from gsanet.results.looped_clip import source_hash
+from gsanet.results.old_summaries import may_lack_shots
 from gsanet.results.output_paths import is_output_of, may_be_output_of
 from gsanet.results.stored_masks import find_masks, read_results, read_stored_mask
 from gsanet.results.summary import hash_mask, matting_file

@@ -16,23 +16,30 @@ import platform
 import re
 import shutil
 import sysconfig
-import warnings
 from contextlib import suppress
 from functools import cache
 from importlib import import_module, metadata, util
 from importlib.machinery import ModuleSpec
 from pathlib import Path
-from typing import TYPE_CHECKING, get_args
+from typing import TYPE_CHECKING, Any, get_args
 
-from gsanet.compat.runtime_fixed_size import FixedSizeNetwork, has_fixed_size
+from gsanet.migrations.fixed_size_export import FixedSizeGraph, has_fixed_size, step_file
 from gsanet.runtime.allocator import give_back_freed_memory, share_freed_memory
 from gsanet.runtime.interface import Runtime, RuntimeName
 from gsanet.runtime.onnx.metadata import KEY, OnnxMetadata, packaged_graph
-from gsanet.runtime.onnx.providers import ONLY_ONNX, find_gpu, has_provider, import_onnxruntime, session_providers
-from gsanet.runtime.onnx.session import OnnxSession
+from gsanet.runtime.onnx.providers import (
+    ONLY_ONNX,
+    find_gpu,
+    has_provider,
+    import_onnxruntime,
+    new_session,
+    session_providers,
+)
+from gsanet.runtime.onnx.session import OnnxSession, OpenGraphSession
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.extras import install_hint
 from gsanet.utils.files import cache_folder
+from gsanet.utils.text_files import parse_json
 from gsanet.utils.version import __version__
 from gsanet.weights.file_hash import hash_weights
 from gsanet.weights.fine_tuning import file_chooses_object
@@ -41,7 +48,7 @@ from gsanet.weights.packaged import find_weights, packaged_weights
 from gsanet.weights.protobuf import read_metadata
 
 if TYPE_CHECKING:
-    from gsanet.model import GSANet
+    from gsanet.model.network import GSANet
 
 RUNTIMES: tuple[RuntimeName, ...] = get_args(RuntimeName)
 
@@ -58,18 +65,6 @@ def runtime_version(name: RuntimeName) -> dict[str, str]:
     if name == "torch":
         return {"torch": metadata.version("torch")}
     return {"onnxruntime": import_onnxruntime().__version__}
-
-
-def renamed_runtime(runtime: RuntimeName, backend: str | None) -> RuntimeName:
-    """Runtime for *backend*, the deprecated argument of gsanet 0.1, or *runtime* if that is None."""
-    if backend is None:
-        return runtime
-    # The warning shows the line that calls the Segmenter, two frames up.
-    if backend == "compile":
-        warnings.warn("backend='compile' was removed: use runtime='torch'", DeprecationWarning, 3)
-        return "torch"
-    warnings.warn(f"backend is deprecated: use runtime={backend!r}", DeprecationWarning, 3)
-    return _checked(backend)
 
 
 def _checked(runtime: str) -> RuntimeName:
@@ -168,25 +163,34 @@ def _exported_file(name_or_path: str | os.PathLike[str]) -> Path | None:
     """ONNX file of an exported model. None if *name_or_path* is something else."""
     path = Path(name_or_path)
     if path.suffix == ".onnx":
-        step = path.with_name(path.name.replace("references_", "step_"))
-        return step if step.is_file() else path
+        return step_file(path) or path
     if os.fspath(name_or_path) in packaged_weights() or not path.is_dir():
         return None
-    # `gsanet export --size` writes two files for each size. The step holds the whole model.
-    files = sorted(path.glob("step_*.onnx")) or sorted(path.glob("*.onnx"))
-    if len(files) > 1 and not files[0].name.startswith("step_"):
+    files = [step] if (step := step_file(path)) else sorted(path.glob("*.onnx"))
+    if len(files) > 1:
         raise GsanetError(f"{path} holds {len(files)} exported models: pass one of the files, such as {files[0]}")
     return files[0] if files else None
 
 
 def _open_exported(file: Path, precision: str, device: str) -> Runtime:
-    if not has_fixed_size(file):
+    if not has_fixed_size(_exported_metadata(file)):
         exported = OnnxSession.open(file, precision, device=device)
         exported.weights = hash_weights(file)
         return exported
     if precision == "int8" or device not in ("auto", "cpu"):
         raise GsanetError(f"{file} is of gsanet 0.1 and runs only on the CPU in float32: export the model again")
-    return FixedSizeNetwork(file)
+    graph = FixedSizeGraph(file, lambda part: new_session(str(part), str(part)), _exported_metadata)
+    exported = OpenGraphSession(graph, graph.config)
+    exported.weights = graph.weights
+    return exported
+
+
+def _exported_metadata(file: Path) -> dict[str, Any]:
+    """The entry of gsanet in an ONNX file. Empty if it has none; opening the file then reports the cause."""
+    try:
+        return parse_json(read_metadata(file.read_bytes()).get(KEY, "{}"), str(file), dict[str, Any])
+    except (OSError, ValueError):
+        return {}
 
 
 def _onnx_suffices(device: str, precision: str, has_graph: bool) -> bool:

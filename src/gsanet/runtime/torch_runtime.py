@@ -10,7 +10,7 @@ import numpy as np
 import torch
 from torch import Tensor, nn
 
-from gsanet.model import GSANet, ReferenceFeatures
+from gsanet.model.network import GSANet, ReferenceFeatures
 from gsanet.runtime.fuse import fold_batch_norms
 from gsanet.runtime.interface import NetworkInput, Prediction, Reference, Runtime, Timer
 from gsanet.runtime.precision import choose_precision, compute_in_float32
@@ -34,7 +34,7 @@ _setting = threading.Lock()
 
 
 class TorchRuntime(Runtime):
-    """Runs a :class:`~gsanet.model.GSANet` in eval mode, with channels-last layout and fused layers.
+    """Runs a :class:`~gsanet.model.network.GSANet` in eval mode, with channels-last layout and fused layers.
 
     The given model is moved to the device in place, and then copied (:mod:`gsanet.runtime.fuse`). Later changes to it
     have no effect here.

@@ -17,7 +17,6 @@ from gsanet.model.config import GSANetConfig
 from gsanet.model.input_size import SMALLEST, network_size
 from gsanet.segment.object_choice import ALL, ObjectChoice, parse_object_choice, parse_points, prompt_text
 from gsanet.utils.config import config_dataclass
-from gsanet.utils.deprecation import renamed_attributes
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.limits import MAX_FLOW_SIDE, MAX_INPUT_SIDE, MAX_REFINE_SIDE, MAX_SCALE, THRESHOLD
 from gsanet.weights.packaged import FREE, MATTING_VARIABLE, REFINER, find_refiner, find_sam2, is_tracker_file
@@ -93,7 +92,6 @@ Scale = Annotated[float, Field(gt=0, le=MAX_SCALE)]
 """Multiple of the input size."""
 
 
-@renamed_attributes(is_guided="has_prompts")
 @config_dataclass
 class Options:
     """Options for segmenting a clip. The defaults run GSA-Net alone, and :func:`preset` adds the other networks.
@@ -106,14 +104,14 @@ class Options:
 
     Both sides for a square model. None: the size of the model."""
     flow: Annotated[str, BeforeValidator(_as_text)] = "dis-sharp"
-    """Method of optical flow; dis+gmflow averages both.
+    """Method of optical flow; dis+raft-small averages both.
 
     A name in :data:`gsanet.flow.methods.METHODS`, several with ``+`` between them, ``none``, or a folder of precomputed
     flow (:class:`gsanet.segment.motion.flow_source.FlowFolder`)."""
     flow_weights: Annotated[str | None, BeforeValidator(_as_text)] = None
-    """Weights of RAFT (torchvision's .pth) or GMFlow (.pkl, .pth), or either's as .safetensors.
+    """Weights of RAFT: torchvision's .pth, or a .safetensors file.
 
-    If None, RAFT downloads its weights. GMFlow always needs a file."""
+    If None, RAFT downloads its weights."""
     flow_size: Annotated[int, Field(ge=SMALLEST, le=MAX_FLOW_SIDE)] = 448
     """Long side, in pixels, to which frames are resized for optical flow.
 
@@ -130,8 +128,6 @@ class Options:
 
     ``both`` adds a view with the flow to the previous frame, by the first of several methods."""
 
-    fovea: Literal["off", "instead", "beside"] = "instead"
-    """Has no effect: the tracker sees small objects at a higher resolution."""
     keyframes: bool = True
     """Run the large networks on key frames only, and a small one on the others: much faster.
 
@@ -281,7 +277,6 @@ class Options:
         """Logs a warning for each option that the user gave and that has no effect."""
         follows = self.has_prompts or self.choice is not None  # with the tracker, also without ``refine``
         reasons = {
-            "fovea": "in this version",
             "smooth": (self.refine or self.has_prompts) and "with the tracker",
             "refine_size": not (self.refine or follows) and "without the tracker",
             "keyframe_interval": not self.sparse and "without key frames",
@@ -373,7 +368,6 @@ class OptionChanges(TypedDict, total=False):
     flip: bool
     scales: Sequence[float]
     flow_directions: Literal["forward", "both"]
-    fovea: Literal["off", "instead", "beside"]
     keyframes: bool
     keyframe_interval: int
     keyframe_overlap: float
@@ -398,7 +392,7 @@ QUALITY: dict[Quality, OptionChanges] = {
     "fast": {**_SUBJECTS, "keyframe_overlap": 0.75, "refine_size": 280},
     "balanced": {**_SUBJECTS, "keyframe_overlap": 0.75},
     "best": {**_SUBJECTS, "keyframe_overlap": 0.87, "refine_size": 476},
-    "plain": {"fovea": "off", "keyframes": False, "smooth": False, "clean": False, "backdrop": NO_BACKDROP},
+    "plain": {"keyframes": False, "smooth": False, "clean": False, "backdrop": NO_BACKDROP},
 }
 """Options of each preset.
 

@@ -27,7 +27,6 @@ from gsanet.segment.matting.network import matting_name, open_matting
 from gsanet.segment.matting.tiles import TileCache
 from gsanet.segment.options import AUTO
 from gsanet.segment.settings import SETTINGS
-from gsanet.utils.deprecation import renamed_arguments, renamed_attributes
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.extras import package_hint
 from gsanet.utils.files import atomic_write
@@ -90,7 +89,6 @@ def no_image() -> ImageArray:
     raise GsanetError("this result has no image: segment with images=True")
 
 
-@renamed_attributes(picture="image", map="low_res_probability", drawn="flow")
 @dataclass(repr=False)
 class FrameResult:
     """One segmented frame.
@@ -111,7 +109,7 @@ class FrameResult:
     flow: Lazy[ImageArray] = Lazy()
     """Flow image of the full frame, (h,w,3), at the size of the network's input."""
     slots: dict[str, ProbMap]  # type: ignore[misc]  # mypy takes the descriptors above for default values
-    """Slot maps by name (:meth:`gsanet.model.GSANetOutput.slot_maps`), each (h/16,w/16); empty unless requested."""
+    """Slot maps by name (``GSANetOutput.slot_maps``), each (h/16,w/16); empty unless requested."""
     size: tuple[int, int] | None = None
     """(H,W) of the frame. A smaller probability map is enlarged to it."""
     ids: Ids | None = None
@@ -321,11 +319,6 @@ class FrameResult:
     def __repr__(self) -> str:
         names = ("index", "time", "name", "size", "objects", "shot", "threshold")
         return f"FrameResult({', '.join(f'{name}={getattr(self, name)!r}' for name in names)})"
-
-
-FrameResult.__init__ = renamed_arguments(picture="image", map="probability", drawn="flow")(  # type: ignore[method-assign]
-    FrameResult.__init__
-)
 
 
 def result_from_masks(

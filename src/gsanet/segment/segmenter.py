@@ -15,7 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.runtime.interface import Precision, Runtime, RuntimeName
-from gsanet.runtime.load import load_runtime, make_runtime, renamed_runtime
+from gsanet.runtime.load import load_runtime, make_runtime
 from gsanet.segment.engine.live import keyframe_threads
 from gsanet.segment.engine.open_pipeline import open_pipeline
 from gsanet.segment.engine.pipeline import Pipeline
@@ -27,7 +27,6 @@ from gsanet.segment.prompts.guidance import follow_prompts, run_pipeline
 from gsanet.segment.result import FrameResult
 from gsanet.segment.resume_point import ResumePoint
 from gsanet.segment.selection.chosen_objects import is_decided
-from gsanet.utils.deprecation import renamed_attributes
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import DEFAULT_FPS, check_fps
 from gsanet.video.open_clip import Source, open_clip
@@ -36,7 +35,7 @@ from gsanet.video.readers.memory import QueueClip, to_frames, to_rgb_array
 if TYPE_CHECKING:
     from typing_extensions import Unpack
 
-    from gsanet.model import GSANet
+    from gsanet.model.network import GSANet
 
 _open_streams: WeakSet[Generator[FrameResult, None, None]] = WeakSet()
 
@@ -49,7 +48,6 @@ def _close_streams() -> None:
             results.close()
 
 
-@renamed_attributes(network="runtime", backend="runtime.name")
 class Segmenter:
     """Segments clips with one model. Several clips may be in progress. Create one Segmenter per process.
 
@@ -64,7 +62,6 @@ class Segmenter:
         device: ``auto``, ``cpu``, ``webgpu``, ``cuda``, ``cuda:1`` ...
         precision: for PyTorch: ``auto`` (bfloat16 where the device computes in it), ``float32`` or ``bfloat16``.
         runtime: ``torch``, ``onnx`` (exports the network once, into the cache folder) or ``auto``: ``torch``.
-        backend: the old name of *runtime*.
         batch: frames per forward pass; a value for the device if None.
         name: of the model, for the summary.
         changes: fields of :class:`~gsanet.segment.options.Options`, such as ``flow="none"`` or ``flip=True``.
@@ -82,13 +79,11 @@ class Segmenter:
         device: str = "auto",
         precision: Precision = "auto",
         runtime: RuntimeName = "auto",
-        backend: str | None = None,
         batch: int | None = None,
         name: str = "",
         **changes: Unpack[OptionChanges],
     ) -> None:
         options = _resolve_options(options, quality, changes)
-        runtime = renamed_runtime(runtime, backend)
         self.runtime = make_runtime(model, device, precision, runtime)
         self.options = options
         self.name = name or self.runtime.config.backbone
@@ -119,7 +114,6 @@ class Segmenter:
         runtime: RuntimeName = "auto",
         device: str = "auto",
         precision: Precision = "auto",
-        backend: str | None = None,
         batch: int | None = None,
         name: str = "",
         **changes: Unpack[OptionChanges],
@@ -132,7 +126,6 @@ class Segmenter:
             runtime: ``onnx`` (ONNX Runtime), ``torch`` (PyTorch; ``gsanet[torch]``), or
                 ``auto`` (:func:`gsanet.runtime.load.load_runtime`).
             precision: also ``int8``: ONNX Runtime, with the weights in the package.
-            backend: the old name of *runtime*.
             name: for the summary; *name_or_path* if not given.
 
         The other arguments are those of :class:`Segmenter`.
@@ -140,7 +133,6 @@ class Segmenter:
         Raises:
             GsanetError: the weights do not exist, or this runtime cannot run them.
         """
-        runtime = renamed_runtime(runtime, backend)
         options = _resolve_options(options, quality, changes)  # invalid options fail before the model is loaded
         model = load_runtime(name_or_path, runtime, device, precision)
         return cls(model, options, batch=batch, name=name or os.fspath(name_or_path))

@@ -15,7 +15,6 @@ from gsanet.results.clip_warnings import with_warnings
 from gsanet.results.corrector import Corrector
 from gsanet.results.mends import CorrectedFrame, masks_of, with_mends
 from gsanet.results.two_passes import Progress, Results
-from gsanet.segment import FrameResult
 from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.label_images import Ids, most_common_id, nearest_label, visible_ids
 from gsanet.segment.networks.load import Networks
@@ -23,6 +22,7 @@ from gsanet.segment.object_choice import ALL
 from gsanet.segment.prompts.follow import follow_objects
 from gsanet.segment.prompts.guidance import shots_with
 from gsanet.segment.prompts.user_prompts import OTHER, with_removed
+from gsanet.segment.result import FrameResult
 from gsanet.serve.clicks import features_for_clicks
 from gsanet.serve.corrected_masks import read_corrected, write_corrected
 from gsanet.serve.correction_options import Correction

@@ -9,8 +9,8 @@ from typing import Literal
 import numpy as np
 
 from gsanet.results.two_passes import Results
-from gsanet.segment import FrameResult
 from gsanet.segment.label_images import Ids
+from gsanet.segment.result import FrameResult
 from gsanet.segment.settings import SETTINGS
 from gsanet.serve.job import DRAFTS, EARLIER_PREVIEW, ServedJob
 from gsanet.serve.previews import PreviewFrame, decode_ids, decode_mask, read_mask, read_result, write_frame

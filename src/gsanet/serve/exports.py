@@ -26,8 +26,8 @@ from gsanet.results.two_passes import MAX_OBJECTS, Progress
 from gsanet.results.writer import ClipWriter
 from gsanet.runtime.interface import Runtime
 from gsanet.runtime.load import resolve_device
-from gsanet.segment import FrameResult, Segmenter
-from gsanet.segment.result import result_from_masks
+from gsanet.segment.result import FrameResult, result_from_masks
+from gsanet.segment.segmenter import Segmenter
 from gsanet.serve import social
 from gsanet.serve.framing import crops_around
 from gsanet.serve.job import RESULTS, STORED, ServedJob

@@ -13,7 +13,8 @@ import cv2
 
 from gsanet.results.background import Background
 from gsanet.results.renderer import Renderer
-from gsanet.segment import FrameResult, Segmenter
+from gsanet.segment.result import FrameResult
+from gsanet.segment.segmenter import Segmenter
 from gsanet.serve.live_stream import LiveImage
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.extras import package_hint

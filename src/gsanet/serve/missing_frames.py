@@ -9,11 +9,11 @@ from gsanet.results.clip_warnings import NOTHING_FOUND, warn_of_doubts, with_war
 from gsanet.results.doubtful_frames import DoubtfulFrames
 from gsanet.results.mends import CorrectedFrames, masks_of, with_mends
 from gsanet.results.two_passes import Progress, Results
-from gsanet.segment import Segmenter
 from gsanet.segment.object_choice import ALL
 from gsanet.segment.prompts.follow import follow_objects
 from gsanet.segment.prompts.guidance import shots_with
 from gsanet.segment.resume_point import ResumePoint, Sighting, resume_after
+from gsanet.segment.segmenter import Segmenter
 from gsanet.serve.corrected_masks import read_corrected
 from gsanet.serve.finished_frames import append_finished, read_finished, write_finished
 from gsanet.serve.job import MASKS, ServedJob

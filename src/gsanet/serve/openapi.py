@@ -9,8 +9,6 @@ from gsanet.results.edits import Box
 from gsanet.serve.correction_options import Correction
 from gsanet.serve.job import State
 from gsanet.serve.job_request import schema
-from gsanet.serve.limits import Limits
-from gsanet.utils.config import config_dataclass
 
 FILE = {"type": "string", "contentMediaType": "application/octet-stream", "format": "binary"}
 
@@ -34,14 +32,6 @@ class Health(BaseModel):
     waiting: int
     running: int
     kept: int
-
-
-@config_dataclass
-class ServerLimits(Limits):
-    """Limits that the server was started with."""
-
-    corrections: bool = True
-    """Always true: clicks can correct the masks of a preview."""
 
 
 class Progress(BaseModel):

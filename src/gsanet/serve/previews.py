@@ -14,13 +14,12 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.results.edits import Box
-from gsanet.segment import FrameResult
 from gsanet.segment.backdrop.decision import ShotBackdrop
 from gsanet.segment.backdrop.surface import fill_in
 from gsanet.segment.label_images import nearest_label
 from gsanet.segment.matting.alpha import KeyedRegion, matte
 from gsanet.segment.matting.colors import cut_out
-from gsanet.segment.result import result_from_masks
+from gsanet.segment.result import FrameResult, result_from_masks
 from gsanet.utils.files import atomic_write
 from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ImageArray

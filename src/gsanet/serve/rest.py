@@ -15,14 +15,13 @@ from gsanet.serve.correction_options import Correction, Corrections
 from gsanet.serve.job import DRAFTS, RESULTS, Kind, ServedJob
 from gsanet.serve.job_queue import JobQueue
 from gsanet.serve.job_request import PartOptions, RenderOptions
-from gsanet.serve.limits import RequestError
+from gsanet.serve.limits import Limits, RequestError
 from gsanet.serve.openapi import (
     ERRORS,
     FILE,
     Health,
     JobStatus,
     PreviewIndex,
-    ServerLimits,
     SourceTimes,
     job_form,
     options_form,
@@ -58,9 +57,9 @@ def create_routes(queue: JobQueue, option_help: Mapping[str, str]) -> APIRouter:
         return {"status": "ok", "version": __version__, **queue.counts()}
 
     @router.get("/limits", tags=["service"])
-    async def get_limits() -> ServerLimits:
+    async def get_limits() -> Limits:
         """Limits for uploads."""
-        return ServerLimits(**vars(queue.limits))
+        return queue.limits
 
     @post_job("/jobs", tags=["jobs"], openapi_extra=job_form(option_help))
     async def submit_job(request: Request, response: Response) -> JobStatus:

@@ -6,8 +6,7 @@ from typing import Any, Final
 
 import numpy as np
 
-from gsanet.segment import FrameResult
-from gsanet.segment.result import result_from_masks
+from gsanet.segment.result import FrameResult, result_from_masks
 from gsanet.serve.job import ServedJob
 from gsanet.serve.job_queue import JobQueue
 from gsanet.serve.jobs_folder import make_job_folder

@@ -7,7 +7,7 @@ from itertools import pairwise, starmap
 import numpy as np
 
 from gsanet.results.two_passes import Results
-from gsanet.segment import FrameResult
+from gsanet.segment.result import FrameResult
 from gsanet.serve.previews import PreviewFrame
 
 

@@ -18,7 +18,7 @@ from gsanet.results.jobs import ClipJob
 from gsanet.results.two_passes import Progress
 from gsanet.results.writer import parse_outputs
 from gsanet.runtime.load import has_free_weights
-from gsanet.segment import Segmenter
+from gsanet.segment.segmenter import Segmenter
 from gsanet.serve.corrections import JobCorrections
 from gsanet.serve.drafts import Drafts
 from gsanet.serve.job import DRAFTS, RESULTS, ServedJob

@@ -9,7 +9,7 @@ from typing import Any
 import torch
 from torch import nn
 
-from gsanet.compat.training_checkpoints import FORMAT, Checkpoint, migrate
+from gsanet.migrations.checkpoint import FORMAT, Checkpoint, migrate
 from gsanet.training.config import merged
 from gsanet.training.stored_recipe import RECIPE
 from gsanet.utils.config import diff_settings
@@ -92,7 +92,7 @@ def save_state(path: Path, state: TrainState, parts: dict[str, Any], config: dic
 def load_state(path: Path, parts: dict[str, Any], config: dict[str, Any]) -> TrainState:
     """Load the checkpoint of :func:`save_state` into *parts*.
 
-    Checkpoints of earlier versions are migrated (:mod:`gsanet.compat.training_checkpoints`).
+    Checkpoints of earlier versions are migrated (:mod:`gsanet.migrations.checkpoint`).
 
     Raises:
         GsanetError: the file is damaged, is of a newer version, or belongs to a run with another recipe, other

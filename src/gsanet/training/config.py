@@ -12,11 +12,12 @@ from typing import Annotated, Any, Literal
 from pydantic import Field
 
 from gsanet.data.sample import FlowVariation
+from gsanet.migrations.recipe import FORMAT
 from gsanet.model.config import VARIANTS, GSANetConfig, variant
 from gsanet.training.cluster import is_first
 from gsanet.training.recipes import RecipeValues, read_with_parents
 from gsanet.training.set_option import parse_value
-from gsanet.training.stage_config import IGNORED, StageConfig, Unlimited
+from gsanet.training.stage_config import ONLY_IN_TRAIN, StageConfig, Unlimited
 from gsanet.training.stored_recipe import RECIPE, with_stored_recipe
 from gsanet.utils.config import (
     ConfigError,
@@ -34,14 +35,13 @@ from gsanet.weights.imagenet import pretrained_normalization
 
 log = logging.getLogger("gsanet")
 
-NORMS = ("batch", "synchronised", "frozen")
-"""Deprecated: choices of :attr:`TrainingConfig.norm`."""
-
 
 @config_dataclass
 class TrainingConfig:
-    """Training recipe: the model, the data, the three stages and the hardware."""
+    """Training recipe: the model, the data, the two stages and the hardware."""
 
+    format: Annotated[int, Field(ge=FORMAT, le=FORMAT)] = FORMAT
+    """Version of the recipe's format. A run stores it, and recipes of users need none."""
     model: GSANetConfig = field(default_factory=lambda: VARIANTS["lite"])
     data: str = "data"
     """Folder that contains ``DUTS_train``, ``DUTS_val`` and ``DAVIS_train``; empty: the current folder."""
@@ -75,7 +75,6 @@ class TrainingConfig:
     train: StageConfig = field(
         default_factory=lambda: StageConfig(long_side=480, sizes=((224, 384),), flow=FlowVariation(global_motion=0.5))
     )
-    refine: StageConfig = field(default_factory=lambda: StageConfig(group=1, long_side=400, sizes=((280, 280),)))
 
     def data_set(self, name: str) -> Path:
         """Folder of a dataset, below ``data`` or absolute.
@@ -145,7 +144,7 @@ def _resolve(
     for name, value in options.items():
         values[name] = value
         sources[name] = f"--{name}"
-    for stage in IGNORED:
+    for stage in ("pretrain", "train"):
         if isinstance(table := values.get(stage), dict) and isinstance(table.get("videos"), list):
             table["videos"] = [{"path": video} if isinstance(video, str) else video for video in table["videos"]]
     try:
@@ -164,9 +163,8 @@ def _dotted_names(values: Mapping[str, Any]) -> Iterator[str]:
 def _warn_of_ignored(config: TrainingConfig) -> None:
     """Default values give no warning, because the recipe of a run lists all settings."""
     for names, _, _ in diff_settings(TrainingConfig().to_dict(), config.to_dict()):
-        if names[0] in IGNORED and names[1] in IGNORED[names[0]]:
-            tables = " and ".join(f"[{stage}]" for stage, ignored in IGNORED.items() if names[1] not in ignored)
-            log.warning("%s has no effect: this setting works only in %s", ".".join(names), tables)
+        if names[0] == "pretrain" and names[1] in ONLY_IN_TRAIN:
+            log.warning("%s has no effect: this setting works only in [train]", ".".join(names))
 
 
 def _warn_of_differences(stored: TrainingConfig, file: str, given: TrainingConfig, name: str) -> None:

@@ -3,12 +3,12 @@
 This module returns their text and their values. :mod:`gsanet.training.config` merges and validates the values.
 """
 
-import logging
 import os
 from importlib import resources
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from gsanet.migrations.recipe import migrate_recipe
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.text_files import FileFormatError, parse_toml, read_text
 
@@ -16,7 +16,6 @@ EXTENDS = "extends"
 """Key that names the parent of a recipe."""
 
 _ENDING = ".toml"
-_log = logging.getLogger("gsanet")
 
 
 class Recipe(NamedTuple):
@@ -56,20 +55,15 @@ def packaged_recipes() -> list[Recipe]:
 def find_recipe(name_or_path: str | os.PathLike[str]) -> Recipe:
     """Read a recipe file, or find a packaged recipe of that name.
 
-    If the file ``recipes/lite.toml`` does not exist, this path means the packaged recipe ``lite``. Earlier versions had
-    packaged recipes at such paths.
-
     Raises:
         GsanetError: there is no such file or recipe, or the file is not UTF-8 text.
     """
     name = os.fspath(name_or_path)
     if not Path(name).is_file():
         recipes = {recipe.name: recipe for recipe in packaged_recipes()}
-        packaged = recipes.get(Path(name).stem if name.endswith(_ENDING) else name)
+        packaged = recipes.get(name)
         if packaged is None:
             raise GsanetError(f"no recipe {name!r}: neither a file nor a packaged recipe ({', '.join(recipes)})")
-        if name != packaged.name:
-            _log.warning("no file %s: using the recipe %s of the package", name, packaged.name)
         return packaged
     try:
         # TOML is always UTF-8. Another encoding could change the path of a dataset.
@@ -89,7 +83,7 @@ def read_with_parents(name_or_path: str | os.PathLike[str]) -> list[RecipeValues
     files: set[Path] = set()
     while (file := Path(recipe.file).resolve()) not in files:
         files.add(file)
-        values = parse_toml(recipe.text, recipe.name)
+        values = migrate_recipe(parse_toml(recipe.text, recipe.name))
         parent = values.pop(EXTENDS, None)
         chain.insert(0, RecipeValues(recipe.name, values, recipe.is_packaged))
         if parent is None:

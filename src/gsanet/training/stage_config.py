@@ -1,4 +1,4 @@
-"""Settings of one training stage: the tables ``pretrain``, ``train`` and ``refine`` of a recipe."""
+"""Settings of one training stage: the tables ``pretrain`` and ``train`` of a recipe."""
 
 from dataclasses import field
 from typing import Annotated, Literal
@@ -20,15 +20,8 @@ from gsanet.utils.config import (
 )
 from gsanet.utils.limits import MAX_INPUT_SIDE
 
-_OF_STAGE_2 = ("group", "references", "synthetic", "sampler", "flow")
-_OF_STAGE_3 = ("images", "segments", "only_clicks", "video_share")
-
-IGNORED = {
-    "pretrain": (*_OF_STAGE_2, *_OF_STAGE_3, "videos", "held_out", "motion", "distractor"),
-    "train": _OF_STAGE_3,
-    "refine": _OF_STAGE_2,
-}
-"""Settings without an effect, by stage."""
+ONLY_IN_TRAIN = ("group", "references", "synthetic", "sampler", "flow", "videos", "held_out", "motion", "distractor")
+"""Settings without an effect in the table ``pretrain``."""
 
 Unlimited = Annotated[float, Field(ge=0, allow_inf_nan=True)]
 """Limit that ``inf`` removes."""
@@ -95,15 +88,6 @@ class StageConfig:
     sampler: Literal["weighted", "epoch"] = "weighted"
     """Stage 2: ``weighted`` samples every group independently. ``epoch``, as published, uses every frame of the first
     dataset once per epoch. From each other dataset, an epoch has a new random subset of the same size."""
-    images: NonNegativeInt = 0
-    """Stage 3: number of DUTS images; 0: all."""
-    segments: str = ""
-    """Stage 3: folder with label images of further things in DUTS images, below ``data`` or absolute. The network then
-    learns to segment any thing, and not only prominent ones. These images come first in ``images``."""
-    only_clicks: bool = False
-    """Stage 3: all samples have clicks or a box. This trains the weights for clicks."""
-    video_share: Probability = 0.0
-    """Stage 3: share of the samples that are from ``videos``."""
     held_out: tuple[Name, ...] = ()
     """Stage 2: sequences of the first dataset that are held out for validation. Their score selects the best
     checkpoint."""
@@ -125,7 +109,7 @@ class StageConfig:
     """Stage 2: probability of pasting the object of a DUTS image into the frames of a video, as a static distractor.
     Each further distractor, up to three, has the same probability."""
     cached_samples: NonNegativeInt = 0
-    """Stages 1 and 2: number of augmented images or groups, at each size, that the run repeats. All encoders are then
+    """Number of augmented images or groups, at each size, that the run repeats. All encoders are then
     frozen, and their features are stored on disk beside the run. With 0, every sample is new."""
     cached_layers: tuple[Name, ...] = ()
     """With ``cached_samples``: further modules that are frozen and cached, such as ``rgb.fusion.0``. Their inputs must

@@ -53,8 +53,8 @@ def _was_started_with(run: Path, name: str | None, changes: Sequence[str]) -> bo
     commands: list[str] = []
     with suppress(OSError, GsanetError):
         commands = [str(entry.get("command")) for entry in read_json(run / "environment.json", list[dict[str, Any]])]
-    history = "\n".join(command for command in commands if re.match(r"\S+ (pretrain|train|refiner)\b", command))
-    # Earlier releases had the packaged recipes at paths such as recipes/lite.toml.
+    history = "\n".join(command for command in commands if re.match(r"\S+ (pretrain|train)\b", command))
+    # A command names a recipe by its name or by its path.
     names = {_stem(path) for path in re.findall(r"""--config[ =]('.*?'|".*?"|\S+)""", history)}
     has_variant = all(change in history for change in changes if change.startswith("model.variant"))
     return not history or (has_variant and (name is None or _stem(name) in names))

@@ -13,7 +13,6 @@ log = logging.getLogger("gsanet")
 _COMMANDS = {
     "pretrain": "gsanet train --config {recipe} --pretrained {weights}",
     "train": "gsanet segment clip.mp4 -o out --model {weights}",
-    "refine": "gsanet export {weights} -o refiner.onnx",
 }
 
 

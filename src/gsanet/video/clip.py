@@ -11,11 +11,9 @@ from dataclasses import dataclass
 from fractions import Fraction
 from functools import cached_property
 from pathlib import Path
-from typing import Any
 
 import numpy as np
 
-from gsanet.utils.deprecation import renamed_attributes
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.lazy import Lazy
 from gsanet.utils.limits import MAX_IMAGE_PIXELS
@@ -77,10 +75,6 @@ class Frame:
     alpha: ImageArray | None = None
     """(H,W); None if all pixels are opaque."""
 
-    def __setstate__(self, state: dict[str, Any]) -> None:
-        """Unpickles a frame, also one whose image has the key of earlier releases."""
-        vars(self).update({"_image" if key == "image" else key: value for key, value in state.items()})
-
     @property
     def pixels(self) -> Pixels:
         """The planes of the decoder, if the frame has them and nobody has asked for its image. Otherwise the image."""
@@ -96,7 +90,6 @@ class Frame:
         return Frame(index, self.time, self.name, self.pixels, self.alpha)
 
 
-@renamed_attributes(problems="warnings", facts="notes", note="add_warning", remark="add_note", fit="resize_to_first")
 class Clip(ABC):
     """A clip. It can be iterated any number of times, always from its first frame.
 

@@ -1,7 +1,7 @@
 """Reads and writes gsanet's weights files: safetensors with the configuration in the header.
 
 A file holds the tensors of one model. Its header has the type of the model (``kind``), its
-:class:`~gsanet.model.GSANetConfig` and metadata of the training. The configuration names the frozen encoders,
+:class:`~gsanet.model.config.GSANetConfig` and metadata of the training. The configuration names the frozen encoders,
 whose tensors are not in the file.
 """
 
@@ -13,12 +13,13 @@ from typing import Any, TypeAlias
 import torch
 from safetensors.torch import save
 
+from gsanet.migrations.weights import current_name
 from gsanet.model.mask_refiner import ADDED, MaskRefiner
 from gsanet.model.network import GSANet, SaliencyNet
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.files import atomic_write
 from gsanet.weights.frozen import load_frozen_encoders
-from gsanet.weights.header import FORMAT, current_name, not_a_video_model, not_finite, read_header
+from gsanet.weights.header import FORMAT, not_a_video_model, not_finite, read_header
 from gsanet.weights.published import import_published
 from gsanet.weights.state_dict import SUFFIXES, load_tensors, module_tensors, read_state_dict
 

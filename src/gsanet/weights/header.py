@@ -1,6 +1,5 @@
 """Header of a weights file, read without torch."""
 
-import re
 from dataclasses import field
 from pathlib import Path
 from typing import Any, Literal, get_args
@@ -86,8 +85,3 @@ def not_a_video_model(path: Path, kind: Kind) -> GsanetError:
 def not_finite(path: Path) -> GsanetError:
     """Error for weights that hold NaN or infinity."""
     return GsanetError(f"{path} holds NaN: the training run diverged. Use an earlier checkpoint, or train again")
-
-
-def current_name(name: str) -> str:
-    """Current name of a tensor. gsanet 0.1 named the convolution after the similarity maps by its stage."""
-    return re.sub(r"^(rgb|flow)_stage3\.", r"\1_slots.enrich.", name)

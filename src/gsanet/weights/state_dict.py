@@ -13,6 +13,7 @@ from safetensors import SafetensorError
 from safetensors.torch import load_file
 from torch import Tensor, nn
 
+from gsanet.migrations.weights import hashed_settings
 from gsanet.model.frozen_encoder import is_frozen
 from gsanet.utils.errors import GsanetError
 from gsanet.weights.packaged import BEST
@@ -97,10 +98,7 @@ def load_tensors(model: nn.Module, tensors: Mapping[str, Tensor], source: str) -
 
 def fingerprint(model: nn.Module) -> str:
     """Hash of all weights and of the model's ``config``, 16 hexadecimal digits."""
-    config = model.config.to_dict()  # type: ignore[union-attr,operator]
-    for name in ("frozen_encoders", "vote", "flow_size", "free_weights"):
-        if not config[name]:  # runs of releases without this field have stored the hash
-            del config[name]
+    config = hashed_settings(model.config.to_dict())  # type: ignore[union-attr,operator]
     digest = hashlib.sha256(json.dumps(config, sort_keys=True).encode())
     for name, tensor in module_tensors(model).items():
         digest.update(name.encode())

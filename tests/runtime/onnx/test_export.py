@@ -11,14 +11,14 @@ import numpy as np
 import pytest
 import torch
 
-from gsanet.model import GSANet
+from gsanet.model.network import GSANet
 from gsanet.runtime.onnx import export, trace
 from gsanet.runtime.onnx.export import export_onnx
 from gsanet.runtime.onnx.metadata import OnnxMetadata
 from gsanet.runtime.onnx.session import OnnxReferences, OnnxSession
 from gsanet.runtime.onnx.trace import arrays_of
 from gsanet.runtime.onnx.weights import fingerprint
-from gsanet.segment import Segmenter
+from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 from gsanet.weights.protobuf import read_metadata
 from tiny import TINY, moving_square

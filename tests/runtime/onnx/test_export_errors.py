@@ -11,14 +11,14 @@ import pytest
 import torch
 from safetensors.numpy import save_file
 
-from gsanet.model import GSANet
+from gsanet.model.network import GSANet
 from gsanet.runtime.load import load_runtime
 from gsanet.runtime.onnx import trace
 from gsanet.runtime.onnx.export import export_onnx
 from gsanet.runtime.onnx.metadata import INPUTS, PROBABILITY, OnnxMetadata, WeightMapping, packaged_graph
 from gsanet.runtime.onnx.session import OnnxSession
 from gsanet.runtime.onnx.weights import read_arrays
-from gsanet.segment import Segmenter
+from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 from gsanet.weights.packaged import find_weights
 from tiny import TINY

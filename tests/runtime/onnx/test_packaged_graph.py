@@ -17,7 +17,7 @@ import torch
 from gsanet import Segmenter, open_clip, sample_clip
 from gsanet.flow.color_wheel import flow_to_picture
 from gsanet.flow.dis import DISFlow
-from gsanet.model import variant
+from gsanet.model.config import variant
 from gsanet.runtime.onnx.export import export_onnx
 from gsanet.runtime.onnx.metadata import packaged_graph
 from gsanet.runtime.onnx.session import OnnxSession

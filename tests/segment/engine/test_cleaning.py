@@ -5,8 +5,8 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from gsanet.segment import Segmenter
 from gsanet.segment.engine.cleaning import join_objects, remove_specks
+from gsanet.segment.segmenter import Segmenter
 
 SIZE = (60, 90)
 OBJECT = (slice(10, 50), slice(10, 60))

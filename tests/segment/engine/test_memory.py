@@ -12,7 +12,7 @@ import pytest
 
 from counted_frames import Counting, EmptyRuntime
 from gsanet import Options
-from gsanet.segment import Segmenter
+from gsanet.segment.segmenter import Segmenter
 
 
 @pytest.mark.parametrize("batch", [1, 4])
@@ -68,7 +68,7 @@ from pathlib import Path
 sys.path.insert(0, sys.argv[2])
 from counted_frames import Counting
 from gsanet.results import clip_folder
-from gsanet.segment import Segmenter
+from gsanet.segment.segmenter import Segmenter
 from gsanet.video.inputs.clip_spec import parse_clip
 clip = Counting(int(sys.argv[1]), 400, 640)
 clip_folder.open_clip = lambda source, **part: clip

@@ -9,8 +9,7 @@ import pytest
 import torch
 
 from gsanet import Options
-from gsanet.segment import Segmenter
-from gsanet.segment.segmenter import _close_streams
+from gsanet.segment.segmenter import Segmenter, _close_streams
 from gsanet.utils.errors import GsanetError
 from gsanet.video import ArrayClip
 

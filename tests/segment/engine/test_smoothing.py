@@ -8,7 +8,6 @@ import pytest
 from states import frame_state
 
 from gsanet.flow.warping import invert_flow, photometric_similarity, warp
-from gsanet.segment import Segmenter
 from gsanet.segment.engine.smoothing import LOOKAHEAD, smooth_over_time
 from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
 from gsanet.segment.motion.frames import FlowLink, FrameInfo
@@ -16,6 +15,7 @@ from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.motion.neighbors import FrameNeighbors
 from gsanet.segment.options import Options
 from gsanet.segment.result import FrameResult
+from gsanet.segment.segmenter import Segmenter
 from gsanet.video.clip import Frame
 from gsanet.video.open_clip import open_clip
 from gsanet.video.resize import limit_size, limited_size

@@ -8,7 +8,7 @@ import pytest
 from movers import texture
 from states import SHAPE, empty_shot, moving, plan_for, square, through_shots
 
-from gsanet.compat.segment_subject_weights import SUBJECT_WEIGHTS
+from gsanet.migrations.tracker import SUBJECT_WEIGHTS
 from gsanet.runtime.onnx.metadata import subject_weights_file
 from gsanet.segment.engine.subjects import SubjectChoice
 from gsanet.segment.motion.frames import FrameInfo, FrameState

@@ -9,8 +9,9 @@ import numpy as np
 import pytest
 
 from gsanet import GsanetError, open_clip
-from gsanet.segment import FrameResult, Segmenter
 from gsanet.segment.matting import network
+from gsanet.segment.result import FrameResult
+from gsanet.segment.segmenter import Segmenter
 from gsanet.video.color.layer import Layer
 
 HEIGHT, WIDTH = 240, 426

@@ -9,11 +9,11 @@ from gsanet.flow import flow_to_picture
 from gsanet.flow.dis import DISFlow
 from gsanet.flow.flo_files import write_vectors
 from gsanet.flow.sequence import sequence_flow
-from gsanet.segment import Segmenter
 from gsanet.segment.motion.flow_source import available_flow, open_flow_source
 from gsanet.segment.motion.inputs import flow_input_image
 from gsanet.segment.motion.neighbors import with_neighbors
 from gsanet.segment.options import FlowKey, InputView, Options
+from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 from gsanet.video import ArrayClip
 from gsanet.video.images.io import write_rgb
@@ -203,9 +203,7 @@ def test_raft_with_weights_from_a_file(tmp_path):
 
 
 def test_flow_weights_for_a_method_without_weights():
-    with pytest.raises(
-        GsanetError, match="flow by dis-sharp takes no weights: that is for raft-small, raft-large and gmflow"
-    ):
+    with pytest.raises(GsanetError, match="flow by dis-sharp takes no weights: that is for raft-small and raft-large"):
         Options(flow_weights="raft.pth")
     with pytest.raises(GsanetError, match="flow 'none' needs no weights"):
         Options(flow="none", flow_weights="raft.pth")

@@ -11,10 +11,11 @@ import pytest
 from bright import Bright, red_square
 from states import empty_shot, frame_state, moving, plan_for, square
 
-from gsanet.segment import Options, Segmenter
 from gsanet.segment.engine.frame_by_frame import FrameByFrame
 from gsanet.segment.engine.shot import follow, run_shots
 from gsanet.segment.motion.planning import plan_frames
+from gsanet.segment.options import Options
+from gsanet.segment.segmenter import Segmenter
 
 pytestmark = pytest.mark.fake_networks
 
@@ -112,7 +113,7 @@ def test_network_runs_more_often_on_a_fast_clip(red_segmenter):
     passes = []
     for speed in (1, 43):
         network.sizes.clear()
-        segmenter.segment(red_square(21, speed), fovea="off")
+        segmenter.segment(red_square(21, speed))
         passes.append(len(network.sizes))
     assert passes[0] < passes[1] <= 21
 
@@ -122,7 +123,7 @@ def test_keyframe_options_change_the_number_of_predictions(red_segmenter):
 
     def count_passes(**changes):
         network.sizes.clear()
-        segmenter.segment(red_square(17, 43), fovea="off", **changes)
+        segmenter.segment(red_square(17, 43), **changes)
         return len(network.sizes)
 
     assert count_passes(keyframe_overlap=0, keyframe_interval=8) == 3
@@ -141,13 +142,13 @@ def test_keyframes_are_compared_at_the_chosen_threshold(red_segmenter):
     passes = []
     for threshold in (0.5, 0.3):
         segmenter.runtime = faint = Faint(network)
-        segmenter.segment(red_square(17, 43), fovea="off", threshold=threshold)
+        segmenter.segment(red_square(17, 43), threshold=threshold)
         passes.append(len(faint.sizes))
     assert passes[0] < passes[1], "frames without an object never disagree"
 
 
 @pytest.mark.parametrize(
-    ("first_failure", "changes"), [(1, {}), (3, {"fovea": "off"}), (3, {"keyframe_interval": 2}), (2, {"batch": 3})]
+    ("first_failure", "changes"), [(1, {}), (3, {}), (3, {"keyframe_interval": 2}), (2, {"batch": 3})]
 )
 def test_error_of_the_network_ends_the_stream(red_segmenter, changes, first_failure, set_torch_threads):
     earlier = set(threading.enumerate())

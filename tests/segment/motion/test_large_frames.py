@@ -11,10 +11,10 @@ import pytest
 
 from counted_frames import Counting, EmptyRuntime
 from gsanet import Options
-from gsanet.segment import Segmenter
 from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.motion.large_frames import reread_images
 from gsanet.segment.resume_point import ResumePoint
+from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.threads import BackgroundWriter
 from gsanet.video import ArrayClip
@@ -75,7 +75,7 @@ def test_large_images_are_not_kept(large, images, max_alive):
     clip = Counting(60, 80, 128)
     # Frames of at most the flow size are not resized, so flow would keep the frames themselves.
     # So would the search for a backdrop, which reduces only frames above 1920 pixels.
-    segmenter = Segmenter(EmptyRuntime(), Options(), flow="none", fovea="off", size=64, flow_size=64, backdrop="none")
+    segmenter = Segmenter(EmptyRuntime(), Options(), flow="none", size=64, flow_size=64, backdrop="none")
     count = 0
     for result in segmenter.stream(clip, images=images):
         count += 1

@@ -2,8 +2,8 @@
 
 import numpy as np
 
-from gsanet.compat.segment_refiner import CorrectionNetwork
 from gsanet.segment.motion.inputs import CropBox
+from gsanet.segment.networks.correction_network import CorrectionNetwork
 from gsanet.segment.networks.dino_tracker import DinoTracker
 from gsanet.segment.networks.tracker import Click, EncodedCrop
 

@@ -8,9 +8,9 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 
+from gsanet.migrations.tracker import migrate_decoder
 from gsanet.model.refiner_task import DETECTED_INPUT, TASK_INPUT, Task
-from gsanet.runtime.onnx.metadata import EVIDENCE_INPUT, part_file
-from gsanet.segment.networks import dino_tracker
+from gsanet.runtime.onnx.metadata import part_file
 from gsanet.segment.networks import load as refinement
 from gsanet.segment.networks.dino_tracker import DinoTracker
 from gsanet.segment.networks.tracker import FULL_FRAME, Click, EncodedCrop, FrameFeatures
@@ -27,18 +27,17 @@ def image_and_mask():
 
 
 def recording_session(given):
-    return SimpleNamespace(run=lambda _, inputs: given.update(inputs) or [MASK[None]])
+    return SimpleNamespace(run=lambda _, inputs: given.update(inputs) or [MASK[None]], optional_inputs=[])
 
 
-def test_the_file_for_subjects_of_an_earlier_release_segments_subjects(tmp_path, monkeypatch):
+def test_the_file_for_subjects_of_an_earlier_release_segments_subjects():
     for_objects, for_subjects, detected = {}, {}, np.eye(28, dtype=np.float32)
-    (tmp_path / "copy.subjects.onnx").touch()
-    monkeypatch.setattr(dino_tracker.Graph, "open", lambda *_: recording_session(for_subjects))
-    network = DinoTracker(recording_session(for_objects), None, file=tmp_path / "copy.onnx")
+    parts = {"subjects": recording_session(for_subjects)}
+    network = DinoTracker(migrate_decoder(recording_session(for_objects), parts.get), None)
     network.segment(CROP, MASK)
     assert for_objects and not for_subjects
     network.segment(CROP._replace(detected=detected), MASK)
-    np.testing.assert_array_equal(for_subjects[EVIDENCE_INPUT][0], [MASK, detected, *[0 * MASK] * 3])
+    np.testing.assert_array_equal(for_subjects["evidence"][0], [MASK, detected, *[0 * MASK] * 3])
 
 
 @pytest.mark.process
@@ -68,7 +67,7 @@ def test_the_packaged_decoder_finds_what_is_clicked(image_and_mask):
 )
 def test_a_single_decoder_is_told_its_task_and_the_map_of_the_head(clicks, detected, task):
     given = {}
-    DinoTracker(recording_session(given), None, has_tasks=True).segment(CROP._replace(detected=detected), MASK, clicks)
+    DinoTracker(recording_session(given), None).segment(CROP._replace(detected=detected), MASK, clicks)
     assert given[TASK_INPUT].tolist() == [task]
     np.testing.assert_array_equal(given.get(DETECTED_INPUT, [None])[0], detected)
 

@@ -4,6 +4,7 @@ from types import SimpleNamespace
 
 import numpy as np
 
+from gsanet.migrations.tracker import migrate_encoder
 from gsanet.segment.networks.dino_tracker import DinoTracker
 from gsanet.segment.networks.merged_patches import merge_patches, single_patches
 from gsanet.segment.networks.tracker import FULL_FRAME
@@ -31,8 +32,10 @@ def test_encoders_of_earlier_releases_get_the_image_alone():
         received.append({name: value.shape for name, value in inputs.items()})
         return [np.zeros((2, 3, 8), np.float32)]
 
-    image, session = np.zeros((280, 420, 3), np.uint8), SimpleNamespace(encode=encode)
-    for can_merge in (False, True):
-        DinoTracker(session, session, can_merge=can_merge).encode(image, FULL_FRAME, side=70)
+    image = np.zeros((280, 420, 3), np.uint8)
+    for inputs in (["rgb"], ["rgb", "merged"]):
+        DinoTracker(None, migrate_encoder(SimpleNamespace(encode=encode, inputs=inputs))).encode(
+            image, FULL_FRAME, side=70
+        )
     rgb = received[0]["rgb"]
     assert received == [{"rgb": rgb}, {"rgb": rgb, "merged": (len(single_patches(rgb[1:3])), 4)}]

@@ -8,11 +8,12 @@ import numpy as np
 import pytest
 
 from gsanet.runtime.interface import NetworkInput
-from gsanet.segment import Options, Segmenter
 from gsanet.segment.engine.open_pipeline import open_pipeline
 from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.references import OnlineReferenceBank, reference_indices
+from gsanet.segment.options import Options
+from gsanet.segment.segmenter import Segmenter
 from gsanet.video import ArrayClip
 
 

@@ -10,13 +10,14 @@ import httpx
 import numpy as np
 import pytest
 
+from gsanet.results.clip_folder import segment_to_folder
 from gsanet.results.correct import correct_results
-from gsanet.segment import Segmenter, segment_to_folder
 from gsanet.segment.networks import load as refinement
 from gsanet.segment.networks.hub_models import REVISIONS
 from gsanet.segment.networks.tracker import FULL_FRAME, Click, FrameFeatures
 from gsanet.segment.options import preset
 from gsanet.segment.prompts.clicks import correct_mask
+from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 from gsanet.video.resize import resize
 from gsanet.weights.packaged import SAM2_REPOSITORY

@@ -8,11 +8,11 @@ from follow_network import SIZE, Network, moving_square, overlap, square_at
 from PIL import Image
 
 from gsanet import open_clip
-from gsanet.segment import Options
 from gsanet.segment.engine.pipeline import Pipeline
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.saliency import StoredSaliency
 from gsanet.segment.networks.tracker import INPUT_SIDE
+from gsanet.segment.options import Options
 from gsanet.segment.prompts import guidance
 from gsanet.segment.result import FrameResult
 from gsanet.segment.selection.chosen_objects import NothingAtHintError

@@ -10,8 +10,7 @@ import pytest
 from pycocotools.coco import COCO
 
 from gsanet.results.annotations import CocoWriter, CvatWriter, YoloWriter, mask_to_polygon
-from gsanet.segment import FrameResult
-from gsanet.segment.result import TrackedObject
+from gsanet.segment.result import FrameResult, TrackedObject
 
 SIZE = (60, 100)
 

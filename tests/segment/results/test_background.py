@@ -11,8 +11,7 @@ from gsanet.results.background import check_background, open_background
 from gsanet.results.edits import Edits
 from gsanet.results.renderer import Renderer
 from gsanet.results.writer import parse_outputs
-from gsanet.segment import FrameResult
-from gsanet.segment.result import result_from_masks
+from gsanet.segment.result import FrameResult, result_from_masks
 from gsanet.utils.errors import GsanetError
 from gsanet.video import ArrayClip, VideoWriter
 from gsanet.video.color.layer import Layer

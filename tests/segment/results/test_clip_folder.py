@@ -14,14 +14,10 @@ import pytest
 from pycocotools import mask as coco
 
 from gsanet.results import clip_folder
+from gsanet.results.clip_folder import segment_clip, segment_to_folder
+from gsanet.results.jobs import plan_clips, skip_finished
 from gsanet.results.writer import KINDS, parse_outputs
-from gsanet.segment import (
-    Segmenter,
-    plan_clips,
-    segment_clip,
-    segment_to_folder,
-    skip_finished,
-)
+from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 from gsanet.video import VideoFile
 from gsanet.video.images.io import read_mask, write_rgb

@@ -11,9 +11,11 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from gsanet.results.clip_folder import segment_clip, segment_to_folder
 from gsanet.results.folders import shorten_name, unique_folder_names
-from gsanet.results.jobs import mask_settings
-from gsanet.segment import ClipJob, Options, Segmenter, plan_clips, segment_clip, segment_to_folder, skip_finished
+from gsanet.results.jobs import ClipJob, mask_settings, plan_clips, skip_finished
+from gsanet.segment.options import Options
+from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import write_rgb
 from gsanet.video.inputs.clip_spec import parse_clip

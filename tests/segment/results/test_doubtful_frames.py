@@ -5,7 +5,7 @@ import numpy as np
 from gsanet import open_clip
 from gsanet.results.clip_folder import write_results
 from gsanet.results.summary import ClipSummary
-from gsanet.segment import FrameResult
+from gsanet.segment.result import FrameResult
 
 EMPTY = 0
 """In place of the predicted IoU of a frame without an object."""

@@ -17,7 +17,7 @@ from PIL import Image
 
 from gsanet.evaluation.metrics import region_similarity
 from gsanet.prepare import prepare_dataset
-from gsanet.segment import segment_to_folder
+from gsanet.results.clip_folder import segment_to_folder
 from gsanet.video.open_clip import open_clip
 from gsanet.video.sample_clip import sample_clip
 

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from gsanet.results import panel as panels
-from gsanet.segment import FrameResult
+from gsanet.segment.result import FrameResult
 
 
 @pytest.fixture

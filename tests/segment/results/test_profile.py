@@ -11,7 +11,7 @@ from typer.testing import CliRunner
 from gsanet.cli.app import app
 from gsanet.results import profile
 from gsanet.results.profile import PARTS, STAGES, profile_process, profile_stages
-from gsanet.segment import Segmenter
+from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 
 

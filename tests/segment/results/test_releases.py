@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from gsanet.compat.segment_summaries import settings_in_this_release
+from gsanet.results.old_summaries import settings_in_this_release
 from gsanet.segment.options import QUALITY, Options, preset
 
 

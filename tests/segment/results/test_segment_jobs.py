@@ -9,9 +9,8 @@ import numpy as np
 import pytest
 
 from gsanet import Segmenter
-from gsanet.results.clip_folder import MAX_PARALLEL_IMAGES, segment_jobs
-from gsanet.results.jobs import ClipJob
-from gsanet.segment import plan_clips, segment_clip
+from gsanet.results.clip_folder import MAX_PARALLEL_IMAGES, segment_clip, segment_jobs
+from gsanet.results.jobs import ClipJob, plan_clips
 from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import read_mask, write_rgb
 from gsanet.video.inputs.clip_spec import parse_clip

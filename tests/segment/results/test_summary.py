@@ -9,9 +9,9 @@ import pytest
 from movers import FPS, SIZE, draw
 from PIL import Image
 
+from gsanet.results.clip_folder import segment_to_folder
 from gsanet.results.summary import ClipSummary
-from gsanet.segment import FrameResult, segment_to_folder
-from gsanet.segment.result import TrackedObject
+from gsanet.segment.result import FrameResult, TrackedObject
 from gsanet.video.images.io import PALETTE, write_ids
 
 pytestmark = pytest.mark.fake_networks

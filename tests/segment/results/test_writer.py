@@ -17,7 +17,7 @@ from PIL import Image
 
 from gsanet.results.output_paths import is_output
 from gsanet.results.writer import ClipWriter
-from gsanet.segment import FrameResult
+from gsanet.segment.result import FrameResult
 from gsanet.utils.errors import GsanetError
 from gsanet.video import ArrayClip, VideoFile, VideoWriter
 from gsanet.video.open_clip import open_clip

@@ -9,18 +9,15 @@ from typing import TYPE_CHECKING, Any
 
 from numpy.typing import NDArray
 
-from gsanet.compat.runtime_reference_file import reference_encoder
-from gsanet.model.input_size import MULTIPLE, SMALLEST
 from gsanet.runtime.onnx.metadata import KEY, ModelCardInfo, OnnxMetadata, packaged_graph
 from gsanet.runtime.onnx.weights import add_weights, read_arrays
-from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import atomic_write
 from gsanet.weights.fine_tuning import MASK_HEAD, chooses_object, file_chooses_object
 from gsanet.weights.header import read_header
 from gsanet.weights.protobuf import read_metadata
 
 if TYPE_CHECKING:
-    from gsanet.model import GSANet
+    from gsanet.model.network import GSANet
 
 
 def export_weights(weights: Path, file: Path, facts: ModelCardInfo | None = None) -> Path:
@@ -67,32 +64,6 @@ def export_onnx(model: GSANet, file: Path, facts: ModelCardInfo | None = None) -
     tensors = arrays_of(model)
     chooses = chooses_object(tensors[MASK_HEAD])
     return _write(graph, tensors, file, config=model.config, facts=facts or ModelCardInfo(), chooses_object=chooses)
-
-
-def export_pair(weights: Path, folder: Path, size: tuple[int, int], facts: ModelCardInfo | None = None) -> list[Path]:
-    """Exports *weights* to the two file names of gsanet 0.1, ``step_HxW.onnx`` and ``references_HxW.onnx``.
-
-    Args:
-        size: (H,W), for the names only. Both files accept images of any size.
-
-    Returns:
-        the two files.
-
-    Raises:
-        GsanetError: the network does not accept *size*; or see :func:`export_weights`.
-    """
-    height, width = size
-    if min(size) < SMALLEST or height % MULTIPLE or width % MULTIPLE:
-        raise GsanetError(f"--size needs multiples of {MULTIPLE}, at least {SMALLEST}: got {height}x{width}")
-    if weights.suffix == ".safetensors" and read_header(weights)[1].vote:
-        raise GsanetError("the two files of --size cannot hold the vote of this model: leave out --size")
-    step = export_weights(weights, folder / f"step_{height}x{width}.onnx", facts)
-    model = step.read_bytes()
-    channels = OnnxMetadata.from_json(read_metadata(model)[KEY]).config.channels
-    references = folder / f"references_{height}x{width}.onnx"
-    with atomic_write(references) as temp_path:
-        temp_path.write_bytes(reference_encoder(model, channels))
-    return [step, references]
 
 
 def _write(graph: bytes, tensors: Mapping[str, NDArray[Any]], file: Path, **metadata: Any) -> Path:

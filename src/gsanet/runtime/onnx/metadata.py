@@ -33,7 +33,7 @@ FEATURES = "features"
 
 ENCODER_INPUTS = ("rgb", "merged")
 """Inputs of its encoder: uint8 (1,H,W,3), and int64 (n,4), the numbers of the patches that share a token. A patch with
-a token of its own is repeated. Files of earlier releases lack ``merged``."""
+a token of its own is repeated."""
 
 REFINER_INPUTS = ("rgb", "mask", "clicks", "features", "memory", "memory_masks")
 """Inputs of the network that corrects masks: uint8 (1,H,W,3), and float32.
@@ -41,9 +41,6 @@ REFINER_INPUTS = ("rgb", "mask", "clicks", "features", "memory", "memory_masks")
 ``mask`` (1,H,W) is from 0 to 1, and 0.5 where it is unknown. ``clicks`` (1,H,W) has 1 on the object and -1 beside it.
 ``features`` (1,H/14,W/14,2C) come from the encoder. ``memory`` (1,M,C) has the second half of those of earlier frames,
 and ``memory_masks`` (1,M,4) the object's share of each quarter of these patches."""
-
-EVIDENCE_INPUT = "evidence"
-"""Further input of the file for subjects of 235186f8, (1,5,H,W): the soft mask, the detector's map, three maps of 0."""
 
 REFINER_KEY = "gsanet_refiner"
 """Name of the entry in the metadata of this network that holds its configuration, in JSON."""
@@ -117,7 +114,7 @@ class OnnxMetadata:
     calibrated: str | None = None
     """Fingerprint of the weights for which an int8 graph was calibrated."""
     chooses_object: bool = False
-    """As :attr:`gsanet.runtime.interface.Runtime.chooses_object`. Files of earlier releases lack it."""
+    """As :attr:`gsanet.runtime.interface.Runtime.chooses_object`."""
 
     def to_json(self) -> str:
         """JSON text. The first entries are those that other programs need."""

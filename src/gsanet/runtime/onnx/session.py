@@ -320,6 +320,20 @@ class OnnxSession(Runtime):
         return graph
 
 
+class OpenGraphSession(OnnxSession):
+    """Runs a *graph* that is open already. It has the methods of a :class:`Graph`, and runs on the CPU."""
+
+    def __init__(self, graph: Any, config: GSANetConfig) -> None:
+        self._open_graph, self.config = graph, config
+        super().__init__(b"")
+
+    def _read_info(self, graph: bytes) -> OnnxMetadata:
+        return OnnxMetadata(self.config)
+
+    def _open(self, content: bytes, tensors: Mapping[str, NDArray[Any]] | None) -> Graph:
+        return self._open_graph
+
+
 _networks: WeakSet[OnnxSession] = WeakSet()
 
 

@@ -15,6 +15,7 @@ from numpy.typing import NDArray
 from safetensors import SafetensorError
 from safetensors.numpy import load_file
 
+from gsanet.migrations.weights import current_name
 from gsanet.model.config import PACKAGED_DINOV2, GSANetConfig
 from gsanet.runtime.onnx.metadata import (
     BATCH_NORM,
@@ -26,7 +27,7 @@ from gsanet.runtime.onnx.metadata import (
 )
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.text_files import parse_json
-from gsanet.weights.header import current_name, not_finite, read_config
+from gsanet.weights.header import not_finite, read_config
 from gsanet.weights.onnx_constants import ENCODER_PREFIX, REFINER_WEIGHTS_KEY, TRANSPOSED, Array, read_tensors
 from gsanet.weights.packaged import PACKAGED_ENCODER, find_refiner
 from gsanet.weights.protobuf import read_metadata, with_weights

@@ -6,18 +6,18 @@
 from collections.abc import Sequence
 from functools import cached_property
 from pathlib import Path
-from typing import Any, Literal, NamedTuple
+from typing import Any, NamedTuple
 
 import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.compat.segment_subject_weights import SUBJECT_WEIGHTS
 from gsanet.data.prompts import draw_clicks, less_certain
+from gsanet.migrations.tracker import SUBJECT_WEIGHTS
 from gsanet.model.input_size import REFINER_MULTIPLE
 from gsanet.model.refiner_task import DETECTED_INPUT, TASK_INPUT, Task
 from gsanet.runtime.onnx.graph import DeviceArray, Graph, batched
-from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, EVIDENCE_INPUT, REFINER_INPUTS, part_file, subject_weights_file
+from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS, part_file, subject_weights_file
 from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.crops import crop_input_size
 from gsanet.segment.networks.detector import Detection, detect
@@ -68,11 +68,8 @@ class DinoTracker(Tracker):
 
     Args:
         decoder, encoder: each a :class:`Graph`, or its counterpart in PyTorch.
-        can_merge: whether patches can share a token. In files of earlier releases, they cannot.
-        has_tasks: whether the *decoder* takes a :class:`Task` and the detector's map. Earlier releases have a file for
-            each task instead.
-        file: of the *decoder*. The detector lies beside it, as do those files for tasks.
-        parts_device: of these other graphs.
+        file: of the *decoder*. The detector lies beside it.
+        detector_device: of its graph.
     """
 
     def __init__(
@@ -80,13 +77,10 @@ class DinoTracker(Tracker):
         decoder: Any,
         encoder: Any,
         *,
-        can_merge: bool = True,
-        has_tasks: bool = False,
         file: Path | None = None,
-        parts_device: str = "cpu",
+        detector_device: str = "cpu",
     ) -> None:
-        self._has_tasks, self._parts_device = has_tasks, parts_device
-        self._decoder, self._encoder, self._can_merge, self.file = decoder, encoder, can_merge, file
+        self._decoder, self._encoder, self.file, self._detector_device = decoder, encoder, file, detector_device
         if file is not None and subject_weights_file(file).is_file():
             self.subject_weights = _read_subject_weights(subject_weights_file(file))
 
@@ -96,20 +90,9 @@ class DinoTracker(Tracker):
         return self._encoder.device
 
     @cached_property
-    def _click_decoder(self) -> Any:
-        return self._open_part("clicks") or self._decoder
-
-    @cached_property
-    def _subjects_decoder(self) -> Graph | None:
-        return self._open_part("subjects")
-
-    @cached_property
     def _detector(self) -> Graph | None:
-        return self._open_part("things")
-
-    def _open_part(self, part: Literal["clicks", "subjects", "things"]) -> Graph | None:
-        file = self.file and part_file(self.file, part)
-        return Graph.open(file, thread_count(), self._parts_device) if file and file.is_file() else None
+        file = self.file and part_file(self.file, "things")
+        return Graph.open(file, thread_count(), self._detector_device) if file and file.is_file() else None
 
     def encode(
         self, image: ImageArray, box: CropBox, side: int = INPUT_SIDE, expected: Maps | None = None
@@ -124,8 +107,7 @@ class DinoTracker(Tracker):
 
     def features(self, rgb: ImageArray, merged: MergedPatches) -> Features | DeviceArray:
         """Runs the encoder: (h,w,3) -> (h/14,w/14,2C)."""
-        inputs = dict(zip(ENCODER_INPUTS, (rgb[None], merged) if self._can_merge else (rgb[None],), strict=False))
-        return self._encoder.encode(inputs)[0]
+        return self._encoder.encode(dict(zip(ENCODER_INPUTS, (rgb[None], merged), strict=True)))[0]
 
     def segment(
         self, crop: EncodedCrop, mask: ProbMap, clicks: Sequence[Click] = (), memory: Sequence[MemoryFrame] = ()
@@ -143,16 +125,11 @@ class DinoTracker(Tracker):
         known = draw_clicks(mask, drawn)
         inputs: tuple[NDArray[Any], ...] = (crop.rgb, known, drawn.astype(np.float32), crop.features, *earlier)
         named = batched(dict(zip(REFINER_INPUTS, inputs, strict=True)))
-        decoder = self._click_decoder if clicks else self._decoder
-        if crop.detected is not None and self._subjects_decoder is not None:
-            decoder, unknown = self._subjects_decoder, np.zeros((3, *mask.shape), np.float32)
-            named[EVIDENCE_INPUT] = np.stack([mask, crop.take(crop.detected), *unknown])[None]
-        if self._has_tasks and decoder is self._decoder:
-            task = Task.CLICKS if clicks else Task.OBJECT if crop.detected is None else Task.SUBJECT
-            named[TASK_INPUT] = np.array([task], np.int64)
-            if crop.detected is not None:
-                named[DETECTED_INPUT] = crop.take(crop.detected)[None]
-        (probability,), *scores = decoder.run(None, named)
+        task = Task.CLICKS if clicks else Task.OBJECT if crop.detected is None else Task.SUBJECT
+        named[TASK_INPUT] = np.array([task], np.int64)
+        if crop.detected is not None:
+            named[DETECTED_INPUT] = crop.take(crop.detected)[None]
+        (probability,), *scores = self._decoder.run(None, named)
         probability = _without_excluded(probability, crop, memory)  # rule "given part"
         return ScoredMap(probability, *scores[0][0].tolist()) if scores else ScoredMap.of(probability)
 
@@ -182,7 +159,7 @@ class QuantizedDinoTracker(DinoTracker):
     def _in_float32(self) -> DinoTracker:
         """Only prompts need it, so other runs save its memory."""
         encoder = Graph.open(PACKAGED_ENCODER, thread_count())
-        return DinoTracker(self._decoder, encoder, has_tasks=self._has_tasks, file=self.file)
+        return DinoTracker(self._decoder, encoder, file=self.file)
 
 
 def _patch_masks(mask: ProbMap) -> Features:

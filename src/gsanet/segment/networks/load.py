@@ -4,23 +4,23 @@ import logging
 from dataclasses import dataclass, replace
 from functools import cache, cached_property
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
 import numpy as np
 
-from gsanet.compat.segment_refiner import CorrectionNetwork
+from gsanet.migrations.tracker import migrate_decoder, migrate_encoder
 from gsanet.model.config import PACKAGED_DINOV2, VARIANTS, GSANetConfig
-from gsanet.model.refiner_task import TASK_INPUT
 from gsanet.runtime.allocator import give_back_freed_memory
 from gsanet.runtime.interface import Runtime
 from gsanet.runtime.load import graph_device, has_torch
 from gsanet.runtime.onnx.graph import Graph
 from gsanet.runtime.onnx.int8_encoder import multiply_in_int8
-from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS, part_file
+from gsanet.runtime.onnx.metadata import REFINER_INPUTS, part_file
 from gsanet.runtime.onnx.verdicts import GRAPH_FILES
 from gsanet.runtime.onnx.weights import find_encoder
 from gsanet.segment.matting.network import PACKAGED, matting_name
 from gsanet.segment.motion.frames import FrameState
+from gsanet.segment.networks.correction_network import CorrectionNetwork
 from gsanet.segment.networks.dino_tracker import DinoTracker, QuantizedDinoTracker
 from gsanet.segment.networks.image_network import ImageNetwork
 from gsanet.segment.networks.tracker import Features, FrameFeatures, Tracker
@@ -218,7 +218,7 @@ def _open_dino(file: Path, decoder: Graph, device: str) -> DinoTracker:
         from gsanet.runtime.torch_refiner import open_refiner
 
         try:
-            return DinoTracker(*open_refiner(file, device), has_tasks=True, file=file, parts_device=onnx_device)
+            return DinoTracker(*open_refiner(file, device), file=file, detector_device=onnx_device)
         except GsanetError as error:
             log.warning("%s: running the tracker in ONNX Runtime", error)
     encoder_file = find_encoder(file)
@@ -229,10 +229,12 @@ def _open_dino(file: Path, decoder: Graph, device: str) -> DinoTracker:
 
     encoder = Graph(GRAPH_FILES.get(encoder_file, str(encoder_file)), source, thread_count(), onnx_device)
     give_back_freed_memory()  # opening has left several copies of the weights
-    can_merge = len(encoder.inputs) == len(ENCODER_INPUTS)
-    has_tasks = any(value.name == TASK_INPUT for value in decoder.optional_inputs)
+
+    def open_part(part: Literal["clicks", "subjects"]) -> Graph | None:
+        return Graph.open(own, thread_count(), onnx_device) if (own := part_file(file, part)).is_file() else None
+
     kind = QuantizedDinoTracker if is_packaged else DinoTracker
-    return kind(decoder, encoder, can_merge=can_merge, has_tasks=has_tasks, file=file, parts_device=onnx_device)
+    return kind(migrate_decoder(decoder, open_part), migrate_encoder(encoder), file=file, detector_device=onnx_device)
 
 
 def _torch_device(device: str) -> str:

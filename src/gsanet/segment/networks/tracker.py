@@ -8,8 +8,8 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.compat.segment_subject_weights import SUBJECT_WEIGHTS
 from gsanet.data.prompts import add_click
+from gsanet.migrations.tracker import SUBJECT_WEIGHTS
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.crops import covers, crop_around, object_box, paste_crop

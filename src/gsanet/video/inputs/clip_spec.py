@@ -16,7 +16,6 @@ from urllib.parse import unquote, urlsplit
 
 from typing_extensions import Self
 
-from gsanet.utils.deprecation import renamed_attributes
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import find_path
 from gsanet.video.images.io import SUFFIXES
@@ -30,7 +29,6 @@ STDIN = "-"
 _SCHEME = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*)://")
 
 
-@renamed_attributes(said="display_name", around="parent_names", live="is_stream", picture="is_image", pictures="images")
 @dataclass(frozen=True)
 class ClipSpec:
     """Name and kind of a clip that is not open yet. :func:`gsanet.open_clip` opens it."""

@@ -17,9 +17,6 @@ from gsanet.weights.packaged import FREE, packaged_weights
 Presets = Mapping[str, Mapping[str, Any]]
 """Name of a preset -> all its options. The first one is the default."""
 
-RETIRED_PLAN_FIELDS = {"saliency_from_detector": False}
-"""Fields of a summary's plan that the engine no longer has. Programs may still read them."""
-
 _DEFAULTS_1: dict[str, Any] = {
     "size": None, "flow": "dis", "flow_weights": None, "flow_size": 448, "online": False, "flip": False,
     "scales": [1.0], "flow_directions": "forward", "smooth": True,

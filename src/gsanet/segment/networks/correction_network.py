@@ -1,4 +1,4 @@
-"""The tracker in files of revision ed6623d. It corrects the masks of single frames, and has no memory."""
+"""A network for ``--refine`` that takes an image and a mask. It corrects single frames, and has no memory."""
 
 from gsanet.model.input_size import REFINER_MULTIPLE
 from gsanet.runtime.onnx.graph import Graph
@@ -10,7 +10,7 @@ from gsanet.video.resize import limit_size, resize
 
 
 class CorrectionNetwork:
-    """Runs the *graph* of such a file."""
+    """Runs the *graph* of such a network."""
 
     def __init__(self, graph: Graph) -> None:
         self._graph, self.device = graph, graph.device

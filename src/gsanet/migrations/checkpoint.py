@@ -6,8 +6,8 @@ A new format needs a higher :data:`FORMAT`, a migration from the format before i
 
 from typing import Any
 
-from gsanet.model.mask_refiner import ADDED
-from gsanet.weights.header import current_name
+from gsanet.migrations.recipe import migrate_stage
+from gsanet.migrations.weights import current_name
 
 Checkpoint = dict[str, Any]
 """Content of ``last.pt``: ``format``, ``state``, ``config``, ``parameters``, and one state dict per part of a run."""
@@ -27,9 +27,8 @@ def migrate(saved: Checkpoint, new: Checkpoint) -> Checkpoint:
     """
     if "format" not in saved:
         saved = _from_1(saved, new)
-    if any(name.startswith(ADDED) and name not in saved["model"] for name in new.get("model", ())):
-        saved = _with_added_layers(saved, new)
-    return {**saved, "config": {name: _with_required_videos(value) for name, value in saved["config"].items()}}
+    config = {name: _with_required_videos(migrate_stage(value)) for name, value in saved["config"].items()}
+    return {**saved, "config": config}
 
 
 def _with_required_videos(table: Any) -> Any:
@@ -37,13 +36,6 @@ def _with_required_videos(table: Any) -> Any:
     if not isinstance(table, dict) or "videos" not in table:
         return table
     return {**table, "videos": [{"optional": False, **source} for source in table["videos"]]}
-
-
-def _with_added_layers(saved: Checkpoint, new: Checkpoint) -> Checkpoint:
-    """Complete a run of the tracker. The hash of its initial weights lacks these layers, so it is replaced."""
-    parts: Checkpoint = {part: {**new[part], **saved[part]} for part in ("model", "average") if part in new}
-    start = {name: new["config"][name] for name in ("started_from", "pretrained")}
-    return {**saved, **parts, "config": {**saved["config"], **start}}
 
 
 def _from_1(saved: Checkpoint, new: Checkpoint) -> Checkpoint:
