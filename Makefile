@@ -140,7 +140,7 @@ format: $(READY)
 
 # After a change to the network's structure or to the weights: the graphs that run without PyTorch.
 graph: $(READY)
-	$(BIN)/python -m bundled_weights.package_graphs $(DATA) -o src/gsanet
+	$(BIN)/python -m train_networks.package_graphs $(DATA) -o src/gsanet
 
 clean:
 	rm -rf out dist build .mypy_cache .ruff_cache .pytest_cache

@@ -27,7 +27,7 @@ NAMES = {
     "integrations/comfyui/README.md": "comfyui.md",
     "benchmarks/README.md": "benchmarks.md",
     "benchmarks/rules/README.md": "rules.md",
-    "bundled_weights/README.md": "bundled-weights.md",
+    "train_networks/README.md": "bundled-weights.md",
     "examples/cutout.ipynb": "cutout.md",
     "examples/finetune.ipynb": "finetune.md",
     "examples/research.ipynb": "research.md",

@@ -124,13 +124,13 @@ def use_fake_networks(on):
 def _fork_workers():
     """A server starts four processes, and another one after each cancelled job. These share their imports."""
     context = multiprocessing.get_context("forkserver")
-    context.set_forkserver_preload(["gsanet.serve.job_queue"])
+    context.set_forkserver_preload(["gsanet.serve.jobs.queue"])
     worker_process.multiprocessing = SimpleNamespace(get_context=lambda method: context)
 
 
 def _shorten_sample():
     """Writing the sample takes most of a start. Only tests of ``gsanet serve`` play it."""
-    from gsanet.serve import sample
+    from gsanet.serve.jobs import sample
 
     all_results = sample.sample_results
     sample.sample_results = lambda: islice(all_results(), 2)

@@ -14,7 +14,7 @@ RECIPES = ROOT / "src" / "gsanet" / "recipes"
 CHANGELOGS = {"CHANGELOG.md"}
 """Pages about earlier versions. Their commands may no longer exist."""
 
-FOLDERS = ("", "docs/", "benchmarks/**/", "bundled_weights/", "integrations/**/", "src/gsanet/**/")
+FOLDERS = ("", "docs/", "benchmarks/**/", "train_networks/", "integrations/**/", "src/gsanet/**/")
 PAGES = sorted(page for folder in FOLDERS for page in ROOT.glob(f"{folder}*.md"))
 GUIDES = [*(page for page in PAGES if page.name not in CHANGELOGS), *sorted(RECIPES.glob("*.toml"))]
 
@@ -147,7 +147,7 @@ def test_only_uv_tool_changes_the_environment_of_the_tool(page):
 def test_commands_of_pip_have_no_single_quotes_and_name_a_checkout(wrong):
     """cmd.exe keeps single quotes, and gsanet is in no package index."""
     root = Path(__file__).parents[1]
-    folders = (root / name for name in ("src", "docs", "examples", "integrations", "bundled_weights"))
+    folders = (root / name for name in ("src", "docs", "examples", "integrations", "train_networks"))
     files = [root / "README.md", *(file for folder in folders for file in folder.rglob("*"))]
     texts = (file for file in files if file.suffix in (".py", ".md", ".ipynb"))
     assert not [file.name for file in texts if re.search(wrong, file.read_text())]

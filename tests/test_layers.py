@@ -10,6 +10,7 @@ ROOT = Path(gsanet.__file__).parent
 LAYERS = (
     ("cli",),
     ("training", "evaluation", "prepare", "workers", "serve"),
+    ("preview", "live"),
     ("results",),
     ("segment",),
     ("data",),

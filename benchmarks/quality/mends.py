@@ -17,10 +17,10 @@ import numpy as np
 from benchmarks.quality.scores import IGNORED, Score, labelled_j, read_labels
 from gsanet import Segmenter, open_clip
 from gsanet.evaluation import region_similarity
-from gsanet.serve.correction_options import Correction
-from gsanet.serve.corrections import JobCorrections
-from gsanet.serve.drafts import Drafts
-from gsanet.serve.job import ServedJob
+from gsanet.preview.correct.corrections import JobCorrections
+from gsanet.preview.correct.drafts import Drafts
+from gsanet.preview.correct.options import Correction
+from gsanet.serve.jobs.job import ServedJob
 from gsanet.utils.config import parse_config
 from gsanet.utils.masks import dilated
 

@@ -13,7 +13,7 @@ from pathlib import Path
 from benchmarks.rules.places import SHORTCUTS
 from benchmarks.rules.switches import switchable
 from gsanet import Segmenter
-from gsanet.results.profile import profile_stages
+from gsanet.evaluation.profile import profile_stages
 
 
 def saving(times: Mapping[str, float], without: Mapping[str, float], stages: Collection[str]) -> float:

@@ -30,8 +30,8 @@ import numpy as np
 from benchmarks.speed.short_clips import export_revision
 from gsanet import Segmenter, open_clip, sample_clip
 from gsanet.evaluation import region_similarity
-from gsanet.serve.live import cut_out_live
-from gsanet.serve.live_stream import LiveImage, serve_frames
+from gsanet.live.cutout import cut_out_live
+from gsanet.live.stream import LiveImage, serve_frames
 from gsanet.utils.latest import LatestValue
 from gsanet.video import Frame
 from gsanet.video.readers.video_file import VideoFile

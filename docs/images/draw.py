@@ -14,7 +14,7 @@ import cv2
 import numpy as np
 
 import gsanet
-from gsanet.results.panel import panel
+from gsanet.results.render.panel import panel
 from gsanet.video.sample_clip import sample_clip
 
 HERE = Path(__file__).parent

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from gsanet.results import profile
+from gsanet.evaluation import profile
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 

@@ -17,7 +17,7 @@ import typer
 
 import gsanet as package
 from gsanet.cli.app import app
-from gsanet.results import profile
+from gsanet.evaluation import profile
 from gsanet.segment import segmenter
 from gsanet.video.images.io import write_mask, write_rgb
 from gsanet.weights.packaged import find_weights

@@ -17,7 +17,7 @@ import typer
 from gsanet.cli import choices
 from gsanet.cli.app import app
 from gsanet.cli.commands import FILES, GROUPS
-from gsanet.results.edits import Edits
+from gsanet.results.render.edits import Edits
 
 JARGON = ("GsanetError", "METHOD", "founder", "mission", "docstring", "stage 1", "stage 2", "nothing to say", "TODO")
 """Internal words that users do not know."""
@@ -199,7 +199,7 @@ def test_choices_equal_those_of_the_library():
     from gsanet.flow.methods import METHODS
     from gsanet.flow.network import PRECISIONS as FLOW_PRECISIONS
     from gsanet.prepare import DATASETS
-    from gsanet.results.writer import KINDS
+    from gsanet.results.store.folder_writer import KINDS
     from gsanet.runtime.interface import Precision
     from gsanet.runtime.load import RUNTIMES
     from gsanet.segment.options import QUALITY

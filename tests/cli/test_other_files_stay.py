@@ -13,9 +13,9 @@ from unittest.mock import Mock
 import pytest
 
 from gsanet.cli.commands import FILES
-from gsanet.results import profile
-from gsanet.serve import sample
-from gsanet.serve.jobs_folder import job_folders, jobs_folder, remove_expired_jobs
+from gsanet.evaluation import profile
+from gsanet.serve.jobs import sample
+from gsanet.serve.jobs.folder import job_folders, jobs_folder, remove_expired_jobs
 from gsanet.video.images.io import write_mask, write_rgb
 from worlds import make_world
 
@@ -112,12 +112,12 @@ def _quick_commands(short_clip, tiny_model, monkeypatch):
     for name, replacement in {
         "video.sample_clip.sample_clip": lambda: short_clip,
         "cli.desktop._show": Mock(),
-        "serve.sample.sample_results": lambda: islice(results(), 1),
-        "serve.job_queue.JobQueue.start": lambda queue: remove_expired_jobs(queue.root),
-        "serve.clicks.ClickedMasks.start": Mock(),
-        "results.profile.profile_process": lambda *_: dict.fromkeys((*speeds, "serial_share"), 1.0),
-        "results.profile.profile_stages": lambda *_, **__: dict.fromkeys(profile.STAGES, 1.0),
-        "results.profile.profile_networks": lambda *_: {},
+        "serve.jobs.sample.sample_results": lambda: islice(results(), 1),
+        "serve.jobs.queue.JobQueue.start": lambda queue: remove_expired_jobs(queue.root),
+        "preview.correct.clicks.ClickedMasks.start": Mock(),
+        "evaluation.profile.profile_process": lambda *_: dict.fromkeys((*speeds, "serial_share"), 1.0),
+        "evaluation.profile.profile_stages": lambda *_, **__: dict.fromkeys(profile.STAGES, 1.0),
+        "evaluation.profile.profile_networks": lambda *_: {},
         "training.adapt.adapt": lambda *_, **__: tiny_model,
         "weights.published.import_published": lambda _: (tiny_model, Mock(used=1, unused=[])),
     }.items():

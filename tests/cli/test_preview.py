@@ -10,7 +10,7 @@ from rich.console import Console
 
 from gsanet.cli.progress import Preview, frame_progress, half_blocks
 from gsanet.results.clip_folder import segment_clip
-from gsanet.results.jobs import plan_clips
+from gsanet.results.resume.clip_jobs import plan_clips
 from gsanet.segment.matting.overlay import TINT
 from gsanet.segment.result import FrameResult
 from gsanet.segment.segmenter import Segmenter

@@ -18,7 +18,9 @@ def test_training_prints_whether_it_can_continue(gsanet, monkeypatch, tmp_path, 
     assert gsanet(command, "-o", out) == (130, "", f"gsanet: stopped; the same command resumes from {out}/last.pt\n")
 
 
-@pytest.mark.parametrize("function", ["segment.Segmenter.from_pretrained", "results.clip_folder.segment_clip"])
+@pytest.mark.parametrize(
+    "function", ["segment.segmenter.Segmenter.from_pretrained", "results.clip_folder.segment_clip"]
+)
 @pytest.mark.fake_networks
 def test_demo_prints_that_nothing_is_kept(gsanet, monkeypatch, tmp_path, tiny_weights, function):
     monkeypatch.setattr(f"gsanet.{function}", interrupt)

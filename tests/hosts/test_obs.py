@@ -11,7 +11,7 @@ from PIL import Image
 CLOCK = """
 import time
 import numpy as np
-from gsanet.serve.live_stream import LiveImage, serve_frames
+from gsanet.live.stream import LiveImage, serve_frames
 from gsanet.utils.latest import LatestValue
 
 with serve_frames(frames := LatestValue(), 30, 0) as address:

@@ -12,7 +12,7 @@ from test_results import contents
 from typer.testing import CliRunner
 
 from gsanet.cli.app import app
-from gsanet.results.correct import correct_results
+from gsanet.results.correct.folder import correct_results
 
 pytestmark = pytest.mark.process
 

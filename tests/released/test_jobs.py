@@ -9,8 +9,8 @@ import httpx
 import pytest
 from make_jobs import STONE, describe, start_server, submit
 
-from gsanet.serve.jobs_folder import jobs_folder
-from gsanet.serve.previews import decode_ids
+from gsanet.preview.frames import decode_ids
+from gsanet.serve.jobs.folder import jobs_folder
 
 pytestmark = pytest.mark.process
 

@@ -11,7 +11,7 @@ import pytest
 from make_results import COMMANDS
 
 from gsanet.cli.main import main
-from gsanet.results.jobs import plan_clips, skip_finished
+from gsanet.results.resume.clip_jobs import plan_clips, skip_finished
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 from gsanet.video.inputs.find_clips import find_clips

@@ -26,7 +26,7 @@ from gsanet.segment.gpu_check import sample_calls
 from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.networks.tracker import FrameFeatures
 from gsanet.segment.options import preset
-from gsanet.serve.sample import sample_results
+from gsanet.serve.jobs.sample import sample_results
 from gsanet.weights.packaged import packaged_file
 from tiny_transformers import save_sam2
 

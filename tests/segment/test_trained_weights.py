@@ -11,8 +11,8 @@ from safetensors.numpy import load_file, save_file
 from fake_networks import FakeGSANet, FakeTracker
 from gsanet import Segmenter
 from gsanet.results.clip_folder import segment_clip
-from gsanet.results.correct import correct_results
-from gsanet.results.jobs import plan_clips
+from gsanet.results.correct.folder import correct_results
+from gsanet.results.resume.clip_jobs import plan_clips
 from gsanet.runtime.load import load_runtime
 from gsanet.runtime.onnx.export import export_weights
 from gsanet.segment.networks.detector import Detection, Kind

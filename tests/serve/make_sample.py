@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 
 from gsanet.segment.segmenter import Segmenter
-from gsanet.serve.sample import MASKS, QUALITY, TIMES, sample_results
+from gsanet.serve.jobs.sample import MASKS, QUALITY, TIMES, sample_results
 from gsanet.video.color.layer import Layer
 from gsanet.video.open_clip import open_clip
 from gsanet.video.sample_clip import sample_clip

@@ -11,7 +11,7 @@ from types import SimpleNamespace
 import numpy as np
 
 from fake_networks import WITH_FAKE_NETWORKS, use_fake_networks
-from gsanet.serve.worker import run_worker
+from gsanet.serve.jobs.worker import run_worker
 from gsanet.video import VideoWriter
 from tiny import moving_square
 

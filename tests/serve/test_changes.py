@@ -4,8 +4,8 @@ import cv2
 import numpy as np
 
 from gsanet import open_clip
-from gsanet.results.mends import CorrectedFrame, Mends
-from gsanet.serve.changes import ClickedChanges
+from gsanet.preview.correct.changes import ClickedChanges
+from gsanet.results.correct.mends import CorrectedFrame, Mends
 
 
 def squares(*places):

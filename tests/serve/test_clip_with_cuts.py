@@ -12,13 +12,13 @@ from typer.testing import CliRunner
 from fake_networks import FakeTracker
 from gsanet import Segmenter
 from gsanet.cli.app import app
+from gsanet.preview.frames import PREVIEW, decode_ids, read_mask, write_frame
 from gsanet.segment.engine import pipeline
 from gsanet.segment.resume_point import ResumePoint
-from gsanet.serve.correction_jobs import submit_part
-from gsanet.serve.job import ServedJob
-from gsanet.serve.previews import PREVIEW, decode_ids, read_mask, write_frame
-from gsanet.serve.probe import MediaInfo
-from gsanet.serve.uploads import UploadForm
+from gsanet.serve.http.correction_jobs import submit_part
+from gsanet.serve.http.uploads import UploadForm
+from gsanet.serve.jobs.job import ServedJob
+from gsanet.serve.jobs.probe import MediaInfo
 from gsanet.video import VideoWriter
 
 pytestmark = pytest.mark.fake_networks

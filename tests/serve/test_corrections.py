@@ -15,24 +15,24 @@ import pytest
 from PIL import Image
 
 from gsanet import open_clip
+from gsanet.preview.correct.clicks import ClickedMasks, answer_clicks
+from gsanet.preview.correct.marks import corrected_ids
+from gsanet.preview.correct.options import Correction
+from gsanet.preview.frames import PREVIEW, decode_ids, read_image, read_mask, write_frame
+from gsanet.preview.missing_frames import warn_of_frames
 from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.networks.tracker import FrameFeatures
 from gsanet.segment.prompts.follow import follow_objects
 from gsanet.segment.result import result_from_masks
-from gsanet.serve.clicks import ClickedMasks, answer_clicks
-from gsanet.serve.correction_jobs import submit_correction
-from gsanet.serve.correction_options import Correction
-from gsanet.serve.job import ServedJob
-from gsanet.serve.job_queue import JobQueue
-from gsanet.serve.limits import RequestError
-from gsanet.serve.marks import corrected_ids
-from gsanet.serve.missing_frames import warn_of_frames
-from gsanet.serve.preview_queries import corrected_mask, frame_things
-from gsanet.serve.previews import PREVIEW, decode_ids, read_image, read_mask, write_frame
-from gsanet.serve.probe import MediaInfo
-from gsanet.serve.submissions import submit_export
-from gsanet.serve.uploads import UploadForm
-from gsanet.serve.worker import run_worker
+from gsanet.serve.http.correction_jobs import submit_correction
+from gsanet.serve.http.preview_queries import corrected_mask, frame_things
+from gsanet.serve.http.submissions import submit_export
+from gsanet.serve.http.uploads import UploadForm
+from gsanet.serve.jobs.job import ServedJob
+from gsanet.serve.jobs.limits import RequestError
+from gsanet.serve.jobs.probe import MediaInfo
+from gsanet.serve.jobs.queue import JobQueue
+from gsanet.serve.jobs.worker import run_worker
 from gsanet.video import VideoWriter
 from gsanet.video.clip import Frame
 
@@ -54,7 +54,7 @@ class ClickNetwork(follow_network.Network):
 @pytest.fixture
 def queue(monkeypatch, tmp_path):
     """Job queue that runs no jobs. A thread answers clicks."""
-    monkeypatch.setattr("gsanet.serve.worker_group.WorkerGroup.submit", lambda self, job: None)
+    monkeypatch.setattr("gsanet.serve.jobs.worker_group.WorkerGroup.submit", lambda self, job: None)
     monkeypatch.setattr("gsanet.segment.networks.load.load_tracker", lambda *_: ClickNetwork())
     ours, theirs = Pipe()
     thread = threading.Thread(target=pytest.raises, args=(EOFError, answer_clicks, theirs, "cpu"))
@@ -269,7 +269,7 @@ def test_only_the_clicked_thing_changes(source, correct, monkeypatch):
                 ids[44:60, 70:90], ids[48:62, 4:24] = ids[ADDED[::-1]], 0
             yield result.copy_with(ids=ids, probability=(ids > 0).astype(np.float32))
 
-    monkeypatch.setattr("gsanet.results.corrector.follow_objects", with_errors)
+    monkeypatch.setattr("gsanet.results.correct.corrector.follow_objects", with_errors)
     assert shown(correct(source, time=0.5, hint=[ADDED])) == {ADDED, SQUARE, SMALL}
 
 

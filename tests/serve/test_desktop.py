@@ -14,13 +14,13 @@ from desktop_helpers import download_and_quit, get, open_result
 from page_helpers import DONE, run, wait_until
 
 from gsanet import GsanetError
-from gsanet.serve import desktop
-from gsanet.serve.browser import open_browser, remove_redirect_file
-from gsanet.serve.desktop_routes import IDLE_SECONDS, Desktop
-from gsanet.serve.job import ServedJob
-from gsanet.serve.job_queue import JobQueue
-from gsanet.serve.jobs_folder import make_job_folder
-from gsanet.serve.limits import Limits
+from gsanet.serve.desktop import app as desktop
+from gsanet.serve.desktop.browser import open_browser, remove_redirect_file
+from gsanet.serve.desktop.routes import IDLE_SECONDS, Desktop
+from gsanet.serve.jobs.folder import make_job_folder
+from gsanet.serve.jobs.job import ServedJob
+from gsanet.serve.jobs.limits import Limits
+from gsanet.serve.jobs.queue import JobQueue
 from waiting import wait_until as wait_for
 
 

@@ -5,16 +5,16 @@ from unittest.mock import patch
 import numpy as np
 import pytest
 
-from gsanet.results.framing import placed
-from gsanet.serve.framing import crops_around
-from gsanet.serve.preview_options import ExportOptions
-from gsanet.serve.previews import PreviewFrame
+from gsanet.preview.download.framing import crops_around
+from gsanet.preview.download.options import ExportOptions
+from gsanet.preview.frames import PreviewFrame
+from gsanet.results.render.framing import placed
 
 
 def crops(*boxes, size=(200, 400), fps=25, **options):
     """Crops of frames with a box of object 1, or with None. Object 2 is not chosen."""
     frames = [PreviewFrame(0, 0, 0, 0, ((2, (0, 0, 9, 9)), *([(1, box)] if box else []))) for box in boxes]
-    with patch("gsanet.serve.framing.read_image", return_value=np.full((*size, 3), 99, np.uint8)):
+    with patch("gsanet.preview.download.framing.read_image", return_value=np.full((*size, 3), 99, np.uint8)):
         return crops_around(frames, ExportOptions("mp4", objects=(1,), **options), size, 1.0, fps, None)
 
 

@@ -18,13 +18,13 @@ import pytest
 from PIL import Image
 from serve_client import SMALL
 
-from gsanet.serve.job import ServedJob
-from gsanet.serve.job_queue import JobQueue
-from gsanet.serve.limits import Limits, RequestError
-from gsanet.serve.probe import MediaInfo, MediaProbe, probe
-from gsanet.serve.submissions import shown_name, submit_clip
-from gsanet.serve.uploads import UploadForm
-from gsanet.serve.worker import run_jobs, run_worker
+from gsanet.serve.http.submissions import shown_name, submit_clip
+from gsanet.serve.http.uploads import UploadForm
+from gsanet.serve.jobs.job import ServedJob
+from gsanet.serve.jobs.limits import Limits, RequestError
+from gsanet.serve.jobs.probe import MediaInfo, MediaProbe, probe
+from gsanet.serve.jobs.queue import JobQueue
+from gsanet.serve.jobs.worker import run_jobs, run_worker
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.worker_process import WorkerDiedError
 from waiting import wait_until
@@ -173,7 +173,7 @@ def test_a_slow_start_does_not_reject_an_upload(monkeypatch, tiny_clip):
             self.loaded = True
             return MediaInfo(".mp4", 96, 64, 1.0)
 
-    monkeypatch.setattr("gsanet.serve.answers.WorkerProcess", SlowWorker)
+    monkeypatch.setattr("gsanet.serve.jobs.answers.WorkerProcess", SlowWorker)
     assert MediaProbe(Limits())(tiny_clip).width == 96
 
 
@@ -246,7 +246,7 @@ class MockWorker:
 @pytest.fixture
 def mock_worker(monkeypatch):
     """Job queue without processes."""
-    monkeypatch.setattr("gsanet.serve.worker_group.WorkerProcess", MockWorker)
+    monkeypatch.setattr("gsanet.serve.jobs.worker_group.WorkerProcess", MockWorker)
     monkeypatch.setattr(MediaProbe, "start", lambda self: None)
     monkeypatch.setattr(MediaProbe, "__call__", lambda self, file, **options: MediaInfo(".mp4", 96, 64, 1.0))
     return MockWorker

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from serve_client import start_server
 
-from gsanet.serve.jobs_folder import job_folders, jobs_folder, make_job_folder, remove_expired_jobs, remove_job_folder
+from gsanet.serve.jobs.folder import job_folders, jobs_folder, make_job_folder, remove_expired_jobs, remove_job_folder
 from waiting import wait_until
 
 

@@ -11,13 +11,13 @@ import pytest
 from fastapi.testclient import TestClient
 from serve_client import post
 
-from gsanet.serve import sample
-from gsanet.serve.job_queue import JobQueue
-from gsanet.serve.jobs_folder import make_job_folder
-from gsanet.serve.limits import Limits
-from gsanet.serve.probe import MediaInfo, MediaProbe
-from gsanet.serve.server import application
-from gsanet.serve.worker_group import WorkerGroup
+from gsanet.serve.http.server import application
+from gsanet.serve.jobs import sample
+from gsanet.serve.jobs.folder import make_job_folder
+from gsanet.serve.jobs.limits import Limits
+from gsanet.serve.jobs.probe import MediaInfo, MediaProbe
+from gsanet.serve.jobs.queue import JobQueue
+from gsanet.serve.jobs.worker_group import WorkerGroup
 from waiting import wait_until
 
 MEGABYTE = 10**6

@@ -10,13 +10,13 @@ import pytest
 from PIL import Image
 from test_corrections import correct, queue  # noqa: F401
 
+from gsanet.preview.download import writer as exports
+from gsanet.preview.frames import PREVIEW, read_mask, write_frame
 from gsanet.segment.result import result_from_masks
-from gsanet.serve import exports
-from gsanet.serve.job import RESULTS, ServedJob
-from gsanet.serve.previews import PREVIEW, read_mask, write_frame
-from gsanet.serve.probe import MediaInfo
-from gsanet.serve.submissions import submit_export
-from gsanet.serve.uploads import UploadForm
+from gsanet.serve.http.submissions import submit_export
+from gsanet.serve.http.uploads import UploadForm
+from gsanet.serve.jobs.job import RESULTS, ServedJob
+from gsanet.serve.jobs.probe import MediaInfo
 from gsanet.video import VideoWriter
 from gsanet.video.clip import Frame
 from gsanet.video.open_clip import open_clip

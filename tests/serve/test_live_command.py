@@ -17,9 +17,9 @@ from typer.testing import CliRunner
 
 from gsanet import GsanetError, open_clip
 from gsanet.cli.app import app
+from gsanet.live.cutout import IDLE_TIME, Demand, cut_out_live
+from gsanet.live.stream import LiveImage, serve_frames, stored_token
 from gsanet.segment.result import result_from_masks
-from gsanet.serve.live import IDLE_TIME, Demand, cut_out_live
-from gsanet.serve.live_stream import LiveImage, serve_frames, stored_token
 from gsanet.utils.latest import LatestValue
 
 pytestmark = pytest.mark.process
@@ -90,7 +90,7 @@ def test_a_file_plays_again_and_again_until_it_is_stopped(tiny_clip):
 
 def test_demand_lasts_while_a_reader_waits_and_shortly_after_its_frame(monkeypatch):
     demand, clock = Demand(), Mock(return_value=0)
-    monkeypatch.setattr("gsanet.serve.live.time", Mock(monotonic=clock))
+    monkeypatch.setattr("gsanet.live.cutout.time", Mock(monotonic=clock))
     assert not demand.exists()
     demand.request()
     for clock.return_value in (100, 100 + IDLE_TIME / 2):
@@ -116,7 +116,7 @@ def test_the_last_frame_after_an_error_has_only_the_background(tiny_clip):
 
 
 def test_frames_within_one_tick_of_the_coarse_clock_have_increasing_times(tiny_clip, monkeypatch):
-    monkeypatch.setattr("gsanet.serve.live.time", Mock(wraps=time, monotonic=lambda: 100.0))
+    monkeypatch.setattr("gsanet.live.cutout.time", Mock(wraps=time, monotonic=lambda: 100.0))
     clip, segmenter = open_clip(tiny_clip), MagicMock()
     result = result_from_masks(next(iter(clip)), np.ones((64, 96), np.float32)).copy_with(matting="none")
     step = Mock(side_effect=[result, result, GsanetError("the end")])

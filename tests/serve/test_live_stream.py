@@ -10,7 +10,7 @@ import av
 import numpy as np
 import pytest
 
-from gsanet.serve.live_stream import LiveImage, serve_frames
+from gsanet.live.stream import LiveImage, serve_frames
 from gsanet.utils.latest import LatestValue
 
 
@@ -21,7 +21,7 @@ def gray(value, time):
 @pytest.fixture
 def stream(monkeypatch):
     """Decodes a stream that gets one frame for each demand. The reader connects at second 100."""
-    monkeypatch.setattr("gsanet.serve.live_stream.time", Mock(perf_counter=lambda: 100))
+    monkeypatch.setattr("gsanet.live.stream.time", Mock(perf_counter=lambda: 100))
 
     def stream(*images):
         frames, remaining = LatestValue(), list(images)

@@ -4,9 +4,9 @@ import numpy as np
 import pytest
 from test_corrections import ClickNetwork
 
+from gsanet.preview.correct.marks import corrected_ids
+from gsanet.preview.correct.options import Correction, Corrections, Mark, Stroke
 from gsanet.segment.networks.tracker import FrameFeatures
-from gsanet.serve.correction_options import Correction, Corrections, Mark, Stroke
-from gsanet.serve.marks import corrected_ids
 from gsanet.utils.config import ConfigError, parse_config
 
 IDS = np.zeros((64, 96), np.uint16)

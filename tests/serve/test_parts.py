@@ -9,7 +9,7 @@ from PIL import Image
 from serve_client import post, wait_for_job, write_square_clip
 
 from gsanet import open_clip
-from gsanet.serve.previews import decode_ids
+from gsanet.preview.frames import decode_ids
 
 pytestmark = pytest.mark.process
 

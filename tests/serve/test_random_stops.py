@@ -9,11 +9,11 @@ from PIL import Image
 
 from fake_networks import FakeTracker
 from gsanet import Segmenter, open_clip, segment_to_folder
+from gsanet.preview.frames import decode_mask, read_mask
+from gsanet.preview.missing_frames import MissingFrames
 from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.networks.tracker import ScoredMap
-from gsanet.serve.job import ServedJob
-from gsanet.serve.missing_frames import MissingFrames
-from gsanet.serve.previews import decode_mask, read_mask
+from gsanet.serve.jobs.job import ServedJob
 from gsanet.video import VideoWriter
 
 pytestmark = pytest.mark.fake_networks

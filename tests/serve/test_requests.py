@@ -19,12 +19,12 @@ from PIL import Image
 from serve_client import LIMITS, post
 from starlette.testclient import TestClient
 
-from gsanet.serve.job_queue import JobQueue
-from gsanet.serve.job_request import validate_request
-from gsanet.serve.limits import Limits
-from gsanet.serve.preview_options import export_options
-from gsanet.serve.server import application, serve
-from gsanet.serve.worker_group import WorkerGroup
+from gsanet.preview.download.options import export_options
+from gsanet.serve.http.server import application, serve
+from gsanet.serve.jobs.limits import Limits
+from gsanet.serve.jobs.queue import JobQueue
+from gsanet.serve.jobs.request import validate_request
+from gsanet.serve.jobs.worker_group import WorkerGroup
 from gsanet.utils.errors import GsanetError
 from gsanet.video import VideoWriter
 from waiting import wait_until

@@ -17,8 +17,8 @@ import pytest
 from PIL import Image
 from serve_client import SMALL, post, wait_for_job
 
-from gsanet.serve.limits import RequestError
-from gsanet.serve.uploads import RequestBody
+from gsanet.serve.http.uploads import RequestBody
+from gsanet.serve.jobs.limits import RequestError
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "video"))
 from sounds import flashing

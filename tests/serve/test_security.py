@@ -13,11 +13,12 @@ from starlette.requests import Request
 
 from gsanet.cli.app import app
 from gsanet.cli.serve import option_help
-from gsanet.serve import job_request
-from gsanet.serve.limits import Limits
-from gsanet.serve.security import SecurityMiddleware, cookie_name, is_loopback
-from gsanet.serve.server import address_of, check_host, listen, serve
+from gsanet.serve.http.security import SecurityMiddleware, cookie_name
+from gsanet.serve.http.server import address_of, check_host, listen, serve
+from gsanet.serve.jobs import request as job_request
+from gsanet.serve.jobs.limits import Limits
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.hosts import is_loopback
 from systems import system_error
 
 TOKEN = "a token that is long enough"
@@ -137,7 +138,7 @@ def test_connections_send_small_answers_at_once():
 
 
 def test_port_in_use_and_unknown_host_are_errors(monkeypatch):
-    monkeypatch.setattr("gsanet.serve.server.application", lambda *_, **__: _application)
+    monkeypatch.setattr("gsanet.serve.http.server.application", lambda *_, **__: _application)
     with socket.create_server(("127.0.0.1", 0)) as other:
         port = other.getsockname()[1]
         with pytest.raises(

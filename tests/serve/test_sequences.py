@@ -40,7 +40,7 @@ from two_shots import (
     write_clip,
 )
 
-from gsanet.serve.previews import decode_ids
+from gsanet.preview.frames import decode_ids
 from waiting import wait_until
 
 pytestmark = pytest.mark.process

@@ -3,11 +3,11 @@
 import numpy as np
 import pytest
 
+from gsanet.preview.frames import PREVIEW, write_frame
+from gsanet.preview.shot_things import shot_things
 from gsanet.segment.result import result_from_masks
-from gsanet.serve.job import ServedJob
-from gsanet.serve.previews import PREVIEW, write_frame
-from gsanet.serve.probe import MediaInfo
-from gsanet.serve.shot_things import shot_things
+from gsanet.serve.jobs.job import ServedJob
+from gsanet.serve.jobs.probe import MediaInfo
 from gsanet.video.clip import Frame
 
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from gsanet.serve.previews import PreviewFrame
-from gsanet.serve.shots import best_frame, shot_ranges
+from gsanet.preview.frames import PreviewFrame
+from gsanet.preview.shots import best_frame, shot_ranges
 
 
 def frame(shot=0, ids=()):

@@ -6,7 +6,7 @@ from math import inf
 import av
 import numpy as np
 
-from gsanet.serve import social
+from gsanet.preview.download import social
 from gsanet.video import VideoWriter
 
 

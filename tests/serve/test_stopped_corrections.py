@@ -10,12 +10,12 @@ import pytest
 from test_corrections import ADDED, OTHER_ADDED, SMALL, SQUARE, correct, queue, shown, source, submit  # noqa: F401
 from test_strokes import ids_of, stroke
 
-from gsanet.serve.correction_jobs import submit_part
-from gsanet.serve.job import JOB_JSON
-from gsanet.serve.limits import RequestError
-from gsanet.serve.submissions import submit_export
-from gsanet.serve.uploads import UploadForm
-from gsanet.serve.worker import run_worker
+from gsanet.serve.http.correction_jobs import submit_part
+from gsanet.serve.http.submissions import submit_export
+from gsanet.serve.http.uploads import UploadForm
+from gsanet.serve.jobs.job import JOB_JSON
+from gsanet.serve.jobs.limits import RequestError
+from gsanet.serve.jobs.worker import run_worker
 
 pytestmark = pytest.mark.fake_networks
 

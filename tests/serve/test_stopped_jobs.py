@@ -12,14 +12,14 @@ import pytest
 from serve_client import SMALL, run_fake_worker
 
 from gsanet import open_clip
+from gsanet.preview.finished_frames import FINISHED, read_finished, write_finished
+from gsanet.preview.frames import PREVIEW, decode_ids, read_mask, write_frame
 from gsanet.segment.result import result_from_masks
-from gsanet.serve.correction_jobs import submit_correction, submit_part
-from gsanet.serve.finished_frames import FINISHED, read_finished, write_finished
-from gsanet.serve.job_queue import JobQueue
-from gsanet.serve.previews import PREVIEW, decode_ids, read_mask, write_frame
-from gsanet.serve.submissions import submit_clip
-from gsanet.serve.uploads import UploadForm
-from gsanet.serve.worker import JOURNAL
+from gsanet.serve.http.correction_jobs import submit_correction, submit_part
+from gsanet.serve.http.submissions import submit_clip
+from gsanet.serve.http.uploads import UploadForm
+from gsanet.serve.jobs.queue import JobQueue
+from gsanet.serve.jobs.worker import JOURNAL
 from waiting import wait_until
 
 pytestmark = pytest.mark.process
@@ -37,12 +37,12 @@ def add_clip(queue, clip, preview=True):
 
 @pytest.mark.parametrize("preview", [False, True])
 def test_job_continues_after_a_restart(tiny_clip, tmp_path, monkeypatch, preview):
-    monkeypatch.setattr("gsanet.serve.job_queue.run_worker", partial(run_fake_worker, hold_at=3))
+    monkeypatch.setattr("gsanet.serve.jobs.queue.run_worker", partial(run_fake_worker, hold_at=3))
     with closing(JobQueue(tmp_path)) as queue:
         queue.start()
         stopped = add_clip(queue, tiny_clip, preview)
         wait_until(lambda: stopped.frames == 3)
-    monkeypatch.setattr("gsanet.serve.job_queue.run_worker", run_fake_worker)
+    monkeypatch.setattr("gsanet.serve.jobs.queue.run_worker", run_fake_worker)
     with closing(JobQueue(tmp_path)) as queue:
         queue.start()
         (job,) = queue.jobs()
@@ -58,13 +58,13 @@ def test_job_continues_after_a_restart(tiny_clip, tmp_path, monkeypatch, preview
 
 
 def test_stop_keeps_the_finished_frames_for_the_next_server(tiny_clip, tmp_path, monkeypatch):
-    monkeypatch.setattr("gsanet.serve.job_queue.run_worker", partial(run_fake_worker, hold_at=3))
+    monkeypatch.setattr("gsanet.serve.jobs.queue.run_worker", partial(run_fake_worker, hold_at=3))
     with closing(JobQueue(tmp_path)) as queue:
         running, waiting = add_clip(queue, tiny_clip), add_clip(queue, tiny_clip)
         wait_until(lambda: running.frames == 3)
         queue.stop(waiting)
         queue.stop(running)
-    monkeypatch.setattr("gsanet.serve.job_queue.run_worker", run_fake_worker)
+    monkeypatch.setattr("gsanet.serve.jobs.queue.run_worker", run_fake_worker)
     with closing(JobQueue(tmp_path)) as queue:
         for id, state, count in ((running.id, "done", 3), (waiting.id, "stopped", 0)):
             stopped = queue.find(id)
@@ -77,7 +77,7 @@ def test_stop_keeps_the_finished_frames_for_the_next_server(tiny_clip, tmp_path,
 
 
 def test_stop_keeps_the_finished_frames_of_a_failed_job(tiny_clip, tmp_path, monkeypatch):
-    monkeypatch.setattr("gsanet.serve.job_queue.run_worker", partial(run_fake_worker, hold_at=3))
+    monkeypatch.setattr("gsanet.serve.jobs.queue.run_worker", partial(run_fake_worker, hold_at=3))
     with closing(JobQueue(tmp_path)) as queue:
         job = add_clip(queue, tiny_clip)
         wait_until(lambda: job.frames == 3)
@@ -95,18 +95,18 @@ def test_a_stopped_correction_keeps_its_finished_frames_and_the_old_ones(tiny_cl
     def masks(job):
         return [read_mask(job.folder, view) for view in job.views]
 
-    monkeypatch.setattr("gsanet.serve.job_queue.run_worker", run_fake_worker)
+    monkeypatch.setattr("gsanet.serve.jobs.queue.run_worker", run_fake_worker)
     with closing(JobQueue(tmp_path)) as queue:
         source = add_clip(queue, tiny_clip)
         wait_until(lambda: source.over)
-    monkeypatch.setattr("gsanet.serve.job_queue.run_worker", partial(run_fake_worker, hold_at=2))
+    monkeypatch.setattr("gsanet.serve.jobs.queue.run_worker", partial(run_fake_worker, hold_at=2))
     marks = [{"points": [[84, 12]], "width": 20}]
     with closing(JobQueue(tmp_path)) as queue:
         job = correct(source, marks=marks, more=[{"time": 0.3, "marks": marks}])
         wait_until(lambda: job.frames == 2)
         assert queue.status(job).can_stop
         queue.stop(job)
-    monkeypatch.setattr("gsanet.serve.job_queue.run_worker", run_fake_worker)
+    monkeypatch.setattr("gsanet.serve.jobs.queue.run_worker", run_fake_worker)
     with closing(JobQueue(tmp_path)) as queue:
         job = queue.find(job.id)
         assert (job.state, len(job.corrections)) == ("done", 1), "the second one has not begun"

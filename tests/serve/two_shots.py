@@ -22,7 +22,7 @@ sys.path.insert(0, str(Path(__file__).parents[1]))
 import fake_networks
 from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.networks.tracker import ScoredMap
-from gsanet.serve import worker
+from gsanet.serve.jobs import worker
 from gsanet.video import VideoWriter
 
 PROGRAM = [sys.executable, __file__]

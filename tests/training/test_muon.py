@@ -5,7 +5,7 @@ import copy
 import torch
 from torch import nn
 
-from bundled_weights.muon import Muon
+from train_networks.muon import Muon
 
 
 def train(model, optimizer, steps):

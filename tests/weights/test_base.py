@@ -98,8 +98,8 @@ def test_without_the_file_of_lite_the_error_names_it(monkeypatch):
 def test_the_script_writes_the_packaged_tensors_from_a_whole_file(tmp_path):
     import torch
 
-    from bundled_weights.package_gsanet import write_trained_tensors
     from gsanet.weights.checkpoint import load_model, save_model
+    from train_networks.package_gsanet import write_trained_tensors
 
     save_model(load_model(FILE), whole := tmp_path / "whole.safetensors", dtype=torch.float16)
     write_trained_tensors(whole, thin := tmp_path / "thin.safetensors")

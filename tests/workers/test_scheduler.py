@@ -8,7 +8,7 @@ from threading import Barrier, Event
 
 import pytest
 
-from gsanet.results.jobs import ClipJob
+from gsanet.results.resume.clip_jobs import ClipJob
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.worker_process import WorkerDiedError
 from gsanet.video.inputs.clip_spec import parse_clip

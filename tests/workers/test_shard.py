@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from gsanet.results.jobs import plan_clips
+from gsanet.results.resume.clip_jobs import plan_clips
 from gsanet.utils.errors import GsanetError
 from gsanet.workers.batch import parse_shard
 

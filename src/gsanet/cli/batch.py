@@ -19,8 +19,8 @@ from gsanet.utils.files import is_url
 from gsanet.utils.startup import stop_signal
 
 if TYPE_CHECKING:
-    from gsanet.results.edits import Edits
-    from gsanet.results.jobs import ClipJob
+    from gsanet.results.render.edits import Edits
+    from gsanet.results.resume.clip_jobs import ClipJob
     from gsanet.segment.segmenter import Segmenter
     from gsanet.video.inputs.clip_spec import ClipSpec
     from gsanet.video.trim import TimeRange
@@ -97,7 +97,7 @@ class BatchRun:
                 neither be replaced nor kept.
             Interrupted: a signal arrived. Finished clips are kept.
         """
-        from gsanet.results.jobs import plan_clips
+        from gsanet.results.resume.clip_jobs import plan_clips
         from gsanet.segment.segmenter import Segmenter
         from gsanet.workers.batch import default_worker_count, outcomes_of, plan_batch
         from gsanet.workers.process_pool import ProcessPool
@@ -146,7 +146,7 @@ class BatchRun:
 
 
 def _how_to_continue(config: BatchConfig, clips: int) -> str:
-    from gsanet.results.writer import NOT_RESUMABLE
+    from gsanet.results.store.folder_writer import NOT_RESUMABLE
 
     if is_url(config.out) or not NOT_RESUMABLE.isdisjoint(config.save):
         return FINISHED_ARE_KEPT
@@ -164,8 +164,8 @@ def _segment_here(
     from rich.console import Console
 
     from gsanet.results.clip_folder import segment_clip, segment_jobs
-    from gsanet.results.folders import lock_folders
-    from gsanet.results.jobs import skip_finished
+    from gsanet.results.resume.clip_jobs import skip_finished
+    from gsanet.results.store.folders import lock_folders
 
     jobs = skip_finished(jobs, segmenter, config.save, config.background, config.truth)
     unfinished = [job for job in jobs if not job.finished]

@@ -57,7 +57,7 @@ def segmenting(
         return
     from statistics import median
 
-    from gsanet.results.profile import (
+    from gsanet.evaluation.profile import (
         PARTS,
         STAGES,
         describe_machine,
@@ -65,7 +65,7 @@ def segmenting(
         profile_process,
         profile_stages,
     )
-    from gsanet.results.writer import parse_outputs
+    from gsanet.results.store.folder_writer import parse_outputs
     from gsanet.segment.segmenter import Segmenter
     from gsanet.video.sample_clip import sample_clip
 

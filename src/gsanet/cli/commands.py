@@ -7,7 +7,7 @@ GROUPS = {
     "Segment": {
         "segment": "segment",
         "app": "desktop",
-        "correct": "segment",
+        "correct": "correct",
         "render": "render",
         "live": "live",
         "demo": "segment",

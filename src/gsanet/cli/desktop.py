@@ -25,13 +25,13 @@ def app(
     Args:
         clip: A video or a photo to open. It is never changed.
     """
-    from gsanet.serve.desktop import run_app
+    from gsanet.serve.desktop.app import run_app
 
     run_app(clip, {"name_or_path": model, **arguments}, _show)
 
 
 def _show(address: str) -> None:
-    from gsanet.serve.browser import open_browser
+    from gsanet.serve.desktop.browser import open_browser
 
     typer.echo(address)
     open_browser(address)

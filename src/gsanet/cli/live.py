@@ -55,13 +55,13 @@ def live(
     """
     from contextlib import nullcontext
 
-    from gsanet.results.background import BLUR, TRANSPARENT, open_background
-    from gsanet.results.edits import Edits
+    from gsanet.live.cutout import Demand, cut_out_live, open_virtual_camera
+    from gsanet.live.stream import LiveImage, serve_frames, stored_token
+    from gsanet.results.render.background import BLUR, TRANSPARENT, open_background
+    from gsanet.results.render.edits import Edits
     from gsanet.segment.engine.private_pipeline import check_private
     from gsanet.segment.options import NO_BACKDROP, preset
     from gsanet.segment.segmenter import Segmenter
-    from gsanet.serve.live import Demand, cut_out_live, open_virtual_camera
-    from gsanet.serve.live_stream import LiveImage, serve_frames, stored_token
     from gsanet.utils.latest import LatestValue
     from gsanet.video.open_clip import open_camera, open_clip
 

@@ -79,7 +79,7 @@ def edits(
     blur: Annotated[int | None, typer.Option(metavar="1..100", show_default="10; with --invert 40")] = None,
     behind: Annotated[str | None, typer.Option(metavar="FILE", show_default="none")] = None,
 ) -> Any:
-    """Edits of cut-outs, as :class:`~gsanet.results.edits.Edits`.
+    """Edits of cut-outs, as :class:`~gsanet.results.render.edits.Edits`.
 
     Args:
         grow: Move the edge of the cut-out outward; a negative number shrinks it. From -200 to 200.
@@ -95,7 +95,7 @@ def edits(
         behind: An image or video with transparency, such as a title, between the subject and its background. The
             default background is then the clip itself.
     """
-    from gsanet.results.edits import Edits
+    from gsanet.results.render.edits import Edits
 
     try:
         right, down = map(float, move.split(","))

@@ -57,7 +57,7 @@ def render(
     """
     from gsanet.results import render_again
     from gsanet.results.clip_warnings import printed_notes
-    from gsanet.results.file_writer import choose_content
+    from gsanet.results.store.file_writer import choose_content
 
     if out is not None and is_url(out):
         raise GsanetError(f"render writes only local files and folders, and {out} is a URL")

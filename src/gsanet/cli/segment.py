@@ -14,7 +14,7 @@ import typer
 from gsanet.cli import options as opt
 from gsanet.cli.app import add_options, command
 from gsanet.cli.batch import BatchRun
-from gsanet.cli.choices import SAVES, choice, split_commas
+from gsanet.cli.choices import SAVES, choice
 from gsanet.cli.help import CUTOUT, FRAMES, MANY_CLIPS, RESULTS
 from gsanet.cli.progress import MAX_NAMES, frame_progress, print_viewers, result_line
 from gsanet.cli.stopping import handle_stop, how_to_continue
@@ -24,7 +24,7 @@ from gsanet.utils.input_files import check_not_input, protect_inputs
 from gsanet.utils.shell import quote_argument
 
 if TYPE_CHECKING:
-    from gsanet.results.edits import Edits
+    from gsanet.results.render.edits import Edits
     from gsanet.video.inputs.clip_spec import ClipSpec
 
 DEFAULT_SAVE = "masks,overlay"
@@ -98,14 +98,14 @@ def segment(
             like the frames.
         each: Treat every image as a separate clip, or numbered images as one clip.
     """
-    from gsanet.results.background import check_background
     from gsanet.results.clip_file import is_output_file
     from gsanet.results.clip_warnings import printed_notes
-    from gsanet.results.file_names import ID, NAME
-    from gsanet.results.file_writer import is_image_file
-    from gsanet.results.ground_truth import PANELS
-    from gsanet.results.provenance import is_result
-    from gsanet.results.writer import parse_outputs
+    from gsanet.results.render.background import check_background
+    from gsanet.results.render.ground_truth import PANELS
+    from gsanet.results.resume.provenance import is_result
+    from gsanet.results.store.file_names import ID, NAME
+    from gsanet.results.store.file_writer import is_image_file
+    from gsanet.results.store.folder_writer import parse_outputs
     from gsanet.segment.prompts.mask_sources import mask_files
     from gsanet.video.inputs.find_clips import find_clips
     from gsanet.video.inputs.image_sequence import shorten_list
@@ -184,11 +184,11 @@ def _write_files(
         Interrupted: a signal arrived. Finished files are kept.
     """
     from gsanet.results.clip_file import segment_to_file
-    from gsanet.results.file_journal import was_stopped
-    from gsanet.results.file_names import NAME, FileName, warn_of_typos
-    from gsanet.results.file_writer import choose_content
-    from gsanet.results.folders import unique_folder_names
-    from gsanet.results.provenance import has_file
+    from gsanet.results.resume.file_journal import was_stopped
+    from gsanet.results.resume.provenance import has_file
+    from gsanet.results.store.file_names import NAME, FileName, warn_of_typos
+    from gsanet.results.store.file_writer import choose_content
+    from gsanet.results.store.folders import unique_folder_names
     from gsanet.segment.segmenter import Segmenter
     from gsanet.video.inputs.image_sequence import shorten_list
 
@@ -231,48 +231,6 @@ def _write_files(
     return failed
 
 
-@command("gsanet correct out/holiday", "gsanet correct out/holiday --clip films/holiday.mp4 --frames 42,57")
-@opt.segmenter_options("device", "matting")
-def correct(
-    folder: Annotated[str, typer.Argument(metavar="FOLDER")],
-    clip: Annotated[str | None, typer.Option(metavar="CLIP", show_default="where it was")] = None,
-    background: Annotated[str | None, typer.Option(metavar="WHAT", show_default="where it was")] = None,
-    behind: Annotated[str | None, typer.Option(metavar="FILE", show_default="where it was")] = None,
-    frames: Annotated[str | None, typer.Option(metavar="NAME,...", show_default="all edited masks")] = None,
-    *,
-    arguments: dict[str, Any],
-) -> None:
-    """Correct finished results from the masks that you edited.
-
-    Paint over a mask, such as out/holiday/masks/00042.png, with any image editor. It stays as it is, and all other
-    results of its shot are written again.
-
-    Args:
-        folder: Results of gsanet segment, with masks.
-        clip: The clip, if it has moved.
-        background: The background of `--save composite`, if it has moved, or a new one.
-        behind: Its image or video behind the subject, if it has moved, or a new one.
-        frames: Frames whose masks you edited, separated by commas. Only changed IDs and results of earlier
-            releases need it.
-    """
-    from gsanet.results.clip_warnings import printed_notes
-    from gsanet.results.correct import correct_results
-    from gsanet.results.stored_masks import find_masks, read_stored_mask
-    from gsanet.results.stored_results import find_results
-    from gsanet.video.inputs.image_sequence import shorten_list
-
-    names = split_commas(frames or "")
-    stopped = f"stopped; {folder} is as it was, and the same command continues"
-    with handle_stop(stopped), printed_notes(), frame_progress(Path(folder).resolve().name) as progress:
-        edited = correct_results(
-            folder, clip=clip, frames=names, background=background, behind=behind, progress=progress, **arguments
-        )
-    files = find_masks(find_results(Path(folder)))
-    done = "followed from" if any(read_stored_mask(files[name]).any() for name in edited) else "emptied only"
-    changed = "background" if behind is None else "layer behind the subject"
-    typer.echo(f"{folder}: {done} {shorten_list(edited)}" if edited else f"{folder}: has the new {changed}")
-
-
 @command("gsanet demo", "gsanet demo --quality fast -o out")
 @opt.segmenter_options("quality", "device", "precision", "runtime")
 def demo(
@@ -290,8 +248,8 @@ def demo(
         out: Folder of the results, which go to FOLDER/bunny/.
     """
     from gsanet.results.clip_folder import segment_clip
-    from gsanet.results.jobs import plan_clips
-    from gsanet.results.summary_file import read_summary, source_mismatch
+    from gsanet.results.resume.clip_jobs import plan_clips
+    from gsanet.results.store.summary import read_summary, source_mismatch
     from gsanet.segment.segmenter import Segmenter
     from gsanet.video.sample_clip import sample_clip
     from gsanet.workers.report import ClipReport

@@ -8,7 +8,7 @@ import typer
 from gsanet.cli import options as opt
 from gsanet.cli.app import add_options, app, command
 from gsanet.cli.commands import register
-from gsanet.serve.limits import Limits
+from gsanet.serve.jobs.limits import Limits
 from gsanet.utils.errors import Interrupted
 from gsanet.utils.startup import stop_signal
 
@@ -19,11 +19,11 @@ _UNITS = {
     "jobs": "N", "queue": "N", "keep": "MINUTES", "max_disk": "GB", "max_size": "MB", "max_seconds": "N",
     "max_pixels": "N", "max_photo_pixels": "N",
 }  # fmt: skip
-"""Fields of :class:`~gsanet.serve.limits.Limits` that are options, with their units."""
+"""Fields of :class:`~gsanet.serve.jobs.limits.Limits` that are options, with their units."""
 
 
 def _limit_option(name: str, unit: str) -> inspect.Parameter:
-    """Option for a field of :class:`~gsanet.serve.limits.Limits`, with its default and its docstring as help."""
+    """Option for a field of :class:`~gsanet.serve.jobs.limits.Limits`, with its default and its docstring as help."""
     field = vars(Limits)["__pydantic_fields__"][name]
     option = typer.Option(f"--{name.replace('_', '-')}", help=" ".join(field.description.split()), metavar=unit)
     return inspect.Parameter(
@@ -70,7 +70,7 @@ def serve(
     """
     import secrets
 
-    from gsanet.serve.server import serve as run
+    from gsanet.serve.http.server import serve as run
 
     if token == "new":
         token = secrets.token_urlsafe(18)

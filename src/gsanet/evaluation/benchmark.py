@@ -18,6 +18,7 @@ from gsanet.evaluation.find_masks import Frames, find_truth
 from gsanet.evaluation.objects import keep_largest
 from gsanet.evaluation.protocols import protocol
 from gsanet.flow.dis import DIS_METHODS
+from gsanet.flow.methods import METHODS
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import make_folder
 from gsanet.utils.input_files import protect_inputs
@@ -82,7 +83,7 @@ def _flow_as_trained(model: str, trained: Sequence[str], data: Path, default: st
     methods = {method_of(folder) for folder in folders}
     if folders and (methods <= {*trained} or UNKNOWN in {*methods, *trained}):
         return str(data)
-    known = [method for method in trained if method != UNKNOWN]
+    known = [method for method in trained if method in METHODS]
     if not known:
         log.warning("%s was trained on flow images. Using %s: %s writes them", model, default, flow_command(data))
     elif known[0] not in DIS_METHODS:

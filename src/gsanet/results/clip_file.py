@@ -11,13 +11,13 @@ from PIL import Image
 from typing_extensions import Unpack
 
 from gsanet.results.clip_warnings import with_warnings
-from gsanet.results.edits import Edits
-from gsanet.results.file_journal import finished_files, locked_journal
-from gsanet.results.file_names import FileName
-from gsanet.results.file_writer import FileWriter, is_image_file
-from gsanet.results.framing import choose_crop
-from gsanet.results.provenance import Provenance, files_to_keep, hash_settings, hash_source
-from gsanet.results.renderer import Renderer
+from gsanet.results.render.edits import Edits
+from gsanet.results.render.framing import choose_crop
+from gsanet.results.render.renderer import Renderer
+from gsanet.results.resume.file_journal import finished_files, locked_journal
+from gsanet.results.resume.provenance import Provenance, files_to_keep, hash_settings, hash_source
+from gsanet.results.store.file_names import FileName
+from gsanet.results.store.file_writer import FileWriter, is_image_file
 from gsanet.segment.object_choice import ALL, prompt_text
 from gsanet.segment.options import OptionChanges
 from gsanet.segment.prompts.mask_sources import mask_files
@@ -79,9 +79,9 @@ def segment_to_file(
         segmenter: the default one if None.
         save: what the file shows: ``cutout``, ``overlay``, ``composite``, ``masks`` or ``matte``. If None, the
             composite if there is a *background*, else the cut-out, or the overlay in MP4, which has no transparency.
-        background: of the composite (:func:`gsanet.results.background.open_background`).
+        background: of the composite (:func:`gsanet.results.render.background.open_background`).
         grow, feather, invert, crop, aspect, outline, outline_width, scale, move, blur, behind: see
-            :class:`gsanet.results.edits.Edits`.
+            :class:`gsanet.results.render.edits.Edits`.
         overwrite: whether to replace an existing file. Without it, a stopped run with the same source and options
             continues.
         resume: whether to keep a finished file of the same source and settings.
@@ -166,7 +166,7 @@ def remove(
         segmenter: the default one if None. It is loaded once per process.
         overwrite: whether to replace an existing file, if *data* is a path.
         grow, feather, invert, crop, aspect, outline, outline_width, scale, move: see
-            :class:`gsanet.results.edits.Edits`.
+            :class:`gsanet.results.render.edits.Edits`.
         changes: options that replace those of the segmenter, such as ``masks`` or ``hint``.
 
     Raises:

@@ -17,17 +17,17 @@ from typing import Any
 import cv2
 from typing_extensions import Unpack
 
-from gsanet.results.background import DEFAULT_BACKGROUND, check_background
-from gsanet.results.edits import Edits
-from gsanet.results.folders import atomic_folder, copy_tree, lock_folders
-from gsanet.results.jobs import ClipJob, Existing, open_journal, plan_clips, result_settings, skip_finished
-from gsanet.results.output_paths import is_output_of
-from gsanet.results.stored_results import StoredResults
-from gsanet.results.summary import ClipSummary
-from gsanet.results.summary_file import read_summary, write_summary
-from gsanet.results.two_passes import Progress, find_crop
-from gsanet.results.write_loop import write_results
-from gsanet.results.writer import DEFAULT, NEED_SLOTS, NO_IMAGE, NOT_RESUMABLE, ClipWriter, parse_outputs
+from gsanet.results.render.background import DEFAULT_BACKGROUND, check_background
+from gsanet.results.render.edits import Edits
+from gsanet.results.render.two_passes import Progress, find_crop
+from gsanet.results.resume.clip_jobs import ClipJob, Existing, open_journal, plan_clips, result_settings, skip_finished
+from gsanet.results.store.clip_summary import ClipSummary
+from gsanet.results.store.folder_writer import DEFAULT, NEED_SLOTS, NO_IMAGE, NOT_RESUMABLE, ClipWriter, parse_outputs
+from gsanet.results.store.folders import atomic_folder, copy_tree, lock_folders
+from gsanet.results.store.output_paths import is_output_of
+from gsanet.results.store.stored_results import StoredResults
+from gsanet.results.store.summary import read_summary, write_summary
+from gsanet.results.store.write_loop import write_results
 from gsanet.runtime.load import runtime_version
 from gsanet.segment.engine.plan import make_plan
 from gsanet.segment.object_choice import ALL, prompt_text
@@ -69,16 +69,16 @@ def segment_clip(
 
     The files are written into a hidden folder beside it, which is renamed at the end. If the run fails or is stopped,
     that folder is removed and existing results stay. The finished frames stay in a journal, from which a job that
-    :attr:`~gsanet.results.jobs.ClipJob.resumes` continues.
+    :attr:`~gsanet.results.resume.clip_jobs.ClipJob.resumes` continues.
 
     Args:
-        save: outputs (:data:`gsanet.results.writer.KINDS`).
-        background: of a ``composite`` (:func:`gsanet.results.background.open_background`).
-        truth: a folder of ground truth, for panels (:func:`gsanet.results.ground_truth.open_ground_truth`).
+        save: outputs (:data:`gsanet.results.store.folder_writer.KINDS`).
+        background: of a ``composite`` (:func:`gsanet.results.render.background.open_background`).
+        truth: a folder of ground truth, for panels (:func:`gsanet.results.render.ground_truth.open_ground_truth`).
         progress: called with the number of finished frames and the number of all frames, if it is known.
         watch: called with each saved result, in another thread. The results then have images and slot maps.
             Those of a stopped run have no slot maps or flow images.
-        already_locked: the caller has locked the folder (:func:`gsanet.results.folders.lock_folders`).
+        already_locked: the caller has locked the folder (:func:`gsanet.results.store.folders.lock_folders`).
         keyframe_panels: whether only key frames get a ``panel``. GSA-Net then skips the other frames.
         journal_file: path of the journal; beside the folder if None.
         callbacks_cancel: whether an exception of *progress* or *watch* deletes the journal.
@@ -193,10 +193,10 @@ def segment_to_folder(
     Args:
         source: a video, a folder of frames, an image, or another name that :func:`gsanet.open_clip` takes.
         segmenter: the default one if None.
-        save: outputs (:data:`gsanet.results.writer.KINDS`), as a list or as text with commas.
-        background: of a ``composite`` (:func:`gsanet.results.background.open_background`). It adds this output.
+        save: outputs (:data:`gsanet.results.store.folder_writer.KINDS`), as a list or as text with commas.
+        background: of a ``composite`` (:func:`gsanet.results.render.background.open_background`). It adds this output.
         grow, feather, invert, crop, aspect, outline, outline_width, scale, move, blur, behind: see
-            :class:`gsanet.results.edits.Edits`.
+            :class:`gsanet.results.render.edits.Edits`.
         existing: how to handle existing results: ``error``, ``overwrite``, or ``resume``, which keeps them if source
             and settings are the same. A stopped run continues, except with ``overwrite``, or with *watch*, which needs
             slot maps.

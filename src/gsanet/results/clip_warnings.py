@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager
 
 from gsanet.results.doubtful_frames import DoubtfulFrames, Run
-from gsanet.results.two_passes import Results
+from gsanet.results.render.two_passes import Results
 from gsanet.segment.options import AUTO, NO_BACKDROP
 from gsanet.segment.segmenter import Segmenter
 from gsanet.video.clip import Clip

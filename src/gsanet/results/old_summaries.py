@@ -89,7 +89,7 @@ def settings_in_this_release(summary: Mapping[str, Any], settings: Mapping[str, 
     """Settings of a stored *summary* as this release writes them for the same choices of the user, on this machine.
 
     Args:
-        settings: of this run (:func:`gsanet.results.jobs.mask_settings`). They replace the weights inside the package
+        settings: of this run. They replace the weights inside the package
             of an earlier release, and what depends on the machine: the runtime, and float32 or bfloat16.
     """
     choices = _possible_choices(summary)

@@ -8,16 +8,16 @@ from pathlib import Path
 from typing import Any
 
 from gsanet.results.clip_file import is_output_file
-from gsanet.results.edits import Edits
-from gsanet.results.file_names import ID
-from gsanet.results.file_writer import FileWriter
-from gsanet.results.folders import lock_folders
-from gsanet.results.provenance import Provenance, hash_source
-from gsanet.results.stored_masks import find_masks, missing_sources
-from gsanet.results.stored_results import OF_OTHER_CLIP, StoredResults
-from gsanet.results.summary_file import read_summary, source_mismatch
-from gsanet.results.two_passes import Progress
-from gsanet.results.writer import CUTOUTS, parse_outputs
+from gsanet.results.render.edits import Edits
+from gsanet.results.render.two_passes import Progress
+from gsanet.results.resume.provenance import Provenance, hash_source
+from gsanet.results.store.file_names import ID
+from gsanet.results.store.file_writer import FileWriter
+from gsanet.results.store.folder_writer import CUTOUTS, parse_outputs
+from gsanet.results.store.folders import lock_folders
+from gsanet.results.store.stored_masks import find_masks, missing_sources
+from gsanet.results.store.stored_results import OF_OTHER_CLIP, StoredResults
+from gsanet.results.store.summary import read_summary, source_mismatch
 from gsanet.segment.matting.network import NONE, PACKAGED
 from gsanet.segment.object_choice import prompt_text
 from gsanet.utils.errors import GsanetError
@@ -63,7 +63,7 @@ def render(
         overwrite: whether to replace existing files. Other files in a folder always stay.
         progress: called with the number of finished frames and the number of all frames.
         on_file: called with the path of each finished file or folder.
-        edits: fields of :class:`gsanet.results.edits.Edits`, such as ``feather=3``. They replace all earlier edits.
+        edits: fields of :class:`Edits`, such as ``feather=3``. They replace all earlier edits.
 
     Returns:
         The file or the folder; with ``{id}``, the file of the first object.

@@ -1,1 +1,1 @@
-"""Web page and REST service for segmentation. Start with :mod:`gsanet.serve.server`."""
+"""Web page and REST service for segmentation. Start with :mod:`gsanet.serve.http.server`."""

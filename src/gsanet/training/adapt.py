@@ -12,8 +12,8 @@ from pathlib import Path
 from gsanet.data.cache import digest
 from gsanet.data.layout import GT
 from gsanet.model.network import GSANet
-from gsanet.results.folders import unique_folder_names
-from gsanet.results.provenance import hash_source
+from gsanet.results.resume.provenance import hash_source
+from gsanet.results.store.folders import unique_folder_names
 from gsanet.segment.options import Options
 from gsanet.segment.result import FrameResult
 from gsanet.segment.segmenter import Segmenter

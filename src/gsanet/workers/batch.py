@@ -4,8 +4,8 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from gsanet.results.folders import unique_folder_names
-from gsanet.results.jobs import ClipJob, check_existing, plan_clips
+from gsanet.results.resume.clip_jobs import ClipJob, check_existing, plan_clips
+from gsanet.results.store.folders import unique_folder_names
 from gsanet.runtime.load import has_gpu
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import is_url
@@ -20,7 +20,7 @@ from gsanet.workers.task import BatchConfig
 def plan_batch(
     clips: Sequence[ClipSpec], batch: BatchConfig, part: TimeRange, share: slice = slice(None)
 ) -> list[ClipJob]:
-    """Plan one job per clip, for local and remote output (:func:`gsanet.results.jobs.plan_clips`).
+    """Plan one job per clip, for local and remote output (:func:`gsanet.results.resume.clip_jobs.plan_clips`).
 
     Args:
         part: time range of each clip.

@@ -12,7 +12,7 @@ from gsanet.utils.worker_process import WorkerProcess
 from gsanet.workers.task import BatchConfig, ClipResult
 
 if TYPE_CHECKING:
-    from gsanet.results.jobs import ClipJob
+    from gsanet.results.resume.clip_jobs import ClipJob
 
 
 class ProcessWorker(WorkerProcess):

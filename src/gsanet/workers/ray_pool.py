@@ -14,7 +14,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from gsanet.results.jobs import ClipJob
+from gsanet.results.resume.clip_jobs import ClipJob
 from gsanet.runtime.load import has_torch
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.worker_process import WorkerDiedError

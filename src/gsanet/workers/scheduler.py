@@ -10,7 +10,7 @@ from collections.abc import Callable, Generator, Sequence
 from queue import Empty, SimpleQueue
 from typing import NamedTuple, Protocol
 
-from gsanet.results.jobs import ClipJob
+from gsanet.results.resume.clip_jobs import ClipJob
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.worker_process import WorkerDiedError
 from gsanet.workers.report import ClipReport

@@ -12,8 +12,8 @@ from contextlib import suppress
 from pathlib import Path, PurePath
 from typing import Any, TypeVar
 
-from gsanet.results.output_paths import is_output_of
-from gsanet.results.summary_file import parse_summary
+from gsanet.results.store.output_paths import is_output_of
+from gsanet.results.store.summary import parse_summary
 from gsanet.utils.errors import GsanetError, RetryableError, error_reason
 from gsanet.utils.text_files import FileFormatError
 from gsanet.video.inputs.file_kinds import SUMMARY

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Literal
 
 if TYPE_CHECKING:
-    from gsanet.results.jobs import Existing
+    from gsanet.results.resume.clip_jobs import Existing
 
 
 @dataclass(frozen=True)
@@ -23,7 +23,7 @@ class BatchConfig:
     arguments: Mapping[str, Any] = field(default_factory=dict)
     """Arguments of :meth:`gsanet.segment.segmenter.Segmenter.from_pretrained`."""
     save: tuple[str, ...] = ()
-    """Outputs (:data:`gsanet.results.writer.KINDS`)."""
+    """Outputs (:data:`gsanet.results.store.folder_writer.KINDS`)."""
     background: str = "blur"
     existing: Existing = "error"
     working_directory: str = ""

@@ -7,8 +7,8 @@ from dataclasses import replace
 
 from gsanet.results.clip_folder import segment_clip
 from gsanet.results.clip_warnings import printed_notes
-from gsanet.results.jobs import ClipJob, skip_finished
-from gsanet.results.summary_file import read_summary
+from gsanet.results.resume.clip_jobs import ClipJob, skip_finished
+from gsanet.results.store.summary import read_summary
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError, RetryableError, error_reason
 from gsanet.utils.files import TempFolder, is_url

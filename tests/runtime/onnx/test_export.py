@@ -169,7 +169,7 @@ def test_session_in_several_threads(exported_session):
 
 
 def test_quantized_graph(tiny_graph, tiny_model):
-    from bundled_weights.quantize import quantize
+    from train_networks.quantize import quantize
 
     tensors = arrays_of(tiny_model)
     images = moving_square(12, 64, 96)

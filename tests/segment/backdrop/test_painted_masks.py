@@ -8,8 +8,8 @@ from PIL import Image
 from studio import GREEN, WHITE, compose, flat, lit, shape
 
 import gsanet
-from gsanet.results.correct import correct_results
-from gsanet.results.stored_results import StoredResults
+from gsanet.results.correct.folder import correct_results
+from gsanet.results.store.stored_results import StoredResults
 
 pytestmark = pytest.mark.process
 

@@ -34,8 +34,7 @@ def test_encoders_of_earlier_releases_get_the_image_alone():
 
     image = np.zeros((280, 420, 3), np.uint8)
     for inputs in (["rgb"], ["rgb", "merged"]):
-        DinoTracker(None, migrate_encoder(SimpleNamespace(encode=encode, inputs=inputs))).encode(
-            image, FULL_FRAME, side=70
-        )
+        encoder = migrate_encoder(SimpleNamespace(encode=encode, inputs=inputs))
+        DinoTracker(None, encoder).encode(image, FULL_FRAME, side=70)
     rgb = received[0]["rgb"]
     assert received == [{"rgb": rgb}, {"rgb": rgb, "merged": (len(single_patches(rgb[1:3])), 4)}]

@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 
 from gsanet.results.clip_folder import segment_to_folder
-from gsanet.results.correct import correct_results
+from gsanet.results.correct.folder import correct_results
 from gsanet.segment.networks import load as refinement
 from gsanet.segment.networks.hub_models import REVISIONS
 from gsanet.segment.networks.tracker import FULL_FRAME, Click, FrameFeatures

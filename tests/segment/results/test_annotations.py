@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 from pycocotools.coco import COCO
 
-from gsanet.results.annotations import CocoWriter, CvatWriter, YoloWriter, mask_to_polygon
+from gsanet.results.store.annotations import CocoWriter, CvatWriter, YoloWriter, mask_to_polygon
 from gsanet.segment.result import FrameResult, TrackedObject
 
 SIZE = (60, 100)

@@ -7,10 +7,10 @@ from fractions import Fraction
 import numpy as np
 import pytest
 
-from gsanet.results.background import check_background, open_background
-from gsanet.results.edits import Edits
-from gsanet.results.renderer import Renderer
-from gsanet.results.writer import parse_outputs
+from gsanet.results.render.background import check_background, open_background
+from gsanet.results.render.edits import Edits
+from gsanet.results.render.renderer import Renderer
+from gsanet.results.store.folder_writer import parse_outputs
 from gsanet.segment.result import FrameResult, result_from_masks
 from gsanet.utils.errors import GsanetError
 from gsanet.video import ArrayClip, VideoWriter

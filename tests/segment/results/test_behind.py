@@ -11,9 +11,9 @@ from PIL import Image
 from video_pixels import rgba
 
 from gsanet import GsanetError, open_clip, remove, render, segment_to_file, segment_to_folder
-from gsanet.results.behind import open_behind
-from gsanet.results.correct import correct_results
-from gsanet.results.edits import Edits
+from gsanet.results.correct.folder import correct_results
+from gsanet.results.render.behind import open_behind
+from gsanet.results.render.edits import Edits
 from gsanet.video import VideoWriter
 from gsanet.video.writers.formats import VP9_ALPHA
 

@@ -12,7 +12,7 @@ from PIL import Image
 
 from gsanet import GsanetError, open_clip, segment_to_file, segment_to_folder
 from gsanet.results.clip_file import is_output_file
-from gsanet.results.file_writer import choose_content
+from gsanet.results.store.file_writer import choose_content
 from gsanet.video.writers.video_writer import VideoWriter
 
 pytestmark = pytest.mark.fake_networks

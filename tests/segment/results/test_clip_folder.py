@@ -15,8 +15,8 @@ from pycocotools import mask as coco
 
 from gsanet.results import clip_folder
 from gsanet.results.clip_folder import segment_clip, segment_to_folder
-from gsanet.results.jobs import plan_clips, skip_finished
-from gsanet.results.writer import KINDS, parse_outputs
+from gsanet.results.resume.clip_jobs import plan_clips, skip_finished
+from gsanet.results.store.folder_writer import KINDS, parse_outputs
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 from gsanet.video import VideoFile

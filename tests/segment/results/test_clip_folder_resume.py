@@ -12,8 +12,8 @@ import numpy as np
 import pytest
 
 from gsanet.results.clip_folder import segment_clip, segment_to_folder
-from gsanet.results.folders import shorten_name, unique_folder_names
-from gsanet.results.jobs import ClipJob, mask_settings, plan_clips, skip_finished
+from gsanet.results.resume.clip_jobs import ClipJob, mask_settings, plan_clips, skip_finished
+from gsanet.results.store.folders import shorten_name, unique_folder_names
 from gsanet.segment.options import Options
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError

@@ -14,12 +14,12 @@ from PIL import Image
 
 from gsanet import Segmenter, open_clip
 from gsanet.cli.main import main
-from gsanet.results import corrector
 from gsanet.results.clip_folder import segment_clip
-from gsanet.results.correct import correct_results
-from gsanet.results.correction_journal import FinishedFrames
-from gsanet.results.jobs import plan_clips
-from gsanet.results.writer import ClipWriter
+from gsanet.results.correct import corrector
+from gsanet.results.correct.folder import correct_results
+from gsanet.results.correct.journal import FinishedFrames
+from gsanet.results.resume.clip_jobs import plan_clips
+from gsanet.results.store.folder_writer import ClipWriter
 from gsanet.segment.engine import pipeline
 from gsanet.segment.engine.plan import make_plan
 from gsanet.segment.result import FrameResult, TrackedObject, list_objects

@@ -3,10 +3,10 @@
 import numpy as np
 
 from gsanet import open_clip
-from gsanet.results.background import open_background
-from gsanet.results.edits import Edits
-from gsanet.results.framing import choose_crop
-from gsanet.results.renderer import Renderer
+from gsanet.results.render.background import open_background
+from gsanet.results.render.edits import Edits
+from gsanet.results.render.framing import choose_crop
+from gsanet.results.render.renderer import Renderer
 from gsanet.segment.result import result_from_masks
 from gsanet.video.writers.output_file import OutputFile
 

@@ -4,7 +4,7 @@ import numpy as np
 
 from gsanet import open_clip
 from gsanet.results.clip_folder import write_results
-from gsanet.results.summary import ClipSummary
+from gsanet.results.store.clip_summary import ClipSummary
 from gsanet.segment.result import FrameResult
 
 EMPTY = 0

@@ -10,9 +10,9 @@ from PIL import Image
 from video_pixels import rgba
 
 from gsanet import GsanetError, open_clip, remove, segment_to_file, segment_to_folder
-from gsanet.results.correct import correct_results
-from gsanet.results.edits import Edits, edit_matte, steady_box, with_alpha
-from gsanet.results.file_names import FileName
+from gsanet.results.correct.folder import correct_results
+from gsanet.results.render.edits import Edits, edit_matte, steady_box, with_alpha
+from gsanet.results.store.file_names import FileName
 from gsanet.video.color.layer import Layer
 
 pytestmark = [pytest.mark.fake_networks, pytest.mark.usefixtures("known_masks")]
@@ -199,7 +199,7 @@ def test_a_warning_names_files_of_an_earlier_run(segmenter, clip, tmp_path, capl
     ],
 )
 def test_refusals_write_nothing(segmenter, clip, tmp_path, monkeypatch, name, options, message):
-    monkeypatch.setattr("gsanet.results.two_passes.MAX_OBJECTS", 1)
+    monkeypatch.setattr("gsanet.results.render.two_passes.MAX_OBJECTS", 1)
     with pytest.raises(GsanetError, match=message):
         segment_to_file(clip, tmp_path / name, segmenter=segmenter, **options)
     assert [*tmp_path.iterdir()] == [clip]

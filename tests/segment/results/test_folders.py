@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from gsanet.results.folders import hidden_sibling, lock_folders, replace_folder
+from gsanet.results.store.folders import hidden_sibling, lock_folders, replace_folder
 from gsanet.utils import files
 from gsanet.utils.errors import GsanetError, RetryableError
 
@@ -101,7 +101,7 @@ def test_ctrl_c_between_two_renames_keeps_the_old_results(tmp_path, monkeypatch)
         raise KeyboardInterrupt
 
     (tmp_path / "a" / "old").mkdir(parents=True)
-    monkeypatch.setattr("gsanet.results.folders.move", move)
+    monkeypatch.setattr("gsanet.results.store.folders.move", move)
     with pytest.raises(KeyboardInterrupt):
         replace_folder(half_written(tmp_path / "a"), tmp_path / "a")
     assert sorted(path.name for path in tmp_path.rglob("*")) == ["a", "old"]

@@ -9,8 +9,8 @@ import numpy as np
 import pytest
 
 from gsanet.results.clip_folder import segment_clip
-from gsanet.results.ground_truth import open_ground_truth
-from gsanet.results.jobs import ClipJob, plan_clips, result_settings, skip_finished
+from gsanet.results.render.ground_truth import open_ground_truth
+from gsanet.results.resume.clip_jobs import ClipJob, plan_clips, result_settings, skip_finished
 from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import read_rgb, write_mask
 from gsanet.video.inputs.clip_spec import parse_clip

@@ -14,7 +14,7 @@ import numpy as np
 import pytest
 
 from gsanet import Segmenter, open_clip, segment_to_file, segment_to_folder
-from gsanet.results.journal_records import encode_record, read_records
+from gsanet.results.resume.journal_records import encode_record, read_records
 from gsanet.segment.backdrop.screen import find_screen
 from gsanet.segment.backdrop.surface import Backdrop
 from gsanet.segment.result import FrameResult, TrackedObject, result_from_masks
@@ -180,7 +180,7 @@ def test_journal_that_a_power_failure_has_emptied_is_replaced(run, engine, out, 
 
 def test_journal_of_a_later_format_is_not_read(run, engine, monkeypatch):
     with monkeypatch.context() as later:
-        later.setattr("gsanet.results.journal.FORMAT", 2)
+        later.setattr("gsanet.results.resume.journal.FORMAT", 2)
         run(2)
     run()
     assert engine.point is None

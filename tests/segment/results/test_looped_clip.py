@@ -5,7 +5,7 @@ from fractions import Fraction
 import numpy as np
 import pytest
 
-from gsanet.results.looped_clip import LoopedClip, ignore_note
+from gsanet.results.render.looped_clip import LoopedClip, ignore_note
 from gsanet.video import VideoWriter
 from gsanet.video.writers.formats import VP9_ALPHA
 

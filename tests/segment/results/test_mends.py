@@ -5,7 +5,7 @@ import pytest
 from follow_network import SIZE, moving_square, square_at
 
 from gsanet import open_clip
-from gsanet.results.mends import CorrectedFrame, Mends
+from gsanet.results.correct.mends import CorrectedFrame, Mends
 from gsanet.segment.result import result_from_masks
 from gsanet.utils.masks import eroded
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from gsanet import render, segment_to_folder
-from gsanet.results.renderer import Renderer
+from gsanet.results.render.renderer import Renderer
 from gsanet.weights.packaged import PACKAGED_MATTING
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from gsanet.results import panel as panels
+from gsanet.results.render import panel as panels
 from gsanet.segment.result import FrameResult
 
 

@@ -9,9 +9,9 @@ import pytest
 
 from fake_networks import FakeMatting
 from gsanet import open_clip, sample_clip, segment_to_file
-from gsanet.results.background import open_background
-from gsanet.results.edits import Edits
-from gsanet.results.renderer import Renderer
+from gsanet.results.render.background import open_background
+from gsanet.results.render.edits import Edits
+from gsanet.results.render.renderer import Renderer
 from gsanet.segment.matting import tiles
 from gsanet.segment.matting.alpha import estimate_alpha
 from gsanet.segment.result import result_from_masks

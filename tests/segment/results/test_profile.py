@@ -9,8 +9,8 @@ import pytest
 from typer.testing import CliRunner
 
 from gsanet.cli.app import app
-from gsanet.results import profile
-from gsanet.results.profile import PARTS, STAGES, profile_process, profile_stages
+from gsanet.evaluation import profile
+from gsanet.evaluation.profile import PARTS, STAGES, profile_process, profile_stages
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 

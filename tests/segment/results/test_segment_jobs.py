@@ -10,7 +10,7 @@ import pytest
 
 from gsanet import Segmenter
 from gsanet.results.clip_folder import MAX_PARALLEL_IMAGES, segment_clip, segment_jobs
-from gsanet.results.jobs import ClipJob, plan_clips
+from gsanet.results.resume.clip_jobs import ClipJob, plan_clips
 from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import read_mask, write_rgb
 from gsanet.video.inputs.clip_spec import parse_clip

@@ -9,7 +9,7 @@ import pytest
 from PIL import Image
 
 from gsanet import GsanetError, Segmenter, segment_to_folder
-from gsanet.results.stored_masks import agree_with_mask
+from gsanet.results.store.stored_masks import agree_with_mask
 from gsanet.video.images.io import write_ids, write_mask
 
 pytestmark = pytest.mark.fake_networks

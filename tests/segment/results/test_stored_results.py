@@ -10,8 +10,8 @@ from follow_network import Network
 from PIL import Image
 
 from gsanet import GsanetError, render, segment_to_folder
-from gsanet.results import correct
-from gsanet.results.folders import lock_folders
+from gsanet.results.correct import folder as correct
+from gsanet.results.store.folders import lock_folders
 from gsanet.segment.matting import guided_filter
 
 pytestmark = [pytest.mark.fake_networks, pytest.mark.usefixtures("known_masks")]

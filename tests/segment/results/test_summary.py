@@ -10,7 +10,7 @@ from movers import FPS, SIZE, draw
 from PIL import Image
 
 from gsanet.results.clip_folder import segment_to_folder
-from gsanet.results.summary import ClipSummary
+from gsanet.results.store.clip_summary import ClipSummary
 from gsanet.segment.result import FrameResult, TrackedObject
 from gsanet.video.images.io import PALETTE, write_ids
 

@@ -15,8 +15,8 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from gsanet.results.output_paths import is_output
-from gsanet.results.writer import ClipWriter
+from gsanet.results.store.folder_writer import ClipWriter
+from gsanet.results.store.output_paths import is_output
 from gsanet.segment.result import FrameResult
 from gsanet.utils.errors import GsanetError
 from gsanet.video import ArrayClip, VideoFile, VideoWriter

@@ -192,7 +192,7 @@ def _free_of(node: Any, weights: set[str]) -> bool:
 def _transpose_once(model: Any, weights: set[str]) -> None:
     """Replaces ``Transpose`` nodes of weights by transposed weights.
 
-    ONNX Runtime does the same, but gives them other names, which ``bundled_weights/quantize.py`` does not find.
+    ONNX Runtime does the same, but gives them other names, which ``train_networks/quantize.py`` does not find.
     """
     import onnx_ir as ir
 

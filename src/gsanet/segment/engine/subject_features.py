@@ -1,4 +1,4 @@
-"""The inputs of the logistic regression that chooses subjects. ``bundled_weights/choice`` fits its weights."""
+"""The inputs of the logistic regression that chooses subjects. ``train_networks/choice`` fits its weights."""
 
 from collections.abc import Sequence
 

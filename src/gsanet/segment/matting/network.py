@@ -1,4 +1,4 @@
-"""The network that estimates alpha at the outline of an object. ``python -m bundled_weights`` trains it.
+"""The network that estimates alpha at the outline of an object. ``python -m train_networks`` trains it.
 
 A frame has cells, which are squares of a few pixels. In each cell, alpha is a linear function of color, as in "A
 Closed-Form Solution to Natural Image Matting" (Levin, Lischinski and Weiss, 2008). The network also corrects alpha at

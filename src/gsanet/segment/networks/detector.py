@@ -1,6 +1,6 @@
 """The detector, which finds whole people, animals and other objects in the features of the tracker's encoder.
 
-Each patch proposes the mask of the thing that it lies on. ``bundled_weights/detector`` trains it.
+Each patch proposes the mask of the thing that it lies on. ``train_networks/detector`` trains it.
 """
 
 from collections.abc import Iterable

@@ -1,4 +1,4 @@
-"""Runs the two ONNX files of the propagation network. ``bundled_weights/propagation`` trains it."""
+"""Runs the two ONNX files of the propagation network. ``train_networks/propagation`` trains it."""
 
 from collections.abc import Sequence
 from pathlib import Path

@@ -1,0 +1,1 @@
+"""Cuts out a camera, and streams it to other programs. Start at :mod:`gsanet.live.cutout`."""

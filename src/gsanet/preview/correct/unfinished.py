@@ -1,0 +1,89 @@
+"""The remaining work of a correction job. A stopped job keeps it, and the next correction continues it."""
+
+from bisect import bisect_right
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from typing import Annotated, NamedTuple
+
+import numpy as np
+from pydantic import PlainSerializer, TypeAdapter
+
+from gsanet.preview.correct.changes import ClickedChanges
+from gsanet.preview.correct.options import Correction
+from gsanet.preview.frames import PreviewFrame
+from gsanet.preview.shots import shot_ranges
+
+TOLERANCE = 0.001
+"""Seconds by which the time in a request may differ from the time of a frame."""
+
+
+class WaitingStep(NamedTuple):
+    """A correction that has not begun."""
+
+    correction: Correction
+    keep_earlier: bool
+
+
+class Direction(NamedTuple):
+    """Progress of a correction from its marked frame, forwards or backwards."""
+
+    done: int
+    """Number of finished frames, with the marked one."""
+    changes: ClickedChanges | None
+    """Its regions in the last of them. None if it replaces all masks."""
+
+
+_FIELDS: TypeAdapter[tuple[int, ClickedChanges | None]] = TypeAdapter(tuple[int, ClickedChanges | None])
+_StoredDirection = Annotated[Direction, PlainSerializer(lambda direction: _FIELDS.dump_python(direction, mode="json"))]
+"""Older versions of pydantic ignore the field types of a named tuple, and then fail at its masks."""
+
+
+@dataclass(frozen=True)
+class Unfinished:
+    """Work in this order: the correction that has begun, the waiting ones, and a new run through the whole clip.
+
+    It has times instead of indices, because a wider part of the clip may add frames at the start.
+    """
+
+    begun: Correction = field(default_factory=Correction)
+    """The last correction that has begun."""
+    directions: dict[int, _StoredDirection] = field(default_factory=dict)
+    """Its unfinished directions: 1 is forwards, and -1 backwards."""
+    waiting: tuple[WaitingStep, ...] = ()
+    runs_again: bool = False
+    """Whether the clip is segmented again at the end."""
+    run_time: float | None = None
+    """Time of the last frame that this run has finished."""
+
+    def __bool__(self) -> bool:
+        return bool(self.directions or self.waiting or self.runs_again)
+
+    def run_frames(self, times: Sequence[float]) -> int:
+        """Number of frames that the new run has finished, from the *times* of all frames."""
+        return 0 if self.run_time is None else count_until(times, self.run_time)
+
+    def frames_left(self, frames: Sequence[PreviewFrame]) -> list[range]:
+        """The runs of *frames* whose masks may still change."""
+        times, shots, left = [frame.time for frame in frames], shot_ranges(frames), np.zeros(len(frames), bool)
+
+        def locate(step: Correction) -> tuple[int, range]:
+            index = max(0, count_until(times, step.time) - 1)
+            return index, next((shot for shot in shots if index in shot), range(0))
+
+        marked, shot = locate(self.begun)
+        if backwards := self.directions.get(-1):
+            left[shot.start : max(0, marked + 1 - backwards.done)] = True
+        if forwards := self.directions.get(1):
+            left[marked + forwards.done : shot.stop] = True
+        for correction, keep_earlier in self.waiting:
+            marked, shot = locate(correction)
+            left[marked if keep_earlier else shot.start : shot.stop] = True
+        if self.runs_again:
+            left[self.run_frames(times) :] = True
+        borders = np.flatnonzero(np.diff(left, prepend=False, append=False))
+        return [range(start, stop) for start, stop in borders.reshape(-1, 2).tolist()]
+
+
+def count_until(times: Sequence[float], time: float) -> int:
+    """Number of the sorted frame *times* up to a *time*, with its own frame."""
+    return bisect_right(times, time + TOLERANCE)

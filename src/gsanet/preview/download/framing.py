@@ -1,0 +1,44 @@
+"""The part of each frame that a download shows."""
+
+from collections.abc import Sequence
+from pathlib import Path
+
+from gsanet.preview.download.options import ExportOptions
+from gsanet.preview.download.social import SIDES
+from gsanet.preview.frames import PreviewFrame, read_image
+from gsanet.results.render.edits import Box
+from gsanet.results.render.framing import crops_by_shot, find_shots, following_crops, steady_crop, widen
+
+
+def crops_around(
+    frames: Sequence[PreviewFrame],
+    export: ExportOptions,
+    size: tuple[int, int],
+    pixel_aspect: float,
+    fps: float,
+    folder: Path,
+) -> list[Box]:
+    """The crop of each frame with the *size* (H,W), before the subject is scaled and moved.
+
+    Args:
+        folder: has the preview of the *frames*.
+    """
+    boxes = [[box for id, box in frame.boxes if export.objects is None or id in export.objects] for frame in frames]
+    if export.crop:
+        box = steady_crop(boxes, size, export, pixel_aspect)
+        if export.social:
+            box = widen(box, _ratio(export, box[2] / box[3], pixel_aspect), size)
+        return [box] * len(frames)
+    ratio = _ratio(export, size[1] / size[0], pixel_aspect)
+    stands = export.background == "file"
+    if export.ratio is None:
+        return following_crops(boxes, size, ratio, fps, export.reach, stands)
+    numbers = (frame.shot for frame in frames)
+    shots = find_shots(numbers, size, lambda indices: (read_image(folder, frames[index]) for index in indices))
+    return crops_by_shot(boxes, shots, ratio, fps, export.reach, stands)
+
+
+def _ratio(export: ExportOptions, own: float, pixel_aspect: float) -> float:
+    """Columns per row of the crop, for content that has the ratio *own*."""
+    shown, widest = export.ratio or own * pixel_aspect, SIDES[1] / SIDES[0]
+    return (min(max(shown, 1 / widest), widest) if export.social else shown) / pixel_aspect

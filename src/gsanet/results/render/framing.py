@@ -1,0 +1,207 @@
+"""Crops a clip around its objects: to one steady box, or to an aspect ratio that follows them."""
+
+from collections.abc import Callable, Iterable, Sequence
+from itertools import accumulate, groupby, pairwise
+from math import ceil, nan
+from typing import Any, NamedTuple
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from gsanet.results.render.edits import Box, Edits, steady_box
+from gsanet.segment.backdrop.bars import area_between_bars, scaled_place
+from gsanet.utils.types import Place
+from gsanet.video.clip import Clip
+from gsanet.video.color.layer import Layer
+from gsanet.video.color.yuv import Pixels, planes_of, with_planes
+from gsanet.video.resize import resize
+
+Crop = Box | list[Box]
+"""One box for the whole clip, or one for each frame. Those of a shot have one size. They may reach beyond the frame."""
+
+_FLOOR = 0.92
+"""Lowest place of the objects before an image or video, as a fraction of the height of the result."""
+
+_MARGIN = 0.04
+"""Space on each side of the objects, relative to their size."""
+
+_SMOOTHING, _ROUNDS = 0.1, 25
+"""The path of the crop is smoothed in rounds, each with this standard deviation in seconds. It moves like a calm
+camera, and each round moves it back over the objects."""
+
+
+def box_at(crop: Crop | None, index: int) -> Box | None:
+    """The box of the frame with this *index*."""
+    return crop[index] if isinstance(crop, list) else crop
+
+
+def crop_size(crop: Crop) -> tuple[int, int]:
+    """Size (h,w) of the result: that of the largest box, so no shot loses detail."""
+    return max((height, width) for _, _, width, height in (crop if isinstance(crop, list) else [crop]))
+
+
+class ShotArea(NamedTuple):
+    """Consecutive frames that share a path of the crop."""
+
+    frames: slice
+    area: Place
+    """Between its black bars."""
+
+
+def find_shots(
+    numbers: Iterable[int], size: tuple[int, int], read: Callable[[list[int]], Iterable[Pixels]]
+) -> list[ShotArea]:
+    """The shots of frames with these shot *numbers* and this *size* (H,W). The middle of each shows its bars.
+
+    Args:
+        read: returns the images of the frames with these indices, at any size.
+    """
+    limits = [*pairwise(accumulate((len([*own]) for _, own in groupby(numbers)), initial=0))]
+    images = read([(start + end) // 2 for start, end in limits])
+    areas = (scaled_place(area_between_bars(image), image.shape, size) for image in images)
+    return [ShotArea(slice(*own), next(areas, np.s_[0 : size[0], 0 : size[1]])) for own in limits]
+
+
+def widen(box: Box, ratio: float, size: tuple[int, int]) -> Box:
+    """A *box* in a frame of *size* (H,W), grown upward or to both sides to this *ratio* of columns to rows."""
+    x, y, width, height = box
+    new_width, new_height = max(width, round(height * ratio)), max(height, round(width / ratio))
+    left, top = x - (new_width - width) // 2, y + height - new_height
+    if new_width <= size[1] and new_height <= size[0]:
+        left, top = min(max(left, 0), size[1] - new_width), max(top, 0)
+    return left, top, new_width, new_height
+
+
+def steady_crop(frames: Sequence[Sequence[Box]], size: tuple[int, int], edits: Edits, pixel_aspect: float = 1) -> Box:
+    """The box around the objects of all *frames*, with the aspect ratio of the *edits* if they have one."""
+    box = steady_box((box for boxes in frames for box in boxes), size, edits)
+    return box if edits.ratio is None else widen(box, edits.ratio / pixel_aspect, size)
+
+
+def following_crops(
+    frames: Sequence[Sequence[Box]], size: tuple[int, int], ratio: float, fps: float, reach: int, stands: bool = False
+) -> list[Box]:
+    """The crop of each frame: the largest that fits into the frame, or the smallest that holds the objects.
+
+    Args:
+        frames: the boxes of the objects in each frame.
+        size: (H,W) of the frames.
+        ratio: columns per row of the crop.
+        reach: pixels by which edits enlarge the objects.
+        stands: whether the background is a scene. In the middle, the objects would float in its sky.
+    """
+    height, width = size
+    boxes = np.array([_bounds(frame) for frame in frames])
+    found = ~np.isnan(boxes[:, 0])
+    if not found.any():
+        boxes[:], found[:] = (width / 2, height / 2) * 2, True
+    boxes = np.stack([np.interp(range(len(boxes)), np.flatnonzero(found), edge[found]) for edge in boxes.T], 1)
+    margin = _MARGIN * (boxes[:, 2:] - boxes[:, :2]) + reach
+    low, high = np.floor(boxes[:, :2] - margin).clip(0), np.ceil(boxes[:, 2:] + margin).clip(0, (width, height))
+    needed_width, needed_height = (high - low).max(0)
+    crop_height = max(min(height, width / ratio), needed_height, needed_width / ratio)
+    crop = np.array([ceil(crop_height * ratio - 0.01), ceil(crop_height - 0.01)])
+    space = np.array([width, height]) - crop
+    path = (low + high - crop) / 2
+    for _ in range(_ROUNDS):
+        path = cv2.GaussianBlur(path, (1, 0), 0, sigmaY=max(_SMOOTHING * fps, 0.1), borderType=cv2.BORDER_REPLICATE)
+        path = path.clip(high - crop, low).clip(0, space.clip(0))
+    # A person whom the bottom of the frame cuts off stays at the bottom.
+    padding = np.where((False, np.median(boxes[:, 3]) > 0.98 * height), space, space // 2).clip(None, 0)
+    if stands and space[1] < 0:
+        padding[1] = min(padding[1], max(high[:, 1].max(), boxes[:, 3].max() + (1 - _FLOOR) * crop[1]) - crop[1])
+    return [(x, y, *crop.tolist()) for x, y in (path.round().astype(int) + padding).tolist()]
+
+
+def crops_by_shot(
+    frames: Sequence[Sequence[Box]],
+    shots: Iterable[ShotArea],
+    ratio: float,
+    fps: float,
+    reach: int,
+    stands: bool = False,
+) -> list[Box]:
+    """The :func:`following_crops` of each shot as if it were alone, and had no black bars."""
+    crops = []
+    for shot, (rows, columns) in shots:
+        size = (rows.stop - rows.start, columns.stop - columns.start)
+        boxes = [moved(own, -columns.start, -rows.start) for own in frames[shot]]
+        crops += moved(following_crops(boxes, size, ratio, fps, reach, stands), columns.start, rows.start)
+    return crops
+
+
+def moved(boxes: Iterable[Box], right: int, down: int) -> list[Box]:
+    """The *boxes*, moved by some pixels."""
+    return [(x + right, y + down, width, height) for x, y, width, height in boxes]
+
+
+def choose_crop(frames: Sequence[Sequence[Box]], shot_numbers: Iterable[int], clip: Clip, edits: Edits) -> Crop | None:
+    """The crop that the *edits* ask for, if any. *frames* has the boxes of the objects in each frame of the *clip*."""
+    size, pixel_aspect = (clip.height, clip.width), float(clip.pixel_aspect)
+    if edits.crop:
+        return steady_crop(frames, size, edits, pixel_aspect)
+    if edits.ratio is None:
+        return None
+    shots = find_shots(shot_numbers, size, lambda indices: (frame.pixels for frame in clip.frames_at(indices)))
+    return crops_by_shot(frames, shots, edits.ratio / pixel_aspect, float(clip.fps), edits.reach)
+
+
+def placed(crop: Box, edits: Edits) -> Box:
+    """The crop that shows the subject with the edits ``scale`` and ``move``. The page uses the same formula."""
+    x, y, width, height = crop
+    new_width, new_height = width / edits.scale, height / edits.scale
+    left = x + (width - new_width) / 2 - edits.move[0] * new_width
+    top = y + height - new_height - edits.move[1] * new_height
+    return round(left), round(top), max(1, round(new_width)), max(1, round(new_height))
+
+
+def fit_inside(box: Box, size: tuple[int, int]) -> Box:
+    """A *box*, reduced around its center and moved until it lies in a frame of *size* (H,W)."""
+    x, y, width, height = box
+    scale = min(1, size[1] / width, size[0] / height)
+    new_width, new_height = max(1, round(width * scale)), max(1, round(height * scale))
+    left = min(max(x + (width - new_width) // 2, 0), size[1] - new_width)
+    top = min(max(y + (height - new_height) // 2, 0), size[0] - new_height)
+    return left, top, new_width, new_height
+
+
+def cut(image: NDArray[Any], box: Box | None, size: tuple[int, int] | None = None) -> NDArray[Any]:
+    """A part of an image (H,W) or (H,W,C), scaled to *size* (h,w) if given. Beyond the image it is 0.
+
+    Without a *box*, the result is the image itself. Otherwise it is a copy.
+    """
+    if box is None:
+        return image
+    (x, y, width, height), (rows, columns) = box, image.shape[:2]
+    size = size or (height, width)
+    part = _resample(image, box, size)
+    left, right = (max(0, round((side - x) * size[1] / width)) for side in (0, columns))
+    top, bottom = (max(0, round((side - y) * size[0] / height)) for side in (0, rows))
+    part[:top] = part[bottom:] = part[:, :left] = part[:, right:] = 0
+    return part
+
+
+def cut_layer(layer: Layer, box: Box, size: tuple[int, int]) -> Layer:
+    """Like :func:`cut`. Planes need an even *size*."""
+    first, *chroma = planes_of(layer.colors)
+    halves = (_resample(plane, [value / 2 for value in box], (size[0] // 2, size[1] // 2)) for plane in chroma)
+    return Layer(with_planes(layer.colors, (_resample(first, box, size), *halves)), cut(layer.alpha, box, size))
+
+
+def _resample(image: NDArray[Any], box: Sequence[float], size: tuple[int, int]) -> NDArray[Any]:
+    """Repeats the border of the *image*, because a constant one would darken its outermost pixels."""
+    (x, y, width, height), (rows, columns) = box, image.shape[:2]
+    if size[0] < height:  # interpolation alone would skip pixels
+        image = resize(image, (max(1, round(rows * size[0] / height)), max(1, round(columns * size[1] / width))))
+    reduction = np.divide(image.shape[1::-1], (columns, rows))
+    step = reduction * (width, height) / size[::-1]
+    matrix = np.column_stack([np.diag(step), reduction * (x, y) + (step - 1) / 2])
+    flags = cv2.WARP_INVERSE_MAP | (cv2.INTER_LINEAR if (matrix % 1).any() else cv2.INTER_NEAREST)
+    return cv2.warpAffine(image, matrix, size[::-1], flags=flags, borderMode=cv2.BORDER_REPLICATE)
+
+
+def _bounds(boxes: Sequence[Box]) -> tuple[float, ...]:
+    """Left, top, right and bottom of the *boxes* of a frame; NaN without any."""
+    values = np.array(boxes)
+    return (*values[:, :2].min(0), *(values[:, :2] + values[:, 2:]).max(0)) if values.size else (nan,) * 4

@@ -1,0 +1,1 @@
+"""Writes result folders and files, and opens them again. Start at :mod:`gsanet.results.store.folder_writer`."""

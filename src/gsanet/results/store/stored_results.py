@@ -1,0 +1,345 @@
+"""Opens a finished result folder, and writes into it again: for ``--resume``, ``correct`` and ``render``."""
+
+import os
+from bisect import bisect_right
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, replace
+from fractions import Fraction
+from functools import cached_property
+from itertools import pairwise, starmap
+from pathlib import Path, PureWindowsPath
+from typing import Any
+
+import numpy as np
+
+from gsanet.results.old_summaries import may_lack_shots
+from gsanet.results.render.background import DEFAULT_BACKGROUND, background_hash, check_background
+from gsanet.results.render.behind import behind_hash
+from gsanet.results.render.edits import Edits
+from gsanet.results.render.looped_clip import source_hash
+from gsanet.results.render.two_passes import Progress, Results, find_crop
+from gsanet.results.store.clip_summary import hash_mask, matting_file
+from gsanet.results.store.folder_writer import CUTOUTS, ClipWriter
+from gsanet.results.store.folders import atomic_folder, copy_tree
+from gsanet.results.store.output_paths import is_output_of, may_be_output_of
+from gsanet.results.store.stored_masks import find_masks, read_results, read_stored_mask
+from gsanet.results.store.summary import matting_hash, read_summary, source_mismatch, write_summary
+from gsanet.results.store.write_loop import write_results
+from gsanet.runtime.load import resolve_device
+from gsanet.segment.matting.network import NONE, PACKAGED
+from gsanet.segment.motion.flow_source import find_shots
+from gsanet.segment.options import NO_BACKDROP, Options
+from gsanet.segment.result import FrameResult
+from gsanet.utils.config import parse_config
+from gsanet.utils.errors import GsanetError
+from gsanet.utils.input_files import protect_inputs
+from gsanet.utils.masks import THRESHOLD
+from gsanet.utils.text_files import check_schema
+from gsanet.utils.types import ProbMap
+from gsanet.video.clip import Clip, Frame
+from gsanet.video.inputs.clip_spec import ClipSpec, parse_clip
+from gsanet.video.inputs.file_kinds import SUMMARY, folders_in
+from gsanet.video.inputs.fingerprint import hash_files, source_fingerprint
+from gsanet.video.inputs.input_files import input_files
+from gsanet.video.open_clip import open_clip
+from gsanet.video.trim import TimeRange
+from gsanet.weights.packaged import FREE, MATTING_VARIABLE
+
+OF_OTHER_CLIP = "of_other_clip"
+"""Key of a summary: the folders with masks of another clip, which ``render`` has left beside its outputs."""
+
+
+@dataclass(frozen=True)
+class _RequiredKeys:
+    """Of the summaries of all releases."""
+
+    source: str
+    fps: float
+    saved: list[str]
+
+
+@dataclass(frozen=True)
+class StoredResults:
+    """Finished results, and their open clip."""
+
+    folder: Path
+    summary: Mapping[str, Any]
+    source: ClipSpec
+    clip: Clip
+    chosen_matting: str | None = None
+    """The option ``matting`` of this run."""
+    device: str = "cpu"
+    """Of the networks (:func:`gsanet.runtime.load.resolve_device`)."""
+
+    @classmethod
+    def open(
+        cls,
+        path: Path,
+        moved_clip: str | os.PathLike[str] | None,
+        matting: str | os.PathLike[str] | None,
+        device: str = "auto",
+    ) -> "StoredResults":
+        """Opens the results at *path* (:func:`find_results`).
+
+        Raises:
+            GsanetError: they have no masks or a damaged summary, or their clip is missing or has changed.
+        """
+        folder = find_results(path)
+        summary = read_summary(folder)
+        if summary is None or not find_masks(folder):
+            raise GsanetError(f"{folder} has no masks of gsanet segment: save them with `--save masks`")
+        check_schema(summary, str(folder / SUMMARY), _RequiredKeys)
+        _require_own_masks(folder, summary)
+        source, time_range = _find_clip(summary, folder, moved_clip), TimeRange(**summary.get("part", {}))
+        fps = Fraction(summary["fps"] * time_range.every).limit_denominator(1001)  # for images, which have none
+        clip = open_clip(source, fps=fps, **time_range.to_dict())
+        return cls(
+            folder, summary, source, clip, None if matting is None else os.fspath(matting), resolve_device(device)
+        )
+
+    @property
+    def saved(self) -> frozenset[str]:
+        """The outputs in the folder."""
+        return frozenset(self.summary["saved"])
+
+    @property
+    def options(self) -> Mapping[str, Any]:
+        """Of the run that made the masks."""
+        return self.summary.get("options") or {}
+
+    @property
+    def matting(self) -> str | None:
+        """The option ``matting`` for new cut-outs. The stored one holds until the user chooses another."""
+        return self.chosen_matting or os.environ.get(MATTING_VARIABLE) or self._stored_matting
+
+    @cached_property
+    def _stored_matting(self) -> str | None:
+        """``none``, ``free``, or the file with the stored hash.
+
+        Releases up to ec5dfeec stored no path, and files may move.
+        """
+        stored = self.summary.get("matting", PACKAGED)
+        if stored in (PACKAGED, FREE, NONE):
+            return None if stored == PACKAGED else stored
+        files = [Path(self.summary.get("matting_file", ""))]
+        for folder in self._nearby_folders:
+            with suppress(OSError):
+                files += folder.glob("*.onnx")
+        # Path.is_file() raises an error in a folder of another user.
+        return next((str(file) for file in filter(os.path.isfile, files) if hash_files([file]) == stored), None)
+
+    @property
+    def _nearby_folders(self) -> list[Path]:
+        """The working directory, and all folders around the results and the clip."""
+        return [Path(), *self.folder.absolute().parents, *(self.source.path or self.folder).absolute().parents]
+
+    @property
+    def lacks_matting(self) -> bool:
+        """Whether the cut-outs were made with a matting network of the user that is missing or has changed."""
+        return self.matting is None and self.summary.get("matting", PACKAGED) != PACKAGED
+
+    def require_matting(self) -> None:
+        """Raises a GsanetError if the packaged matting network would silently replace a file of the user."""
+        if self.lacks_matting:
+            raise GsanetError(f"the cut-outs of {self.folder} were made with another --matting: give it again")
+
+    @property
+    def free_weights(self) -> bool:
+        """Whether the results have the networks of the model ``free``. Their corrections and cut-outs keep them."""
+        is_earlier_free = FREE in (self.summary.get("weights"), self.options.get("refine"))  # up to 0388be68
+        return bool(self.summary.get("free_weights", is_earlier_free))
+
+    @property
+    def cutout_fields(self) -> dict[str, Any]:
+        """The fields of a :class:`FrameResult` that give its cut-out the edges of these results."""
+        may_have_backdrop = "backdrop" in self.summary or self._has_prompts or "hint" in self.options
+        return {
+            "matting": self.matting,
+            "device": self.device,
+            "free_weights": self.free_weights,
+            "backdrop_choice": self.options.get("backdrop", NO_BACKDROP) if may_have_backdrop else NO_BACKDROP,
+        }
+
+    def read(self, frames: Iterable[Frame]) -> Results:
+        """The stored results of some *frames* of the clip."""
+        _require_own_masks(self.folder, self.summary)
+        hashes = dict(enumerate(self.summary.get("mask_hashes", "").split()))
+        corrected_shots = {self._shot_at(self.clip.index_of(name) or 0) for name in self.summary.get("corrected", ())}
+        for result in read_results(frames, self.folder, self.options.get("threshold", THRESHOLD)):
+            shot, is_edited = self._shot_at(result.index), hash_mask(result.mask) != hashes.get(result.index)
+            from_user = is_edited or shot in corrected_shots or self._has_prompts
+            yield result.copy_with(shot=shot, from_user=from_user, **self.cutout_fields)
+
+    @cached_property
+    def mask_files(self) -> dict[int, tuple[str, Path]]:
+        """Index of each frame with a mask -> the name of this mask, and its file. ``00005`` wins over ``5``."""
+        files = sorted(find_masks(self.folder).items(), key=lambda item: len(item[0]))
+        return {index: (name, file) for name, file in files if (index := self.clip.index_of(name)) is not None}
+
+    def probability(self, index: int) -> ProbMap | None:
+        """The mask (H,W) of a frame as a map, if it has one."""
+        return read_stored_mask(self.mask_files[index][1]).astype(np.float32) if index in self.mask_files else None
+
+    @property
+    def _has_prompts(self) -> bool:
+        return not self.options.keys().isdisjoint({"masks", "exclude"})
+
+    @cached_property
+    def cuts(self) -> list[int]:
+        """Index of the first frame of each shot after the first one."""
+        if may_lack_shots(self.summary):
+            return [shot.start for shot in find_shots(self.clip, Options().flow_size) if shot.start]
+        indices = (self.clip.index_of(shot["first_frame"]) for shot in self.summary.get("shots", ())[1:])
+        return [index for index in indices if index]
+
+    @property
+    def shots(self) -> list[range]:
+        """The frame indices of each shot."""
+        return [*starmap(range, pairwise([0, *self.cuts, self.clip.length or 0]))]
+
+    def _shot_at(self, index: int) -> int:
+        return bisect_right(self.cuts, index)
+
+    def find_background(self) -> str:
+        """The background of the last run. A relative path may begin in any folder around the clip or the results.
+
+        Raises:
+            GsanetError: it is not there or has changed.
+        """
+        return self._find_file("background", str(self.summary.get("background", DEFAULT_BACKGROUND)), "the background")
+
+    def find_edits(self, behind: str | os.PathLike[str] | None = None) -> Edits:
+        """The edits of the last run. Their file is found as in :meth:`find_background`, unless *behind* replaces it."""
+        values = self.summary.get("edits") or {}
+        if behind is None and "behind" in values:
+            behind = self._find_file("behind", values["behind"], "the layer behind the subject")
+        return parse_config(Edits, {**values, "behind": behind})
+
+    def _find_file(self, option: str, text: str, description: str) -> str:
+        if not (stored_hash := self.summary.get(f"{option}_hash")):  # only files have a hash
+            return text
+        for folder in self._nearby_folders:
+            if source_hash(path := str(folder / text)) == stored_hash:
+                return path
+        raise GsanetError(
+            f"{text}, {description} of {self.folder}, is not there or has changed: --{option} says where it is now, "
+            "or names another one"
+        )
+
+    @contextmanager
+    def rewrite(
+        self,
+        results: Results,
+        kinds: Sequence[str],
+        background: str | None,
+        edits: Edits,
+        progress: Progress | None,
+        watch: Callable[[FrameResult], None] | None = None,
+        *,
+        protected: Collection[Path] = (),
+        overwrite: bool = False,
+    ) -> Iterator[tuple[dict[str, Any], dict[str, Any]]]:
+        """Writes the outputs *kinds* into the locked folder, atomically. All other files stay.
+
+        Args:
+            background: of a composite; the stored one if None.
+            protected: masks in the folder that stay as they are.
+            overwrite: whether an output may replace a file of the user that has its name.
+
+        Yields:
+            The new summary, which the block may change, and the values of the written frames.
+
+        Raises:
+            GsanetError: a file of the user is in the way, or the background or the matting network is missing.
+        """
+        summary = self._summary_with(kinds, background, edits)
+        if not overwrite:
+            self._require_free_names(summary)
+        if background is None:
+            background = self.find_background() if "composite" in kinds else DEFAULT_BACKGROUND
+        clip, fps = self.clip, self.source.fps
+        with (
+            protect_inputs(input_files([self.source], background, edits.behind)),
+            atomic_folder(self.folder) as new,
+            find_crop(results, clip, edits, progress) as (results, box, progress),
+        ):
+            with ClipWriter(new, clip, kinds, background=background, fps=fps, edits=edits, box=box) as writer:
+                write_results(results, clip, writer.add, progress, watch)
+                for file in protected:
+                    (new / file.relative_to(self.folder)).unlink(missing_ok=True)
+                # A composite with another background may have another suffix.
+                copy_tree(self.folder, new, lambda path: _is_only_in(self.summary, summary, path))
+            summary |= {"crop_box": list(box)} if box else {}
+            yield summary, writer.summary.to_dict()
+            write_summary(new, summary)
+
+    def _summary_with(self, kinds: Sequence[str], background: str | None, edits: Edits) -> dict[str, Any]:
+        summary = {**self.summary, "saved": sorted({*self.saved, *kinds})}
+        if "composite" in kinds and (background is not None or "background" not in summary):
+            summary |= background_hash(check_background(background))
+        if "composite" in kinds:
+            summary.pop("behind_hash", None)
+            summary |= behind_hash(edits)
+        if not CUTOUTS.isdisjoint(kinds):
+            self.require_matting()
+            summary.pop("crop_box", None)
+            summary["matting"] = matting_hash(self.matting, self.free_weights)
+            summary |= matting_file(self.chosen_matting)
+            if edits.given() != summary.get("edits", {} if CUTOUTS & self.saved else None):
+                summary["edits"] = edits.given()
+        return summary
+
+    def _require_free_names(self, summary: Mapping[str, Any]) -> None:
+        """Checks that no file of the user has the name of an output that only the new *summary* lists."""
+        for file in self.folder.rglob("*"):
+            path = file.relative_to(self.folder)
+            if may_be_output_of(path, summary) and not may_be_output_of(path, self.summary):
+                raise GsanetError(f"{file} exists already: rename it, or replace it with `gsanet render --overwrite`")
+
+
+def _is_only_in(summary: Mapping[str, Any], other: Mapping[str, Any], path: Path) -> bool:
+    return is_output_of(path, summary) and not is_output_of(path, other)
+
+
+def _require_own_masks(folder: Path, summary: Mapping[str, Any]) -> None:
+    for kind in summary.get(OF_OTHER_CLIP, ()):
+        if (folder / kind).is_dir():
+            raise GsanetError(f"{folder / kind} belongs to another clip than {summary['source']}: move it away")
+
+
+def find_results(folder: Path) -> Path:
+    """The folder of the results in, around or below *folder*, which may also be a mask."""
+    out = folder.parent if folder.is_file() else folder
+    if out.name in ("", ".."):
+        out = out.resolve()  # "." has no name
+    if not out.is_dir():
+        raise GsanetError(f"no such folder: {out}. Masks to correct are written by `gsanet segment CLIP -o FOLDER`")
+    if read_summary(out) is not None:
+        return out
+    found = [near for near in (out.parent, *folders_in(out)) if read_summary(near)]
+    if len(found) > 1:
+        raise GsanetError(f"{out} has the results of {len(found)} clips: correct one of them, such as {found[0]}")
+    return found[0] if found else out
+
+
+def _find_clip(summary: Mapping[str, Any], out: Path, moved: str | os.PathLike[str] | None) -> ClipSpec:
+    """The clip of the results in *out*, with the settings of the first run."""
+    stored, settings = summary.get("source_facts") or {}, {**summary.get("clip_options", {})}
+    settings["fps"] = Fraction(settings["fps"]) if settings.get("fps") else None
+    settings["levels"] = tuple(settings["levels"]) if settings.get("levels") else None
+    names: list[Any] = [moved] if moved is not None else [summary["source"], stored.get("path", summary["source"])]
+    if moved is None and "bytes" in stored:  # results and clip may have been copied together
+        names += [folder / PureWindowsPath(names[1]).name for folder in out.absolute().parents]
+    for name in names:
+        with suppress(GsanetError):  # read as a pattern, such as "Trip [2024].mp4", if it is not here
+            spec = replace(parse_clip(name), **settings)
+            if stored and "clip_options" in summary:
+                is_same = source_mismatch(spec, str(out), summary) is None
+            else:  # the hash covers settings that early summaries lack
+                is_same = stored.get("bytes") in (None, source_fingerprint(spec).get("bytes"))
+            if is_same and not spec.is_stream and not spec.missing_message:
+                return spec
+    if moved is not None:
+        raise GsanetError(parse_clip(moved).missing_message or f"{moved} is not the clip of {out}, or has changed")
+    raise GsanetError(f"{names[0]}, the clip of {out}, is not there or has changed: --clip says where it is now")

@@ -1,0 +1,57 @@
+"""The bundled files and the log of their run."""
+
+import json
+from pathlib import Path
+
+import torch
+from safetensors.torch import load_file
+
+import train_networks
+from gsanet.model.backbone import build_backbone
+from gsanet.weights.header import read_header
+from gsanet.weights.imagenet import load_imagenet
+from gsanet.weights.packaged import FREE_BACKBONES, PACKAGED_ENCODER, PACKAGED_REFINER, TRACKER_FILES, packaged_file
+from train_networks.labels.credits import CREDITS_PAGE, format_credits
+from train_networks.labels.free_images import CREDITS, read_credits
+from train_networks.samples import sha256
+from train_networks.training_data import FreeData
+
+
+def test_all_bundled_networks_after_the_first_are_of_the_logged_run():
+    manifest = json.loads((Path(train_networks.__file__).parent / "log" / "manifest.json").read_text())
+    logged = {Path(name).name: digest for name, digest in (manifest["files"] | manifest["inputs"]).items()}
+    folder = PACKAGED_REFINER.parent
+    for file in (*folder.glob("lite.refiner.*"), folder / "matting.onnx"):
+        assert sha256(file) == logged.get(file.name), file.name
+    assert sha256(PACKAGED_ENCODER) in manifest["inputs"].values()
+
+
+def test_every_input_of_the_model_free_allows_commercial_use():
+    manifest = json.loads((Path(train_networks.__file__).parent / "log" / "free" / "manifest.json").read_text())
+    data, folder = FreeData(Path()), TRACKER_FILES["free"].parent
+    assert manifest["inputs"] == {file.name: sha256(file) for file in (data.labels, *data.files, PACKAGED_ENCODER)}
+    assert {CREDITS.name, "free.safetensors", "free.backbones.safetensors"} <= manifest["inputs"].keys()
+    assert manifest["licenses"] == data.licenses()
+    attribution = {"CC BY", "CC BY 2.0", "CC BY 2.5", "CC BY 3.0", "CC BY 3.0 at", "CC BY 4.0"}
+    unrestricted = {"CC0", "public domain", "no known restrictions"}
+    assert {*manifest["licenses"].values()} <= {"Apache-2.0", "MIT", *attribution, *unrestricted}
+    trained = {*folder.glob("*.onnx"), *folder.glob("*.json")} - {PACKAGED_ENCODER, folder / "base.graph.onnx"}
+    logged = {name: digest for name, digest in manifest["files"].items() if name.startswith("weights/")}
+    assert {f"weights/{file.name}": sha256(file) for file in trained} == logged
+
+
+def test_the_gsanet_of_free_has_imagenet_backbones_and_only_rendered_data():
+    _, config, info = read_header(packaged_file("free"))
+    assert [line.partition(":")[0] for line in info["data"]] == ["FREE_pairs"]
+    assert info["recipe"]["train"]["synthetic"] == info["recipe"]["train"]["distractor"] == 0
+    load_imagenet(backbone := build_backbone(config.backbone), config.backbone)
+    expected = backbone.state_dict()
+    for name, tensor in load_file(packaged_file(FREE_BACKBONES)).items():
+        assert torch.equal(tensor, expected[name.partition(".backbone.")[2]].to(tensor.dtype)), name
+
+
+def test_the_package_credits_each_photograph_of_the_model_free():
+    page = CREDITS_PAGE.read_text(encoding="utf-8")
+    assert page == format_credits(), "run python -m train_networks.labels.credits"
+    assert "| train2017/000000000030 | CC BY 2.0 | <https://www.flickr.com/photo.gne?id=3573516590> |" in page
+    assert all(credit.author and credit.url for credit in read_credits() if not credit.split)

@@ -1,0 +1,53 @@
+"""Writes the credits of the photographs that the model ``free`` has learned from. They ship beside its weights.
+
+python -m train_networks.labels.credits
+"""
+
+from gsanet.utils.files import write_text
+from gsanet.weights.packaged import FREE, TRACKER_FILES
+from train_networks.labels.free_images import Credit, read_credits
+
+CREDITS_PAGE = TRACKER_FILES[FREE].with_name("CREDITS.md")
+
+_COCO_HEADER = """\
+# Credits of the model `free`
+
+The model's training clips are rendered from these photographs. The package contains none of them.
+
+## COCO 2017
+
+Each link opens the photograph's page on Flickr, which names its author.
+The licenses are those that COCO records: [CC BY 2.0](https://creativecommons.org/licenses/by/2.0/),
+or [no known restrictions](https://www.flickr.com/commons/usage/).
+
+| image of COCO | license | page |
+|---|---|---|
+"""
+
+_OTHER_HEADER = """
+## Other photographs
+
+Each is a file in a repository on GitHub. The license and the author are those that this repository records.
+The portraits of members of the US Congress are works of the US government. Their EXIF data names the office.
+
+| repository and path | license | author | page |
+|---|---|---|---|
+"""
+
+
+def photo_page(credit: Credit) -> str:
+    """The address of the page on Flickr. COCO has only that of the image file, whose name starts with the ID."""
+    photo_id = credit.url.rpartition("/")[2].partition("_")[0]
+    return f"https://www.flickr.com/photo.gne?id={photo_id}"
+
+
+def format_credits() -> str:
+    """The text of :data:`CREDITS_PAGE`."""
+    credits = read_credits()
+    coco = (f"| {own.split}/{own.name} | {own.license} | <{photo_page(own)}> |\n" for own in credits if own.split)
+    others = (f"| {own.name} | {own.license} | {own.author} | <{own.url}> |\n" for own in credits if not own.split)
+    return "".join([_COCO_HEADER, *coco, _OTHER_HEADER, *others])
+
+
+if __name__ == "__main__":
+    write_text(CREDITS_PAGE, format_credits())

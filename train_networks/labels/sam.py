@@ -1,0 +1,110 @@
+"""SAM 2.1 outlines the things in boxes, and finds further ones from a grid of points."""
+
+import cv2
+import numpy as np
+import torch
+from transformers import Sam2Config, Sam2Model
+
+from gsanet.segment.networks.image_network import normalized_input
+from gsanet.utils.types import ImageArray
+from gsanet.video.images.io import Mask
+from gsanet.video.resize import resize
+from gsanet.weights.packaged import SAM2_REPOSITORY
+from train_networks.labels.detr import Box, box_iou, mask_box
+from train_networks.precision import has_bfloat16, lower_precision, mixed_precision
+
+SIDE = 512
+"""Of the input. At 384, SAM is certain of fewer masks."""
+
+MIN_FIT = 0.6
+"""IoU of a box with the box of its mask."""
+
+MIN_SCORE, MIN_STABILITY = 0.7, 0.8
+"""Of a mask from a point: the IoU that SAM predicts, and the IoU of its masks at the logits -1 and 1."""
+
+MIN_AREA, MAX_AREA = 0.004, 0.25
+"""Of a mask from a point, relative to the image."""
+
+GRID = 5
+"""Points along each side."""
+
+
+class Sam:
+    """SAM 2.1 from a *repository* of the hub, with inputs of this *side*. Call :meth:`set_image` first."""
+
+    def __init__(self, repository: str = SAM2_REPOSITORY, side: int = SIDE) -> None:
+        config = Sam2Config.from_pretrained(repository)
+        config.prompt_encoder_config.image_size = self._side = side
+        config.vision_config.backbone_feature_sizes = [[side // stride] * 2 for stride in (4, 8, 16)]
+        self._model = Sam2Model.from_pretrained(repository, config=config).eval()
+        if has_bfloat16():  # autocast alone would convert the weights again for each image
+            self._model.vision_encoder.bfloat16()
+
+    @torch.inference_mode()
+    def set_image(self, image: ImageArray) -> None:
+        """Encodes an *image* (H,W,3)."""
+        pixels = torch.from_numpy(normalized_input(image, (self._side, self._side)))
+        with mixed_precision():
+            self._features = [level.float() for level in self._model.get_image_embeddings(lower_precision(pixels))]
+        self._size = (image.shape[0], image.shape[1])
+        self._scale = self._side / torch.tensor(self._size[::-1])
+
+    @torch.inference_mode()
+    def outline(self, box: Box) -> Mask | None:
+        """The mask (H,W) of the whole thing in a *box*. None if no mask fits the box."""
+        corners = torch.from_numpy(box) * self._scale.repeat(2)
+        output = self._model(image_embeddings=self._features, input_boxes=corners[None, None])
+        masks = [self._to_mask(logits) for logits in output.pred_masks[0, 0]]
+        fits = np.array([box_iou(box, mask_box(mask)) for mask in masks])
+        areas = np.array([np.count_nonzero(mask) for mask in masks])
+        wholeness = 0.3 * areas / max(1, areas.max())
+        best = int(np.argmax(fits + output.iou_scores[0, 0].float().numpy() + wholeness))
+        return masks[best] if fits[best] >= MIN_FIT else None
+
+    @torch.inference_mode()
+    def detect(self, taken: Mask) -> list[Mask]:
+        """Masks (H,W) of compact things outside the pixels that are *taken*. They do not overlap."""
+        things: list[Mask] = []
+        taken = taken.copy()
+        for point in (np.mgrid[:GRID, :GRID].reshape(2, -1).T + 0.5) / GRID:
+            if taken[int(point[1] * self._size[0]), int(point[0] * self._size[1])]:
+                continue
+            masks = [mask for mask in self.masks_at(point) if taken[mask].mean() < 0.15]
+            mask = max(masks, key=np.count_nonzero, default=None)
+            if mask is None:
+                continue
+            if _is_thing(mask):
+                things.append(mask & ~taken)
+            taken |= mask
+        return things
+
+    @torch.inference_mode()
+    def masks_at(self, point: np.ndarray) -> list[Mask]:
+        """The certain ones of the three masks (H,W) at a *point*: x and y, from 0 to 1."""
+        output = self._model(
+            image_embeddings=self._features,
+            input_points=torch.from_numpy(self._side * point).float()[None, None, None],
+            input_labels=torch.ones(1, 1, 1, dtype=torch.long),
+        )
+        logits = output.pred_masks[0, 0]
+        stability = (logits > 1).sum((1, 2)) / (logits > -1).sum((1, 2))
+        is_certain = (output.iou_scores[0, 0] >= MIN_SCORE) & (stability >= MIN_STABILITY)
+        return [mask for mask in map(self._to_mask, logits[is_certain]) if mask.any()]
+
+    def _to_mask(self, logits: torch.Tensor) -> Mask:
+        return _without_specks(resize(logits.float().numpy(), self._size) > 0)
+
+
+def _is_thing(mask: Mask) -> bool:
+    """Walls, floors and the sky are large, or run along the border of the image."""
+    border = np.concatenate([mask[2], mask[-3], mask[:, 2], mask[:, -3]])
+    return bool(MIN_AREA <= mask.mean() <= MAX_AREA and border.sum() < 0.7 * np.sqrt(mask.sum()))
+
+
+def _without_specks(mask: Mask) -> Mask:
+    """Fills small holes, and removes small islands."""
+    min_area = 0.005 * np.count_nonzero(mask)
+    for _ in range(2):
+        _, labels, stats, _ = cv2.connectedComponentsWithStats(mask.view(np.uint8))
+        mask = ~(mask & (stats[:, cv2.CC_STAT_AREA] >= min_area)[labels])
+    return mask
