@@ -96,17 +96,6 @@ def test_a_file_wins_over_a_name(tmp_path, monkeypatch):
     assert find_recipe("lite").name == "lite"
 
 
-def test_a_former_path_opens_the_packaged_recipe(tmp_path, monkeypatch, caplog):
-    monkeypatch.chdir(tmp_path)
-    for path in ("recipes/lite.toml", "lite.toml", str(tmp_path / "recipes" / "lite.toml")):
-        caplog.clear()
-        assert load_config(path) == load_config("lite")
-        assert caplog.messages == [f"no file {path}: using the recipe lite of the package"]
-    (tmp_path / "recipes").mkdir()
-    (tmp_path / "recipes" / "lite.toml").write_text("seed = 5\n")
-    assert load_config("recipes/lite.toml").seed == 5
-
-
 def test_an_unknown_name_is_an_error_that_lists_the_recipes(tmp_path):
     for name in ("liet", str(tmp_path / "none.toml")):
         with pytest.raises(

@@ -1,9 +1,9 @@
-"""The command ``correct``."""
+"""``gsanet correct``: corrects stored results."""
 
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import Annotated, Any
 
 import typer
 
@@ -12,16 +12,6 @@ from gsanet.cli.app import command
 from gsanet.cli.choices import split_commas
 from gsanet.cli.progress import frame_progress
 from gsanet.cli.stopping import handle_stop
-
-if TYPE_CHECKING:
-    pass
-
-DEFAULT_SAVE = "masks,overlay"
-
-_FOLDER_OPTIONS = ("preview", "truth", "jobs", "shard", "report")
-"""Options that need a folder as ``--out``."""
-
-_DEMO_BACKGROUND = Path(__file__).parents[1] / "serve" / "static" / "backgrounds" / "sunset.webp"
 
 
 @command("gsanet correct out/holiday", "gsanet correct out/holiday --clip films/holiday.mp4 --frames 42,57")

@@ -1,4 +1,4 @@
-"""``gsanet segment``, ``gsanet correct`` and ``gsanet demo``: segment clips, and correct the results."""
+"""``gsanet segment`` and ``gsanet demo``: segment clips."""
 
 from __future__ import annotations
 

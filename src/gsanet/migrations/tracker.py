@@ -46,7 +46,7 @@ class _DecoderForEachTask:
 
     def run(self, names: None, inputs: Mapping[str, NDArray[Any]]) -> list[NDArray[Any]]:
         inputs = dict(inputs)
-        (task,), detected = inputs.pop(TASK_INPUT), inputs.pop(DETECTED_INPUT, None)
+        (task,), detected = inputs.pop(TASK_INPUT), inputs.pop(DETECTED_INPUT, np.empty(0))
         if task == Task.SUBJECT and (for_subjects := self._open_part("subjects")):
             unknown = [np.zeros_like(inputs["mask"])] * 3
             return for_subjects.run(names, inputs | {"evidence": np.stack([inputs["mask"], detected, *unknown], 1)})
