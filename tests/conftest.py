@@ -18,6 +18,7 @@ import cv2
 import numpy as np
 import pytest
 import typer
+from hypothesis import HealthCheck, settings
 
 from fake_networks import use_fake_networks
 from gsanet.cli.commands import register
@@ -29,6 +30,10 @@ from tiny import TINY, moving_square
 
 cv2.setNumThreads(1)  # tests run side by side, and the threads of OpenCV would wait for each other
 register()  # also for a test that runs alone
+
+# Each run draws the same examples, and a busy machine fails no test.
+settings.register_profile("seeded", derandomize=True, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+settings.load_profile("seeded")
 
 HAS_TORCH = find_spec("torch") is not None
 if not HAS_TORCH:
