@@ -35,10 +35,14 @@ NAMES = {
 """File in the repository -> page. Files of docs/ keep their names, others are shown below files/."""
 
 API = (
+    "remove",
+    "segment_to_file",
+    "segment_to_folder",
+    "render",
+    "results.render.edits.Edits",
     "Segmenter",
     "LiveSegmenter",
     "FrameResult",
-    "segment_to_folder",
     "open_clip",
     "Options",
     "evaluation.evaluate",

@@ -167,22 +167,24 @@ def test_times_follow_the_frame_rate(run, images, monkeypatch):
 
 
 @pytest.mark.parametrize(
-    ("device", "has_torch", "has_provider", "expected"),
+    ("device", "is_usable", "expected"),
     [
-        ("cuda:1", True, False, "cuda:1"),
-        ("cuda:0", False, True, "cuda:0"),
-        ("cuda:0", False, False, "cpu"),
-        ("mps", True, False, "mps"),
-        ("cpu", True, True, "cpu"),
-        ("privateuseone:0", True, False, "cpu"),
+        ("cuda:1", True, "cuda:1"),
+        ("cuda:0", False, "cpu"),
+        ("mps", True, "mps"),
+        ("cpu", True, "cpu"),
+        ("privateuseone:0", True, "cpu"),
     ],
 )
-def test_uses_the_device_of_comfyui(module, monkeypatch, caplog, device, has_torch, has_provider, expected):
-    monkeypatch.setattr(module, "has_torch", lambda: has_torch)
-    monkeypatch.setattr(module, "has_provider", lambda device: has_provider)
-    monkeypatch.setattr(gsanet.Segmenter, "from_pretrained", lambda model, quality, device: device)
+def test_uses_the_device_of_comfyui(module, monkeypatch, caplog, device, is_usable, expected):
+    def from_pretrained(model, quality, device):
+        if device != "cpu" and not is_usable:
+            raise gsanet.GsanetError(f"{device} is not available")
+        return device
+
+    monkeypatch.setattr(gsanet.Segmenter, "from_pretrained", from_pretrained)
     assert module.load_segmenter("fast", device) == expected
-    assert ("pip install timm" in caplog.text) == (not has_torch and not has_provider)
+    assert ("pip install timm" in caplog.text) == (not is_usable)
 
 
 def test_installs_only_what_is_missing(monkeypatch, capsys):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import sys
 from contextlib import closing
 from functools import lru_cache
 from typing import Any
@@ -15,9 +16,6 @@ from PIL import ImageColor
 
 import gsanet
 from gsanet.results.clip_warnings import with_warnings
-from gsanet.runtime.load import has_torch
-from gsanet.runtime.onnx.providers import has_provider
-from gsanet.utils.extras import package_hint
 
 QUALITIES = ("fast", "balanced", "best")
 DEFAULT_FPS, DEFAULT_COLOR = 24.0, "#00b140"
@@ -32,12 +30,12 @@ def load_segmenter(quality: str, device: str, model: str = "lite") -> gsanet.Seg
     Args:
         device: of ComfyUI. The CPU replaces one that gsanet cannot use.
     """
-    if not device.startswith(("cuda", "mps")):
-        device = "cpu"
-    elif not has_torch() and not has_provider(device):
-        log.warning("gsanet runs on the CPU: for %s, %s", device, package_hint("timm"))
-        device = "cpu"
-    return gsanet.Segmenter.from_pretrained(model, quality=quality, device=device)
+    if device.startswith(("cuda", "mps")):
+        try:
+            return gsanet.Segmenter.from_pretrained(model, quality=quality, device=device)
+        except gsanet.GsanetError:  # its advice would replace packages that other nodes need
+            log.warning('gsanet runs on the CPU: for %s, run "%s" -m pip install timm', device, sys.executable)
+    return gsanet.Segmenter.from_pretrained(model, quality=quality, device="cpu")
 
 
 def masks_by_frame(masks: torch.Tensor, size: tuple[int, int]) -> dict[int, np.ndarray]:

@@ -169,7 +169,6 @@ def test_choices_are_shown_and_an_invalid_one_is_one_line(gsanet, help_page):
         ("flow", "--method", choices.FLOWS),
         ("flow", "--direction", choices.DIRECTIONS),
         ("flow", "--precision", choices.FLOW_PRECISIONS),
-        ("export", "--format", choices.FORMATS),
         ("prepare", "--resolution", choices.RESOLUTIONS),
         ("bench loader", "--stage", choices.STAGES),
         ("train", "--accelerator", choices.ACCELERATORS),

@@ -1,9 +1,11 @@
 """Options that several commands share, and functions that convert those of ``gsanet segment``.
 
 Options that affect masks come from :class:`gsanet.segment.options.Options`: names, types, limits, defaults and help.
+Edits come from :class:`gsanet.results.render.edits.Edits` in the same way.
 """
 
 import inspect
+import re
 from collections.abc import Callable
 from pathlib import Path
 from typing import Annotated, Any, Literal, cast, get_args, get_origin
@@ -13,6 +15,7 @@ import typer
 from gsanet.cli import choices
 from gsanet.cli.app import add_options, parameters_of
 from gsanet.cli.help import CUTOUT, MACHINE, MOTION, QUALITY, RESULTS
+from gsanet.results.render.edits import Edits
 from gsanet.segment.options import DEFAULT_QUALITY, Options
 from gsanet.segment.options import QUALITY as PRESETS
 from gsanet.utils.errors import GsanetError
@@ -62,49 +65,6 @@ def time_range(
     if duration is not None:
         end_time = start_time + parse_time(duration)
     return TimeRange(start_time, end_time, every)
-
-
-def edits(
-    grow: Annotated[int, typer.Option(metavar="PIXELS")] = 0,
-    feather: Annotated[float, typer.Option(metavar="PIXELS")] = 0,
-    invert: Annotated[bool, typer.Option("--invert")] = False,
-    crop: Annotated[bool, typer.Option("--crop")] = False,
-    aspect: Annotated[str | None, typer.Option(metavar="W:H", show_default="that of the clip or the crop")] = None,
-    outline: Annotated[str | None, typer.Option(metavar="COLOR", show_default="none")] = None,
-    outline_width: Annotated[
-        float | None, typer.Option(metavar="PIXELS", show_default="1/300 of the long side")
-    ] = None,
-    scale: Annotated[float, typer.Option(metavar="X")] = 1,
-    move: Annotated[str, typer.Option(metavar="RIGHT,DOWN")] = "0,0",
-    blur: Annotated[int | None, typer.Option(metavar="1..100", show_default="10; with --invert 40")] = None,
-    behind: Annotated[str | None, typer.Option(metavar="FILE", show_default="none")] = None,
-) -> Any:
-    """Edits of cut-outs, as :class:`~gsanet.results.render.edits.Edits`.
-
-    Args:
-        grow: Move the edge of the cut-out outward; a negative number shrinks it. From -200 to 200.
-        feather: Soften the edge: it fades over about this many pixels on each side. At most 200.
-        invert: Keep the background, and drop the subject.
-        crop: Crop the cut-out to one steady box around the subject, for the whole clip.
-        aspect: Shape of the result, such as 1:1 or 9:16. Without --crop, the largest such box follows the subject.
-        outline: Draw a line in this color around the subject, such as white or #ffcc00.
-        outline_width: Width of this line. At most 200.
-        scale: Size of the subject, as a factor from 0.1 to 4. It is scaled around the middle of the lower border.
-        move: Move the subject by fractions of the width and height of the result: 0.25,0 is a quarter to the right.
-        blur: Strength of `--background blur`, which it also chooses.
-        behind: An image or video with transparency, such as a title, between the subject and its background. The
-            default background is then the clip itself.
-    """
-    from gsanet.results.render.edits import Edits
-
-    try:
-        right, down = map(float, move.split(","))
-    except ValueError:
-        raise GsanetError(f"--move takes two fractions of the result, such as 0.25,-0.1, got {move!r}") from None
-    return Edits(
-        grow=grow, feather=feather, invert=invert, crop=crop, aspect=aspect, outline=outline,
-        outline_width=outline_width, scale=scale, move=(right, down), blur=blur, behind=behind,
-    )  # fmt: skip
 
 
 def image_settings(
@@ -186,34 +146,53 @@ _NONE = {
 _PANELS = {"matting": CUTOUT, **dict.fromkeys(("object", "mask_start", *_LISTS), RESULTS)}
 
 
+def _base_type(field: Any) -> Any:
+    """The type of a field without ``Annotated`` and None."""
+    kind = field.annotation
+    while get_args(kind) and get_origin(kind) not in (Literal, tuple):
+        kind = get_args(kind)[0]
+    return kind
+
+
+def _flag(name: str) -> str:
+    return "--mask" if name == "masks" else f"--{name.replace('_', '-')}"
+
+
+def _help(name: str, field: Any) -> str:
+    """The first paragraph of the docstring of a field, and its limits."""
+    text = " ".join(field.description.partition("\n\n")[0].split())
+    limits = [
+        f"{word} {getattr(limit, key)}"
+        for limit in field.metadata
+        for key, word in _LIMITS.items()
+        if hasattr(limit, key)
+    ]
+    if limits:
+        text += f" {' and '.join(limits).capitalize()}{'; 0 is the default' if name in _ZERO_IS_DEFAULT else ''}."
+    return text
+
+
+def _parameter(name: str, kind: Any, option: Any) -> inspect.Parameter:
+    """A parameter that is None unless it is given. Values of other types than numbers and flags arrive as text."""
+    typed = list[str] if name in _LISTS else kind if kind in (int, float, bool) else str
+    return inspect.Parameter(
+        name, inspect.Parameter.POSITIONAL_OR_KEYWORD, default=None, annotation=Annotated[typed | None, option]
+    )
+
+
 def _mask_option(name: str, field: Any) -> inspect.Parameter:
     """The parameter for a field of :class:`Options`. None leaves the choice to the preset."""
-    kind = field.annotation
-    while get_args(kind) and get_origin(kind) not in (Literal, tuple):  # without Annotated and None
-        kind = get_args(kind)[0]
-    flag = "--mask" if name == "masks" else f"--{name.replace('_', '-')}"
-    text = " ".join(field.description.partition("\n\n")[0].split())
+    kind, flag = _base_type(field), _flag(name)
     if get_origin(kind) is Literal:
         option = choices.choice(flag, _CHOICES.get(name, dict.fromkeys(get_args(kind), "")))
     elif kind is bool:
         option = typer.Option(f"{flag}/--no-{flag[2:]}" if field.default else flag)
     else:
-        limits = [
-            f"{word} {getattr(limit, key)}"
-            for limit in field.metadata
-            for key, word in _LIMITS.items()
-            if hasattr(limit, key)
-        ]
-        if limits:
-            text += f" {' and '.join(limits).capitalize()}{'; 0 is the default' if name in _ZERO_IS_DEFAULT else ''}."
         option = typer.Option(flag, help=choices.meanings(_CHOICES.get(name, {})), metavar=_METAVARS.get(name, "N"))
-    option.help = text + (option.help or "")
+    option.help = _help(name, field) + (option.help or "")
     option.show_default = name not in _LISTS and _default_text(name, field.default)
     option.rich_help_panel = _PANELS.get(name, MOTION if name.startswith("flow") else QUALITY)
-    typed = list[str] if name in _LISTS else kind if kind in (int, float, bool) else str
-    return inspect.Parameter(
-        name, inspect.Parameter.POSITIONAL_OR_KEYWORD, default=None, annotation=Annotated[typed | None, option]
-    )
+    return _parameter(name, kind, option)
 
 
 def _default_text(name: str, default: Any) -> str | bool:
@@ -273,3 +252,42 @@ def _to_arguments(**options: Any) -> dict[str, Any]:
                 f"--scales must be numbers separated by commas, such as 0.75,1,1.25; got {arguments['scales']!r}"
             ) from None
     return arguments
+
+
+_EDIT_VALUES = {
+    "grow": ("PIXELS", "0"),
+    "feather": ("PIXELS", "0"),
+    "aspect": ("W:H", "that of the clip or the crop"),
+    "outline": ("COLOR", "none"),
+    "outline_width": ("PIXELS", "1/300 of the long side"),
+    "blur": ("N", "10; with --invert 40"),
+    "scale": ("X", "1"),
+    "move": ("RIGHT,DOWN", "0,0"),
+    "behind": ("FILE", "none"),
+}
+"""Edit that takes a value -> the placeholder and the default in its help."""
+
+
+def _edit_option(name: str, field: Any) -> inspect.Parameter:
+    """The parameter for a field of :class:`Edits`. Its help names other edits as options."""
+    text = re.sub(r"`(\w+)`", lambda other: _flag(other[1]), _help(name, field))
+    metavar, default = _EDIT_VALUES.get(name, (None, False))
+    option = typer.Option(_flag(name), help=text, metavar=metavar, show_default=default, rich_help_panel=CUTOUT)
+    return _parameter(name, _base_type(field), option)
+
+
+def _to_edits(**options: Any) -> Edits:
+    given = {name: value for name, value in options.items() if value is not None}
+    if move := given.get("move"):
+        try:
+            right, down = map(float, move.split(","))
+        except ValueError:
+            raise GsanetError(f"--move takes two fractions of the result, such as 0.25,-0.1, got {move!r}") from None
+        given["move"] = (right, down)
+    return Edits(**given)
+
+
+edit_options = add_options(
+    "edits", _to_edits, [_edit_option(name, field) for name, field in vars(Edits)["__pydantic_fields__"].items()]
+)
+"""Decorator that adds all edits to a command. The command receives them in its argument ``edits``."""

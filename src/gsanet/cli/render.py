@@ -6,11 +6,12 @@ from typing import Annotated, Any
 import typer
 
 from gsanet.cli import options as opt
-from gsanet.cli.app import add_options, command
+from gsanet.cli.app import command
 from gsanet.cli.choices import SAVES, choice
 from gsanet.cli.help import CUTOUT, RESULTS
 from gsanet.cli.progress import frame_progress, print_viewers
 from gsanet.cli.stopping import handle_stop
+from gsanet.results.render.edits import Edits
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import is_url
 
@@ -20,7 +21,7 @@ from gsanet.utils.files import is_url
     "gsanet render out/holiday -o upright.mp4 --aspect 9:16 --blur 20",
     "gsanet render out/holiday --save alpha --feather 3 --overwrite",
 )
-@add_options("edits", opt.edits, panel=CUTOUT)
+@opt.edit_options
 @opt.segmenter_options("device", "matting")
 def render(
     folder: Annotated[str, typer.Argument(metavar="FOLDER")],
@@ -38,7 +39,7 @@ def render(
         str | None, typer.Option(metavar="CLIP", show_default="where it was", rich_help_panel=RESULTS)
     ] = None,
     *,
-    edits: Any,
+    edits: Edits,
     arguments: dict[str, Any],
 ) -> None:
     """Write results again with other edits, backgrounds or formats.

@@ -18,13 +18,13 @@ from gsanet.cli.choices import SAVES, choice
 from gsanet.cli.help import CUTOUT, FRAMES, MANY_CLIPS, RESULTS
 from gsanet.cli.progress import MAX_NAMES, frame_progress, print_viewers, result_line
 from gsanet.cli.stopping import handle_stop, how_to_continue
+from gsanet.results.render.edits import Edits
 from gsanet.utils.errors import GsanetError, Interrupted
 from gsanet.utils.files import is_url
 from gsanet.utils.input_files import check_not_input, protect_inputs
 from gsanet.utils.shell import quote_argument
 
 if TYPE_CHECKING:
-    from gsanet.results.render.edits import Edits
     from gsanet.video.inputs.clip_spec import ClipSpec
 
 DEFAULT_SAVE = "masks,overlay"
@@ -50,7 +50,7 @@ _DEMO_BACKGROUND = Path(__file__).parents[1] / "serve" / "static" / "backgrounds
 )
 @add_options("time_range", opt.time_range, panel=FRAMES)
 @add_options("image_settings", opt.image_settings, panel=FRAMES)
-@add_options("edits", opt.edits, panel=CUTOUT)
+@opt.edit_options
 @add_options("batch_run", BatchRun, panel=MANY_CLIPS)
 @opt.segmenter_options(*opt.PARAMETERS)
 def segment(
@@ -72,7 +72,7 @@ def segment(
     *,
     time_range: Any,
     image_settings: dict[str, Any],
-    edits: Any,
+    edits: Edits,
     batch_run: BatchRun,
     arguments: dict[str, Any],
 ) -> None:

@@ -11,7 +11,7 @@ from PIL import Image
 from typing_extensions import Unpack
 
 from gsanet.results.clip_warnings import with_warnings
-from gsanet.results.render.edits import Edits
+from gsanet.results.render.edits import Changes, split_changes
 from gsanet.results.render.framing import choose_crop
 from gsanet.results.render.renderer import Renderer
 from gsanet.results.resume.file_journal import finished_files, locked_journal
@@ -19,7 +19,6 @@ from gsanet.results.resume.provenance import Provenance, files_to_keep, hash_set
 from gsanet.results.store.file_names import FileName
 from gsanet.results.store.file_writer import FileWriter, is_image_file
 from gsanet.segment.object_choice import ALL, prompt_text
-from gsanet.segment.options import OptionChanges
 from gsanet.segment.prompts.mask_sources import mask_files
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
@@ -51,17 +50,6 @@ def segment_to_file(
     segmenter: Segmenter | None = None,
     save: str | None = None,
     background: str | os.PathLike[str] | Sequence[int] | None = None,
-    grow: int = 0,
-    feather: float = 0,
-    invert: bool = False,
-    crop: bool = False,
-    aspect: str | None = None,
-    outline: str | Sequence[int] | None = None,
-    outline_width: float | None = None,
-    scale: float = 1,
-    move: Sequence[float] = (0, 0),
-    blur: int | None = None,
-    behind: str | os.PathLike[str] | None = None,
     overwrite: bool = False,
     resume: bool = False,
     start: float | str = 0.0,
@@ -69,7 +57,7 @@ def segment_to_file(
     every: int = 1,
     progress: Callable[[int, int | None], None] | None = None,
     on_file: Callable[[Path], object] | None = None,
-    **changes: Unpack[OptionChanges],
+    **changes: Unpack[Changes],
 ) -> Path:
     """Segments one clip into one file. The suffix of *file* decides its format.
 
@@ -80,8 +68,6 @@ def segment_to_file(
         save: what the file shows: ``cutout``, ``overlay``, ``composite``, ``masks`` or ``matte``. If None, the
             composite if there is a *background*, else the cut-out, or the overlay in MP4, which has no transparency.
         background: of the composite (:func:`gsanet.results.render.background.open_background`).
-        grow, feather, invert, crop, aspect, outline, outline_width, scale, move, blur, behind: see
-            :class:`gsanet.results.render.edits.Edits`.
         overwrite: whether to replace an existing file. Without it, a stopped run with the same source and options
             continues.
         resume: whether to keep a finished file of the same source and settings.
@@ -89,7 +75,8 @@ def segment_to_file(
         progress: called with the number of finished frames and the number of all frames, if it is known. Its exceptions
             end the run. The finished frames then stay in a journal only with *resume*, or after Ctrl-C.
         on_file: called with the path of each finished file.
-        changes: options that replace those of the segmenter, such as ``masks`` or ``hint``.
+        changes: edits (:class:`gsanet.results.render.edits.Edits`), such as ``feather``, and options that replace those
+            of the segmenter, such as ``hint``.
 
     Returns:
         The path of the file; with ``{id}``, that of the first object.
@@ -98,10 +85,7 @@ def segment_to_file(
         GsanetError: the clip cannot be read, the file exists or cannot be written, or its format cannot hold the clip.
             With *resume*: the file has another source or other settings.
     """
-    edits = Edits.from_python(
-        grow=grow, feather=feather, invert=invert, crop=crop, aspect=aspect, outline=outline,
-        outline_width=outline_width, scale=scale, move=move, blur=blur, behind=behind,
-    )  # fmt: skip
+    edits, options = split_changes(changes)
     chosen = None if background is None else str(prompt_text(background))
     time_range = TimeRange.parse(start, end, every)
     clip = open_clip(source, **time_range.to_dict())
@@ -111,10 +95,10 @@ def segment_to_file(
     spec = named if isinstance(named, ClipSpec) else None
     fps = spec.fps if spec else None
     writer = FileWriter(clip, file, save, chosen, edits, overwrite or resume, fps)
-    segmenter = (segmenter or Segmenter.from_pretrained()).with_options(**changes)
+    segmenter = (segmenter or Segmenter.from_pretrained()).with_options(**options)
     if writer.name.has_id and not (segmenter.options.choice or segmenter.options.has_prompts):
         segmenter = segmenter.with_options(object=ALL)
-    with protect_inputs(input_files([source], chosen, behind, *mask_files(segmenter.options.masks))):
+    with protect_inputs(input_files([source], chosen, edits.behind, *mask_files(segmenter.options.masks))):
         settings = hash_settings(segmenter, spec, time_range, writer.content, writer.background, edits)
         provenance = Provenance(hash_source(spec), settings)
         finished = finished_files(writer.name) if resume and not overwrite else []
@@ -142,16 +126,7 @@ def remove(
     *,
     segmenter: Segmenter | None = None,
     overwrite: bool = False,
-    grow: int = 0,
-    feather: float = 0,
-    invert: bool = False,
-    crop: bool = False,
-    aspect: str | None = None,
-    outline: str | Sequence[int] | None = None,
-    outline_width: float | None = None,
-    scale: float = 1,
-    move: Sequence[float] = (0, 0),
-    **changes: Unpack[OptionChanges],
+    **changes: Unpack[Changes],
 ) -> Data:
     """Cuts out the most prominent object. The result has the type of *data*.
 
@@ -165,26 +140,17 @@ def remove(
     Args:
         segmenter: the default one if None. It is loaded once per process.
         overwrite: whether to replace an existing file, if *data* is a path.
-        grow, feather, invert, crop, aspect, outline, outline_width, scale, move: see
-            :class:`gsanet.results.render.edits.Edits`.
-        changes: options that replace those of the segmenter, such as ``masks`` or ``hint``.
+        changes: edits (:class:`gsanet.results.render.edits.Edits`), such as ``feather``, and options that replace those
+            of the segmenter, such as ``hint``.
 
     Raises:
         GsanetError: *data* cannot be read, or the new file exists.
     """
-    segmenter = (segmenter or _default_segmenter()).with_options(**changes)
+    edits, options = split_changes(changes)
+    if unused := edits.given().keys() & {"blur", "behind"}:
+        raise GsanetError(f"{min(unused)} changes only a composite, and remove gives a cut-out: use segment_to_file")
+    segmenter = (segmenter or _default_segmenter()).with_options(**options)
     result: Any
-    edits = Edits.from_python(
-        grow=grow,
-        feather=feather,
-        invert=invert,
-        crop=crop,
-        aspect=aspect,
-        outline=outline,
-        outline_width=outline_width,
-        scale=scale,
-        move=move,
-    )
     if isinstance(data, str | os.PathLike):
         source = Path(data)
         suffix = ".png" if open_clip(source).length == 1 else ".webm"

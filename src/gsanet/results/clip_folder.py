@@ -18,7 +18,7 @@ import cv2
 from typing_extensions import Unpack
 
 from gsanet.results.render.background import DEFAULT_BACKGROUND, check_background
-from gsanet.results.render.edits import Edits
+from gsanet.results.render.edits import Changes, split_changes
 from gsanet.results.render.two_passes import Progress, find_crop
 from gsanet.results.resume.clip_jobs import ClipJob, Existing, open_journal, plan_clips, result_settings, skip_finished
 from gsanet.results.store.clip_summary import ClipSummary
@@ -169,24 +169,13 @@ def segment_to_folder(
     segmenter: Segmenter | None = None,
     save: Sequence[str] = DEFAULT,
     background: str | os.PathLike[str] | Sequence[int] | None = None,
-    grow: int = 0,
-    feather: float = 0,
-    invert: bool = False,
-    crop: bool = False,
-    aspect: str | None = None,
-    outline: str | Sequence[int] | None = None,
-    outline_width: float | None = None,
-    scale: float = 1,
-    move: Sequence[float] = (0, 0),
-    blur: int | None = None,
-    behind: str | os.PathLike[str] | None = None,
     existing: Existing = "error",
     start: float | str = 0.0,
     end: float | str | None = None,
     every: int = 1,
     progress: Callable[[int, int | None], None] | None = None,
     watch: Callable[[FrameResult], None] | None = None,
-    **changes: Unpack[OptionChanges],
+    **changes: Unpack[Changes],
 ) -> Path:
     """Segments one clip into the folder ``OUT/<clip>``, like ``gsanet segment SOURCE -o OUT``.
 
@@ -195,8 +184,6 @@ def segment_to_folder(
         segmenter: the default one if None.
         save: outputs (:data:`gsanet.results.store.folder_writer.KINDS`), as a list or as text with commas.
         background: of a ``composite`` (:func:`gsanet.results.render.background.open_background`). It adds this output.
-        grow, feather, invert, crop, aspect, outline, outline_width, scale, move, blur, behind: see
-            :class:`gsanet.results.render.edits.Edits`.
         existing: how to handle existing results: ``error``, ``overwrite``, or ``resume``, which keeps them if source
             and settings are the same. A stopped run continues, except with ``overwrite``, or with *watch*, which needs
             slot maps.
@@ -205,7 +192,8 @@ def segment_to_folder(
         progress: called with the number of finished frames and the number of all frames, if it is known. Its exceptions
             end the run. The finished frames then stay in a journal only with ``resume``, or after Ctrl-C.
         watch: called with each saved result, in another thread. The results then have images and slot maps.
-        changes: options that replace those of the segmenter, such as ``masks`` or ``hint``.
+        changes: edits (:class:`gsanet.results.render.edits.Edits`), such as ``feather``, and options that replace those
+            of the segmenter, such as ``hint``.
 
     Returns:
         The output folder. Its ``summary.json`` describes the run.
@@ -218,10 +206,7 @@ def segment_to_folder(
             f"segment_to_folder takes the name of a clip, not a {type(source).__name__}: "
             "pass frames to Segmenter.stream"
         )
-    edits = Edits.from_python(
-        grow=grow, feather=feather, invert=invert, crop=crop, aspect=aspect, outline=outline,
-        outline_width=outline_width, scale=scale, move=move, blur=blur, behind=behind,
-    )  # fmt: skip
+    edits, options = split_changes(changes)
     kinds = parse_outputs(save, background, edits)
     background = check_background(prompt_text(background), edits)
     clip = parse_clip(source)
@@ -229,7 +214,7 @@ def segment_to_folder(
         raise GsanetError(message)
     time_range = TimeRange.parse(start, end, every)
     jobs = [replace(job, edits=edits) for job in plan_clips([clip], Path(out), existing, time_range)]
-    segmenter = (segmenter or Segmenter.from_pretrained()).with_options(**changes)
+    segmenter = (segmenter or Segmenter.from_pretrained()).with_options(**options)
     (job,) = skip_finished(jobs, segmenter, kinds, background)
     if not job.finished:
         job = replace(job, resumes=job.resumes and watch is None)

@@ -7,8 +7,10 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from typing_extensions import Unpack
+
 from gsanet.results.clip_file import is_output_file
-from gsanet.results.render.edits import Edits
+from gsanet.results.render.edits import EditChanges, Edits
 from gsanet.results.render.two_passes import Progress
 from gsanet.results.resume.provenance import Provenance, hash_source
 from gsanet.results.store.file_names import ID
@@ -46,7 +48,7 @@ def render(
     overwrite: bool = False,
     progress: Callable[[int, int | None], None] | None = None,
     on_file: Callable[[Path], object] | None = None,
-    **edits: Any,
+    **edits: Unpack[EditChanges],
 ) -> Path:
     """Writes finished results again from their masks, without segmenting the clip.
 

@@ -1,11 +1,13 @@
 """Crops across cuts, between black bars, and around outlines."""
 
 import numpy as np
+from hypothesis import given, settings
+from hypothesis import strategies as st
 
 from gsanet import open_clip
 from gsanet.results.render.background import open_background
 from gsanet.results.render.edits import Edits
-from gsanet.results.render.framing import choose_crop
+from gsanet.results.render.framing import choose_crop, following_crops
 from gsanet.results.render.renderer import Renderer
 from gsanet.segment.result import result_from_masks
 from gsanet.video.writers.output_file import OutputFile
@@ -22,6 +24,30 @@ def gray_clip(frames, bar=0):
 def rendered(clip, renderer):
     whole = np.ones((clip.height, clip.width), np.float32)
     return [renderer(result_from_masks(frame, whole).copy_with(backdrop_choice="none")) for frame in clip]
+
+
+@st.composite
+def subjects(draw):
+    """A frame size (H,W), and the boxes of the objects in each frame."""
+    height, width = draw(st.integers(1, 500)), draw(st.integers(1, 500))
+    spans = (
+        st.lists(st.integers(0, side), min_size=2, max_size=2, unique=True).map(sorted) for side in (width, height)
+    )
+    box = st.builds(lambda x, y: (x[0], y[0], x[1] - x[0], y[1] - y[0]), *spans)
+    return (height, width), draw(st.lists(st.lists(box, max_size=2), min_size=1, max_size=8))
+
+
+def holds(crop, box):
+    return all(crop[i] <= box[i] and box[i] + box[i + 2] <= crop[i] + crop[i + 2] for i in (0, 1))
+
+
+@settings(derandomize=True, database=None, deadline=None, max_examples=150)
+@given(subjects(), st.floats(0.1, 10), st.floats(1, 60), st.integers(0, 30), st.booleans())
+def test_each_following_crop_holds_the_subject(subject, ratio, fps, reach, stands):
+    size, frames = subject
+    crops = following_crops(frames, size, ratio, fps, reach, stands)
+    assert len({crop[2:] for crop in crops}) == 1
+    assert all(holds(crop, box) for crop, boxes in zip(crops, frames, strict=True) for box in boxes)
 
 
 def test_each_shot_is_framed_as_if_it_were_alone():

@@ -1,6 +1,7 @@
 """Edits of cut-outs, one file per object, and the colors of written files."""
 
 import json
+from dataclasses import fields
 from pathlib import Path
 
 import av
@@ -9,9 +10,12 @@ import pytest
 from PIL import Image
 from video_pixels import rgba
 
+import gsanet
 from gsanet import GsanetError, open_clip, remove, segment_to_file, segment_to_folder
 from gsanet.results.correct.folder import correct_results
-from gsanet.results.render.edits import Edits, edit_matte, steady_box, with_alpha
+from gsanet.results.render.edits import EditChanges, Edits
+from gsanet.results.render.effects import edit_matte, with_alpha
+from gsanet.results.render.framing import steady_box
 from gsanet.results.store.file_names import FileName
 from gsanet.video.color.layer import Layer
 
@@ -227,3 +231,26 @@ def test_prores_keeps_ten_bits(segmenter, tmp_path):
             for frame, level in zip(video.decode(video=0), levels[1:], strict=True):
                 values = [np.frombuffer(plane, "<u2").reshape(64, -1)[28, 28] / 4 for plane in frame.planes]
                 assert values == pytest.approx([level, 490, 541, 1023.75], abs=0.5)  # decoded with 12 bits
+
+
+def test_the_keyword_arguments_are_the_fields_of_the_edits():
+    assert list(EditChanges.__annotations__) == [field.name for field in fields(Edits)]
+
+
+@pytest.mark.parametrize(
+    ("function", "arguments"),
+    [
+        ("remove", ["a.mp4"]),
+        ("segment_to_file", ["a.mp4", "a.webm"]),
+        ("segment_to_folder", ["a.mp4", "out"]),
+        ("render", ["out"]),
+    ],
+)
+def test_a_misspelled_keyword_names_the_right_one(function, arguments):
+    with pytest.raises(GsanetError, match=r"^fether is not .* did you mean feather\?$"):
+        getattr(gsanet, function)(*arguments, fether=2)
+
+
+def test_remove_refuses_the_edits_of_composites():
+    with pytest.raises(GsanetError, match="blur changes only a composite"):
+        gsanet.remove(np.zeros((8, 8, 3), np.uint8), blur=3)

@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.results.render.edits import Box, Edits, steady_box
+from gsanet.results.render.edits import Box, Edits
 from gsanet.segment.backdrop.bars import area_between_bars, scaled_place
 from gsanet.utils.types import Place
 from gsanet.video.clip import Clip
@@ -25,6 +25,9 @@ _FLOOR = 0.92
 
 _MARGIN = 0.04
 """Space on each side of the objects, relative to their size."""
+
+_STEADY_MARGIN = 0.02
+"""Space around the masks in a steady crop, relative to the long side of the frame. Hair may reach this far."""
 
 _SMOOTHING, _ROUNDS = 0.1, 25
 """The path of the crop is smoothed in rounds, each with this standard deviation in seconds. It moves like a calm
@@ -71,6 +74,23 @@ def widen(box: Box, ratio: float, size: tuple[int, int]) -> Box:
     if new_width <= size[1] and new_height <= size[0]:
         left, top = min(max(left, 0), size[1] - new_width), max(top, 0)
     return left, top, new_width, new_height
+
+
+def steady_box(boxes: Iterable[Box], size: tuple[int, int], edits: Edits) -> Box:
+    """One crop of frames with the *size* (H,W) around the *boxes* of all masks; the whole frame without any.
+
+    Its position and its sides are even where the frame allows it, because encoders share colors between two pixels.
+    It reaches beyond the frame where an outline needs that.
+    """
+    found = np.array([*boxes]).reshape(-1, 4)
+    if not len(found):
+        return 0, 0, size[1], size[0]
+    margin = ceil(_STEADY_MARGIN * max(size)) + edits.reach
+    beyond = 0 if edits.outline is None else ceil(edits.line_width(size)) + 1
+    low = (found[:, :2].min(0) - margin).clip(-beyond) // 2 * 2
+    high = ((found[:, :2] + found[:, 2:]).max(0) + margin + 1) // 2 * 2
+    (left, top), (right, bottom) = low.tolist(), np.minimum(high, np.add(size[::-1], beyond + beyond % 2)).tolist()
+    return left, top, right - left, bottom - top
 
 
 def steady_crop(frames: Sequence[Sequence[Box]], size: tuple[int, int], edits: Edits, pixel_aspect: float = 1) -> Box:

@@ -13,16 +13,8 @@ from numpy.typing import NDArray
 
 from gsanet.results.render.background import Background
 from gsanet.results.render.behind import BehindLayer
-from gsanet.results.render.edits import (
-    DEFAULT_BLUR,
-    HIDING_BLUR,
-    NO_EDITS,
-    Edits,
-    draw_outline,
-    edit_matte,
-    tinted,
-    with_alpha,
-)
+from gsanet.results.render.edits import DEFAULT_BLUR, HIDING_BLUR, NO_EDITS, Edits
+from gsanet.results.render.effects import draw_outline, edit_matte, tinted, with_alpha
 from gsanet.results.render.frame_background import FrameBackground
 from gsanet.results.render.framing import Crop, box_at, crop_size, cut, cut_layer, placed
 from gsanet.results.render.ground_truth import Truth
