@@ -1,0 +1,12 @@
+from .results.clip_file import remove as remove
+from .results.clip_file import segment_to_file as segment_to_file
+from .results.clip_folder import segment_to_folder as segment_to_folder
+from .results.render_again import render as render
+from .segment.options import Options as Options
+from .segment.result import FrameResult as FrameResult
+from .segment.segmenter import LiveSegmenter as LiveSegmenter
+from .segment.segmenter import Segmenter as Segmenter
+from .utils.errors import GsanetError as GsanetError
+from .utils.version import __version__ as __version__
+from .video.open_clip import open_clip as open_clip
+from .video.sample_clip import sample_clip as sample_clip
