@@ -30,13 +30,13 @@ def saved_result(path, **changes):
 @pytest.mark.parametrize(
     ("changes", "message"),
     [
-        ({"classes": None}, "classes must be a table"),
-        ({"overall": [1]}, "overall must be a table"),
-        ({"overall": {"J": "x"}}, r"overall\.J must be a number"),
-        ({"name": 5}, "name must be text"),
+        ({"classes": None}, "classes should be a valid dictionary"),
+        ({"overall": [1]}, "overall should be a valid dictionary"),
+        ({"overall": {"J": "x"}}, r"overall\.J should be a valid number"),
+        ({"name": 5}, "name should be a valid string"),
         ({"headline": "zz"}, "no value of its headline"),
         ({"sequences": []}, "has no sequences"),
-        ({"sequences": [None]}, r"sequences\[0\] must be"),
+        ({"sequences": [None]}, r"sequences\[0\] should be"),
     ],
 )
 def test_invalid_results(tmp_path, changes, message):
@@ -75,7 +75,7 @@ def test_weights_with_nan_or_an_invalid_header(tmp_path, tiny_weights):
     nan = changed_weights(tiny_weights, tmp_path / "nan.safetensors", fill=np.nan)
     with pytest.raises(GsanetError, match=r"nan\.safetensors holds NaN"):
         read_arrays(nan)
-    with pytest.raises(GsanetError, match="at most 2048, got 10000000"):
+    with pytest.raises(GsanetError, match="less than or equal to 2048, got 10000000"):
         read_header(changed_weights(tiny_weights, tmp_path / "a.safetensors", channels=10**7))
     with pytest.raises(GsanetError, match="a width of 2000"):
         read_header(changed_weights(tiny_weights, tmp_path / "b.safetensors", channels=2000))
@@ -83,13 +83,13 @@ def test_weights_with_nan_or_an_invalid_header(tmp_path, tiny_weights):
 
 @pytest.mark.parametrize("changes", [{"size": 4096}, {"scales": [16.0]}, {"size": 1024, "scales": [1.0, 4.0]}])
 def test_oversized_options(changes):
-    with pytest.raises(GsanetError, match=r"2048|at most 4"):
+    with pytest.raises(GsanetError, match=r"2048|less than or equal to 4"):
         Options().change(changes)
 
 
 @pytest.mark.parametrize("change", ["model.channels=100000000", "train.sizes=[[1000000,1000000]]"])
 def test_oversized_recipes(change):
-    with pytest.raises(GsanetError, match="must be at most 2048"):
+    with pytest.raises(GsanetError, match="should be less than or equal to 2048"):
         load_config(None, [change])
 
 

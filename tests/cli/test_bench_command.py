@@ -39,4 +39,4 @@ def test_zero_means_the_default_and_an_old_runtime_is_replaced(gsanet, monkeypat
     assert not {"size", "flow_size", "batch"} & set(received)
     monkeypatch.undo()
     code, _, err = gsanet(*command, "--size", 32)
-    assert (code, err) == (1, "gsanet: size must be at least 64, got 32\n")
+    assert (code, err) == (1, "gsanet: size should be greater than or equal to 64, got 32\n")

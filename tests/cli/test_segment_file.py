@@ -76,7 +76,7 @@ def test_edits_reach_files_and_folders(gsanet, short_clip, tiny_weights, tmp_pat
     [
         (["out", "--invert"], "invert changes only cut-outs, mattes and composites: save one of alpha,"),
         (["out{id}"], "{id} needs a local file as --out"),
-        (["a.mov", "--grow", 999], "grow must be at most 200, got 999"),
+        (["a.mov", "--grow", 999], "grow should be less than or equal to 200, got 999"),
     ],
 )
 def test_wrong_edits_and_placeholders(gsanet, short_clip, tmp_path, monkeypatch, arguments, message):

@@ -144,15 +144,15 @@ def test_views_are_averaged(gsanet_alone, tiny_frames):
 
 def test_invalid_options(segmenter, tiny_frames, tmp_path):
     for options, message in (
-        ({"size": 10}, "at least 64"),
+        ({"size": 10}, "greater than or equal to 64"),
         ({"flow": "raftt"}, "unknown flow 'raftt'"),
         ({"batch": 0}, "batch must be at least 1"),
         ({"fliip": True}, "fliip is not a setting; did you mean flip"),
         ({"scales": ()}, "scales"),
-        ({"flow_directions": "backward"}, "flow_directions must be 'forward' or 'both', got 'backward'"),
-        ({"flow_size": 8}, "flow_size must be at least 64, got 8"),
-        ({"flip": 1}, "flip must be true or false, got 1"),
-        ({"scales": (1.0, -2)}, r"scales\[1\] must be above 0, got -2"),
+        ({"flow_directions": "backward"}, "flow_directions should be 'forward' or 'both', got 'backward'"),
+        ({"flow_size": 8}, "flow_size should be greater than or equal to 64, got 8"),
+        ({"flip": 1}, "flip should be a valid boolean, got 1"),
+        ({"scales": (1.0, -2)}, r"scales\[1\] should be greater than 0, got -2"),
         ({"online": True, "flow_directions": "both"}, "only the past"),
     ):
         # The call raises, not the first frame.

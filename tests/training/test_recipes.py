@@ -72,7 +72,7 @@ def test_a_recipe_extends_files_and_packaged_recipes(tmp_path, monkeypatch):
 @pytest.mark.parametrize(
     ("parent", "message"),
     [
-        ("train.lr = -1", r"^parent\.toml: train\.lr must be at least 0"),
+        ("train.lr = -1", r"^parent\.toml: train\.lr should be greater than or equal to 0"),
         ('extends = "child.toml"', r"^parent\.toml: extends leads back to child\.toml"),
         ('extends = "liet"', r"^parent\.toml: extends must be a file, .* \(ablation, .*, got 'liet'$"),
         ('extends = ["lite"]', r"^parent\.toml: extends must be a file, .*, got \['lite'\]$"),

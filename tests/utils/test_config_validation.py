@@ -33,21 +33,23 @@ class Settings:
 @pytest.mark.parametrize(
     ("values", "message"),
     [
-        ({"count": 0}, "count must be at least 1, got 0"),
-        ({"count": "9"}, "count must be a whole number, got '9'"),
+        ({"count": 0}, "count should be greater than or equal to 1, got 0"),
+        ({"count": "9"}, "count should be a valid integer, got '9'"),
         ({"count": 13}, "count must not be 13, got 13"),
         ({"cuont": 3}, "cuont is not a setting; did you mean count?"),
         ({"length": 3}, "length is not a setting; there are count, part, parts"),
-        ({"part": 3}, "part must be a table of settings, got 3"),
+        ({"part": 3}, "part should be an object, got 3"),
         ({"part": {}}, "part.name is missing"),
-        ({"part": {"name": ""}}, "part.name must not be empty"),
-        ({"parts": {"name": "a"}}, "parts must be a list, got {'name': 'a'}"),
-        ({"parts": [{"name": "a"}, {"name": "b", "share": -1}]}, "parts[1].share must be at least 0, got -1"),
+        ({"part": {"name": ""}}, "part.name should have at least 1 character, got ''"),
+        ({"parts": {"name": "a"}}, "parts should be a valid array, got {'name': 'a'}"),
+        ({"parts": [{"name": "a"}, {"name": "b", "share": -1}]},
+         "parts[1].share should be greater than or equal to 0, got -1"),
         ({"parts": [{"name": "a", "shares": 1}]}, "parts[0].shares is not a setting; did you mean share?"),
-        ({"count": 0, "part": {"name": 1}}, "count must be at least 1, got 0; part.name must be text, got 1"),
+        ({"count": 0, "part": {"name": 1}},
+         "count should be greater than or equal to 1, got 0; part.name should be a valid string, got 1"),
         ({"parts": 5 * [{"name": 1}]},
-         "; ".join(f"parts[{i}].name must be text, got 1" for i in (0, 1, 2)) + " and 2 more"),
-        ({"count": "x" * 500}, f"count must be a whole number, got '{'x' * 76}..."),
+         "; ".join(f"parts[{i}].name should be a valid string, got 1" for i in (0, 1, 2)) + " and 2 more"),
+        ({"count": "x" * 500}, f"count should be a valid integer, got '{'x' * 76}..."),
     ],
 )  # fmt: skip
 def test_invalid_settings(values, message):
@@ -66,9 +68,9 @@ def test_tables_and_lists_become_dataclasses_and_tuples():
 
 def test_constructors_raise_the_same_errors():
     for create in (lambda: Settings(0), lambda: Settings(count=0), lambda: replace(Settings(), count=0)):
-        with pytest.raises(ConfigError, match=r"^count must be at least 1, got 0$"):
+        with pytest.raises(ConfigError, match=r"^count should be greater than or equal to 1, got 0$"):
             create()
-    with pytest.raises(ConfigError, match=r"^parts must be a tuple, got "):
+    with pytest.raises(ConfigError, match=r"^parts should be a valid tuple, got "):
         Settings(parts=[Part("a")])
 
 

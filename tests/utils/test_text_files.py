@@ -5,7 +5,7 @@ import codecs
 import pytest
 
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.text_files import parse_json, parse_toml, read_json, read_text
+from gsanet.utils.text_files import decode_text, parse_json, parse_toml, read_json, read_text
 
 TEXT = "bär\nboat\r\n"
 
@@ -25,6 +25,13 @@ TEXT = "bär\nboat\r\n"
 def test_encodings(tmp_path, data):
     (tmp_path / "list.txt").write_bytes(data)
     assert read_text(tmp_path / "list.txt") == TEXT
+
+
+@pytest.mark.parametrize("encoding", ["cp1252", "utf-8", "utf-16-le"])
+@pytest.mark.parametrize("text", ["São Paulo", "ÉTÉ_À_NÎMES\n", "é\n", "½€\n"])
+def test_short_texts_that_detectors_misread(text, encoding):
+    """charset_normalizer 3.5 misreads or rejects the last three, even with ``cp_isolation``."""
+    assert decode_text(text.encode(encoding), "list.txt") == text
 
 
 def test_a_legacy_code_page_gives_a_warning(tmp_path, caplog):
@@ -61,10 +68,10 @@ def test_a_missing_file_is_an_error(tmp_path):
         ("[" * 100_000, "inside each other"),
         ("[" * 101 + "]" * 101, "inside each other"),
         ("1" * 5000, "too many digits"),
-        ('{"a": 1}', "must be a list"),
-        ("null", "must be a list"),
-        ('["x"]', r"\[0\] must be a whole number, got 'x'"),
-        ("[1.5]", r"\[0\] must be a whole number, got 1.5"),
+        ('{"a": 1}', "should be a valid list"),
+        ("null", "should be a valid list"),
+        ('["x"]', r"\[0\] should be a valid integer, got 'x'"),
+        ("[1.5]", r"\[0\] should be a valid integer, got 1.5"),
     ],
 )
 def test_json_of_another_shape_is_an_error(text, message):

@@ -122,12 +122,12 @@ def test_wrong_tensor_shapes_are_an_error(model, tmp_path):
             {"config": {"warp": 9}},
             "config.warp is not a setting; there are aggregation, .*; it may need a newer gsanet",
         ),
-        ({"config": {"channels": 0}}, "config.channels must be at least 1, got 0"),
-        ({"config": {"clusters": "6"}}, "config.clusters must be a whole number, got '6'"),
+        ({"config": {"channels": 0}}, "config.channels should be greater than or equal to 1, got 0"),
+        ({"config": {"clusters": "6"}}, "config.clusters should be a valid integer, got '6'"),
         ({"config": {"neighbours": 7}}, r"config.neighbours must not exceed clusters \(6\), got 7"),
-        ({"config": {"aggregation": "mean"}}, "config.aggregation must be 'fat' or 'standard', got 'mean'"),
-        ({"config": 3}, "config must be a table of settings, got 3"),
-        ({"info": [1]}, r"info must be a table, got \[1\]"),
+        ({"config": {"aggregation": "mean"}}, "config.aggregation should be 'fat' or 'standard', got 'mean'"),
+        ({"config": 3}, "config should be an object, got 3"),
+        ({"info": [1]}, r"info should be an object, got \[1\]"),
     ],
 )
 def test_invalid_header_is_an_error(model, tmp_path, header, message):

@@ -3,6 +3,7 @@
 import functools
 import json
 import os
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import field
 from difflib import get_close_matches
@@ -28,29 +29,8 @@ _RULES = ConfigDict(extra="forbid", strict=True, allow_inf_nan=False, use_attrib
 _MAX_PROBLEMS = 3
 """Maximum number of problems in a message."""
 
-_ALLOWED = {
-    "int_type": "be a whole number",
-    "int_parsing": "be a whole number",
-    "int_from_float": "be a whole number",
-    "float_type": "be a number",
-    "float_parsing": "be a number",
-    "finite_number": "be a finite number",
-    "bool_type": "be true or false",
-    "string_type": "be text",
-    "tuple_type": "be a list",
-    "list_type": "be a list",
-    "dict_type": "be a table",
-    "dataclass_type": "be a table of settings",
-    "dataclass_exact_type": "be a table of settings",
-    "literal_error": "be {expected}",
-    "greater_than_equal": "be at least {ge}",
-    "greater_than": "be above {gt}",
-    "less_than_equal": "be at most {le}",
-    "less_than": "be below {lt}",
-    "too_short": "hold at least {min_length}",
-    "too_long": "hold at most {max_length}",
-}
-"""Allowed values in words, by pydantic's error type. The error fills in the placeholders."""
+_ABOUT_INPUT = re.compile(r"^\w+ (?=should )|(, got |, unable to | after validation).*")
+"""Parts of a message of pydantic that the name and the value of the setting replace."""
 
 T = TypeVar("T")
 
@@ -61,7 +41,7 @@ class ConfigProblem(NamedTuple):
     setting: str
     """Dotted name with list indices, such as ``train.videos[1].weight``."""
     problem: str
-    """Allowed and actual value: ``must be at least 1, got -5``."""
+    """Allowed and actual value: ``should be greater than 0, got -5``."""
 
     def __str__(self) -> str:
         return f"{self.setting} {self.problem}".strip()
@@ -143,13 +123,13 @@ def find_problems(error: ValidationError, kind: type | None = None) -> list[Conf
 
 
 def _problem(error: ErrorDetails, kind: type | None) -> ConfigProblem:
-    error_type, location, value, context = error["type"], error["loc"], error["input"], error.get("ctx", {})
+    error_type, location = error["type"], error["loc"]
     if kind is not None and location and isinstance(location[0], int):  # an argument without a name
         names = _names(kind, ())
         location = (names[location[0]] if location[0] < len(names) else f"argument {location[0] + 1}", *location[1:])
     setting = _dotted(location)
     if error_type == "value_error":
-        field_name, _, message = str(context["error"]).partition(" ")
+        field_name, _, message = str(error["ctx"]["error"]).partition(" ")
         return ConfigProblem(_dotted((*location, field_name)), message)
     if error_type in ("unexpected_keyword_argument", "unexpected_positional_argument"):
         names = _names(kind, location[:-1])
@@ -157,20 +137,8 @@ def _problem(error: ErrorDetails, kind: type | None) -> ConfigProblem:
         hint = f"did you mean {similar_names[0]}?" if similar_names else f"there are {', '.join(sorted(names))}"
         return ConfigProblem(setting, f"is not a setting; {hint}")
     if error_type == "missing":
-        if isinstance(location[-1], int):
-            return ConfigProblem(
-                _dotted(location[:-1]), f"must hold at least {location[-1] + 1} values, got {_shown(value)}"
-            )
         return ConfigProblem(setting, "is missing")
-    if error_type == "string_too_short":
-        return ConfigProblem(setting, "must not be empty")
-    if error_type == "tuple_type" and isinstance(value, list):  # Python values: a list is not a tuple
-        allowed = "be a tuple"
-    elif error_type in _ALLOWED:
-        allowed = _ALLOWED[error_type].format(**{key: _number(bound) for key, bound in context.items()})
-    else:
-        allowed = f"be {error['msg'].removeprefix('Input should be ')}"
-    return ConfigProblem(setting, f"must {allowed}, got {_shown(value)}")
+    return ConfigProblem(setting, f"{_ABOUT_INPUT.sub('', error['msg'])}, got {_shown(error['input'])}")
 
 
 def _dotted(location: Sequence[str | int]) -> str:
@@ -185,10 +153,6 @@ def _names(kind: Any, location: Sequence[str | int]) -> list[str]:
     for key in location:
         kind = get_args(kind)[0] if isinstance(key, int) else kind.__pydantic_fields__[key].annotation
     return list(kind.__pydantic_fields__)
-
-
-def _number(bound: object) -> object:
-    return int(bound) if isinstance(bound, float) and bound.is_integer() else bound
 
 
 def _shown(value: object) -> str:

@@ -48,7 +48,8 @@ def read_text(path: Path, max_bytes: int = MAX_TEXT_BYTES, *, legacy: bool = Tru
 def decode_text(data: bytes, name: str, *, legacy: bool = True) -> str:
     """Decode UTF-8, UTF-16 or UTF-32, with or without a byte-order mark.
 
-    Other text is decoded as Windows-1252, with a warning.
+    Other text is decoded as Windows-1252, with a warning. Detectors such as ``charset_normalizer`` misread short lists
+    of names, even if they may choose only among these encodings.
 
     Args:
         name: the file, for messages.
