@@ -1,5 +1,6 @@
 """Shared fixtures: one tiny model and one tiny clip."""
 
+import errno
 import gc
 import os
 import pickle
@@ -171,6 +172,16 @@ def tiny_weights(tiny_model, tmp_path_factory):
     path = tmp_path_factory.mktemp("weights") / "tiny.safetensors"
     save_model(tiny_model, path)
     return path
+
+
+@pytest.fixture(params=[errno.ENOLCK, errno.ENOSYS, errno.EOPNOTSUPP], ids=["no lock service", "no call", "no support"])
+def without_locks(request, monkeypatch):
+    """The file system has no locks. Network file systems report that with different errors."""
+
+    def refuse(*_):
+        raise OSError(request.param, os.strerror(request.param))
+
+    monkeypatch.setattr(pytest.importorskip("fcntl"), "flock", refuse)
 
 
 @pytest.fixture

@@ -28,7 +28,7 @@ COMMANDS = {
     "train": "train --config tiny.toml --data . -o out --accelerator cpu --quiet",
 }
 
-WITH_TIMES = {"summary.json", "run.json", "environment.json", "README.md", "metrics.csv", "last.pt", ".lock"}
+WITH_TIMES = {"summary.json", "run.json", "environment.json", "README.md", "metrics.csv", "last.pt"}
 """Files that contain times or process IDs. Only their existence is compared."""
 
 

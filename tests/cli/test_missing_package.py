@@ -108,7 +108,8 @@ def test_every_imported_library_has_an_extra():
     default_packages = {
         "PIL", "av", "backports", "cv2", "google", "jinja2", "markupsafe", "numpy", "onnxruntime", "platformdirs",
         "pycocotools", "pydantic", "pydantic_core", "rich", "safetensors", "tifffile", "tomli", "typer",
-        "typing_extensions", "anyio", "fastapi", "starlette", "uvicorn",
+        "typing_extensions", "anyio", "fastapi", "starlette", "uvicorn", "filelock", "lazy_loader", "psutil",
+        "tenacity",
     }  # fmt: skip
     text = "\n".join(file.read_text(encoding="utf-8") for file in (ROOT / "src").rglob("*.py"))
     imported = set(re.findall(r"^ *(?:import|from) (\w+)(?:[\w.]* import .*|[\w.]*(?: as \w+)?)$", text, re.MULTILINE))
@@ -116,6 +117,6 @@ def test_every_imported_library_has_an_extra():
 
 
 def test_every_extra_has_a_library():
-    """Exceptions are the extras for developers and the empty extras of earlier releases."""
+    """Exceptions are the extras for developers."""
     project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
-    assert set(project["optional-dependencies"]) - {"dev", "docs", "test", "onnx", "serve"} <= set(EXTRAS)
+    assert set(project["optional-dependencies"]) - {"dev", "docs", "test"} <= set(EXTRAS)

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import pickle
-import subprocess
-import sys
 
 import cv2
 import numpy as np
@@ -17,6 +15,7 @@ from gsanet.data.datasets import SaliencyDataset, VideoDataset
 from gsanet.data.layout import image_pairs, sequences
 from gsanet.data.sample import FlowVariation, SampleSpec, collate
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.locks import hold_lock
 
 
 @pytest.fixture
@@ -152,18 +151,12 @@ def test_cache_is_built_once_and_after_a_failed_build(tmp_path):
 
 
 def test_build_deletes_only_unlocked_partial_files(tmp_path):
-    pytest.importorskip("fcntl")
     abandoned, locked = (tmp_path / "other" / f".data.{name}.bin.1-2.part" for name in ("dead", "alive"))
     abandoned.parent.mkdir()
     for part in (abandoned, locked):
         part.write_bytes(b"half")
-    code = "import fcntl, sys; f = open(sys.argv[1], 'r+b'); fcntl.flock(f, fcntl.LOCK_EX); print(flush=True); input()"
-    with subprocess.Popen(
-        [sys.executable, "-Sc", code, locked], stdin=subprocess.PIPE, stdout=subprocess.PIPE
-    ) as process:
-        assert process.stdout and process.stdout.readline()
+    with hold_lock(locked.with_suffix(".lock.part")):
         open_cache(tmp_path, range(1), lambda _: (np.zeros(1, np.uint8),), ["a"], [1])
-        process.communicate(b"\n")
     assert list(abandoned.parent.iterdir()) == [locked]
 
 

@@ -55,7 +55,7 @@ def test_no_file_is_written_outside_the_temporary_folder(name, form, tmp_path):
             assert "bad/A/good.png" in map(str, source.entries)
             (unpacked,) = (tmp_path / "scratch").iterdir()
             assert not list(tmp_path.glob("evil*")) and not list((tmp_path / "scratch").glob("evil*"))
-            assert {path.name for path in unpacked.iterdir()} == {".gsanet-lock", "files"}
+            assert {path.name for path in unpacked.iterdir()} == {".gsanet-lock", ".gsanet-temporary", "files"}
     except GsanetError as error:
         assert "bad" in str(error) and "evil" in str(error)
     assert sorted(tmp_path.iterdir()) == before

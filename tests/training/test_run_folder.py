@@ -51,10 +51,11 @@ def test_two_runs_cannot_use_one_folder(world, tmp_path):
         assert process.stdout.readline() == "locked\n"
         with pytest.raises(GsanetError, match=f"taken is in use by process {process.pid}: wait for it"):
             train(load_recipe(world), out, pretrained=None, quiet=True)
-        assert [file.name for file in out.iterdir()] == [".lock"]
+        assert {file.name for file in out.iterdir()} == {".gsanet-process", ".gsanet-run-lock"}
         process.kill()
     with RunFolder(out).lock():
         pass
+    assert not any(out.iterdir())
 
 
 def test_a_finished_run_can_be_extended_but_not_shortened(world, capfd):

@@ -40,7 +40,7 @@ def test_cpu_count_with_a_container_limit(control_groups, monkeypatch, files, co
 
 def test_free_memory_is_plausible():
     free = processes.free_memory()
-    assert free is None or 0 < free < 1 << 50
+    assert 0 < free < 1 << 50
 
 
 @pytest.mark.parametrize(
@@ -57,4 +57,4 @@ def test_free_memory_is_plausible():
 )
 def test_free_memory_of_a_container_includes_its_file_cache(control_groups, files):
     control_groups(**files)
-    assert processes.free_memory() in (3100, None)
+    assert processes.free_memory() == 3100

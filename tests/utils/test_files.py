@@ -12,7 +12,8 @@ import pytest
 
 from gsanet.utils import files
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import ENDING, atomic_write, check_writable, remove_leftovers, try_lock, write_text
+from gsanet.utils.files import ENDING, atomic_write, check_writable, remove_leftovers, write_text
+from gsanet.utils.user_data import read_secret, write_secret
 
 
 def names(folder):
@@ -178,7 +179,6 @@ with atomic_write(Path(sys.argv[1])) as temp_file:
 
 
 @pytest.mark.process
-@pytest.mark.skipif(sys.platform == "win32", reason="temporary files have no locks there")
 def test_leftovers_of_killed_processes_are_deleted(tmp_path):
     processes = [
         subprocess.Popen(
@@ -192,10 +192,10 @@ def test_leftovers_of_killed_processes_are_deleted(tmp_path):
             assert process.stdout is not None and process.stdout.readline() == b"writing\n"
         killed.kill()
         killed.wait()
-        with atomic_write(tmp_path / "video.mp4"):  # of this process
-            assert [name.split(".")[1] for name in names(tmp_path)] == ["alive", "video"]
+        with atomic_write(tmp_path / "video.mp4"):  # of this process; each temporary file has a lock file
+            assert [name.split(".")[1] for name in names(tmp_path)] == ["alive", "alive", "video", "video"]
             remove_leftovers(tmp_path)
-            assert [name.split(".")[1] for name in names(tmp_path)] == ["alive", "video"]
+            assert [name.split(".")[1] for name in names(tmp_path)] == ["alive", "alive", "video", "video"]
         alive.communicate()
         assert (tmp_path / "alive").read_text() == "half"
     finally:
@@ -223,21 +223,24 @@ def test_a_temporary_file_can_be_written_on_an_smb_share(tmp_path):
         assert not has_locked_content(temp_file)
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="describes the SMB client of Linux")
-@pytest.mark.parametrize("inherited", [False, True])
-def test_a_lock_file_can_be_read_on_an_smb_share(tmp_path, inherited):
-    with (tmp_path / "lock").open("wb") as file, (tmp_path / "lock").open("r+b") as other:
-        assert try_lock(file, inherited=inherited) and try_lock(other, inherited=True) is False
-        assert not has_locked_content(tmp_path / "lock")
+def test_without_locks_files_are_written_and_temporary_files_stay(tmp_path, without_locks):
+    (tmp_path / ".b.txt.1-2.part").touch()  # its writer may be running
+    write_text(tmp_path / "a.txt", "new")
+    assert names(tmp_path) == [".b.txt.1-2.part", "a.txt"]
 
 
-@pytest.mark.skipif(sys.platform == "win32", reason="has no flock")
-def test_the_lock_of_an_earlier_release_is_respected(tmp_path):
-    import fcntl
+def test_the_lock_file_of_a_killed_process_is_deleted(tmp_path):
+    (tmp_path / ".a.txt.1-2.lock.part").touch()
+    remove_leftovers(tmp_path)
+    assert names(tmp_path) == []
 
-    with (tmp_path / "lock").open("wb") as earlier, (tmp_path / "lock").open("r+b") as file:
-        fcntl.flock(earlier, fcntl.LOCK_EX)
-        assert try_lock(file, inherited=True) is False
+
+@pytest.mark.skipif(sys.platform == "win32", reason="has no permission bits")
+def test_a_private_file_is_private_from_its_creation_on(tmp_path):
+    with atomic_write(tmp_path / "token", mode=0o600) as temp_file:
+        assert temp_file.stat().st_mode & 0o077 == 0
+    write_secret(tmp_path / "token", "secret")
+    assert (tmp_path / "token").stat().st_mode & 0o077 == 0 and read_secret(tmp_path / "token") == "secret"
 
 
 def test_an_unreadable_source_is_not_a_write_error(tmp_path):

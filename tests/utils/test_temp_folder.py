@@ -9,9 +9,9 @@ from gsanet.utils.files import TempFolder
 def test_folders_of_killed_processes_are_deleted(tmp_path, monkeypatch):
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
     dead, new = tmp_path / "gsanet-serve-dead", tmp_path / "gsanet-serve-new"
-    for folder, content in ((dead, "locked"), (new, "")):  # an empty lock file: its process is starting
-        folder.mkdir()
-        (folder / ".gsanet-lock").write_text(content)
+    dead.mkdir()
+    (dead / ".gsanet-temporary").touch()
+    new.mkdir()  # without the marker: its process is starting
     first = TempFolder("serve")
     second = TempFolder("serve")
     assert sorted(tmp_path.iterdir()) == sorted([first.path, second.path, new])
@@ -25,7 +25,7 @@ def test_folders_of_killed_processes_are_deleted(tmp_path, monkeypatch):
 def test_folder_in_another_folder(tmp_path):
     dead = tmp_path / "gsanet-adapt-dead"
     dead.mkdir()
-    (dead / ".gsanet-lock").write_text("locked")
+    (dead / ".gsanet-temporary").touch()
     folder = TempFolder("adapt", tmp_path)
     assert list(tmp_path.iterdir()) == [folder.path]
     folder.close()

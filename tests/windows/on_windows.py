@@ -1,7 +1,6 @@
 """The command line and the server, without POSIX calls. ``make test-windows`` and ``.ci/light`` run this file."""
 
 import json
-import os
 import socket
 import subprocess
 import sys
@@ -13,7 +12,7 @@ import pytest
 from PIL import Image
 
 from gsanet import open_clip, render, sample_clip
-from gsanet.utils.files import remove_leftovers
+from gsanet.utils.files import atomic_write, remove_leftovers
 
 GSANET = [sys.executable, "-m", "gsanet"]
 QUICK = ["--quality", "plain", "--size", "64"]
@@ -63,11 +62,11 @@ def test_the_next_run_removes_what_a_killed_one_has_left(out):
     assert [path.stem for path in Path("out").iterdir()] == ["bunny"]
 
 
-@pytest.mark.skipif(sys.platform != "win32", reason="other systems test a lock, not the process ID")
 def test_the_temporary_file_of_a_running_process_stays():
-    (file := Path(f".a.png.{os.getpid()}-1.part")).touch()
-    remove_leftovers(Path())
-    assert file.exists()
+    with atomic_write(Path("a.png")) as file:
+        remove_leftovers(Path())
+        assert file.exists()
+    assert not any(Path().glob(".a.png.*"))
 
 
 def test_ctrl_c_before_the_first_frame_leaves_nothing():

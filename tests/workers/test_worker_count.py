@@ -23,8 +23,6 @@ def test_default_number_of_workers(monkeypatch, processors, gigabytes, clips, jo
     monkeypatch.setattr(batch, "has_gpu", lambda: False)
     assert default_worker_count(clips, {}) == default_worker_count(clips, {"device": "cpu"}) == jobs
     assert default_worker_count(clips, {"device": "cuda"}) == 1
-    monkeypatch.setattr(batch, "free_memory", lambda: None)
-    assert default_worker_count(1000, {}) == max(1, processors // 4)
 
 
 @pytest.mark.parametrize(("library", "gpu"), [("libtorch_hip.so", True), ("libtorch_cuda.so", False)])

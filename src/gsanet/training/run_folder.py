@@ -19,8 +19,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import make_folder, move, remove_leftovers, try_lock, unused_path, write_text
+from gsanet.utils.files import make_folder, move, remove_leftovers, unused_path, write_text
 from gsanet.utils.input_files import find_input
+from gsanet.utils.locks import hold_lock
 from gsanet.utils.shell import quote_argument
 from gsanet.utils.text_files import read_json
 
@@ -54,23 +55,24 @@ class RunFolder:
 
     @contextmanager
     def lock(self) -> Iterator[None]:
-        """Lock the folder against other processes on this machine. The lock ends with the process.
+        """Lock the folder against other runs. The lock ends with the process.
 
         Raises:
             GsanetError: another run uses the folder.
         """
-        with (self.path / ".lock").open("a+") as file:
-            # Some file systems have no locks. Runs there are not protected from each other.
-            if try_lock(file) is False:
-                file.seek(0)
-                raise GsanetError(
-                    f"{self.path} is in use by process {file.read().strip() or 'unknown'}: "
-                    "wait for it, or use another --out"
-                )
-            file.truncate(0)
-            file.write(f"{os.getpid()}\n")
-            file.flush()
-            yield
+        owner = self.path / ".gsanet-process"
+        # Some file systems have no locks. Runs there are not protected from each other.
+        with hold_lock(self.path / ".gsanet-run-lock") as is_locked:
+            if is_locked is False:
+                process = "unknown"
+                with suppress(OSError):
+                    process = owner.read_text("ascii")
+                raise GsanetError(f"{self.path} is in use by process {process}: wait for it, or use another --out")
+            write_text(owner, str(os.getpid()))
+            try:
+                yield
+            finally:
+                owner.unlink(missing_ok=True)
 
     def begin(self, stage: Stage, started_from: str, fabric: Fabric) -> None:
         """Write the recipe, and add this machine to ``environment.json``."""

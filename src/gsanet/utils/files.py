@@ -3,15 +3,14 @@
 import errno
 import os
 import re
+import secrets
 import shutil
 import stat
 import struct
 import sys
 import tempfile
-import threading
-import time
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from itertools import chain, count
 from pathlib import Path
 from typing import IO, Any
@@ -21,20 +20,22 @@ from platformdirs import user_cache_path
 
 from gsanet.utils.errors import GsanetError, RetryableError
 from gsanet.utils.input_files import check_not_input
+from gsanet.utils.locks import FOREVER, hold_lock
 from gsanet.utils.sync import sync
 
 if sys.platform == "win32":
     import msvcrt
-
-    from gsanet.utils.processes import is_running_on_windows
 else:
     import fcntl
 
 ENDING = ".part"
 """Suffix of temporary files."""
 
-_TEMPORARY = re.compile(r"\..*\.(\d+)-\d+\.part", re.DOTALL)
-"""Pattern of the names of temporary files."""
+_LOCK_ENDING = f".lock{ENDING}"
+"""Suffix of the file that is locked while the temporary file with the same stem is written."""
+
+_TEMPORARY = re.compile(r"(\..*\.\d+-\d+)(?:\.lock)?\.part", re.DOTALL)
+"""Pattern of the names of both files. The group is their stem."""
 
 
 def is_url(path: str) -> bool:
@@ -65,7 +66,7 @@ _cleaned_folders: set[Path] = set()
 
 
 @contextmanager
-def atomic_write(path: Path, *, parents: bool = False, durable: bool = False) -> Iterator[Path]:
+def atomic_write(path: Path, *, parents: bool = False, durable: bool = False, mode: int = 0o666) -> Iterator[Path]:
     """Yields a temporary file that replaces *path* after the ``with`` block. If the block fails, the file is deleted.
 
     Readers see either the old or the new file, even if the process is killed. The first write to a folder also deletes
@@ -75,6 +76,7 @@ def atomic_write(path: Path, *, parents: bool = False, durable: bool = False) ->
     Args:
         parents: create the folder too.
         durable: wait until the file is on the disk. It then outlasts a power failure.
+        mode: permissions of the file from its creation on, within the umask.
 
     Raises:
         GsanetError: for any ``OSError``, also in the block itself: a full disk, a missing or read-only folder. Or
@@ -86,32 +88,39 @@ def atomic_write(path: Path, *, parents: bool = False, durable: bool = False) ->
     # File systems limit names to 255 bytes, and a character may take four. The path is absolute, because FFmpeg reads a
     # relative one with a colon as a URL.
     name = os.fsencode(path.name)[:200].decode(errors="ignore")
-    temp = target.absolute().with_name(f".{name}.{os.getpid()}-{threading.get_ident()}{ENDING}")
-    lock = -1
+    temp = target.absolute().with_name(f".{name}.{os.getpid()}-{secrets.randbits(32)}{ENDING}")
     try:
         if parents:
             path.parent.mkdir(parents=True, exist_ok=True)
         if temp.parent not in _cleaned_folders:
             _cleaned_folders.add(temp.parent)
             remove_leftovers(temp.parent)
-        lock = _create_locked(temp)
-        yield temp
-        if copy_at_end:
-            with temp.open("rb") as new, path.open("ab") as out:
-                shutil.copyfileobj(new, out)
-        elif durable:
-            sync(temp)
-            move(temp, path)
-            sync(path.parent)
-        else:
-            move(temp, path)
+        with _temporary_file(temp, mode):
+            yield temp
+            if copy_at_end:
+                with temp.open("rb") as new, path.open("ab") as out:
+                    shutil.copyfileobj(new, out)
+            elif durable:
+                sync(temp)
+                move(temp, path)
+                sync(path.parent)
+            else:
+                move(temp, path)
     except OSError as error:
         raise (open_error(error, path) or RetryableError(f"cannot write {path}: {error.strerror or error}")) from None
-    finally:
-        with suppress(OSError):  # the message above names a read-only folder
-            temp.unlink(missing_ok=True)
-        if lock >= 0:
-            os.close(lock)
+
+
+@contextmanager
+def _temporary_file(temp: Path, mode: int) -> Iterator[None]:
+    """Creates a file that :func:`remove_leftovers` keeps during the ``with`` block, and deletes it afterwards."""
+    temp.parent.stat()  # raises an error for a missing folder, which filelock would create
+    with hold_lock(temp.with_suffix(_LOCK_ENDING), FOREVER):
+        try:
+            temp.touch(mode, exist_ok=False)
+            yield
+        finally:
+            with suppress(OSError):
+                temp.unlink()
 
 
 _MOVE_SECONDS = 10.0
@@ -124,15 +133,14 @@ def move(source: Path, target: Path) -> None:
     Raises:
         OSError: it cannot be renamed.
     """
-    end = time.monotonic() + _MOVE_SECONDS
-    while True:
-        try:
-            source.replace(target)
-            return
-        except PermissionError:
-            if time.monotonic() > end:
-                raise
-            time.sleep(0.1)
+    from tenacity import Retrying, retry_if_exception_type, stop_after_delay, wait_fixed
+
+    Retrying(
+        retry=retry_if_exception_type(PermissionError),
+        wait=wait_fixed(0.1),
+        stop=stop_after_delay(_MOVE_SECONDS),
+        reraise=True,
+    )(source.replace, target)
 
 
 def open_error(error: OSError, path: Path) -> GsanetError | None:
@@ -144,38 +152,13 @@ def open_error(error: OSError, path: Path) -> GsanetError | None:
     return None
 
 
-def _create_locked(temp: Path) -> int:
-    """Creates a temporary file and locks it until its descriptor is closed. -1 without locks."""
-    if sys.platform == "win32":  # cannot rename an open file
-        return -1
-    while True:
-        descriptor = os.open(temp, os.O_RDWR | os.O_CREAT | os.O_TRUNC, 0o666)
-        try:
-            _lock_open_file(descriptor, wait=True)
-        except OSError:  # some network file systems
-            os.close(descriptor)
-            return -1
-        if os.fstat(descriptor).st_nlink:
-            return descriptor
-        os.close(descriptor)  # remove_leftovers deleted it before it was locked
-
-
 def remove_leftovers(folder: Path) -> None:
     """Deletes the temporary files of killed processes in *folder*. Files of running processes stay."""
     with suppress(OSError), os.scandir(folder) as entries:
-        for match in [match for entry in entries if (match := _TEMPORARY.fullmatch(entry.name))]:
-            with suppress(OSError):
-                _remove_unless_in_use(folder / match[0], int(match[1]))
-
-
-def _remove_unless_in_use(temp: Path, process: int) -> None:
-    if sys.platform == "win32":  # temporary files are not locked there, but an open one cannot be deleted
-        if not is_running_on_windows(process):
-            temp.unlink()
-    else:
-        with temp.open("r+b") as file:
-            if try_lock(file, inherited=True):
-                temp.unlink()
+        for stem in {match[1] for entry in entries if (match := _TEMPORARY.fullmatch(entry.name))}:
+            with suppress(OSError), hold_lock(folder / f"{stem}{_LOCK_ENDING}") as is_abandoned:
+                if is_abandoned:
+                    (folder / f"{stem}{ENDING}").unlink()
 
 
 def check_writable(*paths: Path | None) -> None:
@@ -335,6 +318,9 @@ def cache_folder() -> Path:
 
 _LOCK = ".gsanet-lock"
 
+_MARKER = ".gsanet-temporary"
+"""File that identifies a temporary folder. It is created after the lock is taken."""
+
 
 class TempFolder:
     """Temporary folder that only this user can access. It is locked while this process runs.
@@ -353,15 +339,15 @@ class TempFolder:
     def __init__(self, purpose: str, parent: Path | None = None) -> None:
         parent, prefix = parent or Path(tempfile.gettempdir()), f"gsanet-{purpose}-"
         for folder in parent.glob(f"{prefix}*"):
-            with suppress(OSError), (folder / _LOCK).open("r+b") as lock:
-                # If the lock file is empty, another process may be about to lock it.
-                if lock.read(1) and try_lock(lock, inherited=True):
-                    lock.close()  # Windows cannot delete an open file
+            if os.access(folder / _MARKER, os.W_OK):
+                with hold_lock(folder / _LOCK) as is_abandoned:
+                    pass  # Windows cannot delete the folder while its lock is open
+                if is_abandoned:
                     shutil.rmtree(folder, ignore_errors=True)
         self.path = Path(tempfile.mkdtemp(prefix=prefix, dir=parent))
-        self._lock = (self.path / _LOCK).open("wb", buffering=0)
-        try_lock(self._lock, inherited=True)
-        self._lock.write(b"locked\n")
+        self._lock = ExitStack()
+        self._lock.enter_context(hold_lock(self.path / _LOCK))
+        (self.path / _MARKER).touch()
 
     def close(self) -> None:
         """Deletes the folder."""

@@ -2,7 +2,6 @@
 
 import os
 import signal
-import sys
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
@@ -37,13 +36,11 @@ def cpu_count() -> int:
     return count
 
 
-def free_memory() -> int | None:
-    """Available memory in bytes, without swapping and within the limit of a container. None if unknown."""
-    try:
-        memory = dict(line.split(":") for line in Path("/proc/meminfo").read_text().splitlines())
-        free = 1024 * int(memory["MemAvailable"].split()[0])
-    except (OSError, ValueError, KeyError):
-        return None
+def free_memory() -> int:
+    """Available memory in bytes, without swapping and within the limit of a container."""
+    import psutil
+
+    free = psutil.virtual_memory().available
     for limit, used, kinds, page_cache in _MEMORY_LIMITS:
         with suppress(OSError, ValueError, KeyError):  # no container, or one without a limit
             sizes = dict(line.split() for line in (CONTROL_GROUPS / kinds).read_text().splitlines())
@@ -69,21 +66,6 @@ def exit_with_parent() -> None:
             os._exit(1)
 
     threading.Thread(target=wait_and_exit, daemon=True).start()
-
-
-if sys.platform == "win32":
-    import _winapi
-
-    def is_running_on_windows(process: int) -> bool:
-        """Whether a process with this ID runs. There, ``os.kill`` cannot test that."""
-        try:
-            handle = _winapi.OpenProcess(_winapi.SYNCHRONIZE, False, process)
-        except OSError as error:
-            return isinstance(error, PermissionError)
-        try:
-            return _winapi.WaitForSingleObject(handle, 0) == _winapi.WAIT_TIMEOUT
-        finally:
-            _winapi.CloseHandle(handle)
 
 
 def exit_reason(code: int | None) -> str:

@@ -1,14 +1,15 @@
 """The user's data folder, and files that other accounts cannot read."""
 
 import os
-import tempfile
 from contextlib import suppress
 from pathlib import Path
 
 from platformdirs import user_data_path
 
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import move
+from gsanet.utils.files import atomic_write
+
+_ADVICE = "Set GSANET_DATA to another folder"
 
 
 def data_folder() -> Path:
@@ -31,12 +32,9 @@ def write_secret(file: Path, text: str) -> None:
     """
     try:
         file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-        descriptor, temporary = tempfile.mkstemp(prefix=file.name, dir=file.parent)
-        try:
-            with os.fdopen(descriptor, "w", encoding="ascii") as stream:
-                stream.write(text)
-            move(Path(temporary), file)
-        finally:
-            Path(temporary).unlink(missing_ok=True)
+        with atomic_write(file, mode=0o600) as temp:
+            temp.write_text(text, "ascii")
     except OSError as error:
-        raise GsanetError(f"cannot write {file}: {error.strerror}. Set GSANET_DATA to another folder") from None
+        raise GsanetError(f"cannot write {file}: {error.strerror}. {_ADVICE}") from None
+    except GsanetError as error:
+        raise GsanetError(f"{error}. {_ADVICE}") from None

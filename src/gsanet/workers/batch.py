@@ -89,6 +89,4 @@ def default_worker_count(clips: int, arguments: Mapping[str, Any]) -> int:
     device = str(arguments.get("device", "auto"))
     if device not in ("auto", "cpu") or (device == "auto" and has_gpu()):
         return 1
-    free_bytes = free_memory()
-    max_workers = clips if free_bytes is None else free_bytes // MEMORY
-    return max(1, min(cpu_count() // PROCESSORS, clips, max_workers))
+    return max(1, min(cpu_count() // PROCESSORS, clips, free_memory() // MEMORY))

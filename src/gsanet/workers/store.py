@@ -6,7 +6,6 @@ identifies the incomplete output.
 """
 
 import json
-import time
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from pathlib import Path, PurePath
@@ -146,16 +145,24 @@ class RemoteStore:
 
     def _try(self, operation: Callable[..., Result], *arguments: object, **options: object) -> Result:
         """Call *operation* and retry it after temporary errors of the remote storage."""
-        for attempt in range(1, _TRIES + 1):
-            try:
-                return operation(*arguments, **options)
-            except FileNotFoundError:
-                raise
-            except Exception as error:  # each file system raises its own exceptions
-                if attempt == _TRIES or isinstance(error, PermissionError):
-                    raise RetryableError(f"{self.out} cannot be read or written: {error_reason(error)}") from None
-                time.sleep(PAUSE * 2 ** (attempt - 1))
-        raise AssertionError
+        from tenacity import Retrying, retry_if_exception, stop_after_attempt, wait_exponential
+
+        retrying = Retrying(
+            retry=retry_if_exception(_may_be_temporary),
+            wait=wait_exponential(PAUSE),
+            stop=stop_after_attempt(_TRIES),
+            reraise=True,
+        )
+        try:
+            return retrying(operation, *arguments, **options)
+        except FileNotFoundError:
+            raise
+        except Exception as error:  # each file system raises its own exceptions
+            raise RetryableError(f"{self.out} cannot be read or written: {error_reason(error)}") from None
+
+
+def _may_be_temporary(error: BaseException) -> bool:
+    return isinstance(error, Exception) and not isinstance(error, FileNotFoundError | PermissionError)
 
 
 def _finished_summary(text: bytes) -> dict[str, Any] | None:

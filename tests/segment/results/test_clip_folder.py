@@ -263,8 +263,8 @@ def test_failed_run_keeps_the_old_results(segmenter, short_clip, all_outputs, tm
     assert sorted(path.name for path in tmp_path.iterdir()) == ["tiny"]
 
 
-def test_error_in_a_callback_names_its_file(segmenter, short_clip, tmp_path):
-    with pytest.raises(GsanetError, match=r"nowhere.notes\.txt") as caught:
+def test_error_in_a_callback_reaches_the_caller(segmenter, short_clip, tmp_path):
+    with pytest.raises(FileNotFoundError, match=r"nowhere.*notes\.txt"):
         segment_to_folder(
             short_clip,
             tmp_path,
@@ -272,7 +272,7 @@ def test_error_in_a_callback_names_its_file(segmenter, short_clip, tmp_path):
             save="masks",
             watch=lambda result: (tmp_path / "nowhere" / "notes.txt").touch(),
         )
-    assert isinstance(caught.value.__cause__, FileNotFoundError)
+    assert not any(tmp_path.iterdir())
 
 
 def test_leftovers_of_a_killed_run_are_removed(segmenter, short_clip, tmp_path):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import json
 import os
 import signal
@@ -12,15 +13,15 @@ from pathlib import Path
 
 import pytest
 
-from gsanet.results.store.folders import hidden_sibling, lock_folders, replace_folder
+from gsanet.results.store.folders import atomic_folder, hidden_sibling, lock_folders, replace_folder
 from gsanet.utils import files
 from gsanet.utils.errors import GsanetError, RetryableError
 
 SCRIPT = """
 import sys
 from pathlib import Path
-from gsanet.segment.claims import claimed
-with claimed([Path(name) for name in sys.argv[1:]]):
+from gsanet.results.store.folders import lock_folders
+with lock_folders([Path(name) for name in sys.argv[1:]]):
     print("ready", flush=True)
     sys.stdin.read()
 """
@@ -82,6 +83,36 @@ def test_next_run_removes_leftovers_of_a_killed_run(tmp_path):
     with lock_folders([out / "c"]):
         pass
     assert sorted(path.name for path in out.iterdir()) == [".somebody.part", "b"]
+
+
+def test_without_locks_the_process_id_decides(tmp_path, without_locks, monkeypatch):
+    with lock_folders([tmp_path / "a"]):
+        half_written(tmp_path / "a")
+        with pytest.raises(GsanetError, match="another run"), lock_folders([tmp_path / "a"]):
+            pytest.fail("its process is running")
+        monkeypatch.setattr("psutil.pid_exists", lambda _: False)
+        with monkeypatch.context() as patch:
+            patch.setattr("socket.gethostname", lambda: "another host")
+            with pytest.raises(GsanetError, match="another run"), lock_folders([tmp_path / "a"]):
+                pytest.fail("the ID belongs to another host")
+        with lock_folders([tmp_path / "a"]):
+            pass
+        assert not any(tmp_path.iterdir())
+
+
+@pytest.mark.parametrize(
+    "error", [BrokenPipeError(errno.EPIPE, "Broken pipe"), TimeoutError(), OSError(errno.ENOSPC, "Full", "log.txt")]
+)
+def test_an_error_of_a_callback_is_no_write_error(tmp_path, error):
+    with pytest.raises(OSError) as caught, atomic_folder(tmp_path / "a"):
+        raise error
+    assert caught.value is error and not any(tmp_path.iterdir())
+
+
+@pytest.mark.parametrize("names_file", [False, True])
+def test_a_full_disk_is_a_write_error(tmp_path, names_file):
+    with pytest.raises(RetryableError, match=r"^cannot write .*a: .*Full"), atomic_folder(tmp_path / "a") as new:
+        raise OSError(errno.ENOSPC, "Full", str(new / "coco.json") if names_file else None)
 
 
 @pytest.mark.parametrize("name", [".a.old/masks/00000.png", ".a.part/notes.txt", ".a.part/summary.json"])

@@ -1,39 +1,45 @@
 """Output folders: names, locks and atomic replacement."""
 
+import errno
 import hashlib
 import json
 import os
 import shutil
 import socket
-import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from itertools import product
 from pathlib import Path
 from typing import Any
+from unicodedata import normalize
 from uuid import uuid4
 
 from gsanet.results.store.hard_links import link_or_copy
 from gsanet.results.store.output_paths import is_output
 from gsanet.utils.errors import GsanetError, RetryableError
-from gsanet.utils.files import make_folder, move, open_error, try_lock
+from gsanet.utils.files import make_folder, move, open_error
 from gsanet.utils.input_files import check_not_input
+from gsanet.utils.locks import FOREVER, hold_lock
 from gsanet.utils.sync import sync, sync_tree
 from gsanet.video.inputs.clip_spec import ClipSpec
 from gsanet.video.inputs.file_kinds import SUMMARY
 
-if sys.platform != "win32":
-    import fcntl
-
 PART, OLD = ".part", ".old"
 """Suffixes of hidden folders: new results, and the results that they replace."""
 
-_LOCK_FILE = ".gsanet-{}.run"
+_CLAIM = ".gsanet-{}.run"
+"""File with the names that a run writes in this folder. The run locks the file with the suffix ``.lock`` beside it."""
+
+_MUTEX = ".gsanet-claims.lock"
+"""File that a run locks while it checks the claims of others and writes its own."""
+
+_DISK_ERRORS = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG, errno.EIO, errno.ESTALE)
+"""Errors of a write to an open file. They name no file."""
 
 
 @contextmanager
 def lock_folders(folders: Iterable[Path]) -> Iterator[None]:
-    """Locks output folders, by a file beside them with their names that this run keeps locked.
+    """Locks output folders, by a file beside them that claims their names for this run.
 
     Creates their parents, and removes the leftovers of killed runs.
 
@@ -64,31 +70,29 @@ def _link_target(folder: Path) -> Path:
 
 @contextmanager
 def _lock_names(parent: Path, *, folders: Sequence[str] = (), files: Sequence[str] = ()) -> Iterator[None]:
-    parent_is_new = not parent.exists()
-    lock_file = parent / _LOCK_FILE.format(uuid4().hex[:12])
-    try:
-        with ExitStack() as stack:
-            try:
-                parent.mkdir(parents=True, exist_ok=True)
-                with _folder_mutex(parent):
-                    for other_file in sorted(parent.glob(_LOCK_FILE.format("[0-9a-f]" * 12))):
-                        _check_lock(other_file, parent, [*folders, *files])
-                    for name in folders:
-                        _check_hidden_names(parent / name)
-                    lock = stack.enter_context(lock_file.open("x", encoding="utf-8"))
-                    try_lock(lock, inherited=True)
-                    owner = {"process": os.getpid(), "host": socket.gethostname()}
-                    json.dump({**owner, "folders": folders, "files": files}, lock)
-                    lock.flush()
-            except OSError as error:
-                raise RetryableError(f"cannot make the folder {parent}: {error.strerror or error}") from None
-            yield
-    finally:
-        with suppress(OSError):
-            lock_file.unlink()
-        if parent_is_new:
-            with suppress(OSError):
-                parent.rmdir()  # only removes an empty folder
+    claim = parent / _CLAIM.format(uuid4().hex[:12])
+    with ExitStack() as stack:
+        if not parent.exists():
+            stack.callback(_try_to_remove, parent.rmdir)  # only removes an empty folder
+        try:
+            parent.mkdir(parents=True, exist_ok=True)
+            with hold_lock(parent / _MUTEX, FOREVER):
+                for other in sorted(parent.glob(_CLAIM.format("[0-9a-f]" * 12))):
+                    _check_claim(other, [*folders, *files])
+                for name in folders:
+                    _check_hidden_names(parent / name)
+                stack.enter_context(hold_lock(claim.with_suffix(".lock")))
+                stack.callback(_try_to_remove, claim.unlink)
+                owner = {"process": os.getpid(), "host": socket.gethostname()}
+                claim.write_text(json.dumps({**owner, "folders": folders, "files": files}), "utf-8")
+        except OSError as error:
+            raise RetryableError(f"cannot make the folder {parent}: {error.strerror or error}") from None
+        yield
+
+
+def _try_to_remove(remove: Callable[[], None]) -> None:
+    with suppress(OSError):
+        remove()
 
 
 @contextmanager
@@ -98,7 +102,8 @@ def atomic_folder(folder: Path) -> Iterator[Path]:
     A link stays, and the folder behind it is replaced. The new files are on the disk before they get their name.
 
     Raises:
-        GsanetError: *folder* contains an input, or for any ``OSError``, also in the block itself.
+        GsanetError: *folder* contains an input or cannot be written, or the block cannot open a file elsewhere.
+            Other errors of the block, such as those of a user's callback, stay as they are.
     """
     check_not_input(folder)
     folder = _link_target(folder)
@@ -111,11 +116,21 @@ def atomic_folder(folder: Path) -> Iterator[Path]:
         replace_folder(new, folder)
         sync(folder.parent)
     except OSError as error:
-        # Keeps the file name and the traceback, because callbacks in the block may write other files.
-        reason = error if error.filename else error.strerror or error
-        raise open_error(error, folder) or RetryableError(f"cannot write {folder}: {reason}") from error
+        if _is_write_error(error, new, folder):
+            reason = error if error.filename else error.strerror
+            raise RetryableError(f"cannot write {folder}: {reason}") from error
+        if unreadable := open_error(error, folder):
+            raise unreadable from error
+        raise
     finally:
         shutil.rmtree(new, ignore_errors=True)
+
+
+def _is_write_error(error: OSError, *folders: Path) -> bool:
+    """Whether *error* is about one of the *folders*, or about the disk."""
+    if not isinstance(error.filename, str | os.PathLike):
+        return error.errno in _DISK_ERRORS
+    return any(Path(error.filename).absolute().is_relative_to(folder.absolute()) for folder in folders)
 
 
 def replace_folder(part: Path, folder: Path) -> None:
@@ -208,29 +223,31 @@ def copy_tree(source: Path, target: Path, ignore: Callable[[Path], bool] = lambd
         copy(Path())
 
 
-def _check_lock(lock_file: Path, parent: Path, names: Sequence[str]) -> None:
+def _check_claim(claim: Path, names: Sequence[str]) -> None:
     """Removes the leftovers of a killed run. Raises an error if a running one writes any of *names*."""
+    parent = claim.parent
     try:
-        lock_info = json.loads(lock_file.read_text(encoding="utf-8"))
+        owner = json.loads(claim.read_text(encoding="utf-8"))
     except (OSError, ValueError):
-        lock_info = {}
-    folders = [name for name in lock_info.get("folders", ()) if Path(name).name == name]
-    if not _is_running(lock_file, lock_info):
+        owner = {}
+    folders = [name for name in owner.get("folders", ()) if Path(name).name == name]
+    if not _is_running(claim, owner):
         for name in folders:
             _remove_leftovers(parent / name)
-        lock_file.unlink(missing_ok=True)
+        for file in (claim, claim.with_suffix(".lock")):
+            file.unlink(missing_ok=True)
         return
-    if conflicts := [name for name in names if name in (*folders, *lock_info.get("files", ()))]:
+    if conflicts := [name for name in names if name in (*folders, *owner.get("files", ()))]:
         raise RetryableError(
-            f"another run (process {lock_info.get('process')} on {lock_info.get('host')}) is writing "
+            f"another run (process {owner.get('process')} on {owner.get('host')}) is writing "
             f"{parent / conflicts[0]}: wait for it, or write to another folder"
         )
 
 
 def _check_hidden_names(folder: Path) -> None:
-    """Checks that the hidden names beside *folder* are free. A lock file then shows that such folders are its run's.
+    """Checks that the hidden names beside *folder* are free. A claim then shows that such folders are its run's.
 
-    A second Ctrl-C can leave new outputs without a lock file. They have no summary yet.
+    A second Ctrl-C can leave new outputs without a claim. They have no summary yet.
     """
     for ending in (OLD, PART):
         hidden = hidden_sibling(folder, ending)
@@ -252,42 +269,17 @@ def _remove_leftovers(folder: Path) -> None:
         shutil.rmtree(leftover, ignore_errors=True)
 
 
-@contextmanager
-def _folder_mutex(parent: Path) -> Iterator[None]:
-    """Locks *parent* while a run checks the lock files of others and writes its own. Windows cannot lock folders."""
-    if sys.platform == "win32":
-        yield
-        return
-    descriptor = os.open(parent, os.O_RDONLY)
-    try:
-        with suppress(OSError):  # some network file systems do not lock folders
-            fcntl.flock(descriptor, fcntl.LOCK_EX)
-        yield
-    finally:
-        os.close(descriptor)
+def _is_running(claim: Path, owner: Mapping[str, Any]) -> bool:
+    """Whether the run of a *claim* still holds its lock. On a file system without locks, its process ID decides.
 
-
-def _is_running(lock_file: Path, lock_info: Mapping[str, Any]) -> bool:
-    """Whether a run still holds its lock file. Where the lock cannot be tested, its process ID decides.
-
-    A process on another host counts as running.
+    A process on another host then counts as running.
     """
-    try:
-        with lock_file.open("r+b") as file:
-            is_free = try_lock(file, inherited=True)
-    except FileNotFoundError:
-        return False
-    except OSError:
-        is_free = None  # the file belongs to another user
-    if is_free is not None:
-        return not is_free
-    if sys.platform == "win32" or lock_info.get("host") != socket.gethostname():
-        return bool(lock_info)
-    try:
-        os.kill(lock_info["process"], 0)
-    except OSError as error:
-        return not isinstance(error, ProcessLookupError)
-    return True
+    import psutil
+
+    with hold_lock(claim.with_suffix(".lock")) as is_free:
+        if is_free is not None:
+            return not is_free
+    return bool(owner) and (owner.get("host") != socket.gethostname() or psutil.pid_exists(owner["process"]))
 
 
 _MAX_NAME_BYTES = 240
@@ -308,8 +300,7 @@ def unique_folder_names(
     """
     groups: dict[str, list[int]] = {}
     for i, clip in enumerate(clips):
-        # Some file systems ignore case.
-        groups.setdefault(clip.name.casefold(), []).append(i)
+        groups.setdefault(_folded(clip.name), []).append(i)
     names = [clip.name for clip in clips]
     earlier: dict[str, int] = {}
     for group in groups.values():
@@ -317,15 +308,20 @@ def unique_folder_names(
             for i, name in zip(group, _distinct_names([clips[i] for i in group]), strict=True):
                 names[i] = name
                 if has_results is not None:
-                    free = (other for other in (name, *_possible_names(clips[i])) if other.casefold() not in earlier)
+                    free = (other for other in (name, *_possible_names(clips[i])) if _folded(other) not in earlier)
                     if known := next((other for other in free if has_results(clips[i], shorten_name(other))), None):
-                        names[i], earlier[known.casefold()] = known, i
+                        names[i], earlier[_folded(known)] = known, i
     taken: set[str] = set()
     for i, name in enumerate(names):
-        if name.casefold() in taken or earlier.get(name.casefold(), i) != i:
+        if _folded(name) in taken or earlier.get(_folded(name), i) != i:
             names[i] = f"{name}-{_short_hash(clips[i])}"
-        taken.add(names[i].casefold())
+        taken.add(_folded(names[i]))
     return [shorten_name(name) for name in names]
+
+
+def _folded(name: str) -> str:
+    """Key of a name on file systems that ignore letter case and the Unicode form, as those of macOS do."""
+    return normalize("NFD", normalize("NFD", name).casefold())
 
 
 def hidden_sibling(folder: Path, ending: str) -> Path:
@@ -352,7 +348,7 @@ def _distinct_names(clips: Sequence[ClipSpec]) -> list[str]:
     depths = [0] if in_one_folder else range(1, 1 + max(len(clip.parent_names) for clip in clips))
     for depth, with_suffix in product(depths, (False, True)):
         names = [_long_name(clip, depth, with_suffix) for clip in clips]
-        if len({name.casefold() for name in names}) == len(names):
+        if len({_folded(name) for name in names}) == len(names):
             return names
     return [f"{clip.name}-{_short_hash(clip)}" for clip in clips]
 
