@@ -258,6 +258,8 @@ _EDIT_VALUES = {
     "grow": ("PIXELS", "0"),
     "feather": ("PIXELS", "0"),
     "aspect": ("W:H", "that of the clip or the crop"),
+    "resolution": ("WxH", "that of the clip or the crop"),
+    "margin": ("PERCENT", "none"),
     "outline": ("COLOR", "none"),
     "outline_width": ("PIXELS", "1/300 of the long side"),
     "blur": ("N", "10; with --invert 40"),
@@ -273,7 +275,7 @@ def _edit_option(name: str, field: Any) -> inspect.Parameter:
     text = re.sub(r"`(\w+)`", lambda other: _flag(other[1]), _help(name, field))
     metavar, default = _EDIT_VALUES.get(name, (None, False))
     option = typer.Option(_flag(name), help=text, metavar=metavar, show_default=default, rich_help_panel=CUTOUT)
-    return _parameter(name, _base_type(field), option)
+    return _parameter(name, str if name == "margin" else _base_type(field), option)
 
 
 def _to_edits(**options: Any) -> Edits:

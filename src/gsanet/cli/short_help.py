@@ -3,7 +3,6 @@
 _SEGMENT = """
   gsanet segment holiday.mp4 -o holiday.webm
   gsanet segment holiday.mp4 -o new.mp4 --background beach.jpg
-  gsanet segment holiday.mp4 -o sticker.webp --crop --outline white
 
   -o FILE             Transparent: .webm, .mov (ProRes), .webp, .gif, .png.
                       With a background: .mp4, .jpg. A FOLDER gets masks.
@@ -11,8 +10,9 @@ _SEGMENT = """
   --behind FILE       A transparent image or video behind the subject: a title.
   --grow PIXELS       Move the edge out, or in if negative; --feather softens.
   --outline COLOR     Draw a line around the subject; see --outline-width.
-  --crop              Crop to one steady box around the subject.
-  --aspect W:H        Shape of the result, such as 1:1 or 9:16.
+  --shadow            Put a soft shadow under the subject.
+  --crop              Crop to one steady box; --margin 10% centers the subject.
+  --aspect W:H        Shape of the result, or its size: --resolution 1080x1080.
   --scale X           Size of the subject; --move 0.25,0 moves it to the right.
   --invert            Keep the background, and drop the subject.
   --hint X,Y          Cut out the object at this pixel.

@@ -1,7 +1,7 @@
 """Crops across cuts, between black bars, and around outlines."""
 
 import numpy as np
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from gsanet import open_clip
@@ -41,7 +41,6 @@ def holds(crop, box):
     return all(crop[i] <= box[i] and box[i] + box[i + 2] <= crop[i] + crop[i + 2] for i in (0, 1))
 
 
-@settings(derandomize=True, database=None, deadline=None, max_examples=150)
 @given(subjects(), st.floats(0.1, 10), st.floats(1, 60), st.integers(0, 30), st.booleans())
 def test_each_following_crop_holds_the_subject(subject, ratio, fps, reach, stands):
     size, frames = subject

@@ -1,13 +1,16 @@
-"""The part of each frame that a download shows."""
+"""The frames that a download shows, and the part of each."""
 
+from bisect import bisect_left
 from collections.abc import Sequence
 from pathlib import Path
 
+from gsanet.preview.correct.unfinished import TOLERANCE
 from gsanet.preview.download.options import ExportOptions
 from gsanet.preview.download.social import SIDES
 from gsanet.preview.frames import PreviewFrame, read_image
 from gsanet.results.render.edits import Box
 from gsanet.results.render.framing import crops_by_shot, find_shots, following_crops, steady_crop, widen
+from gsanet.utils.errors import GsanetError
 
 
 def crops_around(
@@ -24,7 +27,7 @@ def crops_around(
         folder: has the preview of the *frames*.
     """
     boxes = [[box for id, box in frame.boxes if export.objects is None or id in export.objects] for frame in frames]
-    if export.crop:
+    if export.is_steady:
         box = steady_crop(boxes, size, export, pixel_aspect)
         if export.social:
             box = widen(box, _ratio(export, box[2] / box[3], pixel_aspect), size)
@@ -36,6 +39,20 @@ def crops_around(
     numbers = (frame.shot for frame in frames)
     shots = find_shots(numbers, size, lambda indices: (read_image(folder, frames[index]) for index in indices))
     return crops_by_shot(boxes, shots, ratio, fps, export.reach, stands)
+
+
+def rendered_indices(frames: Sequence[PreviewFrame], export: ExportOptions) -> range:
+    """The indices of the *frames* that a download shows. With ``at``, the other frames only decide its crop.
+
+    Raises:
+        GsanetError: the frames end before ``at``.
+    """
+    if export.at is None:
+        return range(len(frames))
+    index = bisect_left(frames, export.at - TOLERANCE, key=lambda frame: frame.time)
+    if index == len(frames):
+        raise GsanetError(f"there is no frame at {export.at:g} s: the last one is at {frames[-1].time:.3f} s")
+    return range(index, index + 1)
 
 
 def _ratio(export: ExportOptions, own: float, pixel_aspect: float) -> float:

@@ -14,7 +14,7 @@ from gsanet.utils.errors import GsanetError
 Format = Literal["png", "jpg", "gif", "webp", "webm", "prores", "mp4", "masks", "coco", "maps"]
 
 ONE_FRAME = ("png", "jpg", "maps")
-"""Formats that show only the frame at the start."""
+"""Formats that show only one frame: that at the start, or at ``at``."""
 
 NO_CUTOUT = ("masks", "coco", "maps")
 """Formats that show no cut-out."""
@@ -55,6 +55,8 @@ class ExportOptions(Edits, _Format):
     """First time of the clip to include, in seconds."""
     end: PositiveFloat | None = None
     """Time at which the export ends, in seconds."""
+    at: NonNegativeFloat | None = None
+    """Time of the frame that a `png` or `jpg` shows, in seconds. It has the crop of the video from `start` to `end`."""
     per_object: bool = False
     """Write one file for each object, into `objects.zip`."""
 
@@ -83,6 +85,8 @@ def export_options(
     replace(options, aspect=None, outline=None, outline_width=None).require_cutout(
         options.format not in NO_CUTOUT, advice
     )
+    if options.at is not None and options.format not in ("png", "jpg"):
+        raise GsanetError(f"at needs the format png or jpg, got {options.format}")
     if options.social and options.format != "mp4":
         raise GsanetError(f"social needs the format mp4, got {options.format}")
     if options.format in ("jpg", "mp4") and options.background == "transparent":

@@ -1,4 +1,4 @@
-"""Declares the edits of a cut-out: its edge, outline, crop and place, and what lies behind it.
+"""Declares the edits of a cut-out: its edge, outline, shadow, crop, size and place, and what lies behind it.
 
 The options of the commands and the fields of the REST service are made from :class:`Edits`. ``--help`` imports this
 module, so it does without NumPy.
@@ -10,10 +10,11 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import fields
 from difflib import get_close_matches
-from math import ceil
+from fractions import Fraction
+from math import ceil, isclose, isqrt
 from typing import Annotated, Any, TypedDict, cast
 
-from pydantic import Field
+from pydantic import BeforeValidator, Field
 from pydantic.json_schema import SkipJsonSchema
 
 from gsanet.segment.object_choice import prompt_text
@@ -21,6 +22,7 @@ from gsanet.segment.options import OptionChanges
 from gsanet.utils.colors import parse_color
 from gsanet.utils.config import Name, config_dataclass, parse_config
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.limits import MAX_IMAGE_PIXELS
 
 Box = tuple[int, int, int, int]
 """x, y, width and height in pixels of the frame."""
@@ -41,7 +43,23 @@ _OUTLINE = 1 / 300
 """Default width of the outline, relative to the long side. The page uses the same value."""
 
 _MAX_RATIO = 10
-"""Largest ratio of the long to the short side in ``aspect``."""
+"""Largest ratio of the long to the short side in ``aspect`` and ``resolution``."""
+
+_SIDES = 16, isqrt(MAX_IMAGE_PIXELS)
+"""Smallest and largest side of ``resolution``."""
+
+_MAX_MARGIN = 0.4
+
+_SHADOW_MARGIN = 0.06
+"""Margin of a steady crop that has a shadow and no ``margin``. The shadow fades out within it."""
+
+
+def _parse_percent(value: object) -> object:
+    """The fraction for a text such as ``10%`` or ``0.1``. Other values stay, and are validated as numbers."""
+    if isinstance(value, str):
+        with suppress(ValueError):
+            return float(value.removesuffix("%")) / (100 if value.endswith("%") else 1)
+    return value
 
 
 @config_dataclass
@@ -60,6 +78,12 @@ class Edits:
     """Shape of the result, such as 1:1 or 9:16. Without `crop`, the largest such box follows the subject.
 
     It reaches beyond the frame if the subject needs that."""
+    resolution: str | None = None
+    """Width and height of the result in pixels, such as 1080x1080. It also sets the shape, as `aspect` does."""
+    margin: Annotated[float | None, BeforeValidator(_parse_percent)] = None
+    """Center the subject in one steady box, with this much room on each side: 10% or 0.1 of the result, up to 40%."""
+    shadow: bool = False
+    """Put a soft shadow under the subject."""
     outline: str | None = None
     """Draw a line in this color around the subject, such as white or #ffcc00."""
     outline_width: Annotated[float | None, Field(gt=0, le=200)] = None
@@ -81,8 +105,12 @@ class Edits:
     The REST service takes it only as an upload."""
 
     def __post_init__(self) -> None:
-        if self.aspect is not None and not 1 / _MAX_RATIO <= (self.ratio or 0) <= _MAX_RATIO:
+        if self.aspect is not None and not _is_shape(_parse_ratio(self.aspect)):
             raise ValueError(f"aspect must be like 1:1 or 9:16, from 1:10 to 10:1, got {self.aspect[:80]!r}")
+        if self.resolution is not None:
+            self._check_resolution(self.resolution)
+        if self.margin is not None and not 0 <= self.margin <= _MAX_MARGIN:
+            raise ValueError(f"margin must be like 10% or 0.1, from 0% to {_MAX_MARGIN:.0%}, got {self.margin:.0%}")
         if self.outline is not None:
             try:
                 parse_color(self.outline)
@@ -91,10 +119,22 @@ class Edits:
         elif self.outline_width is not None:
             raise ValueError("outline_width needs the color of the outline, such as --outline white")
 
+    def _check_resolution(self, text: str) -> None:
+        size, ratio = self.result_size, _parse_ratio(text)
+        if size is None or not _SIDES[0] <= min(size) <= max(size) <= _SIDES[1]:
+            sides = f"with sides of {_SIDES[0]} to {_SIDES[1]} pixels"
+            raise ValueError(f"resolution must be like 1080x1080, {sides}, got {text[:80]!r}")
+        if not _is_shape(ratio):
+            raise ValueError(f"resolution must have a shape from 1:10 to 10:1, got {text}")
+        if self.aspect is not None and not isclose(ratio, _parse_ratio(self.aspect), rel_tol=0.01):
+            raise ValueError(f"resolution {text} has another shape than the aspect {self.aspect}: leave out one")
+
     @classmethod
-    def from_python(cls, outline: str | Sequence[int] | None = None, **edits: Any) -> "Edits":
-        """Edits from the arguments of a function, which may have a color as (red, green, blue)."""
-        return parse_config(Edits, {"outline": prompt_text(outline), **edits})
+    def from_python(cls, **edits: Any) -> "Edits":
+        """Edits from the arguments of a function, which may have (red, green, blue) and (width, height)."""
+        if isinstance(size := edits.get("resolution"), list | tuple):
+            edits["resolution"] = "x".join(map(str, size))
+        return parse_config(Edits, edits | {"outline": prompt_text(edits.get("outline"))})
 
     def given(self) -> dict[str, Any]:
         """The edits that differ from their defaults, by name, as JSON types."""
@@ -112,6 +152,11 @@ class Edits:
         return bool(self.grow or self.feather or self.invert)
 
     @property
+    def surrounds_subject(self) -> bool:
+        """Whether an outline or a shadow adds opacity around the subject."""
+        return self.outline is not None or self.shadow
+
+    @property
     def feather_radius(self) -> int:
         """Three standard deviations of the blur of :attr:`feather`, in pixels."""
         return ceil(1.5 * self.feather)
@@ -124,15 +169,33 @@ class Edits:
     @property
     def reframes(self) -> bool:
         """Whether the result shows a box around the subject instead of the frame."""
-        return self.crop or self.aspect is not None
+        return self.is_steady or self.ratio is not None
+
+    @property
+    def is_steady(self) -> bool:
+        """Whether all frames have the same box around the subject."""
+        return self.crop or self.margin is not None
+
+    @property
+    def centering_margin(self) -> float | None:
+        """The margin of a steady box that centers the subject; None for a box that prefers to stay in the frame."""
+        return _SHADOW_MARGIN if self.margin is None and self.shadow else self.margin
 
     @property
     def ratio(self) -> float | None:
-        """:attr:`aspect` as a number."""
-        with suppress(ValueError, ZeroDivisionError):
-            width, height = map(float, re.split("[:x/]", self.aspect or ""))
-            return width / height
-        return None
+        """Width to height of the result as it is shown; None if the clip or its crop decides."""
+        shape = self.resolution or self.aspect
+        return None if shape is None else _parse_ratio(shape)
+
+    @property
+    def result_size(self) -> tuple[int, int] | None:
+        """:attr:`resolution` as (h,w)."""
+        sides = re.fullmatch(r"(\d{1,9})[xX](\d{1,9})", self.resolution or "")
+        return (int(sides[2]), int(sides[1])) if sides else None
+
+    def pixel_aspect(self, of_clip: Fraction) -> Fraction:
+        """Pixel aspect ratio of the result. A :attr:`resolution` has square pixels, so players show that size."""
+        return of_clip if self.resolution is None else Fraction(1)
 
     def line_width(self, shape: Sequence[int]) -> float:
         """Width of the outline in pixels, in frames of this *shape*."""
@@ -156,6 +219,18 @@ class Edits:
             raise GsanetError(f"{names[0]} changes only cut-outs, mattes and composites: {advice}")
 
 
+def _parse_ratio(text: str) -> float:
+    """Width to height of a text such as ``9:16`` or ``1080x1920``; 0 for other texts."""
+    with suppress(ValueError, ZeroDivisionError):
+        width, height = map(float, re.split("[:xX/]", text))
+        return width / height
+    return 0
+
+
+def _is_shape(ratio: float) -> bool:
+    return 1 / _MAX_RATIO <= ratio <= _MAX_RATIO
+
+
 NO_EDITS = Edits()
 
 
@@ -167,6 +242,9 @@ class EditChanges(TypedDict, total=False):
     invert: bool
     crop: bool
     aspect: str | None
+    resolution: str | Sequence[int] | None
+    margin: str | float | None
+    shadow: bool
     outline: str | Sequence[int] | None
     outline_width: float | None
     blur: int | None

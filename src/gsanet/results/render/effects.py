@@ -1,4 +1,4 @@
-"""Applies the edits of edge and color to the pixels of a cut-out."""
+"""Applies the edits of edge, color and shadow to the pixels of a cut-out."""
 
 from math import ceil
 from typing import Any
@@ -14,9 +14,17 @@ from gsanet.utils.masks import bounding_box
 from gsanet.utils.types import ImageArray
 from gsanet.video.color.layer import Layer
 from gsanet.video.color.yuv import Pixels, filled_like, planes_of, with_planes
+from gsanet.video.resize import resize
 
 _STEP = 6
 """Largest radius of one dilation. Several small ones give nearly a disk, in time that is linear in its radius."""
+
+_SHADOW_SIGMA, _SHADOW_DROP, _SHADOW_OPACITY = 0.015, 0.02, 0.4
+"""Blur and downward shift of a shadow, relative to the short side of the result, and its darkness. The page uses the
+same values."""
+
+_SMALL_SIGMA = 3
+"""A shadow is blurred at a size at which its standard deviation has this many pixels."""
 
 
 def edit_matte(matte: NDArray[Any], edits: Edits) -> NDArray[Any]:
@@ -52,6 +60,22 @@ def draw_outline(cutout: Layer, color: str, width: float) -> Layer:
     alpha[place] += cv2.multiply(~own, line, scale=1 / 255)
     share[place] = cv2.divide(own, alpha[place], scale=255)
     return Layer(Layer(cutout.colors, share).over(filled_like(cutout.colors, parse_color(color))), alpha)
+
+
+def draw_shadow(cutout: Layer, scale: float) -> Layer:
+    """A *cutout* on its drop shadow. The shadow grows with the size of the result and the *scale* of the subject."""
+    side = min(cutout.alpha.shape) * scale
+    sigma, drop = side * _SHADOW_SIGMA, side * _SHADOW_DROP
+    if not (place := bounding_box(cutout.alpha > 0, ceil(3 * sigma + drop))):
+        return cutout
+    (height, width), reduction = cutout.alpha[place].shape, max(1.0, sigma / _SMALL_SIGMA)
+    small = resize(cutout.alpha[place], (ceil(height / reduction), ceil(width / reduction))).astype(np.float32)
+    shift = np.array([[1, 0, 0], [0, 1, drop / reduction]])
+    small = cv2.warpAffine(small, shift, small.shape[::-1], borderMode=cv2.BORDER_REPLICATE)
+    small = cv2.GaussianBlur(small, (0, 0), sigma / reduction, borderType=cv2.BORDER_REPLICATE)
+    shadow = np.zeros_like(cutout.alpha)
+    shadow[place] = resize(cv2.convertScaleAbs(small, alpha=_SHADOW_OPACITY), (height, width))
+    return cutout.over_layer(Layer(filled_like(cutout.colors, (0, 0, 0)), shadow))
 
 
 def tinted(cutout: Layer, color: str) -> Layer:

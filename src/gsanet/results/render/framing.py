@@ -2,15 +2,17 @@
 
 from collections.abc import Callable, Iterable, Sequence
 from itertools import accumulate, groupby, pairwise
-from math import ceil, nan
+from math import ceil, floor, nan
 from typing import Any, NamedTuple
 
 import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.results.render.edits import Box, Edits
+from gsanet.results.render.edits import NO_EDITS, Box, Edits
 from gsanet.segment.backdrop.bars import area_between_bars, scaled_place
+from gsanet.utils.errors import GsanetError
+from gsanet.utils.limits import MAX_IMAGE_PIXELS
 from gsanet.utils.types import Place
 from gsanet.video.clip import Clip
 from gsanet.video.color.layer import Layer
@@ -39,9 +41,18 @@ def box_at(crop: Crop | None, index: int) -> Box | None:
     return crop[index] if isinstance(crop, list) else crop
 
 
-def crop_size(crop: Crop) -> tuple[int, int]:
-    """Size (h,w) of the result: that of the largest box, so no shot loses detail."""
-    return max((height, width) for _, _, width, height in (crop if isinstance(crop, list) else [crop]))
+def crop_size(crop: Crop, edits: Edits = NO_EDITS) -> tuple[int, int]:
+    """Size (h,w) of the result: the resolution of the *edits*, or that of the largest box, so no shot loses detail.
+
+    Raises:
+        GsanetError: it is beyond the limit for frames.
+    """
+    boxes = crop if isinstance(crop, list) else [crop]
+    height, width = edits.result_size or max((height, width) for _, _, width, height in boxes)
+    if height * width > MAX_IMAGE_PIXELS:
+        limit = f"the limit is {MAX_IMAGE_PIXELS // 10**6} megapixels"
+        raise GsanetError(f"the result would have {width}x{height} pixels, and {limit}: give a --resolution")
+    return height, width
 
 
 class ShotArea(NamedTuple):
@@ -95,8 +106,30 @@ def steady_box(boxes: Iterable[Box], size: tuple[int, int], edits: Edits) -> Box
 
 def steady_crop(frames: Sequence[Sequence[Box]], size: tuple[int, int], edits: Edits, pixel_aspect: float = 1) -> Box:
     """The box around the objects of all *frames*, with the aspect ratio of the *edits* if they have one."""
-    box = steady_box((box for boxes in frames for box in boxes), size, edits)
-    return box if edits.ratio is None else widen(box, edits.ratio / pixel_aspect, size)
+    boxes, ratio = [box for boxes in frames for box in boxes], edits.ratio and edits.ratio / pixel_aspect
+    if boxes and edits.centering_margin is not None:
+        reach = edits.reach + (ceil(edits.line_width(size)) if edits.outline and not edits.outline_width else 0)
+        return centered_box(boxes, edits.centering_margin, reach, ratio)
+    box = steady_box(boxes, size, edits)
+    return box if ratio is None else widen(box, ratio, size)
+
+
+def centered_box(boxes: Sequence[Box], margin: float, reach: int, ratio: float | None) -> Box:
+    """The smallest crop that has the *boxes* in its middle. It ignores the borders of the frame.
+
+    Args:
+        margin: room on each side, as a fraction of the width or the height of the crop.
+        reach: pixels by which edits enlarge the objects.
+        ratio: columns per row of the crop. If None, its sides are even, as encoders prefer.
+    """
+    left, top, right, bottom = _bounds(boxes)
+    width, height = ((side + 2 * reach) / (1 - 2 * margin) for side in (right - left, bottom - top))
+    if ratio is None:
+        columns, rows = 2 * ceil(width / 2), 2 * ceil(height / 2)
+    else:  # the long side follows the short one, so that rounding changes the ratio least
+        short = 2 * ceil(max(height, width / ratio) * min(1, ratio) / 2)
+        columns, rows = round(short * max(1, ratio)), round(short / min(1, ratio))
+    return int(left + right - columns) // 2, int(top + bottom - rows) // 2, columns, rows
 
 
 def following_crops(
@@ -159,7 +192,10 @@ def moved(boxes: Iterable[Box], right: int, down: int) -> list[Box]:
 def choose_crop(frames: Sequence[Sequence[Box]], shot_numbers: Iterable[int], clip: Clip, edits: Edits) -> Crop | None:
     """The crop that the *edits* ask for, if any. *frames* has the boxes of the objects in each frame of the *clip*."""
     size, pixel_aspect = (clip.height, clip.width), float(clip.pixel_aspect)
-    if edits.crop:
+    if edits.margin is not None and (count := sum(_touches_border(boxes, size) for boxes in frames)):
+        where = f" in {count} of {len(frames)} frames" if len(frames) > 1 else ""
+        clip.add_note(f"the border of the frame cuts off the subject{where}, and the margin shows this edge")
+    if edits.is_steady:
         return steady_crop(frames, size, edits, pixel_aspect)
     if edits.ratio is None:
         return None
@@ -211,14 +247,27 @@ def cut_layer(layer: Layer, box: Box, size: tuple[int, int]) -> Layer:
 
 def _resample(image: NDArray[Any], box: Sequence[float], size: tuple[int, int]) -> NDArray[Any]:
     """Repeats the border of the *image*, because a constant one would darken its outermost pixels."""
-    (x, y, width, height), (rows, columns) = box, image.shape[:2]
+    x, y, width, height = box
+    step = np.divide((width, height), size[::-1])
     if size[0] < height:  # interpolation alone would skip pixels
-        image = resize(image, (max(1, round(rows * size[0] / height)), max(1, round(columns * size[1] / width))))
-    reduction = np.divide(image.shape[1::-1], (columns, rows))
-    step = reduction * (width, height) / size[::-1]
-    matrix = np.column_stack([np.diag(step), reduction * (x, y) + (step - 1) / 2])
+        rows, columns = _span(y, height, step[1], image.shape[0]), _span(x, width, step[0], image.shape[1])
+        part, x, y = image[rows, columns], x - columns.start, y - rows.start
+        image = resize(part, (max(1, round(part.shape[0] / step[1])), max(1, round(part.shape[1] / step[0]))))
+        reduction = np.divide(image.shape[1::-1], part.shape[1::-1])
+        step, (x, y) = reduction * step, reduction * (x, y)
+    matrix = np.column_stack([np.diag(step), np.add((x, y), (step - 1) / 2)])
     flags = cv2.WARP_INVERSE_MAP | (cv2.INTER_LINEAR if (matrix % 1).any() else cv2.INTER_NEAREST)
     return cv2.warpAffine(image, matrix, size[::-1], flags=flags, borderMode=cv2.BORDER_REPLICATE)
+
+
+def _span(start: float, length: float, step: float, side: int) -> slice:
+    """The pixels on one *side* of an image that a crop reads with this *step* between its pixels; at least one."""
+    first = min(max(0, floor(start - step)), side - 1)
+    return slice(first, max(first + 1, ceil(start + length + step)))
+
+
+def _touches_border(boxes: Sequence[Box], size: tuple[int, int]) -> bool:
+    return any(min(x, y, size[1] - x - width, size[0] - y - height) <= 0 for x, y, width, height in boxes)
 
 
 def _bounds(boxes: Sequence[Box]) -> tuple[float, ...]:

@@ -1,7 +1,8 @@
 """The one renderer: for files and folders of ``segment``, ``render`` and ``correct``, and for the server's downloads.
 
-The order is: cut-out, edits of its edge, crop and place, tint, outline, the layer behind it, background. All steps but
-that layer work on RGB or on the planes of the decoder. A video whose encoder takes these planes never becomes RGB.
+The order is: cut-out, edits of its edge, crop and place, tint, outline, shadow, the layer behind it, background. All
+steps but that layer work on RGB or on the planes of the decoder. A video whose encoder takes these planes never becomes
+RGB.
 """
 
 from dataclasses import dataclass, field
@@ -14,7 +15,7 @@ from numpy.typing import NDArray
 from gsanet.results.render.background import Background
 from gsanet.results.render.behind import BehindLayer
 from gsanet.results.render.edits import DEFAULT_BLUR, HIDING_BLUR, NO_EDITS, Edits
-from gsanet.results.render.effects import draw_outline, edit_matte, tinted, with_alpha
+from gsanet.results.render.effects import draw_outline, draw_shadow, edit_matte, tinted, with_alpha
 from gsanet.results.render.frame_background import FrameBackground
 from gsanet.results.render.framing import Crop, box_at, crop_size, cut, cut_layer, placed
 from gsanet.results.render.ground_truth import Truth
@@ -42,7 +43,7 @@ class Renderer:
     """Of the composite; transparent if None."""
     crop: Crop | None = None
     size: tuple[int, int] | None = None
-    """(h,w) to which the crop is scaled; that of its largest box if None."""
+    """(h,w) to which the crop is scaled. If None, the resolution of the edits, or else the size of the largest box."""
     tint: str | None = None
     behind: BehindLayer | None = None
     """Between the subject and the background of the composite."""
@@ -61,7 +62,7 @@ class Renderer:
             self.background = FrameBackground(HIDING_BLUR)
         if self.crop is None and self.edits.changes_place:
             self.crop = (0, 0, self.clip.width, self.clip.height)
-        self.size = self.size or (crop_size(self.crop) if self.crop else None)
+        self.size = self.size or (crop_size(self.crop, self.edits) if self.crop else None)
 
     def __call__(self, result: FrameResult) -> "RenderedFrame":
         """The images of the next frame."""
@@ -72,7 +73,7 @@ class Renderer:
     @property
     def keeps_frame(self) -> bool:
         """Whether the composite is the frame itself, except where :attr:`behind` shows."""
-        return self.background == FrameBackground() and self.tint is None and self.edits.outline is None
+        return self.background == FrameBackground() and self.tint is None and not self.edits.surrounds_subject
 
     def background_like(self, colors: Pixels, background: ImageArray) -> Pixels:
         """A *background* in the kind of some *colors*. A color or a photograph is converted once."""
@@ -101,6 +102,8 @@ class RenderedFrame:
         if content not in ("cutout", "composite"):
             return getattr(self, content)
         renderer, pixels = self._renderer, self._unconverted.pixels
+        if self._edits.shadow and file.path.suffix.lower() == ".gif" and renderer.background is None:
+            renderer.clip.add_warning("a GIF has no soft transparency, so it lacks the shadow: choose a background")
         in_planes = isinstance(pixels, YuvImage) and file.takes(pixels, renderer.size) and not renderer.behind
         whole_alpha, layer = self._layer_of(pixels) if in_planes else self._rgb_layer
         image = layer.packed() if content == "cutout" else self._on_background(whole_alpha, layer)
@@ -122,7 +125,7 @@ class RenderedFrame:
     @cached_property
     def alpha(self) -> NDArray[np.uint16]:
         """:attr:`gsanet.segment.result.FrameResult.matte` after the edits."""
-        if self._edits.outline is not None:
+        if self._edits.surrounds_subject:
             return self.cutout[..., 3] * np.uint16(257)
         return cut(edit_matte(matte(self.result.pixels, self._region), self._edits), self._box, self._renderer.size)
 
@@ -174,6 +177,8 @@ class RenderedFrame:
             layer = tinted(layer, self._renderer.tint)
         if edits.outline is not None:
             layer = draw_outline(layer, edits.outline, scale * edits.line_width(image.shape))
+        if edits.shadow:
+            layer = draw_shadow(layer, edits.scale)
         return whole_alpha, layer
 
     def _on_background(self, whole_alpha: ImageArray, layer: Layer) -> Pixels:

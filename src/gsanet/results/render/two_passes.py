@@ -17,6 +17,30 @@ MAX_OBJECTS = 32
 """Most objects that get a file of their own. Each one has an open encoder."""
 
 
+class ObjectBoxes:
+    """The boxes of the chosen objects in each frame of a *clip*."""
+
+    def __init__(self, clip: Clip) -> None:
+        self._clip = clip
+        self._frames: list[dict[int, Box]] = []
+        self._shots: list[int] = []
+        self.ids: set[int] = set()
+
+    def __len__(self) -> int:
+        return len(self._frames)
+
+    def add(self, result: FrameResult) -> None:
+        """Appends the next frame."""
+        self._frames.append({item.id: item.box for item, _ in result.selected_objects()})
+        self._shots.append(result.shot)
+        self.ids.update(self._frames[-1])
+
+    def crop(self, edits: Edits, id: int | None = None) -> Crop | None:
+        """Crop around one object, or around all. None if the *edits* have no crop."""
+        boxes = [[frame[own] for own in frame if id in (None, own)] for frame in self._frames]
+        return choose_crop(boxes, self._shots, self._clip, edits)
+
+
 class TwoPasses:
     """Stores the results of a clip on disk, and collects the boxes of its objects. Close it after use.
 
@@ -29,12 +53,10 @@ class TwoPasses:
 
     def __init__(self, clip: Clip, progress: Progress | None = None) -> None:
         if clip.live:
-            raise GsanetError(f"{clip.name} can be read only once: for crop, aspect or {{id}}, save it to a file first")
+            needs = "crop, aspect, resolution, margin or {id}"
+            raise GsanetError(f"{clip.name} can be read only once: for {needs}, save it to a file first")
         self._clip, self._progress = clip, progress
-        self._buffer = ResultBuffer(clip)
-        self._frames: list[dict[int, Box]] = []
-        self._shots: list[int] = []
-        self._ids: set[int] = set()
+        self._buffer, self._boxes = ResultBuffer(clip), ObjectBoxes(clip)
 
     def read(self, results: Results, *, per_object: bool = False) -> None:
         """The first pass, which closes *results*.
@@ -45,10 +67,8 @@ class TwoPasses:
         with closing(results):
             for result in results:
                 self._buffer.put(result)
-                self._frames.append({item.id: item.box for item, _ in result.selected_objects()})
-                self._shots.append(result.shot)
-                self._ids.update(self._frames[-1])
-                if per_object and len(self._ids) > MAX_OBJECTS:
+                self._boxes.add(result)
+                if per_object and len(self._boxes.ids) > MAX_OBJECTS:
                     raise GsanetError(
                         f"{self._clip.name} has more than {MAX_OBJECTS} objects: choose some, as in --object 1,2,3"
                     )
@@ -57,12 +77,11 @@ class TwoPasses:
     @property
     def ids(self) -> list[int]:
         """IDs of the chosen objects."""
-        return sorted(self._ids)
+        return sorted(self._boxes.ids)
 
     def box(self, edits: Edits, id: int | None = None) -> Crop | None:
-        """Crop around one object, or around all. None if the *edits* have no crop."""
-        boxes = [[frame[own] for own in frame if id in (None, own)] for frame in self._frames]
-        return choose_crop(boxes, self._shots, self._clip, edits)
+        """:meth:`ObjectBoxes.crop`."""
+        return self._boxes.crop(edits, id)
 
     def results(self) -> Results:
         """The second pass."""
@@ -71,7 +90,7 @@ class TwoPasses:
     def progress(self, done: int, total: int | None) -> None:
         """Reports that *done* frames of the second pass are written."""
         if self._progress is not None:
-            self._progress((len(self._frames) + done) // 2, total)
+            self._progress((len(self._boxes) + done) // 2, total)
 
     def close(self) -> None:
         """Deletes the stored results."""
