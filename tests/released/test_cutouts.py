@@ -1,6 +1,5 @@
 """Result folders that earlier releases made with their bundled weights (``make_cutouts.py``)."""
 
-import json
 import shutil
 from pathlib import Path
 
@@ -13,6 +12,7 @@ from typer.testing import CliRunner
 
 from gsanet.cli.app import app
 from gsanet.results.correct.folder import correct_results
+from gsanet.results.store.summary import read_summary
 
 pytestmark = pytest.mark.process
 
@@ -26,30 +26,26 @@ def results(request, tmp_path, monkeypatch):
     return Path(request.param.name, "rabbit")
 
 
-def summary(folder):
-    return json.loads((folder / "summary.json").read_text())
-
-
 def test_the_newest_releases_have_results():
     assert {"9f2fe005", "235186f8", "4d278477", "ec5dfeec", "c9621f02"} <= {folder.parts[-3] for folder in FOLDERS}
 
 
 def test_resume_keeps_all_files_and_adds_a_format(results):
-    before, stored = contents(results), summary(results)
+    before, stored = contents(results), read_summary(results)
     command = [*arguments(results.parent.name), "--resume"]
     assert "finished already, kept" in CliRunner().invoke(app, command, catch_exceptions=False).output
     assert contents(results) == before
     CliRunner().invoke(app, [*command, "--save", "rle"], catch_exceptions=False)
     del before[results / "summary.json"]
     assert before.items() <= contents(results).items() and (results / "rle.jsonl").is_file()
-    assert (stored | {"saved": sorted([*stored["saved"], "rle"])}).items() <= summary(results).items()
+    assert dict(read_summary(results)) == dict(stored) | {"saved": sorted([*stored.saved, "rle"])}
 
 
 def test_a_correction_keeps_the_outputs_and_their_edits(results):
-    files, stored, edited = contents(results).keys(), summary(results), results / "masks" / "00001.png"
+    files, stored, edited = contents(results).keys(), read_summary(results), results / "masks" / "00001.png"
     mask = np.array(Image.open(edited))
     mask[:8, :8] = 255
     Image.fromarray(mask).save(edited)
     assert correct_results(results) == ["00001"]
-    assert contents(results).keys() == files and summary(results).get("edits") == stored.get("edits")
+    assert contents(results).keys() == files and read_summary(results).edits == stored.edits
     assert np.array_equal(Image.open(edited), mask)

@@ -58,7 +58,7 @@ def test_resume_segments_missing_clips(release, monkeypatch, capsys):
     assert not error.value.code and "b.mp4: 4 frames" in capsys.readouterr().out
     assert contents(Path("default/a")) == before and len(list(Path("default/b/masks").iterdir())) == 4
     old, new = (json.loads(Path(f"default/{name}/summary.json").read_text()) for name in "ab")
-    assert old.keys() <= new.keys() and old["versions"].keys() <= new["versions"].keys()
+    assert old.keys() - new.keys() <= {"backend"} and old["versions"].keys() <= new["versions"].keys()
 
 
 @pytest.mark.parametrize(

@@ -16,7 +16,6 @@ import pytest
 import gsanet
 from gsanet import GsanetError, Segmenter
 from gsanet.evaluation import region_similarity
-from gsanet.results.old_summaries import journal_in_this_release
 from gsanet.runtime.load import has_free_weights
 from gsanet.runtime.onnx.export import export_weights
 from gsanet.runtime.onnx.graph import observe_calls
@@ -210,12 +209,6 @@ def test_only_its_own_files_have_free_weights(tmp_path):
 def test_a_model_on_the_hub_has_the_license_of_its_file(model, monkeypatch):
     monkeypatch.setattr("gsanet.weights.packaged._download", lambda _: packaged_file(model))
     assert has_free_weights("owner/name") == (model == "free")
-
-
-def test_a_stopped_run_of_the_release_without_its_gsanet_continues():
-    settings = {"model": "free", "weights": "0123abcd", "options": {"refine": "free"}}
-    assert journal_in_this_release(settings | {"weights": "free"}, settings) == settings
-    assert journal_in_this_release(settings | {"weights": "4567"}, settings) != settings
 
 
 def test_sam2_starts_from_the_free_networks(segmenter, tmp_path):

@@ -110,6 +110,7 @@ def test_results_that_an_earlier_release_stored_as_one_shot(clip):
     file = clip.parent / "out/clip/summary.json"
     summary = json.loads(file.read_text())
     one_shot = summary["shots"][-1] | {"first_frame": "00000", "start": 0}
+    del summary["format"]
     file.write_text(json.dumps(summary | {"shots": [one_shot], "versions": {"gsanet": "0.4.0"}}))
     assert_that_a_correction_changes_only_its_shot(masks)
     assert json.loads(file.read_text())["shots"] == summary["shots"]

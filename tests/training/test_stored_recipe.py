@@ -31,7 +31,7 @@ def run(packaged, run_command, tmp_path):
     return tmp_path / "run"
 
 
-@pytest.mark.parametrize("config", [("--config", "tiny"), ("--config", "tiny"), ()])
+@pytest.mark.parametrize("config", [("--config", "tiny"), ()])
 def test_a_run_is_extended_with_its_own_recipe(run, run_command, config, caplog):
     run_command("pretrain", *config, "-o", run, "--set", "pretrain.steps=2")
     assert json.loads((run / "run.json").read_text())["step"] == 2

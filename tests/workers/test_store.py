@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from dataclasses import replace
 from pathlib import Path
 
@@ -20,6 +19,7 @@ from gsanet.workers.batch import plan_batch
 from gsanet.workers.store import MARK, RemoteStore
 from gsanet.workers.task import BatchConfig
 from gsanet.workers.worker import ClipWorker
+from summaries import summary_text, summary_with
 
 
 @pytest.fixture
@@ -35,7 +35,7 @@ def write_results(folder, *names):
     saved = [Path(Path(name).parts[0]).stem for name in names]
     for name in (*names, "summary.json"):
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        (folder / name).write_text(json.dumps({"versions": {}, "of": name, "saved": saved}))
+        (folder / name).write_text(summary_text(of=name, saved=saved))
     return folder
 
 
@@ -65,7 +65,7 @@ def test_summary_is_written_last_and_removed_first(remote_store, tmp_path, monke
     remote_store.put(folder, "a")
     assert [name.rpartition("/")[2] for name in calls] == ["00000.png", "overlay.mp4", "summary.json", MARK]
     assert files(remote_store) == ["a/masks/00000.png", "a/overlay.mp4", "a/summary.json"]
-    summary = {"versions": {}, "of": "summary.json", "saved": ["masks", "overlay"]}
+    summary = summary_with(of="summary.json", saved=["masks", "overlay"])
     assert remote_store.summaries(["a", "gone"]) == {"a": summary}
     calls.clear()
     remote_store.put(write_results(tmp_path / "b", "masks/00001.png"), "a")

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from contextlib import closing, nullcontext
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -21,6 +21,7 @@ from gsanet.utils.startup import stop_signal
 if TYPE_CHECKING:
     from gsanet.results.render.edits import Edits
     from gsanet.results.resume.clip_jobs import ClipJob
+    from gsanet.results.store.summary import Summary
     from gsanet.segment.segmenter import Segmenter
     from gsanet.video.inputs.clip_spec import ClipSpec
     from gsanet.video.trim import TimeRange
@@ -170,7 +171,7 @@ def _segment_here(
     jobs = skip_finished(jobs, segmenter, config.save, config.background, config.truth)
     unfinished = [job for job in jobs if not job.finished]
 
-    def run_job(job: ClipJob) -> dict[str, Any]:
+    def run_job(job: ClipJob) -> Summary:
         preview_frames = Preview(Console(stderr=True)) if preview else None
         # Several images need no progress bars, because a line is printed for each.
         show_bar = preview_frames is not None or len(unfinished) == 1 or not job.source.is_image
@@ -198,8 +199,8 @@ def _segment_here(
                 if len(jobs) == 1:
                     raise summary
             else:
-                outcome.state, outcome.frames, outcome.seconds = "done", summary["frames"], summary["seconds"]
-                outcome.warnings = summary["warnings"]
+                outcome.state, outcome.frames, outcome.seconds = "done", summary.frames, summary.seconds
+                outcome.warnings = summary.warnings
             typer.echo(result_line(outcome), err=outcome.state == "failed")
             if stop_signal and outcome.state == "done":
                 message = f"stopped at {job.source.display_name}, whose finished frames are kept; {FINISHED_ARE_KEPT}"

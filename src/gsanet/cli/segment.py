@@ -256,15 +256,15 @@ def demo(
 
     (job,) = plan_clips([sample_clip()], out, "overwrite")
     folder = job.folder
-    if (old := read_summary(folder)) and "source_facts" in old and source_mismatch(job.source, str(folder), old):
-        raise GsanetError(f"{folder} holds the results of another clip, {old.get('source')}: choose another --out")
+    if (old := read_summary(folder)) and old.source_facts and source_mismatch(job.source, str(folder), old):
+        raise GsanetError(f"{folder} holds the results of another clip, {old.source}: choose another --out")
     with handle_stop("stopped; nothing was written"), frame_progress(folder.name) as progress:
         segmenter = Segmenter.from_pretrained(model, **arguments)
         save = ("masks", "overlay", "panel", "composite")
         summary = segment_clip(
             segmenter, job, save=save, background=str(_DEMO_BACKGROUND), progress=progress, keyframe_panels=True
         )
-    frames, seconds = summary["frames"], summary["seconds"]
+    frames, seconds = summary.frames, summary.seconds
     typer.echo(result_line(ClipReport(job.source.display_name, str(folder), "done", frames, seconds)))
     typer.echo(f"overlay   {folder / 'overlay.mp4'}")
     typer.echo(f"masks     {folder / 'masks'}")

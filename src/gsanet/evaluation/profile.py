@@ -161,8 +161,8 @@ def _profile_clip(
         values["first_frame"] = time.time() - start_time
     with tempfile.TemporaryDirectory() as folder, ThreadTimes() as threads:
         summary = segment_clip(segmenter, ClipJob(parse_clip(source), Path(folder) / "clip"), save=save)
-    frames, values["serial_share"] = summary["frames"], threads.serial_share
-    pipe.send({**values, "frames": frames, "frames_per_second": frames / summary["seconds"], "peak_mb": _peak_mb()})
+    frames, values["serial_share"] = summary.frames, threads.serial_share
+    pipe.send({**values, "frames": frames, "frames_per_second": frames / summary.seconds, "peak_mb": _peak_mb()})
 
 
 def _peak_mb() -> float:

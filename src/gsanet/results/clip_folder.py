@@ -1,6 +1,5 @@
 """Segments a clip into an output folder, which is written atomically."""
 
-import json
 import logging
 import os
 import platform
@@ -20,13 +19,13 @@ from typing_extensions import Unpack
 from gsanet.results.render.background import DEFAULT_BACKGROUND, check_background
 from gsanet.results.render.edits import Changes, split_changes
 from gsanet.results.render.two_passes import Progress, find_crop
-from gsanet.results.resume.clip_jobs import ClipJob, Existing, open_journal, plan_clips, result_settings, skip_finished
-from gsanet.results.store.clip_summary import ClipSummary
+from gsanet.results.resume.clip_jobs import ClipJob, Existing, open_journal, plan_clips, skip_finished
+from gsanet.results.resume.settings import as_json, result_settings
 from gsanet.results.store.folder_writer import DEFAULT, NEED_SLOTS, NO_IMAGE, NOT_RESUMABLE, ClipWriter, parse_outputs
 from gsanet.results.store.folders import atomic_folder, copy_tree, lock_folders
 from gsanet.results.store.output_paths import is_output_of
 from gsanet.results.store.stored_results import StoredResults
-from gsanet.results.store.summary import read_summary, write_summary
+from gsanet.results.store.summary import MaskStatistics, ResultSettings, Summary, read_summary, write_summary
 from gsanet.results.store.write_loop import write_results
 from gsanet.runtime.load import runtime_version
 from gsanet.segment.engine.plan import make_plan
@@ -64,7 +63,7 @@ def segment_clip(
     keyframe_panels: bool = False,
     journal_file: Path | None = None,
     callbacks_cancel: bool = False,
-) -> dict[str, Any]:
+) -> Summary:
     """Segments one clip into its folder and returns the summary.
 
     The files are written into a hidden folder beside it, which is renamed at the end. If the run fails or is stopped,
@@ -89,24 +88,23 @@ def segment_clip(
     if job.error:
         raise GsanetError(job.error)
     options, started = segmenter.options, time.perf_counter()
-    settings = result_settings(segmenter, job, save, background, truth)
-    settings["source_facts"] = source_fingerprint(job.source)
-    settings |= {"free_weights": True} if segmenter.networks.free_weights else {}
+    settings = result_settings(segmenter, job.source, job.time_range, save, background, job.edits, truth)
+    fingerprint = source_fingerprint(job.source)  # before the source can change
     clip = open_clip(job.source, **job.time_range.to_dict())
     inputs = input_files([job.source], background, job.edits.behind, truth, options.flow, *mask_files(options.masks))
     with protect_inputs(inputs), nullcontext() if already_locked else lock_folders([job.folder]):
         if progress is not None:
             progress(0, clip.length)
-        if job.added_outputs:
+        if job.added_outputs and job.previous_summary:
             stored = StoredResults(
-                job.folder, job.previous_summary or {}, job.source, clip, options.matting, segmenter.networks.device
+                job.folder, job.previous_summary, job.source, clip, options.matting, segmenter.networks.device
             )
             summary = _add_outputs(stored, job, background, progress, watch)
-            return summary | {"seconds": round(time.perf_counter() - started, 3)}  # the file keeps the first run's
+            return summary.replace(seconds=round(time.perf_counter() - started, 3))  # the file keeps the first run's
         tracked: OptionChanges = {"object": ALL} if "ids" in save and options.choice is None else {}
         slots = watch is not None or not NEED_SLOTS.isdisjoint(save)
         images = watch is not None or not NO_IMAGE.issuperset(save)
-        replaced = read_summary(job.folder) or {}
+        replaced = read_summary(job.folder)
         arguments: dict[str, Any] = {"slots": "keyframes" if keyframe_panels else slots, "images": images, **tracked}
         journal = open_journal(segmenter, job, save, journal_file)
         if callbacks_cancel:
@@ -123,7 +121,6 @@ def segment_clip(
             closing(results),
             find_crop(results, clip, job.edits, progress) as (results, box, progress),
         ):
-            settings |= {"crop_box": list(box)} if box else {}
             with ClipWriter(
                 folder,
                 clip,
@@ -137,9 +134,11 @@ def segment_clip(
             ) as writer:
                 write_results(results, clip, writer.add, progress, watch, segmenter)
             copy_tree(job.folder, folder, ignore=partial(is_output_of, summary=replaced))
-            summary = _summary(segmenter, clip, job, save, writer.summary, time.perf_counter() - started) | settings
+            summary = _summary(
+                segmenter, clip, job, save, settings, writer.summary.statistics(), time.perf_counter() - started
+            )
             plan = make_plan(segmenter.networks.with_options(**tracked), clip, has_prompts=options.has_prompts)
-            summary["plan"] = json.loads(json.dumps(asdict(plan)))
+            summary = summary.replace(source_facts=fingerprint, crop_box=box and list(box), plan=as_json(asdict(plan)))
             write_summary(folder, summary)
         journal.remove()
     return summary
@@ -151,12 +150,12 @@ def _add_outputs(
     background: str,
     progress: Progress | None,
     watch: Callable[[FrameResult], None] | None,
-) -> dict[str, Any]:
+) -> Summary:
     """Makes the missing outputs of a *job* from its stored masks. Returns the new summary."""
     results = stored.read(stored.clip)
     with stored.rewrite(results, job.added_outputs, background, job.edits, progress, watch) as (summary, written):
         from_masks = stored.saved - {"masks", "frames", "flow", "slots"}
-        if from_masks and summary.get("mask_hashes") not in (None, written["mask_hashes"]):
+        if from_masks and summary.mask_hashes not in (None, written.mask_hashes):
             advice = f"`gsanet correct {quote_argument(job.folder)}` updates its other outputs, too"
             stored.clip.add_warning(f"its masks were edited: {advice}")
     return summary
@@ -231,38 +230,45 @@ def segment_to_folder(
 
 
 def _summary(
-    segmenter: Segmenter, clip: Clip, job: ClipJob, save: Sequence[str], frames: ClipSummary, seconds: float
-) -> dict[str, Any]:
-    values = frames.to_dict()
-    masks, device = segmenter.options.masks, segmenter.runtime.device
-    return {
-        "clip": clip.name,
-        "source": job.source.display_name,
-        "width": clip.width,
-        "height": clip.height,
-        "fps": round(float(clip.fps), 3),
-        "clip_options": {
-            "fps": job.source.fps and str(job.source.fps),
-            "levels": job.source.levels,
-            "keep_location": job.source.keep_location,
+    segmenter: Segmenter,
+    clip: Clip,
+    job: ClipJob,
+    save: Sequence[str],
+    settings: ResultSettings,
+    statistics: MaskStatistics,
+    seconds: float,
+) -> Summary:
+    masks, source = segmenter.options.masks, job.source
+    return Summary(
+        **dict(settings),
+        **dict(statistics),
+        clip=clip.name,
+        source=source.display_name,
+        width=clip.width,
+        height=clip.height,
+        fps=round(float(clip.fps), 3),
+        clip_options={
+            "fps": source.fps and str(source.fps),
+            "levels": source.levels,
+            "keep_location": source.keep_location,
         },
-        **({"given_masks": " ".join(map(str, given_frames(clip, masks)))} if masks else {}),
-        **values,
-        "device": device,
-        "refine_device": segmenter.networks.tracker_device,
-        "saved": sorted(save),
-        "seconds": round(seconds, 3),
-        "frames_per_second": round(values["frames"] / seconds, 2),
-        "warnings": clip.warnings,
-        "notes": clip.notes,
-        "versions": {
+        given_masks=" ".join(map(str, given_frames(clip, masks))) if masks else None,
+        free_weights=segmenter.networks.free_weights,
+        device=segmenter.runtime.device,
+        refine_device=segmenter.networks.tracker_device,
+        saved=sorted(save),
+        seconds=round(seconds, 3),
+        frames_per_second=round(statistics.frames / seconds, 2),
+        warnings=clip.warnings,
+        notes=clip.notes,
+        versions={
             "gsanet": __version__,
             "torch": next((package.version for package in metadata.distributions(name="torch")), None),
             **runtime_version(segmenter.runtime.name),
             "opencv": cv2.__version__,  # masks differ slightly between its versions
             "python": platform.python_version(),
         },
-    }
+    )
 
 
 MAX_PARALLEL_IMAGES = 4
@@ -270,20 +276,18 @@ MAX_PARALLEL_IMAGES = 4
 
 Four images in parallel take 9.6 s instead of 15.5 s for 48 images on two cores."""
 
-Work = Callable[[ClipJob], dict[str, Any]]
+Work = Callable[[ClipJob], Summary]
 """Segments a clip, and returns its summary."""
 
 
-def segment_jobs(
-    jobs: Iterable[ClipJob], work: Work, workers: int
-) -> Generator[dict[str, Any] | GsanetError, None, None]:
+def segment_jobs(jobs: Iterable[ClipJob], work: Work, workers: int) -> Generator[Summary | GsanetError, None, None]:
     """Yields the summary or the error of each job, in order.
 
     Consecutive images are segmented in parallel, in at most *workers* and :data:`MAX_PARALLEL_IMAGES` threads. Other
     clips already use all cores and are segmented one after the other.
     """
 
-    def attempt(job: ClipJob) -> dict[str, Any] | GsanetError:
+    def attempt(job: ClipJob) -> Summary | GsanetError:
         try:
             return work(job)
         except GsanetError as error:

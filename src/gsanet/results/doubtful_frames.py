@@ -7,8 +7,8 @@ from gsanet.segment.result import FrameResult
 Run = dict[str, Any]
 """Consecutive frames, as ``summary.json`` lists them.
 
-``first_frame`` and ``last_frame`` are their names. Their times are at least ``start``, and less than ``end``. Releases
-up to 0388be68 stored no names, and whole seconds.
+``first_frame`` and ``last_frame`` are their names. Their times are at least ``start``, and less than ``end``.
+A stored run may lack the names.
 """
 
 

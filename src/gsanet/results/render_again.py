@@ -2,7 +2,7 @@
 
 import logging
 import os
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -18,9 +18,9 @@ from gsanet.results.store.file_writer import FileWriter
 from gsanet.results.store.folder_writer import CUTOUTS, parse_outputs
 from gsanet.results.store.folders import lock_folders
 from gsanet.results.store.stored_masks import find_masks, missing_sources
-from gsanet.results.store.stored_results import OF_OTHER_CLIP, StoredResults
-from gsanet.results.store.summary import read_summary, source_mismatch
-from gsanet.segment.matting.network import NONE, PACKAGED
+from gsanet.results.store.stored_results import StoredResults
+from gsanet.results.store.summary import Summary, read_summary, source_mismatch
+from gsanet.segment.matting.network import NONE
 from gsanet.segment.object_choice import prompt_text
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.input_files import protect_inputs
@@ -33,7 +33,7 @@ _MASKS = ("masks", "ids", "probability")
 """Outputs from which all others are made."""
 
 _OF_CUTOUTS = ("background", "background_hash", "behind_hash", "matting", "matting_file", "edits", "crop_box")
-"""Keys of a summary that describe its cut-outs."""
+"""Fields of a summary that describe its cut-outs."""
 
 
 def render(
@@ -118,18 +118,19 @@ def _write_folder(
     progress: Progress | None,
 ) -> None:
     in_place = folder.is_dir() and folder.samefile(stored.folder)
-    existing = stored.summary if in_place else read_summary(folder) or {}
+    existing = stored.summary if in_place else read_summary(folder)
     if not in_place and folder.exists() and not (overwrite and existing):
         advice = "--overwrite replaces its outputs" if existing else "choose another --out"
         raise GsanetError(f"{folder} exists already: {advice}")
-    is_other_clip = not in_place and bool(existing) and not _is_same_clip(stored, folder, existing)
-    if is_other_clip:  # its outputs stay like files of the user
-        existing = {OF_OTHER_CLIP: _MASKS}
+    is_other_clip = not in_place and existing is not None and not _is_same_clip(stored, folder, existing)
+    if existing is None or is_other_clip:  # the outputs of another clip stay like files of the user
+        others = [*_MASKS] if is_other_clip else []
+        existing = stored.summary.replace(**dict.fromkeys(_OF_CUTOUTS), saved=[], of_other_clip=others)
     if background is None and edits.behind and edits.blur is None and "composite" in stored.saved:
         background = stored.find_background()  # the clip is the default only for results without a background
     background = edits.choose_background(background)
     kinds = _choose_outputs(stored, existing, save, background, edits, in_place)
-    if not overwrite and (replaced := sorted({*kinds} & {*existing.get("saved", ())})):
+    if not overwrite and (replaced := sorted({*kinds} & {*existing.saved})):
         raise GsanetError(f"{folder} has {', '.join(replaced)} already: --overwrite replaces them, or give an --out")
     if background is None and "composite" in kinds:
         background = stored.find_background()
@@ -142,23 +143,21 @@ def _write_folder(
         log.warning("%s held the results of another clip or time range: its files stay unless replaced", folder)
 
 
-def _is_same_clip(stored: StoredResults, folder: Path, existing: Mapping[str, Any]) -> bool:
-    is_same_part = existing.get("part") == stored.summary.get("part")
+def _is_same_clip(stored: StoredResults, folder: Path, existing: Summary) -> bool:
+    is_same_part = existing.part == stored.summary.part
     return is_same_part and not source_mismatch(stored.source, str(folder), existing)
 
 
-def _other_folder(
-    stored: StoredResults, folder: Path, existing: Mapping[str, Any], kinds: Sequence[str]
-) -> StoredResults:
-    """The *folder* that gets the outputs *kinds* of other results. It has the summary *existing*, or an empty one."""
-    keeps_masks = find_masks(folder) and "masks" not in kinds and OF_OTHER_CLIP not in existing
-    of_masks = existing if keeps_masks else stored.summary
-    summary = {key: value for key, value in of_masks.items() if key not in (*_OF_CUTOUTS, OF_OTHER_CLIP)}
-    summary |= {key: existing[key] for key in _OF_CUTOUTS if key in existing} | {"saved": existing.get("saved", [])}
-    if others := [kind for kind in existing.get(OF_OTHER_CLIP, ()) if kind not in kinds and (folder / kind).is_dir()]:
-        summary[OF_OTHER_CLIP] = others
+def _other_folder(stored: StoredResults, folder: Path, existing: Summary, kinds: Sequence[str]) -> StoredResults:
+    """The *folder* that gets the outputs *kinds* of other results. It has the summary *existing*."""
+    keeps_masks = find_masks(folder) and "masks" not in kinds and not existing.of_other_clip
+    summary = (existing if keeps_masks else stored.summary).replace(
+        **{name: getattr(existing, name) for name in _OF_CUTOUTS},
+        saved=existing.saved,
+        of_other_clip=[kind for kind in existing.of_other_clip if kind not in kinds and (folder / kind).is_dir()],
+    )
     if not CUTOUTS.isdisjoint(kinds):
-        summary["matting"] = stored.summary.get("matting", PACKAGED)
+        summary.matting = stored.summary.matting
     # A file may be near only the first folder. That of the variable stays out of summaries, which a server publishes.
     matting = stored.chosen_matting if os.environ.get(MATTING_VARIABLE) else stored.matting
     return replace(stored, folder=folder, summary=summary, chosen_matting=matting)
@@ -166,7 +165,7 @@ def _other_folder(
 
 def _choose_outputs(
     stored: StoredResults,
-    existing: Mapping[str, Any],
+    existing: Summary,
     save: str | Sequence[str] | None,
     background: str | None,
     edits: Edits,
@@ -178,15 +177,15 @@ def _choose_outputs(
     elif in_place:
         wanted = {*CUTOUTS & stored.saved}
     else:
-        wanted = {*stored.saved} - missing_sources(stored.saved, stored.folder, stored.summary).keys()
+        wanted = {*stored.saved} - missing_sources(stored.saved, stored.folder, stored.options).keys()
     if background is not None and save is None:
         wanted.add("composite")
-    if edits.given() != existing.get("edits", {}) and not CUTOUTS.isdisjoint(wanted):
-        wanted |= CUTOUTS & {*existing.get("saved", ())}
+    if edits.given() != (existing.edits or {}) and not CUTOUTS.isdisjoint(wanted):
+        wanted |= CUTOUTS & {*existing.saved}
     if in_place:
         wanted -= {kind for kind in _MASKS if (stored.folder / kind).is_dir()}
     if not wanted:
         raise GsanetError(f"{stored.folder} has no cut-out to write again: name one, as in --save alpha, or an --out")
-    for output, reason in missing_sources(wanted, stored.folder, stored.summary).items():
+    for output, reason in missing_sources(wanted, stored.folder, stored.options).items():
         raise GsanetError(f"{output} {reason}: `gsanet segment --overwrite` writes it")
     return parse_outputs(sorted(wanted), background, edits)

@@ -9,10 +9,10 @@ import json
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from pathlib import Path, PurePath
-from typing import Any, TypeVar
+from typing import TypeVar
 
 from gsanet.results.store.output_paths import is_output_of
-from gsanet.results.store.summary import parse_summary
+from gsanet.results.store.summary import Summary, parse_summary
 from gsanet.utils.errors import GsanetError, RetryableError, error_reason
 from gsanet.utils.text_files import FileFormatError
 from gsanet.video.inputs.file_kinds import SUMMARY
@@ -59,7 +59,7 @@ class RemoteStore:
         """Whether a complete file exists."""
         return bool(self._try(self._files.exists, f"{self._root}/{name}"))
 
-    def summaries(self, names: Iterable[str]) -> dict[str, dict[str, Any]]:
+    def summaries(self, names: Iterable[str]) -> dict[str, Summary]:
         """Summaries of the folders that contain results."""
         folders = list(names)
         texts = self._try(self._read, [f"{self._root}/{name}/{SUMMARY}" for name in folders])
@@ -110,7 +110,7 @@ class RemoteStore:
         if not paths:
             return []
         text, mark = self._try(self._read, [f"{target}/{SUMMARY}", f"{target}/{MARK}"])
-        summary, listed = _finished_summary(text) or {}, {SUMMARY}
+        summary, listed = _finished_summary(text), {SUMMARY}
         with suppress(ValueError):  # markers of releases up to ec5dfeec have no list
             listed.update(json.loads(mark))
         return [path for path in paths if path in listed or (path and is_output_of(PurePath(path), summary))]
@@ -165,7 +165,7 @@ def _may_be_temporary(error: BaseException) -> bool:
     return isinstance(error, Exception) and not isinstance(error, FileNotFoundError | PermissionError)
 
 
-def _finished_summary(text: bytes) -> dict[str, Any] | None:
+def _finished_summary(text: bytes) -> Summary | None:
     """None also if its upload was interrupted."""
     try:
         return parse_summary(text, SUMMARY)

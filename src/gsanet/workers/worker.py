@@ -67,4 +67,4 @@ class ClipWorker:
             )
             if store is not None:
                 store.put(job.folder, name)
-        return ClipResult("done", frames=summary["frames"], warnings=tuple(summary["warnings"]))
+        return ClipResult("done", frames=summary.frames, warnings=tuple(summary.warnings))

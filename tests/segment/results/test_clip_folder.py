@@ -17,6 +17,7 @@ from gsanet.results import clip_folder
 from gsanet.results.clip_folder import segment_clip, segment_to_folder
 from gsanet.results.resume.clip_jobs import plan_clips, skip_finished
 from gsanet.results.store.folder_writer import KINDS, parse_outputs
+from gsanet.results.store.summary import read_summary
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 from gsanet.video import VideoFile
@@ -91,7 +92,7 @@ def test_all_outputs(segmenter, short_clip, all_outputs):
     assert summary["mean_mask_area"] == pytest.approx(np.mean([result.mask.mean() for result in results]), abs=1e-5)
     assert summary["seconds"] > 0 and summary["options"]["flow"] == "dis-sharp"
     assert set(summary["versions"]) == {"gsanet", "torch", "opencv", "python"}
-    assert summary["backend"] == summary["runtime"] == "torch", "scripts for earlier releases read backend"
+    assert summary["runtime"] == "torch" and summary["format"] == 2
     assert summary["given"] == {"quality": "balanced"}
     assert summary["source"] == str(short_clip) and summary["source_facts"]["bytes"] == short_clip.stat().st_size
     assert set(summary["source_facts"]) == {"path", "bytes", "modified", "hash"}
@@ -116,7 +117,7 @@ def test_progress_counts_saved_frames(segmenter, short_clip, tmp_path):
     (plan,) = plan_clips([short_clip], tmp_path)
     summary = segment_clip(segmenter, plan, save=("masks",), progress=lambda done, total: calls.append((done, total)))
     assert calls == [(done, 4) for done in range(5)]
-    assert json.loads((tmp_path / "tiny" / "summary.json").read_text()) == summary
+    assert read_summary(tmp_path / "tiny") == summary
 
 
 def test_existing_results_are_kept_or_replaced(segmenter, short_clip, tmp_path, tiny_runtime):
@@ -178,7 +179,7 @@ def test_part_of_a_clip(segmenter, tiny_clip, tmp_path):
     summary = segment_clip(segmenter, plan, save=("masks", "overlay", "rle"))
     folder = tmp_path / "tiny"
     assert file_names(folder / "masks") == ["00003.png", "00005.png", "00007.png"]
-    assert (summary["frames"], summary["fps"]) == (3, 6) and summary["part"] == {"start": 0.25, "end": 0.75, "every": 2}
+    assert (summary.frames, summary.fps) == (3, 6) and summary.part == {"start": 0.25, "end": 0.75, "every": 2}
     lines = [json.loads(line) for line in (folder / "rle.jsonl").read_text().splitlines()]
     assert [(line["frame"], line["time"]) for line in lines] == [
         ("00003", pytest.approx(3 / 12, abs=1e-4)), ("00005", pytest.approx(5 / 12, abs=1e-4)),
@@ -200,9 +201,9 @@ def test_warning_if_no_object_is_found(segmenter, short_clip, all_outputs, tmp_p
         "gsanet.segment.result.object_mask", lambda probability, threshold: np.zeros(probability.shape, bool)
     )
     (summary,) = save_all(segmenter, [short_clip], tmp_path)
-    (line,) = summary["warnings"]
+    (line,) = summary.warnings
     assert re.search(r"tiny\.mp4: no object found in any frame\..*--hint.*--size", line)
-    assert summary["mean_mask_area"] == 0 and [record.getMessage() for record in caplog.records] == [line]
+    assert summary.mean_mask_area == 0 and [record.getMessage() for record in caplog.records] == [line]
 
 
 @pytest.mark.parametrize("length", [250, 251])
@@ -216,7 +217,7 @@ def test_longest_file_names(segmenter, tiny_frames, tmp_path, length):
     (summary,) = save_all(segmenter, [folder], tmp_path / "out", save=("masks", "overlay"))
     (created,) = (tmp_path / "out").iterdir()
     assert file_names(created / "masks") == [f"{name}.png" for name in frames]
-    assert created.name.startswith("ä" * 100) and summary["clip"] == folder.name
+    assert created.name.startswith("ä" * 100) and summary.clip == folder.name
     assert save_all(segmenter, [folder], tmp_path / "out", "resume") == []
 
 

@@ -12,7 +12,8 @@ import numpy as np
 import pytest
 
 from gsanet.results.clip_folder import segment_clip, segment_to_folder
-from gsanet.results.resume.clip_jobs import ClipJob, mask_settings, plan_clips, skip_finished
+from gsanet.results.resume.clip_jobs import ClipJob, plan_clips, skip_finished
+from gsanet.results.resume.settings import mask_settings
 from gsanet.results.store.folders import shorten_name, unique_folder_names
 from gsanet.segment.options import Options
 from gsanet.segment.segmenter import Segmenter
@@ -20,6 +21,8 @@ from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import write_rgb
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.inputs.fingerprint import same_source, source_fingerprint
+from gsanet.video.trim import TimeRange
+from summaries import summary_with
 
 pytestmark = pytest.mark.fake_networks
 
@@ -91,7 +94,8 @@ def test_resume_recognizes_the_source(segmenter, short_clip, working_dir):
     Path("a").mkdir()
     clip = Path(shutil.copy(short_clip, "a/clip.mp4"))
     (job,) = plan_clips([clip], Path("out"))
-    summary = segment_clip(segmenter, job, save=("masks",))
+    segment_clip(segmenter, job, save=("masks",))
+    summary = json.loads((job.folder / "summary.json").read_text())
 
     def resume(path):
         (job,) = skip_finished(plan_clips([path], Path("out"), "resume"), segmenter, ("masks",))
@@ -116,7 +120,7 @@ def test_resume_recognizes_the_source(segmenter, short_clip, working_dir):
     assert job.error is None
 
     # Summaries of old releases identify the source by its path only.
-    del summary["source_facts"], summary["part"]
+    del summary["format"], summary["source_facts"], summary["part"]
     Path("out/clip/summary.json").write_text(json.dumps(summary))
     assert resume(clip) == (True, None)
     assert "another clip" in str(resume(Path("b/clip.mp4"))[1])
@@ -132,7 +136,8 @@ def test_resume_notices_changed_weights(tiny_weights, short_clip, working_dir):
         return Segmenter.from_pretrained(weights, device="cpu", precision="float32", flow="none", smooth=False, size=64)
 
     (job,) = plan_clips([short_clip], Path("out"))
-    summary = segment_clip(load(), job, save=("masks",))
+    segment_clip(load(), job, save=("masks",))
+    summary = json.loads((job.folder / "summary.json").read_text())
     os.utime(weights, (1, 1))
     jobs = plan_clips([short_clip], Path("out"), "resume")
     assert skip_finished(jobs, load(), ("masks",))[0].finished
@@ -152,7 +157,8 @@ def test_resume_notices_changed_weights(tiny_weights, short_clip, working_dir):
 def test_resume_on_another_machine(segmenter, short_clip, working_dir):
     """The machine chooses the runtime, and float32 or bfloat16."""
     (job,) = plan_clips([short_clip], Path("out"))
-    summary = segment_clip(segmenter, job, save=("masks",))
+    segment_clip(segmenter, job, save=("masks",))
+    summary = json.loads((job.folder / "summary.json").read_text())
 
     def is_finished(**changes):
         Path("out/tiny/summary.json").write_text(json.dumps({**summary, **changes}))
@@ -196,7 +202,8 @@ def test_resume_notices_changed_flow_files(segmenter, working_dir, file, options
     Path(file).parent.mkdir(parents=True, exist_ok=True)
     Path(file).write_bytes(b"before")
     segmenter.options = Options(**options)
-    summary = {**mask_settings(segmenter, parse_clip("clip.mp4")), "saved": ["masks"], "corrected": ["00000"]}
+    settings = dict(mask_settings(segmenter, parse_clip("clip.mp4"), TimeRange()))
+    summary = summary_with(**settings, given=segmenter.options.given, corrected=["00000"])
     job = ClipJob(parse_clip("clip.mp4"), Path("out/clip"), previous_summary=summary)
     assert skip_finished([job], segmenter, ("masks",))[0].finished
     Path(file).write_bytes(b"after!")
@@ -217,9 +224,9 @@ def test_resume_after_files_have_moved(segmenter, working_dir, file, option):
     def settings_with(name):
         value = [name] if option == "masks" else name
         segmenter.options = Options(**{option: value})
-        return mask_settings(segmenter, parse_clip("clip.mp4"))
+        return dict(mask_settings(segmenter, parse_clip("clip.mp4"), TimeRange()))
 
-    summary = {**settings_with(f"here/{file}"), "saved": ["masks"]}
+    summary = summary_with(**settings_with(f"here/{file}"), given=json.loads(json.dumps(segmenter.options.given)))
     Path("here").rename("there")
     settings_with(f"there/{file}")
     job = ClipJob(parse_clip("clip.mp4"), Path("out/clip"), previous_summary=summary)

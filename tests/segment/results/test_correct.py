@@ -28,6 +28,7 @@ from gsanet.utils.masks import eroded
 from gsanet.video.images.io import read_mask, write_ids, write_mask, write_rgb
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.inputs.fingerprint import source_fingerprint
+from summaries import summary_text
 
 pytestmark = pytest.mark.fake_networks
 
@@ -61,7 +62,7 @@ def write_results(tmp_path, save=("masks", "coco"), **tracked):
             writer.add(FrameResult(*values, shot=shot, **tracked))
     facts = source_fingerprint(parse_clip(source))
     summary = {"source": str(source), "source_facts": facts, "fps": 24.0, "saved": sorted(save)}
-    (folder / "summary.json").write_text(json.dumps({**summary, **writer.summary.to_dict(), "versions": {}}))
+    (folder / "summary.json").write_text(summary_text(**summary, **dict(writer.summary.statistics()), given={}))
     return folder
 
 
@@ -461,7 +462,7 @@ def test_a_filled_hole_stays_filled_in_a_later_correction(results, monkeypatch):
 @pytest.mark.parametrize("quality", ["fast", "best"])
 def test_a_correction_has_the_plan_of_the_first_run(short_clip, tmp_path, monkeypatch, quality):
     (job,), plans = plan_clips([short_clip], tmp_path), []
-    stored = segment_clip(Segmenter.from_pretrained(quality=quality, size=64), job, save=("masks",))["plan"]
+    stored = segment_clip(Segmenter.from_pretrained(quality=quality, size=64), job, save=("masks",)).plan
     monkeypatch.setattr(
         pipeline, "make_plan", lambda *args, **more: plans.append(make_plan(*args, **more)) or plans[-1]
     )

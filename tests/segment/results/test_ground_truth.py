@@ -10,10 +10,12 @@ import pytest
 
 from gsanet.results.clip_folder import segment_clip
 from gsanet.results.render.ground_truth import open_ground_truth
-from gsanet.results.resume.clip_jobs import ClipJob, plan_clips, result_settings, skip_finished
+from gsanet.results.resume.clip_jobs import ClipJob, plan_clips, skip_finished
+from gsanet.results.resume.settings import result_settings
 from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import read_rgb, write_mask
 from gsanet.video.inputs.clip_spec import parse_clip
+from summaries import summary_with
 
 pytestmark = pytest.mark.fake_networks
 
@@ -60,8 +62,8 @@ def test_resume_notices_changed_ground_truth(segmenter, tmp_path):
 
     def is_finished(previous_truth, save="panel"):
         job = ClipJob(clip, Path("out/tiny"))
-        settings = result_settings(segmenter, job, ["panel"], "blur", previous_truth)
-        job = replace(job, previous_summary={**settings, "saved": ["masks", "panel"]})
+        settings = result_settings(segmenter, job.source, job.time_range, ["panel"], "blur", job.edits, previous_truth)
+        job = replace(job, previous_summary=summary_with(**dict(settings), saved=["masks", "panel"]))
         return skip_finished([job], segmenter, [save], truth=tmp_path)[0].finished
 
     write_mask(tmp_path / "00005.png", mask(5))

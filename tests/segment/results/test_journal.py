@@ -178,10 +178,10 @@ def test_journal_that_a_power_failure_has_emptied_is_replaced(run, engine, out, 
     assert engine.point.last.index == 1 and names(out) == ["clip"]
 
 
-def test_journal_of_a_later_format_is_not_read(run, engine, monkeypatch):
-    with monkeypatch.context() as later:
-        later.setattr("gsanet.results.resume.journal.FORMAT", 2)
-        run(2)
+def test_journal_of_a_later_format_is_not_read(run, engine, out):
+    run(2)
+    (file,) = out.glob(".*.resume")
+    file.write_bytes(file.read_bytes().replace(b'"format": 2', b'"format": 3'))
     run()
     assert engine.point is None
 

@@ -24,7 +24,7 @@ def summarize(shots, seen=None):
         objects = () if seen is None else seen[t]
         ids = None if seen is None else np.zeros(SIZE, np.uint16)
         summary.add(FrameResult(t, t / FPS, f"{t:05d}", image, empty, image, {}, ids=ids, objects=objects, shot=shot))
-    return summary.to_dict()
+    return summary.statistics().model_dump(exclude_defaults=True)
 
 
 def test_shots_have_times_and_include_flashes():

@@ -38,7 +38,7 @@ def save(clip, folder, kinds, **options):
             slots = {name: np.zeros((4, 6), np.float32) for name in MAPS}
             result = FrameResult(frame.index, frame.time, frame.name, frame.image, probability, frame.image, slots)
             writer.add(result)
-    return writer.summary.to_dict()
+    return writer.summary.statistics().model_dump(exclude_defaults=True)
 
 
 def test_failed_video_removes_all_videos(tmp_path, tiny_frames, monkeypatch):

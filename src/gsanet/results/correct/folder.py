@@ -16,7 +16,7 @@ import numpy as np
 from gsanet.data.rle import decode_rle
 from gsanet.results.clip_warnings import is_about_masks, warn_of_doubts
 from gsanet.results.correct.corrector import Corrector
-from gsanet.results.correct.journal import FinishedFrames, finished_frames
+from gsanet.results.correct.journal import CorrectionHeader, FinishedFrames, finished_frames
 from gsanet.results.correct.mends import CorrectedFrame, CorrectedFrames
 from gsanet.results.doubtful_frames import DoubtfulFrames, contains
 from gsanet.results.render.ground_truth import PANELS
@@ -26,6 +26,7 @@ from gsanet.results.store.clip_summary import hash_mask
 from gsanet.results.store.folders import lock_folders
 from gsanet.results.store.stored_masks import FROM_OBJECTS, find_masks, read_stored_mask
 from gsanet.results.store.stored_results import StoredResults
+from gsanet.results.store.summary import Summary
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.options import Options, preset
 from gsanet.segment.prompts.mask_frames import frame_index
@@ -34,7 +35,7 @@ from gsanet.segment.result import FrameResult
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import wide_parts
-from gsanet.utils.text_files import check_schema
+from gsanet.utils.text_files import read_json
 from gsanet.video.clip import Clip
 from gsanet.video.images.io import Mask
 from gsanet.video.inputs.file_kinds import SUMMARY
@@ -101,7 +102,7 @@ def correct_results(
     if not edited and not changes_composite:
         raise GsanetError(f"no mask in {masks} was edited: paint over one. Changed IDs need --frames 42,57")
     given = _given_frames(opened, summary)
-    corrected = sorted({*edited, *summary.get("corrected", ()), *(n for n, index in indices.items() if index in given)})
+    corrected = sorted({*edited, *summary.corrected, *(n for n, index in indices.items() if index in given)})
     if missing := {*corrected} - indices.keys():
         raise GsanetError(f"{out} has no mask {min(missing)}.png, which was corrected before: restore it")
     outputs = _correctable_outputs(stored)
@@ -120,20 +121,22 @@ def correct_results(
         closing(_new_results(stored, shots, finished, tasks)) as results,
         stored.rewrite(results, outputs, text, edits, tasks.write, watch, protected=protected) as (new, written),
     ):
-        if "ids" in written:  # the masks do not show the objects that were not chosen
-            others = [item for item in summary.get("ids", ()) if not item["picked"]]
-            written["ids"] = sorted((*others, *written["ids"]), key=lambda item: item["id"])
-        if written["mean_mask_area"]:
+        if written.ids is not None:  # the masks do not show the objects that were not chosen
+            others = [item for item in summary.ids or () if not item["picked"]]
+            written.ids = sorted((*others, *written.ids), key=lambda item: item["id"])
+        if written.mean_mask_area:
             warn_of_doubts(opened, doubtful)
-        warnings = list(dict.fromkeys((*filterfalse(is_about_masks, summary.get("warnings", ())), *opened.warnings)))
-        new.update(written, corrected=corrected, mends=summary.get("mends", {}) | mends, warnings=warnings)
-        new.update(unsure=doubtful.unsure, empty=doubtful.empty)
+        for name, value in written:
+            setattr(new, name, getattr(new, name) if value is None else value)
+        new.warnings = list(dict.fromkeys((*filterfalse(is_about_masks, summary.warnings), *opened.warnings)))
+        new.corrected, new.mends = corrected, summary.mends | mends
+        new.unsure, new.empty = doubtful.unsure, doubtful.empty
     return edited
 
 
 def _add_doubt(
     doubtful: DoubtfulFrames,
-    summary: Mapping[str, Any],
+    summary: Summary,
     followed: Iterable[range],
     corrected: Set[int],
     result: FrameResult,
@@ -143,25 +146,25 @@ def _add_doubt(
         return
     if any(result.index in shot for shot in followed) or not result.mask.any():
         doubtful.add(result)
-    elif run := next((run for run in summary.get("unsure", ()) if contains(run, result.time)), None):
+    elif run := next((run for run in summary.unsure or () if contains(run, result.time)), None):
         doubtful.add_unsure(result.index, result.name, result.time, run["lowest_predicted_iou"])
 
 
 def _correctable_outputs(stored: StoredResults) -> list[str]:
     """The outputs that can be made from new masks. The clip gets a warning about those that keep the old ones."""
-    has_ids = (stored.folder / "ids").is_dir() or sum(item["picked"] for item in stored.summary.get("ids", ())) < 2
+    has_ids = (stored.folder / "ids").is_dir() or sum(item["picked"] for item in stored.summary.ids or ()) < 2
     if unchanged := stored.saved & (PANELS if has_ids else PANELS | FROM_OBJECTS):
         names = ", ".join(sorted(unchanged))
         stored.clip.add_warning(f"{names} cannot be corrected: still with the masks of the first run")
     return sorted(stored.saved - unchanged - {"flow", "slots"})  # neither flow nor slot maps depend on the masks
 
 
-def _given_frames(clip: Clip, summary: Mapping[str, Any]) -> set[int]:
+def _given_frames(clip: Clip, summary: Summary) -> set[int]:
     """Indices of the frames whose masks the user gave for the first run. Their files may be gone."""
-    if "given_masks" in summary:
-        return {int(index) for index in summary["given_masks"].split()}
+    if summary.given_masks is not None:
+        return {int(index) for index in summary.given_masks.split()}
     indices = set()
-    for text in (summary.get("options") or {}).get("masks", ()):
+    for text in summary.options.get("masks", ()):
         file, _, time = text.rpartition("@")
         index = clip.index_of(Path(text).stem)
         indices.add(frame_index(clip, parse_time(time)) if index is None and file else index or 0)
@@ -176,16 +179,14 @@ def _named_masks(clip: Clip, out: Path, frames: Sequence[str], indices: Mapping[
     return sorted(name for name, index in indices.items() if index in named.values())
 
 
-def _edited_masks(
-    summary: Mapping[str, Any], out: Path, files: Mapping[str, Path], indices: Mapping[str, int]
-) -> list[str]:
+def _edited_masks(summary: Summary, out: Path, files: Mapping[str, Path], indices: Mapping[str, int]) -> list[str]:
     """Names of the masks that differ from those that gsanet wrote."""
-    if "mask_hashes" not in summary:
+    if summary.mask_hashes is None:
         raise GsanetError(
             f"{out} was made by an earlier gsanet, which did not store what its masks were: name the frames that you "
             "edited, as in --frames 42,57"
         )
-    hashes = dict(enumerate(summary["mask_hashes"].split()))
+    hashes = dict(enumerate(summary.mask_hashes.split()))
     return [name for name, index in indices.items() if hash_mask(read_stored_mask(files[name])) != hashes.get(index)]
 
 
@@ -244,28 +245,29 @@ def _new_results(
             yield result.copy_with(shot=number, **fields)
 
 
-def _journal_settings(stored: StoredResults, shots: Mapping[range, CorrectedFrames]) -> dict[str, Any]:
+def _journal_settings(stored: StoredResults, shots: Mapping[range, CorrectedFrames]) -> CorrectionHeader:
     """What decides the results of a correction."""
     masks = {index: crc32(frame.ids.tobytes()) for frames in shots.values() for index, frame in frames.items()}
-    return {"summary": crc32(json.dumps(stored.summary).encode()), "masks": masks}
+    summary = json.dumps(read_json(stored.folder / SUMMARY, dict[str, Any]))
+    return CorrectionHeader(summary=crc32(summary.encode()), masks=masks)
 
 
 def _networks(stored: StoredResults) -> Networks:
     """Those of the first run."""
-    packaged = FREE if stored.free_weights else REFINER
+    packaged = FREE if stored.summary.free_weights else REFINER
     refine = stored.options.get("refine") or packaged
     if is_tracker_file(refine) and not Path(refine).is_file():
-        terms = "" if stored.free_weights else ", and its license allows only non-commercial use"
+        terms = "" if stored.summary.free_weights else ", and its license allows only non-commercial use"
         stored.clip.add_warning(
             f"{refine}, the tracker of the first run, is not there: the packaged one replaces it{terms}"
         )
         refine = packaged
-    given = stored.summary.get("given") or {}
+    given = stored.summary.given
     quality = given.get("quality")  # a preset also has settings that no option shows
     following = {name: value for name, value in (given if quality else stored.options).items() if name in _FOLLOWING}
     changes = following | {"refine": refine, "matting": stored.matting}
     options = preset(quality, changes) if quality else Options(**changes)
-    return Networks(options, stored.device, free_weights=stored.free_weights)
+    return Networks(options, stored.device, free_weights=stored.summary.free_weights)
 
 
 def _corrected_frames(stored: StoredResults, shot: range, edited: Set[int], corrected: Set[int]) -> CorrectedFrames:
@@ -288,16 +290,16 @@ def _corrected_frames(stored: StoredResults, shot: range, edited: Set[int], corr
 def _stored_mend(stored: StoredResults, index: int) -> Mask:
     """The pixels (H,W) of a frame that earlier corrections have changed."""
     size, where = (stored.clip.height, stored.clip.width), f"the mends in {stored.folder / SUMMARY}"
-    code = check_schema(stored.summary.get("mends", {}), where, dict[str, dict[str, Any]]).get(str(index))
+    code = stored.summary.mends.get(str(index))
     try:
         return decode_rle(code, *size) if code else np.zeros(size, bool)
     except ValueError as error:
         raise GsanetError(f"one of {where} is damaged: {error}") from None
 
 
-def _main_object(summary: Mapping[str, Any], start: float, end: float) -> int:
+def _main_object(summary: Summary, start: float, end: float) -> int:
     """ID of the largest chosen object between two times; a new ID if there is none."""
-    objects = summary.get("ids", ())
+    objects = summary.ids or ()
     inside = [item for item in objects if item["picked"] and start <= item["last_time"] and item["first_time"] <= end]
     largest = max(inside, key=lambda item: item["area"] * item["frames"], default=None)
     return int(largest["id"] if largest else 1 + max((item["id"] for item in objects), default=0))

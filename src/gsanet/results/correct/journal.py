@@ -5,14 +5,23 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 from tempfile import TemporaryFile
-from typing import Any, BinaryIO
+from typing import BinaryIO
 
-from gsanet.results.resume.journal import Journal, all_records
+from gsanet.results.resume.journal import Journal, JournalHeader, all_records
 from gsanet.results.resume.journal_records import Record, encode_record, read_records
 from gsanet.results.store.folders import journal_path
 from gsanet.segment.result import FrameResult
 from gsanet.utils.errors import Interrupted, RetryableError
 from gsanet.video.clip import Clip, Frame
+
+
+class CorrectionHeader(JournalHeader):
+    """What decides the results of a correction."""
+
+    summary: int
+    """Checksum of ``summary.json``."""
+    masks: dict[int, int]
+    """Index of each corrected frame -> checksum of its object IDs."""
 
 
 class FinishedFrames(Mapping[int, FrameResult]):
@@ -50,15 +59,14 @@ class FinishedFrames(Mapping[int, FrameResult]):
 
 
 @contextmanager
-def finished_frames(folder: Path, settings: Mapping[str, Any], clip: Clip) -> Iterator[FinishedFrames]:
+def finished_frames(folder: Path, header: CorrectionHeader, clip: Clip) -> Iterator[FinishedFrames]:
     """Opens the journal of a correction of the locked result *folder*. It stays only if the block can be continued.
 
     Args:
-        settings: as for :class:`Journal`.
         clip: gets a warning if another file has the name of the journal. The frames then go to a temporary file.
     """
     path = journal_path(folder).with_suffix(".correct")
-    journal, end = Journal(path, settings), 0
+    journal, end = Journal(path, header), 0
     if journal.matches():
         with path.open("rb") as stopped:
             end = max((record.end for record in all_records(stopped)), default=0)

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
 
-from gsanet.results.resume.clip_jobs import journal_settings
 from gsanet.results.resume.journal import Journal
+from gsanet.results.resume.settings import run_header
 from gsanet.results.store.file_names import FileName
 from gsanet.results.store.folders import journal_path, lock_output_file
 from gsanet.segment.segmenter import Segmenter
@@ -30,11 +30,11 @@ def locked_journal(
     if clip.live or clip.length == 1 or source is None:
         yield None
         return
-    settings = journal_settings(segmenter, source, time_range)
-    settings["replaces"] = [(status.st_size, status.st_mtime_ns) for status in map(Path.lstat, finished_files(name))]
+    header = run_header(segmenter, source, time_range)
+    header.replaces = [[status.st_size, status.st_mtime_ns] for status in map(Path.lstat, finished_files(name))]
     path = _locked_path(name)
     make_folder(name.folder)
-    with lock_output_file(path), closing(Journal(journal_path(path), settings)) as journal:
+    with lock_output_file(path), closing(Journal(journal_path(path), header)) as journal:
         is_new = not journal.exists()
         try:
             yield journal

@@ -1,7 +1,7 @@
 """Journal of a run: an append-only file with its finished results, from which a stopped run continues.
 
 The next run yields these results again, and then those of the engine. So every writer gets the whole clip.
-The file has a signature, one line of JSON with the settings, and records
+The file has a signature, one line of JSON with its header, and records
 (:mod:`gsanet.results.resume.journal_records`).
 """
 
@@ -15,7 +15,9 @@ from itertools import islice
 from pathlib import Path
 from typing import Any, BinaryIO, TypeVar, cast
 
-from gsanet.results.old_summaries import journal_in_this_release
+from pydantic import BaseModel, ConfigDict
+
+from gsanet.migrations.journal import FORMAT, migrate_header
 from gsanet.results.render.two_passes import Results
 from gsanet.results.resume.journal_records import Record, encode_record, read_records
 from gsanet.segment.motion.large_frames import clip_changed_error
@@ -32,20 +34,20 @@ _Callback = TypeVar("_Callback", bound=Callable[..., None] | None)
 
 _SIGNATURE = b"gsanet journal\n"
 
-FORMAT = 1
-"""Version of the file. Raise it if an earlier release would misread the records, and keep reading the old ones."""
+
+class JournalHeader(BaseModel):
+    """The settings that decide the results in a journal. Only a run with an equal header continues."""
+
+    model_config = ConfigDict(extra="forbid")
+
+    format: int = FORMAT
 
 
 class Journal:
-    """The journal of one clip. The caller locks its folder, and calls :meth:`remove` when all outputs are on disk.
+    """The journal of one clip. The caller locks its folder, and calls :meth:`remove` when all outputs are on disk."""
 
-    Args:
-        settings: everything that affects the results, as JSON types. Only a run with the same ones continues.
-    """
-
-    def __init__(self, path: Path, settings: Mapping[str, Any]) -> None:
-        self._path = path
-        self._settings = json.loads(json.dumps(settings))
+    def __init__(self, path: Path, header: JournalHeader) -> None:
+        self._path, self._header = path, header
         self._is_new = self._is_cancelled = False
 
     def exists(self) -> bool:
@@ -61,14 +63,13 @@ class Journal:
         return False
 
     def matches(self) -> bool:
-        """Whether the file is a journal with these settings, in a format that this version reads."""
+        """Whether the file is a journal with this header."""
         with suppress(OSError, ValueError):
             if self.exists():
                 with self._path.open("rb") as file:
                     stored = json.loads(_read_header(file))
-                stored.pop("version", None)  # gsanet 0.5 stored its own version, and no format
-                is_readable = stored.pop("format", 1) <= FORMAT
-                return bool(is_readable and journal_in_this_release(stored, self._settings) == self._settings)
+                stored = migrate_header(stored, getattr(self._header, "weights", None))
+                return self._header.model_validate(stored) == self._header
         return False
 
     def remove(self) -> None:
@@ -174,7 +175,7 @@ class Journal:
         if end:
             os.truncate(self._path, end)
         else:
-            header = json.dumps({**self._settings, "format": FORMAT}, sort_keys=True)
+            header = json.dumps(self._header.model_dump())
             with atomic_write(self._path, durable=True) as new:
                 new.write_bytes(_SIGNATURE + header.encode() + b"\n")
             self._is_new = True

@@ -14,8 +14,9 @@ import numpy as np
 from numpy.typing import NDArray
 from pydantic import TypeAdapter
 
+from gsanet.migrations.journal import migrate_record
 from gsanet.segment.backdrop.decision import ShotBackdrop
-from gsanet.segment.backdrop.screen import find_screen, is_screen
+from gsanet.segment.backdrop.screen import find_screen
 from gsanet.segment.backdrop.surface import Backdrop
 from gsanet.segment.result import FrameResult, TrackedObject, no_image
 from gsanet.utils.errors import GsanetError
@@ -62,7 +63,7 @@ class Record(NamedTuple):
         if frame is None:
             return result
         backdrop = _backdrop(values["backdrop"], arrays, frame, result) if "backdrop" in values else None
-        shot = _SHOT.validate_python(values["shot_backdrop"]) if "shot_backdrop" in values else _shot_of(backdrop)
+        shot = _SHOT.validate_python(values["shot_backdrop"])
         return result.copy_with(image=frame.pixels, source_alpha=frame.alpha, backdrop=backdrop, shot_backdrop=shot)
 
 
@@ -91,7 +92,7 @@ def read_records(file: BinaryIO, start: int) -> Iterator[Record]:
         # A power failure can leave zeros, whose checksum is valid.
         if not text_bytes or end > size or zlib.crc32(body := file.read(text_bytes + data_bytes)) != checksum:
             return
-        yield Record(start, end, json.loads(body[:text_bytes]), body[text_bytes:])
+        yield Record(start, end, migrate_record(json.loads(body[:text_bytes])), body[text_bytes:])
         start = end
 
 
@@ -141,15 +142,6 @@ def _backdrop(values: dict[str, Any], arrays: Arrays, frame: Frame, result: Fram
     mask = object_mask(resize(result.low_res_probability, size), result.threshold)
     screen = find_screen(resized_rgb(frame.pixels, size), mask, color)
     return screen and replace(screen, **fields)
-
-
-def _shot_of(backdrop: Backdrop | None) -> ShotBackdrop | None:
-    """The decision for a record of gsanet 0.5, which stored only the *backdrop* of each frame."""
-    if backdrop is None:
-        return None
-    if not is_screen(backdrop):
-        return ShotBackdrop("drawn")
-    return ShotBackdrop("drawn_screen" if backdrop.is_drawn else "filmed", backdrop.color)
 
 
 def _no_flow() -> ImageArray:

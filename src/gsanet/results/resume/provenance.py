@@ -12,9 +12,9 @@ from typing import Any, NamedTuple
 from gsanet.results.render.background import background_hash
 from gsanet.results.render.behind import behind_hash
 from gsanet.results.render.edits import Edits
-from gsanet.results.resume.clip_jobs import mask_settings, without_folders
+from gsanet.results.resume.settings import as_json, mask_settings, stream_options, without_folders
+from gsanet.results.store.clip_summary import matting_hash
 from gsanet.results.store.file_names import FileName, matches_name
-from gsanet.results.store.summary import matting_hash
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 from gsanet.video.inputs.clip_spec import ClipSpec
@@ -36,7 +36,7 @@ class Provenance(NamedTuple):
 
     @classmethod
     def read(cls, file: Path) -> "Provenance | None":
-        """That of a *file*; None for files of other programs and of releases before 0.8."""
+        """That of a *file*; None for a file without this comment."""
         match = _COMMENT.fullmatch(read_comment(file))
         return cls(match[1], match[2]) if match else None
 
@@ -68,12 +68,12 @@ def hash_settings(
     """
     if clip is None:
         return ""
-    masks, backgrounds = mask_settings(segmenter, clip), background_hash(background)
+    masks, backgrounds = mask_settings(segmenter, clip, time_range), background_hash(background)
     matting = segmenter.options.matting or os.environ.get(MATTING_VARIABLE)
     settings: Mapping[str, Any] = {
-        **without_folders({"options": masks["given"]}),
-        **{name: value for name, value in masks.items() if name.endswith("_hash")},
-        "model": segmenter.name if packaged_file(segmenter.name) else masks["weights"],
+        "options": without_folders(as_json(stream_options(segmenter, clip).given)),
+        **{name: value for name, value in masks if name.endswith("_hash") and value},
+        "model": segmenter.name if packaged_file(segmenter.name) else masks.weights,
         "matting": matting and matting_hash(matting, segmenter.networks.free_weights),
         "part": time_range.to_dict(),
         "content": content,

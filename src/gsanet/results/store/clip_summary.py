@@ -9,8 +9,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.results.doubtful_frames import DoubtfulFrames
-from gsanet.segment.matting.network import NONE
+from gsanet.results.store.summary import MaskStatistics, ShotSummary
+from gsanet.segment.matting.network import NONE, matting_name, open_matting
 from gsanet.segment.result import FrameResult
+from gsanet.video.inputs.fingerprint import hash_files
 from gsanet.weights.packaged import MATTING_FILES
 
 
@@ -24,16 +26,24 @@ def name_pattern(name: str) -> str:
     return re.sub(r"\d+", "0", name)
 
 
-def matting_file(matting: str | None) -> dict[str, str]:
-    """The entry of a summary for the option *matting*, if it names a file."""
-    return {} if not matting or matting in (*MATTING_FILES, NONE) else {"matting_file": str(Path(matting).absolute())}
+def matting_hash(chosen: str | None, free_weights: bool) -> str | None:
+    """Name or hash of the matting network. A wrong file raises a GsanetError, before the clip is segmented."""
+    if (name := matting_name(chosen, free_weights)) in (*MATTING_FILES, NONE):
+        return name
+    open_matting(name, "cpu")
+    return hash_files([Path(name)])
+
+
+def matting_file(matting: str | None) -> str | None:
+    """The absolute path of the option *matting*, if it names a file."""
+    return None if not matting or matting in (*MATTING_FILES, NONE) else str(Path(matting).absolute())
 
 
 class ClipSummary:
     """Collects the values frame by frame. Keeps no images."""
 
     def __init__(self) -> None:
-        self._shots: list[dict[str, Any]] = []
+        self._shots: list[ShotSummary] = []
         self._objects: dict[int, dict[str, Any]] = {}
         self._max_areas: dict[int, int] = {}
         self._has_ids = False
@@ -57,7 +67,7 @@ class ClipSummary:
         if result.shot == len(self._shots):
             self._shots.append({"first_frame": name, "last_frame": name, "start": time, "end": time})
         del self._shots[result.shot + 1 :]  # after a flash, the shot before it continues
-        self._shots[-1] |= {"last_frame": name, "end": time}
+        self._shots[-1].update({"last_frame": name, "end": time})
         if result.backdrop is not None:
             self._shots[-1].setdefault("backdrop", result.backdrop.name)
         self._has_ids = self._has_ids or result.ids is not None
@@ -72,33 +82,21 @@ class ClipSummary:
                 self._max_areas[tracked.id] = tracked.area
                 entry |= {"box": list(tracked.box), "box_frame": name, "box_time": time}
 
-    def to_dict(self) -> dict[str, Any]:
-        """Values for JSON: ``frames``, ``mean_mask_area``, ``shots``, ``empty``, ``mask_hashes`` and ``ids``.
-
-        Only tracking gives ``ids``. With the tracker, there are ``mean_predicted_iou`` and ``unsure``, too.
-        A shot on a plain backdrop has its color as ``backdrop``, and the clip has that of the first such shot.
-        Frames with irregular names add ``frame_patterns``, and a matting network of the user adds ``matting_file``.
-
-        The area of an object is a fraction of the frame, averaged over the frames with the object. Its box is x, y,
-        width and height where the object is largest.
-        """
-        ids = [
+    def statistics(self) -> MaskStatistics:
+        """The values of all frames so far."""
+        ids: list[Any] = [
             {**entry, "area": round(entry["area"] / entry["frames"], 6)} for _, entry in sorted(self._objects.items())
         ]
-        ious = self._ious and {
-            "mean_predicted_iou": round(float(np.mean(self._ious)), 3),
-            "unsure": self._doubtful.unsure,
-        }
-        backdrops = [shot["backdrop"] for shot in self._shots if "backdrop" in shot]
-        return {
-            "frames": len(self._hashes),
-            "mean_mask_area": round(self._mask_area / max(1, len(self._hashes)), 6),
-            "shots": self._shots,
-            **({"backdrop": backdrops[0]} if backdrops else {}),
-            **({"ids": ids} if self._has_ids else {}),
-            **(ious or {}),
-            "empty": self._doubtful.empty,
-            **({"frame_patterns": [*self._patterns]} if len(self._patterns) > 1 else {}),
-            **matting_file(self._matting),
-            "mask_hashes": " ".join(self._hashes),  # a list would have a line for each frame
-        }
+        return MaskStatistics(
+            frames=len(self._hashes),
+            mean_mask_area=round(self._mask_area / max(1, len(self._hashes)), 6),
+            shots=self._shots,
+            backdrop=next((shot["backdrop"] for shot in self._shots if "backdrop" in shot), None),
+            ids=ids if self._has_ids else None,
+            mean_predicted_iou=round(float(np.mean(self._ious)), 3) if self._ious else None,
+            unsure=self._doubtful.unsure if self._ious else None,
+            empty=self._doubtful.empty,
+            frame_patterns=[*self._patterns] if len(self._patterns) > 1 else None,
+            matting_file=matting_file(self._matting),
+            mask_hashes=" ".join(self._hashes),
+        )

@@ -4,14 +4,13 @@ Users keep notes there, layers of an image editor, files of ``gsanet render``, a
 """
 
 import re
-from collections.abc import Mapping
 from pathlib import PurePath
-from typing import Any
 
 from gsanet.results.store.annotations import RECORDS
 from gsanet.results.store.clip_summary import name_pattern
 from gsanet.results.store.folder_writer import IMAGES, VIDEOS, video_name
 from gsanet.results.store.stored_masks import FROM_OBJECTS
+from gsanet.results.store.summary import Summary
 from gsanet.video.images.io import SUFFIXES
 
 _OUTPUT = re.compile(
@@ -27,22 +26,24 @@ def is_output(path: PurePath) -> bool:
     return _OUTPUT.fullmatch(path.as_posix()) is not None
 
 
-def is_output_of(path: PurePath, summary: Mapping[str, Any]) -> bool:
+def is_output_of(path: PurePath, summary: Summary | None) -> bool:
     """Whether *path* is an output of the run with this *summary*, and so may be deleted. ``masks/best.png`` is not."""
-    if not may_be_output_of(path, summary):
+    if summary is None or not may_be_output_of(path, summary):
         return False
     if path.parent.as_posix() in (".", "yolo"):  # files of the whole clip
         return True
-    first_frames = [shot["first_frame"] for shot in summary.get("shots", ())[:1]] or ["0"]
-    return name_pattern(path.stem) in (summary.get("frame_patterns") or map(name_pattern, first_frames))
+    first_frames = [shot["first_frame"] for shot in summary.shots[:1]] or ["0"]
+    return name_pattern(path.stem) in (summary.frame_patterns or map(name_pattern, first_frames))
 
 
-def may_be_output_of(path: PurePath, summary: Mapping[str, Any]) -> bool:
+def may_be_output_of(path: PurePath, summary: Summary | None) -> bool:
     """Whether the run with this *summary* writes *path* if its clip has a frame of this name."""
-    kind, saved = PurePath(path.parts[0]).stem, {*summary.get("saved", ())}
+    if summary is None:
+        return False
+    kind, saved = PurePath(path.parts[0]).stem, {*summary.saved}
     if saved & FROM_OBJECTS and "masks" in saved:
         saved.add("ids")
     if kind not in saved or not is_output(path):
         return False
-    is_photo = summary.get("frames") == 1 and path.suffix == ".png"
-    return kind not in VIDEOS or path.name == video_name(kind, summary.get("background"), is_photo)
+    is_photo = summary.frames == 1 and path.suffix == ".png"
+    return kind not in VIDEOS or path.name == video_name(kind, summary.background, is_photo)

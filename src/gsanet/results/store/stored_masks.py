@@ -27,9 +27,8 @@ _SOFTNESS = 1 / 400
 """Standard deviation of the blur that replaces the probability at the border, relative to the long side."""
 
 
-def missing_sources(outputs: Collection[str], folder: Path, summary: Mapping[str, Any]) -> dict[str, str]:
-    """The *outputs* that cannot be made from the masks of the results in *folder*, each with the reason."""
-    options = summary.get("options") or {}
+def missing_sources(outputs: Collection[str], folder: Path, options: Mapping[str, Any]) -> dict[str, str]:
+    """The *outputs* that the masks in *folder* cannot give, each with the reason. *options* are those of their run."""
     if not find_masks(folder):
         return dict.fromkeys(outputs, "needs masks")
     tracked = any(options.get(name) is not None for name in ("object", "hint", "exclude", "masks"))

@@ -13,18 +13,17 @@ from typing import Any
 
 import numpy as np
 
-from gsanet.results.old_summaries import may_lack_shots
 from gsanet.results.render.background import DEFAULT_BACKGROUND, background_hash, check_background
 from gsanet.results.render.behind import behind_hash
 from gsanet.results.render.edits import Edits
 from gsanet.results.render.looped_clip import source_hash
 from gsanet.results.render.two_passes import Progress, Results, find_crop
-from gsanet.results.store.clip_summary import hash_mask, matting_file
+from gsanet.results.store.clip_summary import hash_mask, matting_file, matting_hash
 from gsanet.results.store.folder_writer import CUTOUTS, ClipWriter
 from gsanet.results.store.folders import atomic_folder, copy_tree
 from gsanet.results.store.output_paths import is_output_of, may_be_output_of
 from gsanet.results.store.stored_masks import find_masks, read_results, read_stored_mask
-from gsanet.results.store.summary import matting_hash, read_summary, source_mismatch, write_summary
+from gsanet.results.store.summary import MaskStatistics, Summary, read_summary, source_mismatch, write_summary
 from gsanet.results.store.write_loop import write_results
 from gsanet.runtime.load import resolve_device
 from gsanet.segment.matting.network import NONE, PACKAGED
@@ -35,28 +34,15 @@ from gsanet.utils.config import parse_config
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.input_files import protect_inputs
 from gsanet.utils.masks import THRESHOLD
-from gsanet.utils.text_files import check_schema
 from gsanet.utils.types import ProbMap
 from gsanet.video.clip import Clip, Frame
 from gsanet.video.inputs.clip_spec import ClipSpec, parse_clip
-from gsanet.video.inputs.file_kinds import SUMMARY, folders_in
+from gsanet.video.inputs.file_kinds import folders_in
 from gsanet.video.inputs.fingerprint import hash_files, source_fingerprint
 from gsanet.video.inputs.input_files import input_files
 from gsanet.video.open_clip import open_clip
 from gsanet.video.trim import TimeRange
 from gsanet.weights.packaged import FREE, MATTING_VARIABLE
-
-OF_OTHER_CLIP = "of_other_clip"
-"""Key of a summary: the folders with masks of another clip, which ``render`` has left beside its outputs."""
-
-
-@dataclass(frozen=True)
-class _RequiredKeys:
-    """Of the summaries of all releases."""
-
-    source: str
-    fps: float
-    saved: list[str]
 
 
 @dataclass(frozen=True)
@@ -64,7 +50,7 @@ class StoredResults:
     """Finished results, and their open clip."""
 
     folder: Path
-    summary: Mapping[str, Any]
+    summary: Summary
     source: ClipSpec
     clip: Clip
     chosen_matting: str | None = None
@@ -89,10 +75,9 @@ class StoredResults:
         summary = read_summary(folder)
         if summary is None or not find_masks(folder):
             raise GsanetError(f"{folder} has no masks of gsanet segment: save them with `--save masks`")
-        check_schema(summary, str(folder / SUMMARY), _RequiredKeys)
         _require_own_masks(folder, summary)
-        source, time_range = _find_clip(summary, folder, moved_clip), TimeRange(**summary.get("part", {}))
-        fps = Fraction(summary["fps"] * time_range.every).limit_denominator(1001)  # for images, which have none
+        source, time_range = _find_clip(summary, folder, moved_clip), TimeRange(**summary.part)
+        fps = Fraction(summary.fps * time_range.every).limit_denominator(1001)  # for images, which have none
         clip = open_clip(source, fps=fps, **time_range.to_dict())
         return cls(
             folder, summary, source, clip, None if matting is None else os.fspath(matting), resolve_device(device)
@@ -101,12 +86,12 @@ class StoredResults:
     @property
     def saved(self) -> frozenset[str]:
         """The outputs in the folder."""
-        return frozenset(self.summary["saved"])
+        return frozenset(self.summary.saved)
 
     @property
     def options(self) -> Mapping[str, Any]:
         """Of the run that made the masks."""
-        return self.summary.get("options") or {}
+        return self.summary.options
 
     @property
     def matting(self) -> str | None:
@@ -115,14 +100,11 @@ class StoredResults:
 
     @cached_property
     def _stored_matting(self) -> str | None:
-        """``none``, ``free``, or the file with the stored hash.
-
-        Releases up to ec5dfeec stored no path, and files may move.
-        """
-        stored = self.summary.get("matting", PACKAGED)
+        """``none``, ``free``, or the file with the stored hash. That file may have moved."""
+        stored = self.summary.matting or PACKAGED
         if stored in (PACKAGED, FREE, NONE):
             return None if stored == PACKAGED else stored
-        files = [Path(self.summary.get("matting_file", ""))]
+        files = [Path(self.summary.matting_file or "")]
         for folder in self._nearby_folders:
             with suppress(OSError):
                 files += folder.glob("*.onnx")
@@ -137,7 +119,7 @@ class StoredResults:
     @property
     def lacks_matting(self) -> bool:
         """Whether the cut-outs were made with a matting network of the user that is missing or has changed."""
-        return self.matting is None and self.summary.get("matting", PACKAGED) != PACKAGED
+        return self.matting is None and self.summary.matting not in (None, PACKAGED)
 
     def require_matting(self) -> None:
         """Raises a GsanetError if the packaged matting network would silently replace a file of the user."""
@@ -145,27 +127,21 @@ class StoredResults:
             raise GsanetError(f"the cut-outs of {self.folder} were made with another --matting: give it again")
 
     @property
-    def free_weights(self) -> bool:
-        """Whether the results have the networks of the model ``free``. Their corrections and cut-outs keep them."""
-        is_earlier_free = FREE in (self.summary.get("weights"), self.options.get("refine"))  # up to 0388be68
-        return bool(self.summary.get("free_weights", is_earlier_free))
-
-    @property
     def cutout_fields(self) -> dict[str, Any]:
         """The fields of a :class:`FrameResult` that give its cut-out the edges of these results."""
-        may_have_backdrop = "backdrop" in self.summary or self._has_prompts or "hint" in self.options
+        may_have_backdrop = self.summary.backdrop or self._has_prompts or "hint" in self.options
         return {
             "matting": self.matting,
             "device": self.device,
-            "free_weights": self.free_weights,
+            "free_weights": self.summary.free_weights,
             "backdrop_choice": self.options.get("backdrop", NO_BACKDROP) if may_have_backdrop else NO_BACKDROP,
         }
 
     def read(self, frames: Iterable[Frame]) -> Results:
         """The stored results of some *frames* of the clip."""
         _require_own_masks(self.folder, self.summary)
-        hashes = dict(enumerate(self.summary.get("mask_hashes", "").split()))
-        corrected_shots = {self._shot_at(self.clip.index_of(name) or 0) for name in self.summary.get("corrected", ())}
+        hashes = dict(enumerate((self.summary.mask_hashes or "").split()))
+        corrected_shots = {self._shot_at(self.clip.index_of(name) or 0) for name in self.summary.corrected}
         for result in read_results(frames, self.folder, self.options.get("threshold", THRESHOLD)):
             shot, is_edited = self._shot_at(result.index), hash_mask(result.mask) != hashes.get(result.index)
             from_user = is_edited or shot in corrected_shots or self._has_prompts
@@ -188,9 +164,9 @@ class StoredResults:
     @cached_property
     def cuts(self) -> list[int]:
         """Index of the first frame of each shot after the first one."""
-        if may_lack_shots(self.summary):
+        if not self.summary.has_all_shots:
             return [shot.start for shot in find_shots(self.clip, Options().flow_size) if shot.start]
-        indices = (self.clip.index_of(shot["first_frame"]) for shot in self.summary.get("shots", ())[1:])
+        indices = (self.clip.index_of(shot["first_frame"]) for shot in self.summary.shots[1:])
         return [index for index in indices if index]
 
     @property
@@ -207,17 +183,20 @@ class StoredResults:
         Raises:
             GsanetError: it is not there or has changed.
         """
-        return self._find_file("background", str(self.summary.get("background", DEFAULT_BACKGROUND)), "the background")
+        text = self.summary.background or DEFAULT_BACKGROUND
+        return self._find_file("background", text, self.summary.background_hash, "the background")
 
     def find_edits(self, behind: str | os.PathLike[str] | None = None) -> Edits:
         """The edits of the last run. Their file is found as in :meth:`find_background`, unless *behind* replaces it."""
-        values = self.summary.get("edits") or {}
+        values = self.summary.edits or {}
         if behind is None and "behind" in values:
-            behind = self._find_file("behind", values["behind"], "the layer behind the subject")
+            behind = self._find_file(
+                "behind", values["behind"], self.summary.behind_hash, "the layer behind the subject"
+            )
         return parse_config(Edits, {**values, "behind": behind})
 
-    def _find_file(self, option: str, text: str, description: str) -> str:
-        if not (stored_hash := self.summary.get(f"{option}_hash")):  # only files have a hash
+    def _find_file(self, option: str, text: str, stored_hash: str | None, description: str) -> str:
+        if not stored_hash:  # only files have a hash
             return text
         for folder in self._nearby_folders:
             if source_hash(path := str(folder / text)) == stored_hash:
@@ -239,7 +218,7 @@ class StoredResults:
         *,
         protected: Collection[Path] = (),
         overwrite: bool = False,
-    ) -> Iterator[tuple[dict[str, Any], dict[str, Any]]]:
+    ) -> Iterator[tuple[Summary, MaskStatistics]]:
         """Writes the outputs *kinds* into the locked folder, atomically. All other files stay.
 
         Args:
@@ -248,7 +227,7 @@ class StoredResults:
             overwrite: whether an output may replace a file of the user that has its name.
 
         Yields:
-            The new summary, which the block may change, and the values of the written frames.
+            The new summary, which the block may change, and the statistics of the written frames.
 
         Raises:
             GsanetError: a file of the user is in the way, or the background or the matting network is missing.
@@ -270,27 +249,27 @@ class StoredResults:
                     (new / file.relative_to(self.folder)).unlink(missing_ok=True)
                 # A composite with another background may have another suffix.
                 copy_tree(self.folder, new, lambda path: _is_only_in(self.summary, summary, path))
-            summary |= {"crop_box": list(box)} if box else {}
-            yield summary, writer.summary.to_dict()
+            summary.crop_box = list(box) if box else summary.crop_box
+            yield summary, writer.summary.statistics()
             write_summary(new, summary)
 
-    def _summary_with(self, kinds: Sequence[str], background: str | None, edits: Edits) -> dict[str, Any]:
-        summary = {**self.summary, "saved": sorted({*self.saved, *kinds})}
-        if "composite" in kinds and (background is not None or "background" not in summary):
-            summary |= background_hash(check_background(background))
+    def _summary_with(self, kinds: Sequence[str], background: str | None, edits: Edits) -> Summary:
+        summary = self.summary.replace(saved=sorted({*self.saved, *kinds}))
+        if "composite" in kinds and (background is not None or summary.background is None):
+            summary = summary.replace(**background_hash(check_background(background)))
         if "composite" in kinds:
-            summary.pop("behind_hash", None)
-            summary |= behind_hash(edits)
+            summary = summary.replace(behind_hash=behind_hash(edits).get("behind_hash"))
         if not CUTOUTS.isdisjoint(kinds):
             self.require_matting()
-            summary.pop("crop_box", None)
-            summary["matting"] = matting_hash(self.matting, self.free_weights)
-            summary |= matting_file(self.chosen_matting)
-            if edits.given() != summary.get("edits", {} if CUTOUTS & self.saved else None):
-                summary["edits"] = edits.given()
+            summary = summary.replace(
+                crop_box=None,
+                matting=matting_hash(self.matting, summary.free_weights),
+                matting_file=matting_file(self.chosen_matting) or summary.matting_file,
+                edits=edits.given(),
+            )
         return summary
 
-    def _require_free_names(self, summary: Mapping[str, Any]) -> None:
+    def _require_free_names(self, summary: Summary) -> None:
         """Checks that no file of the user has the name of an output that only the new *summary* lists."""
         for file in self.folder.rglob("*"):
             path = file.relative_to(self.folder)
@@ -298,14 +277,14 @@ class StoredResults:
                 raise GsanetError(f"{file} exists already: rename it, or replace it with `gsanet render --overwrite`")
 
 
-def _is_only_in(summary: Mapping[str, Any], other: Mapping[str, Any], path: Path) -> bool:
+def _is_only_in(summary: Summary, other: Summary, path: Path) -> bool:
     return is_output_of(path, summary) and not is_output_of(path, other)
 
 
-def _require_own_masks(folder: Path, summary: Mapping[str, Any]) -> None:
-    for kind in summary.get(OF_OTHER_CLIP, ()):
+def _require_own_masks(folder: Path, summary: Summary) -> None:
+    for kind in summary.of_other_clip:
         if (folder / kind).is_dir():
-            raise GsanetError(f"{folder / kind} belongs to another clip than {summary['source']}: move it away")
+            raise GsanetError(f"{folder / kind} belongs to another clip than {summary.source}: move it away")
 
 
 def find_results(folder: Path) -> Path:
@@ -323,20 +302,20 @@ def find_results(folder: Path) -> Path:
     return found[0] if found else out
 
 
-def _find_clip(summary: Mapping[str, Any], out: Path, moved: str | os.PathLike[str] | None) -> ClipSpec:
+def _find_clip(summary: Summary, out: Path, moved: str | os.PathLike[str] | None) -> ClipSpec:
     """The clip of the results in *out*, with the settings of the first run."""
-    stored, settings = summary.get("source_facts") or {}, {**summary.get("clip_options", {})}
+    stored, settings = summary.source_facts or {}, {**(summary.clip_options or {})}
     settings["fps"] = Fraction(settings["fps"]) if settings.get("fps") else None
     settings["levels"] = tuple(settings["levels"]) if settings.get("levels") else None
-    names: list[Any] = [moved] if moved is not None else [summary["source"], stored.get("path", summary["source"])]
+    names: list[Any] = [moved] if moved is not None else [summary.source, stored.get("path", summary.source)]
     if moved is None and "bytes" in stored:  # results and clip may have been copied together
         names += [folder / PureWindowsPath(names[1]).name for folder in out.absolute().parents]
     for name in names:
         with suppress(GsanetError):  # read as a pattern, such as "Trip [2024].mp4", if it is not here
             spec = replace(parse_clip(name), **settings)
-            if stored and "clip_options" in summary:
+            if stored and summary.clip_options is not None:
                 is_same = source_mismatch(spec, str(out), summary) is None
-            else:  # the hash covers settings that early summaries lack
+            else:  # the hash covers settings that are unknown here
                 is_same = stored.get("bytes") in (None, source_fingerprint(spec).get("bytes"))
             if is_same and not spec.is_stream and not spec.missing_message:
                 return spec

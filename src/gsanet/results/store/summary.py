@@ -1,25 +1,159 @@
-"""Reads and writes ``summary.json``, and compares a source with the one that it names."""
+"""The ``summary.json`` of a result folder: its format, its reader and its writer. docs/outputs.md describes it."""
 
 import json
-from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from gsanet.segment.matting.network import NONE, matting_name, open_matting
+from pydantic import BaseModel, ConfigDict
+from typing_extensions import NotRequired, Self, TypedDict
+
+from gsanet.migrations.summary import FORMAT, migrate_summary
+from gsanet.results.doubtful_frames import Run
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import write_text
-from gsanet.utils.text_files import FileFormatError, parse_json
+from gsanet.utils.text_files import FileFormatError, check_schema, parse_json
 from gsanet.video.inputs.clip_spec import ClipSpec
 from gsanet.video.inputs.file_kinds import SUMMARY
-from gsanet.video.inputs.fingerprint import hash_files, same_source, source_fingerprint
-from gsanet.weights.packaged import MATTING_FILES
+from gsanet.video.inputs.fingerprint import same_source, source_fingerprint
 
 
-def read_summary(folder: Path) -> dict[str, Any] | None:
+class ShotSummary(TypedDict):
+    """The names and times of the first and the last frame of a shot."""
+
+    first_frame: str
+    last_frame: str
+    start: float
+    end: float
+    backdrop: NotRequired[str]
+    """Color of its plain backdrop."""
+
+
+class ObjectSummary(TypedDict):
+    """A tracked object, with its first and last frame."""
+
+    id: int
+    picked: bool
+    """Whether it is in the masks."""
+    frames: int
+    first_frame: str
+    first_time: float
+    last_frame: str
+    last_time: float
+    area: float
+    """Fraction of the frame, averaged over the frames with the object."""
+    box: NotRequired[list[int]]
+    """x, y, width and height where the object is largest."""
+    box_frame: NotRequired[str]
+    box_time: NotRequired[float]
+
+
+class MaskStatistics(BaseModel):
+    """What the masks of a clip show."""
+
+    frames: int
+    mean_mask_area: float
+    shots: list[ShotSummary]
+    backdrop: str | None = None
+    """Color of the first plain backdrop."""
+    ids: list[ObjectSummary] | None = None
+    """None without tracking."""
+    mean_predicted_iou: float | None = None
+    unsure: list[Run] | None = None
+    """Both are None without the tracker."""
+    empty: list[Run]
+    frame_patterns: list[str] | None = None
+    """The names of the frames with 0 for each number, if they differ in that form."""
+    matting_file: str | None = None
+    """Path of a matting network of the user."""
+    mask_hashes: str | None = None
+    """One word for each frame. A list would have a line for each."""
+
+
+class MaskSettings(BaseModel):
+    """What decides the masks of a clip. Each hash is of the files that an option names."""
+
+    model: str
+    weights: str | None = None
+    """Hash of GSA-Net."""
+    options: dict[str, Any]
+    """:meth:`gsanet.Options.to_dict`."""
+    precision: str
+    runtime: str
+    flow_hash: str | None = None
+    refine_hash: str | None = None
+    masks_hash: str | None = None
+    part: dict[str, Any]
+    """:meth:`gsanet.video.trim.TimeRange.to_dict`."""
+
+
+class ResultSettings(MaskSettings):
+    """What decides the outputs of a clip. A setting that none of them needs is unset."""
+
+    given: dict[str, Any]
+    """:attr:`gsanet.Options.given`."""
+    background: str | None = None
+    background_hash: str | None = None
+    behind_hash: str | None = None
+    matting: str | None = None
+    """Name of a packaged network, ``none``, or the hash of a file."""
+    edits: dict[str, Any] | None = None
+    truth_hash: str | None = None
+
+
+class Summary(MaskStatistics, ResultSettings):
+    """The content of ``summary.json``. Keys that other programs have added stay in it."""
+
+    model_config = ConfigDict(extra="allow")
+
+    format: int = FORMAT
+    clip: str
+    source: str
+    source_facts: dict[str, Any] | None = None
+    """:func:`source_fingerprint`."""
+    width: int
+    height: int
+    fps: float
+    clip_options: dict[str, Any] | None = None
+    """The fields of the :class:`ClipSpec` for reading the clip."""
+    other_given: list[dict[str, Any]] = []
+    """Other choices of the user that lead to the same options, if the run did not record :attr:`given`."""
+    given_masks: str | None = None
+    """Indices of the frames whose masks the user gave."""
+    has_all_shots: bool = True
+    free_weights: bool = False
+    """Whether all networks allow commercial use. Corrections and cut-outs keep such networks."""
+    model_lacked_matting: bool = False
+    """Whether :attr:`matting` is ``none`` because the model had no such network."""
+    device: str
+    refine_device: str | None
+    plan: dict[str, Any] | None = None
+    saved: list[str]
+    crop_box: list[Any] | None = None
+    """x, y, width and height; or these for each frame."""
+    corrected: list[str] = []
+    """Names of the frames whose masks the user has corrected."""
+    mends: dict[str, dict[str, Any]] = {}
+    """Index of such a frame -> the changed pixels, as RLE."""
+    of_other_clip: list[str] = []
+    """The folders with masks of another clip, which ``render`` has left beside its outputs."""
+    seconds: float
+    frames_per_second: float
+    warnings: list[str]
+    notes: list[str]
+    versions: dict[str, str | None]
+
+    def replace(self, **changes: Any) -> Self:
+        """A copy with other values."""
+        if unknown := changes.keys() - type(self).model_fields.keys():
+            raise TypeError(f"a summary has no field {min(unknown)}")
+        return self.model_copy(update=changes)
+
+
+def read_summary(folder: Path) -> Summary | None:
     """The summary of the results in *folder*; None if it was not made by gsanet.
 
     Raises:
-        GsanetError: the file is damaged.
+        GsanetError: the file is damaged, or a newer gsanet has written it.
     """
     file = folder / SUMMARY
     try:
@@ -28,41 +162,43 @@ def read_summary(folder: Path) -> dict[str, Any] | None:
         raise GsanetError(f"{error}: repair it, or move its folder away") from None
 
 
-def parse_summary(text: bytes, name: str) -> dict[str, Any] | None:
-    """The summary in the file with this *name*; None if it was not made by gsanet.
+def parse_summary(text: bytes, name: str) -> Summary | None:
+    """The summary in the file with this *name*, of any release; None if it was not made by gsanet.
 
     Raises:
-        FileFormatError: it is not JSON.
+        FileFormatError: it is not JSON, or a value is missing or has another type.
+        GsanetError: a newer gsanet has written it.
     """
-    summary = parse_json(text, name)
-    return summary if isinstance(summary, dict) and "versions" in summary else None
+    values = parse_json(text, name)
+    if not (isinstance(values, dict) and "versions" in values):
+        return None
+    if isinstance(number := values.get("format"), int) and number > FORMAT:
+        raise GsanetError(f"{name} was written by a newer gsanet: update gsanet to open these results")
+    try:
+        values = migrate_summary(values)
+    except (AttributeError, KeyError, TypeError) as error:
+        raise FileFormatError(f"{name} has a value of another type ({error})") from None
+    return check_schema(values, name, Summary)
 
 
-def write_summary(folder: Path, summary: Mapping[str, Any]) -> None:
-    """Writes the summary of the results in *folder*."""
-    write_text(folder / SUMMARY, json.dumps(summary, indent=2) + "\n")
+def write_summary(folder: Path, summary: Summary) -> None:
+    """Writes the summary of the results in *folder*. It omits the optional values that have their defaults."""
+    first = {"format": FORMAT, "clip": summary.clip, "source": summary.source}
+    write_text(folder / SUMMARY, json.dumps(first | summary.model_dump(exclude_defaults=True), indent=2) + "\n")
 
 
-def matting_hash(chosen: str | None, free_weights: bool) -> str | None:
-    """Name or hash of the matting network. A wrong file raises a GsanetError, before the clip is segmented."""
-    if (name := matting_name(chosen, free_weights)) in (*MATTING_FILES, NONE):
-        return name
-    open_matting(name, "cpu")
-    return hash_files([Path(name)])
-
-
-def source_mismatch(clip: ClipSpec, folder: str, summary: Mapping[str, Any]) -> str | None:
+def source_mismatch(clip: ClipSpec, folder: str, summary: Summary) -> str | None:
     """Error message if existing results do not belong to this clip, otherwise None."""
     if clip.is_stream and clip.kind != "address":
         return (
             f"cannot resume {clip.display_name}: it can be read only once. Choose another --out, or use --overwrite to "
             f"replace {folder}"
         )
-    stored, current = summary.get("source_facts"), source_fingerprint(clip)
+    stored, current = summary.source_facts, source_fingerprint(clip)
     if stored:
         is_same = same_source(stored, current)
-    else:  # early summaries only store the path, which changes if the clip or the working directory moves
-        path, stored_path = clip.path or Path(), Path(str(summary.get("source")))
+    else:  # the path alone changes if the clip or the working directory moves
+        path, stored_path = clip.path or Path(), Path(summary.source)
         has_moved = stored_path.name == path.name and not stored_path.exists()
         is_same = has_moved or stored_path.resolve() == path.resolve()
     if is_same:
@@ -70,6 +206,6 @@ def source_mismatch(clip: ClipSpec, folder: str, summary: Mapping[str, Any]) -> 
     if stored and stored.get("path") == current.get("path"):
         return f"{clip.display_name} has changed since it was segmented into {folder}: --overwrite segments it again"
     return (
-        f"{folder} holds the results of another clip, {summary.get('source')}, not of {clip.display_name}: choose "
+        f"{folder} holds the results of another clip, {summary.source}, not of {clip.display_name}: choose "
         "another --out, or --overwrite"
     )

@@ -21,6 +21,7 @@ from gsanet.results.render.two_passes import Progress
 from gsanet.results.resume.clip_jobs import ClipJob
 from gsanet.results.store.annotations import CocoWriter, CvatWriter
 from gsanet.results.store.folder_writer import parse_outputs
+from gsanet.results.store.summary import read_summary, write_summary
 from gsanet.runtime.load import has_free_weights
 from gsanet.segment.segmenter import Segmenter
 from gsanet.serve.jobs.job import DRAFTS, RESULTS, ServedJob
@@ -28,7 +29,6 @@ from gsanet.utils.errors import GsanetError
 from gsanet.utils.sync import sync_tree
 from gsanet.video.clip import Clip
 from gsanet.video.inputs.clip_spec import parse_clip
-from gsanet.video.inputs.file_kinds import SUMMARY
 from gsanet.video.open_clip import open_clip
 from gsanet.weights.packaged import FREE, REFINER
 
@@ -129,13 +129,15 @@ def _clip_job(job: ServedJob) -> ClipJob:
 
 def publish(job: ServedJob, folder: Path) -> Messages:
     """Make the results in *folder* those of the job, with the name of the upload. Returns their warnings and notes."""
-    summary = json.loads((folder / SUMMARY).read_text())
-    warnings: list[str] = summary["warnings"]
-    summary.pop("source_facts", None)  # contains the path
-    summary |= {"clip": Path(job.name).stem, "source": job.name, "warnings": [*map(job.with_upload_name, warnings)]}
-    (folder / SUMMARY).write_text(json.dumps(summary, indent=2) + "\n")
+    summary = read_summary(folder)
+    assert summary is not None
+    warnings = [*map(job.with_upload_name, summary.warnings)]
+    # The fingerprint of the source contains its path.
+    write_summary(
+        folder, summary.replace(clip=Path(job.name).stem, source=job.name, source_facts=None, warnings=warnings)
+    )
     pack(job, folder)
-    return warnings, summary["notes"]
+    return summary.warnings, summary.notes
 
 
 def _write_preview(pipe: Connection, segmenter: Segmenter, job: ServedJob, progress: Progress) -> Messages:

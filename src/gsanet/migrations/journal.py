@@ -1,0 +1,36 @@
+"""Converts the journals of runs that earlier releases have stopped."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from gsanet.migrations.options import migrate_options
+
+FORMAT = 2
+"""gsanet 0.5 stored its version instead of the format 1. The options of that format have ``fovea``."""
+
+
+def migrate_header(stored: Mapping[str, Any], weights: str | None) -> dict[str, Any]:
+    """The header of a journal in the current format.
+
+    Args:
+        weights: hash of the GSA-Net that continues the run. Up to 0388be68, the model ``free`` had none to store.
+    """
+    if stored.get("format", 1) != 1:
+        return dict(stored)
+    header = {name: value for name, value in stored.items() if name != "version"} | {"format": FORMAT}
+    if "options" in header:
+        header["options"] = migrate_options(header["options"])
+    if header.get("weights") == "free":
+        header["weights"] = weights
+    return header
+
+
+def migrate_record(stored: Mapping[str, Any]) -> dict[str, Any]:
+    """The values of a record. gsanet 0.5 stored the backdrop of each frame, and no decision for its shot."""
+    if "shot_backdrop" in stored:
+        return dict(stored)
+    decision = None
+    if backdrop := stored.get("backdrop"):
+        kind = "filmed" if not backdrop["is_drawn"] else "drawn_screen" if backdrop["is_key"] else "drawn"
+        decision = [kind] if kind == "drawn" else [kind, backdrop["color"]]
+    return {**stored, "shot_backdrop": decision}
