@@ -19,12 +19,11 @@ from numpy.typing import NDArray
 from transformers import Sam2Config, Sam2Model
 
 from gsanet.data.layout import image_pairs
-from gsanet.data.mask_errors import random_pixel
 from gsanet.data.mask_rules import read_mask_annotation
 from gsanet.runtime.allocator import keep_freed_memory
 from gsanet.runtime.precision import choose_precision
 from gsanet.segment.networks.image_network import normalized_input
-from gsanet.utils.masks import distance_to, iou_at_least
+from gsanet.utils.masks import distance_to, iou_at_least, random_pixel
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask, read_rgb, write_ids
 from gsanet.video.resize import resize

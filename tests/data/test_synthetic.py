@@ -133,15 +133,6 @@ def test_a_held_object_overlaps_the_object_and_is_smaller():
     assert sum((part & mask).any() for part in held) >= 17
 
 
-def test_bars_hide_what_they_cover():
-    image, mask = _image()
-    for seed in range(10):
-        scene = Scene(image, mask).behind_bars(np.random.default_rng(seed), np.full((9, 9, 3), (255, 0, 0), np.uint8))
-        hidden = mask & ~scene.mask
-        assert hidden.any() and scene.mask.any()
-        assert (np.abs(scene.image[hidden].astype(int) - (255, 0, 0)) <= 128).all()
-
-
 def test_distractor_masks_do_not_overlap():
     image, mask = _image()
     red, shape = _red_image()

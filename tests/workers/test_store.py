@@ -82,6 +82,12 @@ def test_other_files_stay(remote_store, tmp_path, name):
     assert files(remote_store) == sorted(["a/masks/00001.png", f"a/{name}", "a/summary.json"])
 
 
+def test_an_upload_that_ec5dfeec_has_begun_is_repeated(remote_store, tmp_path):
+    fsspec.filesystem("memory").pipe({f"/bucket/masks/a/{MARK}": b"gsanet\n", "/bucket/masks/a/masks/00000.png": b""})
+    remote_store.put(write_results(tmp_path / "a", "masks/00000.png"), "a")
+    assert files(remote_store) == ["a/masks/00000.png", "a/summary.json"]
+
+
 def test_interrupted_upload_is_repeated(remote_store, tmp_path, monkeypatch):
     folder = write_results(tmp_path / "a", "masks/00000.png", "masks/00001.png")
     fs = type(fsspec.filesystem("memory"))

@@ -7,8 +7,7 @@ import cv2
 import numpy as np
 from numpy.random import Generator
 
-from gsanet.data.mask_errors import random_pixel
-from gsanet.utils.masks import distance_to
+from gsanet.utils.masks import distance_to, random_pixel
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize

@@ -12,9 +12,8 @@ import numpy as np
 from numpy.random import Generator
 from numpy.typing import NDArray
 
-from gsanet.data.mask_errors import random_pixel
 from gsanet.data.synthetic import blend
-from gsanet.utils.masks import bounding_box, distance_to, object_mask
+from gsanet.utils.masks import bounding_box, distance_to, object_mask, random_pixel
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize

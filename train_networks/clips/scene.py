@@ -9,8 +9,7 @@ import cv2
 import numpy as np
 from numpy.random import Generator
 
-from gsanet.data.mask_errors import random_ellipse, random_pixel
-from gsanet.utils.masks import distance_to
+from gsanet.utils.masks import distance_to, random_pixel
 from gsanet.utils.types import ProbMap
 from train_networks.clips.camera import Recorder
 from train_networks.clips.cutouts import PLAIN, cut_out
@@ -18,6 +17,7 @@ from train_networks.clips.layers import Clip, Layer, Size, Sprite
 from train_networks.clips.limbs import camouflage, render_arm, split_limbs
 from train_networks.clips.motion import Bend, Motion, Vector, Wave, transform
 from train_networks.labels.photographs import UNLABELLED, Instance, Photograph, with_belongings
+from train_networks.mask_errors import random_ellipse
 
 
 class Figure(NamedTuple):

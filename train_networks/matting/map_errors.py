@@ -4,9 +4,10 @@ import cv2
 import numpy as np
 from numpy.random import Generator
 
-from gsanet.data.mask_errors import random_ellipse, random_pixel, same_color
+from gsanet.utils.masks import random_pixel
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.resize import limit_size, resize
+from train_networks.mask_errors import random_ellipse, same_color
 
 MAX_REDUCTION = 8
 """Of the resolution of a map. In real clips, subjects are larger than here, so their maps have wider outlines.

@@ -6,7 +6,6 @@ import cv2
 import numpy as np
 import torch
 
-from gsanet.data.mask_errors import random_ellipse, random_pixel
 from gsanet.flow.warping import warp
 from gsanet.segment.motion.camera import CameraTracker
 from gsanet.segment.networks.tracker import Tracker
@@ -14,7 +13,7 @@ from gsanet.segment.propagation.background import MaskedImage, align_plate, upda
 from gsanet.segment.propagation.inputs import LAST_ERROR, PLATE_MASK, Context
 from gsanet.segment.propagation.memory import centroid, remember
 from gsanet.segment.propagation.network import MULTIPLE, Encoder
-from gsanet.utils.masks import eroded, object_mask
+from gsanet.utils.masks import eroded, object_mask, random_pixel
 from gsanet.utils.types import Place
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize
@@ -22,6 +21,7 @@ from train_networks.clips.cutouts import PLAIN
 from train_networks.clips.library import Library
 from train_networks.clips.shots import Style, draw_clip
 from train_networks.keyframes import render_target, segment_keyframe
+from train_networks.mask_errors import random_ellipse
 
 FRAMES = 4
 """Consecutive frames of a sample."""

@@ -8,18 +8,18 @@ import numpy as np
 from numpy.random import Generator
 from numpy.typing import NDArray
 
-from gsanet.data.mask_errors import add_mask_errors, random_ellipse, random_pixel
-from gsanet.data.prompts import add_click, click_on_errors, draw_box, less_certain, random_box
+from gsanet.data.prompts import add_click, draw_box, less_certain
 from gsanet.model.mask_refiner import PATCH
 from gsanet.model.refiner_task import Task
 from gsanet.segment.label_images import nearest_label
 from gsanet.segment.networks.detector import detect
-from gsanet.utils.masks import convex_hull, distance_to, iou_at_least, large_components, object_mask
+from gsanet.utils.masks import convex_hull, distance_to, iou_at_least, large_components, object_mask, random_pixel
 from gsanet.utils.types import ProbMap
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import limit_size, resize
 from train_networks.clips.library import pick
 from train_networks.labels.photographs import OWNER_KINDS, UNLABELLED, Instance, with_belongings
+from train_networks.mask_errors import add_mask_errors, random_ellipse
 from train_networks.views import StoredViews, View
 
 TASKS = {Task.OBJECT: 0.2, Task.SUBJECT: 0.27, Task.CLICKS: 0.53}
@@ -268,3 +268,33 @@ def _click_inside(rng: Generator, mask: Mask) -> Clicks:
     for _ in range(rng.choice([1, 1, 1, 2])):
         add_click(clicks, *random_pixel(rng, depth >= rng.uniform(0.2, 0.9) * depth.max()), on_object=True)
     return clicks
+
+
+def click_on_errors(rng: np.random.Generator, mask: ProbMap, truth: Mask) -> NDArray[np.int8]:
+    """Up to three clicks like those of a user: in the middle of the largest errors of *mask* (h,w).
+
+    Returns:
+        (h,w): 1 at clicks on the object, -1 at clicks beside it, and 0 elsewhere.
+    """
+    clicks = np.zeros(truth.shape, np.int8)
+    missing, added = truth & (mask <= 0.5), ~truth & (mask > 0.5)
+    for _ in range(int(rng.integers(1, 4))):
+        distances = [
+            cv2.distanceTransform(np.pad(error, 1).view(np.uint8), cv2.DIST_L2, cv2.DIST_MASK_5)[1:-1, 1:-1]
+            for error in (missing, added)
+        ]
+        error = int(distances[1].max() > distances[0].max())
+        distance = distances[error]
+        if distance.max() < 2:
+            break
+        row, column = random_pixel(rng, distance > 0.7 * distance.max())
+        add_click(clicks, row, column, on_object=not error)
+        (missing, added)[error][distance > 0] = False
+    return clicks
+
+
+def random_box(rng: np.random.Generator, mask: Mask) -> tuple[float, ...]:
+    """A box that a user draws around the object in *mask* (h,w): x, y, width and height."""
+    box = np.array(cv2.boundingRect(mask.view(np.uint8)), float)
+    before, after = rng.normal(0.04, 0.05, (2, 2)) * box[2:]
+    return (*(box[:2] - before), *(box[2:] + before + after))

@@ -8,7 +8,6 @@ import torch
 from numpy.random import Generator
 from torch import Tensor
 
-from gsanet.data.mask_errors import add_mask_errors
 from gsanet.data.prompts import draw_clicks
 from gsanet.model.refiner_task import Task
 from gsanet.segment.networks.detector import Kind
@@ -18,6 +17,7 @@ from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize
 from train_networks.clips.library import pick
 from train_networks.labels.photographs import Instance
+from train_networks.mask_errors import add_mask_errors
 from train_networks.precision import lower_precision
 from train_networks.tracker.prompts import (
     Prompt,

@@ -10,9 +10,8 @@ import numpy as np
 from numpy.random import Generator
 from numpy.typing import NDArray
 
-from gsanet.data.mask_errors import random_pixel
 from gsanet.segment.backdrop.surface import border_of
-from gsanet.utils.masks import distance_to
+from gsanet.utils.masks import distance_to, random_pixel
 from gsanet.video.images.io import Mask
 from train_networks.precision import mixed_precision
 from train_networks.views import StoredViews

@@ -8,7 +8,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from gsanet.data.prompts import click_on_errors, draw_clicks
+from gsanet.data.prompts import draw_clicks
 from gsanet.data.sample import SampleSpec
 from gsanet.model.mask_refiner import MaskRefiner, Memory, RefinerOutput, last_block, patch_masks
 from gsanet.model.refiner_task import Task
@@ -20,7 +20,7 @@ from train_networks.clips.layers import Size
 from train_networks.clips.library import pick
 from train_networks.precision import lower_precision, mixed_precision
 from train_networks.samples import Samples
-from train_networks.tracker.prompts import Proposals, choose_task
+from train_networks.tracker.prompts import Proposals, choose_task, click_on_errors
 from train_networks.tracker.samples import Batch, make_sample, make_segment_sample
 from train_networks.tracker.segments import Segments
 from train_networks.views import StoredViews, ViewStage, group_by_size, size_of

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from gsanet.flow.dis import DIS_METHODS
-from gsanet.flow.methods import METHODS
+from gsanet.migrations.weights import migrate_training_info
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import write_text
 from gsanet.utils.shell import quote_argument
@@ -82,18 +82,8 @@ def trained_flow(info: Mapping[str, Any]) -> list[str]:
     Args:
         info: metadata of the training, from the header of the weights. The result is empty if it has no flow.
     """
-    if "flow" in info:
-        return list(info["flow"])
-    if "imported_from" in info:
-        return ["raft-large"]  # the paper's
-    # Earlier versions stored only the recipe, and the method of flow images in a sentence.
-    settings = info.get("recipe", {}).get("train", {}).get("flow")
-    if settings is None:
-        return []
-    if settings.get("gaps"):
-        return dis_methods(settings.get("dis", ["medium"]))
-    sentences = [text.rpartition("flow: ")[2] for text in info.get("data", [])]
-    return [method for method in METHODS if method in {text.partition(",")[0] for text in sentences}] or [UNKNOWN]
+    of_paper = ["raft-large"] if "imported_from" in info else []
+    return list(migrate_training_info(info).get("flow", of_paper))
 
 
 def describe_flow(folder: Path) -> str:

@@ -14,10 +14,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.data.background_motion import blend_motion, fit_affine_motion
-from gsanet.data.mask_errors import random_pixel
 from gsanet.flow.color_wheel import Flow
 from gsanet.utils.config import NonNegativeFloat, Probability, config_dataclass
-from gsanet.utils.masks import bounding_box, object_mask
+from gsanet.utils.masks import bounding_box, object_mask, random_pixel
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask
 
@@ -146,25 +145,6 @@ class Scene:
         # Remove the hidden pixels from the masks of the other distractors.
         others = tuple(Distractor(t.mask & ~visible, t.front) for t in self.distractors)
         return Scene(blend(self.image, pasted, soft_alpha), self.mask & ~visible, (*others, Distractor(visible, front)))
-
-    def behind_bars(self, rng: np.random.Generator, texture: ImageArray) -> Scene:
-        """Draw up to three parallel bars across the scene, like poles or a fence, with the colors of *texture*."""
-        if not self.mask.any():
-            return self
-        h, w = self.mask.shape
-        angle = rng.choice([0, 0, np.pi / 2, np.pi / 4]) + rng.normal(0, 0.25)
-        y, x = np.ogrid[:h, :w]
-        across = x * np.cos(angle) + y * np.sin(angle)
-        radius = np.sqrt(self.mask.sum()) * rng.uniform(0.015, 0.09)
-        distance = np.min([np.abs(across - across[random_pixel(rng, self.mask)]) for _ in range(rng.integers(1, 4))], 0)
-        share = np.clip(0.5 + (radius - distance) / rng.uniform(1, 3), 0, 1).astype(np.float32)
-        # Bars look alike along their length.
-        line = texture[rng.integers(len(texture))]
-        along = (y * np.cos(angle) - x * np.sin(angle)) * rng.uniform(0, 0.2) + distance * rng.uniform(0, 1)
-        colors = line[(along + rng.integers(len(line))).astype(int) % len(line)]
-        visible = ~object_mask(share)
-        distractors = tuple(Distractor(t.mask & visible, t.front) for t in self.distractors)
-        return Scene(blend(self.image, colors, share), self.mask & visible, distractors)
 
     def cropped(self, window: tuple[slice, slice]) -> Scene:
         distractors = tuple(Distractor(np.ascontiguousarray(t.mask[window]), t.front) for t in self.distractors)

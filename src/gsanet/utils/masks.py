@@ -97,3 +97,10 @@ def dilated(mask: NDArray[np.bool_], radius: int) -> NDArray[np.bool_]:
 def eroded(mask: NDArray[np.bool_], radius: int) -> NDArray[np.bool_]:
     """A *mask* (h,w) without the pixels within *radius* of its outline. The border of the image is no outline."""
     return ~dilated(~mask, radius)
+
+
+def random_pixel(rng: np.random.Generator, mask: NDArray[np.bool_]) -> tuple[int, int]:
+    """Row and column of a random pixel of the *mask* (h,w), which must not be empty."""
+    pixels = np.flatnonzero(mask)
+    row, column = divmod(int(pixels[rng.integers(len(pixels))]), mask.shape[1])
+    return row, column

@@ -11,6 +11,7 @@ from contextlib import suppress
 from pathlib import Path, PurePath
 from typing import TypeVar
 
+from gsanet.migrations.upload_marker import migrate_marker
 from gsanet.results.store.output_paths import is_output_of
 from gsanet.results.store.summary import Summary, parse_summary
 from gsanet.utils.errors import GsanetError, RetryableError, error_reason
@@ -111,8 +112,8 @@ class RemoteStore:
             return []
         text, mark = self._try(self._read, [f"{target}/{SUMMARY}", f"{target}/{MARK}"])
         summary, listed = _finished_summary(text), {SUMMARY}
-        with suppress(ValueError):  # markers of releases up to ec5dfeec have no list
-            listed.update(json.loads(mark))
+        with suppress(ValueError):  # the marker is missing or incomplete
+            listed.update(json.loads(migrate_marker(mark)))
         return [path for path in paths if path in listed or (path and is_output_of(PurePath(path), summary))]
 
     def _upload(self, operation: Callable[..., object], *arguments: object) -> None:

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from gsanet.data.mask_errors import add_mask_errors
+from train_networks.mask_errors import add_mask_errors
 
 
 @pytest.fixture

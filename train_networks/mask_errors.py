@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.flow.warping import warp
+from gsanet.utils.masks import random_pixel
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize
@@ -50,13 +51,6 @@ def _part_of_object(rng: np.random.Generator, colors: NDArray[np.float32], mask:
     angle = rng.uniform(0, 2 * np.pi)
     y, x = np.ogrid[: mask.shape[0], : mask.shape[1]]
     return (y - center[0]) * np.sin(angle) + (x - center[1]) * np.cos(angle) > 0
-
-
-def random_pixel(rng: np.random.Generator, mask: Mask) -> tuple[int, int]:
-    """Row and column of a random pixel of the *mask* (h,w), which must not be empty."""
-    pixels = np.flatnonzero(mask)
-    row, column = divmod(int(pixels[rng.integers(len(pixels))]), mask.shape[1])
-    return row, column
 
 
 def random_ellipse(
