@@ -106,7 +106,8 @@ def _store_moments() -> None:
     loop.save_state = save
 
 
-def _run(*arguments: str) -> None:
+def run_command(*arguments: str) -> None:
+    """Run ``gsanet`` in this process, which knows the miniature backbones."""
     sys.argv = ["gsanet", *arguments]
     try:
         runpy.run_module("gsanet", run_name="__main__")
@@ -123,8 +124,10 @@ def main(out: Path, changes: list[str]) -> None:
         shutil.copy(RECIPE, place)
         os.chdir(place)
         make_data(Path("data"))
-        _run("pretrain", "--config", RECIPE.name, "-o", "pretrain", *changes)
-        _run("train", "--config", RECIPE.name, "-o", "train", "--pretrained", "pretrain/best.safetensors", *changes)
+        run_command("pretrain", "--config", RECIPE.name, "-o", "pretrain", *changes)
+        run_command(
+            "train", "--config", RECIPE.name, "-o", "train", "--pretrained", "pretrain/best.safetensors", *changes
+        )
         for stage in ("pretrain", "train"):
             (out / stage).mkdir(parents=True)
             for name in _FILES:
