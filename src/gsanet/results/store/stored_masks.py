@@ -13,9 +13,11 @@ from gsanet.data.mask_rules import to_binary, to_object_ids
 from gsanet.segment.label_images import nearest_label
 from gsanet.segment.result import FrameResult, result_from_masks
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ProbMap
 from gsanet.video.clip import Frame
 from gsanet.video.images.io import Mask, open_image, read_rgb
+from gsanet.video.resize import resize
 
 _FROM_NETWORK = frozenset(("probability", "ids", "flow", "slots", "panel", "panel_video"))
 """Outputs that need more than masks and images."""
@@ -62,15 +64,15 @@ def read_results(frames: Iterable[Frame], folder: Path, threshold: float) -> Gen
         if (mask_file := masks.get(frame.name)) is None:
             raise GsanetError(f"{folder} has no mask {frame.name}.png: restore it, or start again with --overwrite")
         mask = read_stored_mask(mask_file)
-        if mask.shape != frame.image.shape[:2]:
-            height, width = frame.image.shape[:2]
+        if mask.shape != frame.size:
+            height, width = frame.size
             raise GsanetError(f"{mask_file} has another size than its frame: scale it to {width}x{height} pixels")
         probability_file = folder / "probability" / f"{frame.name}.png"
         if probability_file.is_file():
             probability = read_rgb(probability_file)[..., 0].astype(np.float32) / np.float32(255)
         else:
-            probability = cv2.GaussianBlur(mask.astype(np.float32), (0, 0), max(1.0, max(mask.shape) * _SOFTNESS))
-        nearest_ids = _nearest_ids(ids[frame.name], mask.shape) if frame.name in ids else None
+            probability = _soften(mask)
+        nearest_ids = _nearest_ids(ids[frame.name], mask) if frame.name in ids else None
         yield result_from_masks(frame, agree_with_mask(probability, mask, threshold), nearest_ids, threshold)
 
 
@@ -85,15 +87,26 @@ def read_stored_mask(file: Path) -> Mask:
 
 def agree_with_mask(probability: ProbMap, mask: NDArray[np.bool_], threshold: float) -> ProbMap:
     """The probability (H,W), moved to the threshold where it is on the wrong side of it."""
-    limit = np.float32(threshold)
-    above = np.nextafter(limit, np.float32(1))
-    return np.where(mask, np.maximum(probability, above), np.minimum(probability, limit))
+    limit, agreeing = np.float32(threshold), probability.copy()
+    wrong = np.flatnonzero(object_mask(probability, threshold) != mask)
+    agreeing.put(wrong, np.where(mask.take(wrong), np.nextafter(limit, np.float32(1)), limit))
+    return agreeing
 
 
-def _nearest_ids(file: Path, size: tuple[int, ...]) -> NDArray[np.uint16] | None:
-    """ID of the nearest object (H,W), None without objects. So pixels that were added to the mask join an object."""
+def _soften(mask: Mask) -> ProbMap:
+    """A *mask* (H,W) as a map with a soft border. A wide blur runs on a reduced copy."""
+    (height, width), sigma = mask.shape, max(1.0, max(mask.shape) * _SOFTNESS)
+    reduction = 2 if sigma > 2 and min(height, width) > 1 else 1
+    small = resize(mask.view(np.uint8) * np.uint8(255), (height // reduction, width // reduction))
+    return resize(cv2.GaussianBlur(small, (0, 0), sigma / reduction) / np.float32(255), (height, width))
+
+
+def _nearest_ids(file: Path, mask: Mask) -> NDArray[np.uint16] | None:
+    """ID of the nearest object in a *mask* (H,W), None without objects. So added pixels join an object."""
     with open_image(file) as image:  # image editors may convert the palette to colors
         ids = np.asarray(image, np.uint16) if image.mode == "P" else to_object_ids(raw_mask(image, file), file)
-    if ids.shape != size:
+    if ids.shape != mask.shape:
         raise GsanetError(f"{file} has another size than its mask: --overwrite segments the clip again")
-    return nearest_label(ids) if ids.any() else None
+    if not ids.any():
+        return None
+    return nearest_label(ids) if (mask & (ids == 0)).any() else ids

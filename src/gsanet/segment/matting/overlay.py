@@ -5,6 +5,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.utils.types import ImageArray
+from gsanet.video.color.yuv import as_rgb, filled_like
 
 TINT = (255, 90, 60)
 """RGB of the object in an overlay. The color is rare in nature, and most people can tell it from green and blue."""
@@ -22,7 +23,7 @@ def overlay(image: ImageArray, object_mask: NDArray[np.bool_]) -> ImageArray:
     box = (slice(top, top + height), slice(left, left + width))
     if width:
         crop = image[box]
-        tint = np.full_like(crop, TINT)
+        tint = as_rgb(filled_like(crop, TINT))
         cv2.copyTo(cv2.addWeighted(crop, 1 - TINT_WEIGHT, tint, TINT_WEIGHT, 0), mask[box], crop)
     contours, _ = cv2.findContours(mask, cv2.RETR_CCOMP, cv2.CHAIN_APPROX_NONE)
     cv2.drawContours(image, contours, -1, (255, 255, 255), line_width(image))
