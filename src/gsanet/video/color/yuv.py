@@ -35,7 +35,7 @@ def is_plain_yuv(frame: VideoFrame, bits: int = 8) -> bool:
 
 def ten_bits_to_rgb(frame: VideoFrame, color_space: int) -> NDArray[np.uint16]:
     """RGB (H,W,3) with 16 bits of a frame that :func:`is_plain_yuv` with 10, as phones store HDR."""
-    y, *chroma = _arrays(frame, "<u2")
+    y, *chroma = plane_arrays(frame, "<u2")
     is_full = frame.color_range == ColorRange.JPEG
     matrix = _matrix(color_space, is_full) * (1 / 4, 1 / 4, 1 / 4, 1) * (65535 / 255.75 if is_full else 257)
     return cv2.transform(cv2.merge([y, *(cv2.resize(plane, y.shape[::-1]) for plane in chroma)]), matrix)
@@ -59,7 +59,7 @@ class YuvImage:
     @classmethod
     def of(cls, frame: VideoFrame, color_space: int) -> "YuvImage":
         """The planes of a frame, without a copy. The decoder may still need them, so they must not be changed."""
-        y, u, v = _arrays(frame)
+        y, u, v = plane_arrays(frame)
         return cls(y, u, v, color_space, frame.color_range == ColorRange.JPEG or frame.format.name.startswith("yuvj"))
 
     @property
@@ -97,7 +97,8 @@ class YuvImage:
     def to_frame(self, pixels: str) -> VideoFrame:
         """A copy in the pixel format ``yuv420p`` or ``yuva420p``."""
         frame = VideoFrame(self.shape[1], self.shape[0], pixels)
-        for target, plane in zip(_arrays(frame), (*self.yuv, 255 if self.alpha is None else self.alpha), strict=False):
+        planes = (*self.yuv, 255 if self.alpha is None else self.alpha)
+        for target, plane in zip(plane_arrays(frame), planes, strict=False):
             target[:] = plane
         return frame
 
@@ -184,7 +185,8 @@ def _padded_crop(array: ImageArray, place: Place) -> ImageArray:
     return cv2.copyMakeBorder(array[place], 0, below, 0, right, cv2.BORDER_REPLICATE)
 
 
-def _arrays(frame: VideoFrame, dtype: str = "u1") -> list[NDArray[Any]]:
+def plane_arrays(frame: VideoFrame, dtype: str = "u1") -> list[NDArray[Any]]:
+    """The planes (h,w) of a *frame*, without a copy."""
     step = np.dtype(dtype).itemsize
     return [
         np.ndarray((plane.height, plane.width), dtype, memoryview(plane), strides=(plane.line_size, step))

@@ -12,9 +12,12 @@ from PIL import GifImagePlugin, Image
 
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import encode_image
-from gsanet.video.resize import limit_size
+from gsanet.video.resize import limit_size, limited_size
 from gsanet.video.writers.frame_writer import FrameWriter
 from gsanet.video.writers.metadata import comment_as_exif
+
+_PALETTE_SIDE = 256
+"""Long side of the grid of pixels from which the palette of a GIF frame is chosen."""
 
 
 class AnimationWriter(FrameWriter):
@@ -86,8 +89,9 @@ class GifWriter(AnimationWriter):
         return b"GIF89a" + struct.pack("<HHBBB", width, height, 0, 0, 0) + repeat_forever + comment
 
     def _frame(self, image: ImageArray, left: int, top: int, duration: int) -> bytes:
-        rgb = Image.fromarray(np.ascontiguousarray(image[..., :3]))
-        reduced = rgb.quantize(255)
+        rgb = Image.fromarray(image).convert("RGB")
+        height, width = limited_size((rgb.height, rgb.width), _PALETTE_SIDE)
+        reduced = rgb.resize((width, height), Image.Resampling.NEAREST).quantize(255)
         indexed = rgb.quantize(palette=reduced, dither=Image.Dither.FLOYDSTEINBERG)
         colors = reduced.getpalette() or []
         indexed.putpalette(colors + [0] * (768 - len(colors)))
