@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import threading
 import time
+from contextlib import closing
 from functools import partial
+from itertools import chain
 
 import pytest
 
-from gsanet.utils.threads import BackgroundWriter, parallel_map, prefetch
+from gsanet.utils.threads import BackgroundWriter, DeferredErrors, checkpoint, heartbeat, parallel_map, prefetch
 
 earlier_threads = set()
 
@@ -230,4 +232,57 @@ def test_parallel_map_ends_if_a_thread_cannot_start(refused, monkeypatch):
     monkeypatch.setattr(threading.Thread, "start", refuse)
     with pytest.raises(RuntimeError, match="start new thread"):
         next(parallel_map(iter([lambda: 1] * 9), 4, lambda: None))
+    assert no_threads_left()
+
+
+def endless_item(has_started):
+    """A source that works on its first item until it is cancelled."""
+    has_started.set()
+    while True:
+        checkpoint()
+    yield
+
+
+@pytest.fixture
+def every_checkpoint_beats(monkeypatch):
+    monkeypatch.setattr("gsanet.utils.threads.HEARTBEAT", 0)
+
+
+def test_closing_ends_the_work_on_an_item_in_all_threads():
+    has_started = threading.Event()
+    items = prefetch(chain([1], prefetch(endless_item(has_started), depth=1)), depth=1)
+    assert next(items) == 1
+    has_started.wait()
+    items.close()
+    assert no_threads_left()
+
+
+@pytest.mark.usefixtures("every_checkpoint_beats")
+@pytest.mark.parametrize("error", [ValueError, KeyboardInterrupt])
+def test_exception_of_a_heartbeat_ends_the_wait_and_is_not_deferred(error):
+    has_started = threading.Event()
+
+    def beat():
+        if has_started.is_set():
+            raise error("cancelled")
+
+    source = DeferredErrors(prefetch(endless_item(has_started), depth=1))
+    with pytest.raises(error, match="cancelled"), heartbeat(beat):
+        list(source)
+    assert source.error is None and no_threads_left()
+    checkpoint()  # the block has ended
+
+
+@pytest.mark.usefixtures("every_checkpoint_beats")
+def test_thread_with_a_heartbeat_can_be_closed():
+    has_started = threading.Event()
+
+    def items():
+        yield 1
+        with heartbeat(lambda: None):
+            yield from endless_item(has_started)
+
+    with closing(prefetch(items(), depth=1)) as prefetched:
+        next(prefetched)
+        has_started.wait()
     assert no_threads_left()

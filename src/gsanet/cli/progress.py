@@ -125,14 +125,17 @@ def frame_progress(label: str, preview: Preview | None = None) -> Iterator[Calla
     task = progress.add_task(label, total=None)
 
     def show(done: int, total: int | None) -> None:
-        progress.start()  # started here, so an early error does not follow an empty bar
+        progress.start()
         progress.update(task, completed=done, total=total)
 
     try:
         yield show
     finally:
-        if progress.live.is_started:  # `stop` prints an empty line even if the bar never started
+        if progress.tasks[0].completed:
             progress.stop()
+        else:  # an early error does not follow an empty bar, or the empty line that `stop` prints in a log
+            progress.live.transient = True
+            progress.live.stop()
 
 
 def table(report: BatchReport) -> list[str]:

@@ -1,15 +1,61 @@
-"""Prefetching, a background writer and a parallel map, each with a bounded queue."""
+"""Prefetching, a background writer and a parallel map, each with a bounded queue. Checkpoints cancel their work."""
 
 import queue
 import threading
+import time
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import AbstractContextManager, closing
+from contextlib import AbstractContextManager, closing, contextmanager, suppress
+from contextvars import ContextVar
 from itertools import islice
 from typing import Generic, NamedTuple, TypeVar
 
 Item = TypeVar("Item")
+
+HEARTBEAT = 0.25
+"""Seconds between two calls of :func:`heartbeat`."""
+
+_POLL = 0.05
+"""Seconds between the checkpoints of a thread that waits for another one."""
+
+_check: ContextVar[Callable[[], None]] = ContextVar("check", default=lambda: None)
+"""Runs at each checkpoint of this thread."""
+
+
+class _Cancelled(BaseException):
+    """Ends the work of a thread. Like ``KeyboardInterrupt``, it passes the handlers of errors."""
+
+
+def checkpoint() -> None:
+    """Marks a place where long work may be cancelled: by closing its :func:`prefetch`, or by a :func:`heartbeat`."""
+    _check.get()()
+
+
+@contextmanager
+def heartbeat(beat: Callable[[], None]) -> Iterator[None]:
+    """Calls *beat* regularly, at the checkpoints of this thread. An exception of *beat* ends the block at once."""
+    last, outer = time.monotonic(), _check.get()
+
+    def check() -> None:
+        nonlocal last
+        outer()
+        if (now := time.monotonic()) - last >= HEARTBEAT:
+            last = now
+            try:
+                beat()
+            except Exception as error:
+                raise _Cancelled from error
+
+    token = _check.set(check)
+    try:
+        yield
+    except _Cancelled as cancelled:
+        if cancelled.__cause__ is None:  # this thread is closed
+            raise
+        raise cancelled.__cause__ from cancelled.__cause__.__cause__
+    finally:
+        _check.reset(token)
 
 
 class _End(NamedTuple):
@@ -45,7 +91,7 @@ def prefetch(items: Iterable[Item], depth: int, timeout: float | None = None) ->
     """Iterates over *items* in a background thread that is at most *depth* items ahead, and computes one more.
 
     Exceptions are raised here, after the items before them. Closing this generator stops the thread at its next item
-    and waits for it.
+    or :func:`checkpoint`, and waits for it.
 
     Args:
         timeout: maximum wait at closing, in seconds, for sources whose next item may never come.
@@ -53,12 +99,17 @@ def prefetch(items: Iterable[Item], depth: int, timeout: float | None = None) ->
     ready: queue.SimpleQueue[Item | _End] = queue.SimpleQueue()
     free_slots, closed = threading.Semaphore(depth + 2), threading.Event()  # one more is in use
 
+    def check() -> None:
+        if closed.is_set():
+            raise _Cancelled
+
     def produce() -> None:
+        _check.set(check)
         iterator, end = iter(items), _End()
         try:
             while free_slots.acquire() and not closed.is_set():
                 ready.put(next(iterator))
-        except StopIteration:
+        except (StopIteration, _Cancelled):
             pass
         except BaseException as error:
             end = _End(error)
@@ -70,7 +121,7 @@ def prefetch(items: Iterable[Item], depth: int, timeout: float | None = None) ->
     thread = threading.Thread(target=produce, name="gsanet-prefetch", daemon=True)
     thread.start()
     try:
-        while not isinstance(item := ready.get(), _End):
+        while not isinstance(item := _wait_for(ready), _End):
             yield item
             del item  # frees it while the next one is computed
             free_slots.release()
@@ -80,6 +131,14 @@ def prefetch(items: Iterable[Item], depth: int, timeout: float | None = None) ->
         closed.set()
         free_slots.release()
         thread.join(timeout)
+
+
+def _wait_for(ready: queue.SimpleQueue[Item]) -> Item:
+    """The next item of a queue. The wait has checkpoints."""
+    while True:
+        checkpoint()
+        with suppress(queue.Empty):
+            return ready.get(timeout=_POLL)
 
 
 def parallel_map(
@@ -145,9 +204,16 @@ class BackgroundWriter(AbstractContextManager["BackgroundWriter[Item]"], Generic
         if self._depth == 0:
             return self._write(item)
         self._pending.append(self._pool.submit(self._write_next, item))
+        return self._collect()
+
+    def is_idle(self) -> bool:
+        """Whether all items are written. It raises the exception of *write*, as :meth:`put` does."""
+        self._collect()
+        return not self._pending
+
+    def _collect(self) -> None:
         while self._pending and (len(self._pending) > self._depth + 1 or self._pending[0].done()):
             self._pending.popleft().result()
-        return None
 
     def _write_next(self, item: Item) -> None:
         if self._stopped:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import threading
 from fractions import Fraction
 from pathlib import Path
 
@@ -13,6 +14,7 @@ from PIL import Image
 from gsanet import GsanetError, open_clip, segment_to_file, segment_to_folder
 from gsanet.results.clip_file import is_output_file
 from gsanet.results.store.file_writer import choose_content
+from gsanet.utils.threads import checkpoint
 from gsanet.video.writers.video_writer import VideoWriter
 
 pytestmark = pytest.mark.fake_networks
@@ -103,9 +105,27 @@ def test_matte_as_a_gray_video(segmenter, short_clip, tmp_path):
         assert np.ptp(frame.image, axis=2).max() < 4
 
 
+@pytest.mark.parametrize("edits", [{}])
+def test_progress_cancels_before_the_first_result(segmenter, short_clip, tmp_path, monkeypatch, edits):
+    def look_ahead_forever(*arguments):
+        while True:
+            checkpoint()
+
+    def cancel(done, total):
+        raise LookupError(f"{done} of {total}")
+
+    monkeypatch.setattr("gsanet.utils.threads.HEARTBEAT", 0)
+    monkeypatch.setattr("gsanet.segment.engine.shot.Shot.step", look_ahead_forever)
+    threads = {*threading.enumerate()}
+    with pytest.raises(LookupError, match="0 of 4"):
+        segment_to_file(short_clip, tmp_path / "a.webm", segmenter=segmenter, progress=cancel, **edits)
+    assert {*threading.enumerate()} <= threads and not [*tmp_path.iterdir()]
+
+
 def test_interrupted_run_leaves_only_its_journal(segmenter, short_clip, tmp_path):
     def progress(done, total):
-        raise KeyboardInterrupt
+        if done:
+            raise KeyboardInterrupt
 
     for name in ("a.webm", "a.gif"):
         with pytest.raises(KeyboardInterrupt):

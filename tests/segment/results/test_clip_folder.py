@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 import shutil
+from itertools import groupby
 from pathlib import Path
 
 import av
@@ -116,7 +117,7 @@ def test_progress_counts_saved_frames(segmenter, short_clip, tmp_path):
     calls = []
     (plan,) = plan_clips([short_clip], tmp_path)
     summary = segment_clip(segmenter, plan, save=("masks",), progress=lambda done, total: calls.append((done, total)))
-    assert calls == [(done, 4) for done in range(5)]
+    assert [call for call, _ in groupby(calls)] == [(done, 4) for done in range(5)]
     assert read_summary(tmp_path / "tiny") == summary
 
 

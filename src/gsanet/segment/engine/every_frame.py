@@ -12,6 +12,7 @@ from gsanet.segment.propagation.background import MaskedImage
 from gsanet.segment.propagation.flow_propagator import FlowPropagator
 from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.segment.propagation.propagator import Propagator
+from gsanet.utils.threads import checkpoint
 from gsanet.utils.types import ProbMap
 from gsanet.video.color.yuv import as_rgb
 from gsanet.video.resize import resize
@@ -34,6 +35,7 @@ class Interpolator:
         if key_maps is not None and last.link:
             self._set_keyframe(last, key_maps)
         while frames:
+            checkpoint()
             frame = frames.popleft()
             if key_maps is None or frame is not last:
                 frame.predicted_iou = self._last_iou if key_maps is None else last.predicted_iou

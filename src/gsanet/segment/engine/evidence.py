@@ -17,6 +17,7 @@ from gsanet.segment.networks.recognition import Appearance
 from gsanet.segment.networks.tracker import FrameFeatures, Tracker
 from gsanet.segment.propagation.background import MaskedImage
 from gsanet.utils.masks import CERTAIN, THRESHOLD, object_mask, weighted_mean
+from gsanet.utils.threads import checkpoint
 from gsanet.utils.types import ProbMap
 from gsanet.video.resize import resize
 
@@ -26,6 +27,7 @@ class Evidence:
 
     def __init__(self, frame: FrameState, network: Tracker) -> None:
         assert frame.saliency is not None
+        checkpoint()
         self.info, self.time = replace(frame.info, image=None), frame.info.time
         self.saliency = frame.saliency
         things = correct_kinds(FrameFeatures.of(frame, network).things, self.saliency)

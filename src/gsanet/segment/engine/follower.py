@@ -24,6 +24,7 @@ from gsanet.segment.networks.tracker import (
 )
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import THRESHOLD, object_mask, uncertain_pixels
+from gsanet.utils.threads import checkpoint
 from gsanet.utils.timing import timed
 from gsanet.utils.types import Maps, ProbMap
 from gsanet.video.images.io import Mask
@@ -155,6 +156,7 @@ class ObjectFollower(Follower):
         if not any(object_mask(probability).any() for probability in known):
             certain = None
         for margin in (WIDE_MARGIN if is_wide else MARGIN, WIDE_MARGIN):
+            checkpoint()
             box = on_grid(box_around(known, (), features.size, margin))
             crop = features.crop(box, self.input_side, certain)
             objects = predict(crop)
@@ -169,6 +171,7 @@ class ObjectFollower(Follower):
         """Segments each object with a hint in the *crop* of a frame."""
         objects = {}
         for item, hint in hints.items():
+            checkpoint()
             memory = item.memory.read(frame.info.index)
             if hint.is_lost:  # it may be anywhere, but hardly in the place of another one
                 others = (1 - crop.take(rival.mask) for other, rival in hints.items() if other is not item)

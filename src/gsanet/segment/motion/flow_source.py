@@ -31,6 +31,7 @@ from gsanet.segment.motion.neighbors import (
 )
 from gsanet.segment.options import FlowKey, InputView, Options
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.threads import checkpoint
 from gsanet.utils.timing import timed
 from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip, Frame
@@ -200,6 +201,7 @@ def compute_flow(
     defers_images = lazy and image_side is None  # the frame keeps its image anyway
     sizes = [] if defers_images else [view.size for view in views]
     for frame in with_neighbors(frames, source.lookahead, source.size, sizes, image_side, distinct):
+        checkpoint()
         if only is not None and not any(info.index in only for info in (frame.info, *frame.duplicates)):
             continue
         reduced = frame.current
