@@ -12,7 +12,7 @@ from movers import FPS, SIZE, draw, with_ids
 
 from gsanet.segment.object_choice import PointOrBox, parse_object_choice
 from gsanet.segment.options import Options
-from gsanet.segment.selection.chosen_objects import objects_at, select_objects
+from gsanet.segment.selection.chosen_objects import PartAtHintError, objects_at, select_objects
 from gsanet.utils.errors import GsanetError
 from gsanet.video.open_clip import open_clip
 
@@ -54,6 +54,20 @@ def choose(tracked, online=False, **options):
     assert object_choice is not None
     clip = open_clip(np.stack([item.image for item in tracked]), fps=Fraction(FPS))
     return list(select_objects(tracked, object_choice, clip, online=online))
+
+
+@pytest.mark.parametrize(("hint", "warns"), [("30,40 165,70", True), ("30,40", False)])
+def test_hints_that_remove_nothing_give_a_warning(hint, warns, caplog):
+    choose(scene(3)[0], hint=hint)
+    assert ("--hint has changed nothing" in caplog.text) == warns
+
+
+def test_hint_beside_the_object_of_another_one_shows_a_part():
+    tracked, label_maps = scene(3)
+    beside = f"{np.flatnonzero(label_maps[0][40] == 1).max() + 4},40"
+    assert (choose(tracked, hint=beside)[0].mask == (label_maps[0] == 1)).all()
+    with pytest.raises(PartAtHintError, match=f"the hint {beside} changes nothing"):
+        choose(scene(3)[0], hint=f"30,40 {beside}")
 
 
 def test_all_objects_cover_the_whole_mask():

@@ -50,12 +50,14 @@ def apply_clicks(frame: FrameFeatures, ids: Ids, clicks: Sequence[Click], *, rep
 
 
 def warn_of_missed_clicks(clip: Clip, clicks: Sequence[Click], before: Mask, after: Mask) -> None:
-    """Warns of each excluded point or box that has removed nothing from the mask (H,W) *before* the *clicks*."""
-    if any(click.on_object for click in clicks):  # the others then only limit what it adds
-        return
-    for click in clicks:
-        if not (before & ~after & click.region(before.shape)).any():
-            place = f"{'box around' if click.width else 'point'} {click.x:g},{click.y:g}"
+    """Warns of each of the *clicks* that has not changed the mask (H,W) as it says."""
+    shown = [click for click in clicks if click.on_object]
+    for click in shown or clicks:  # beside a click on the object, the others only limit what it adds
+        region = click.region(before.shape)
+        place = f"{'box around' if click.width else 'point'} {click.x:g},{click.y:g}"
+        if click.on_object and not (after & region).any():
+            clip.add_warning(f"the {place} has added nothing: put it on the middle of the part, or paint a mask")
+        elif not (click.on_object or (before & ~after & region).any()):
             clip.add_warning(f"the excluded {place} has removed nothing: put it on the part that should go")
 
 

@@ -21,7 +21,7 @@ from gsanet.segment.prompts.mask_sources import frame_index, read_masks
 from gsanet.segment.prompts.other_objects import complete_masks
 from gsanet.segment.prompts.user_prompts import Masks, object_ids, with_removed
 from gsanet.segment.result import FrameResult
-from gsanet.segment.selection.chosen_objects import NothingAtHintError, objects_at, select_objects
+from gsanet.segment.selection.chosen_objects import NothingAtHintError, PartAtHintError, objects_at, select_objects
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip
 from gsanet.video.inputs.image_sequence import shorten_list
@@ -49,7 +49,7 @@ def follow_prompts(networks: Networks, clip: Clip, **arguments: Any) -> Results:
     """Results of *clip* with the object that the user shows.
 
     With hints only, the pipeline finds the objects, and the hints choose among them. An object at a hint that it does
-    not find is followed. Excluded points alone change only their own shots.
+    not find is followed, and so is one that lacks a part at a hint. Excluded points alone change only their own shots.
 
     Args:
         arguments: of :class:`Pipeline`.
@@ -79,8 +79,9 @@ def _follow_missed(networks: Networks, clip: Clip, **arguments: Any) -> Results:
                 yield result
                 count += 1
         return
-    except NothingAtHintError:
-        clip.add_warning(f"no object found at the hint {options.hint}, so what is there is followed")
+    except NothingAtHintError as error:
+        if not isinstance(error, PartAtHintError):
+            clip.add_warning(f"no object found at the hint {options.hint}, so what is there is followed")
         points = _points_by_frame(clip, options)
     with closing(_follow(networks, clip, {}, points, **arguments)) as results:
         yield from islice(results, count, None)

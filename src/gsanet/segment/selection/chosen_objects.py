@@ -10,7 +10,7 @@ without a hint keeps the objects that earlier hints chose. A warning names the s
 """
 
 from collections import Counter
-from collections.abc import Generator, Iterable
+from collections.abc import Generator, Iterable, Mapping
 from contextlib import closing
 from math import ceil
 
@@ -24,6 +24,7 @@ from gsanet.segment.resume_point import ResumePoint
 from gsanet.segment.selection.result_buffer import ResultBuffer
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.masks import bounding_box
 from gsanet.utils.threads import DeferredErrors
 from gsanet.video.clip import Clip
 from gsanet.video.inputs.image_sequence import shorten_list
@@ -34,6 +35,10 @@ _TIME_TOLERANCE = 0.0005
 
 class NothingAtHintError(GsanetError):
     """No object was found at a hint. The message does not name the clip."""
+
+
+class PartAtHintError(NothingAtHintError):
+    """A hint lies beside the object of another one, so it shows a missing part."""
 
 
 def select_objects(
@@ -70,6 +75,8 @@ def select_objects(
             selector.finish()
         yield from map(selector.select, buffer.pop_all())
         selector.report_empty_shots()
+        if source.error is None and resume is None:
+            selector.report_idle_hints()
     source.raise_deferred()
 
 
@@ -103,6 +110,7 @@ class _ObjectSelector:
         """Of the first and of the latest frame."""
         self._empty_shots: dict[int, float | None] = {}
         """Start time of each shot without a chosen object; None for the other shots."""
+        self._has_removed = False
 
     @property
     def is_final(self) -> bool:
@@ -136,6 +144,7 @@ class _ObjectSelector:
             self._total_areas[tracked.id] += tracked.area
         if self._choice.is_largest:
             self._selected_ids = {id for id, _ in self._total_areas.most_common(1)}
+        matches: dict[PointOrBox, set[int]] = {}
         for hint in list(self._open_hints):
             hint_time = start_time if hint.time is None else hint.time
             if result.time < hint_time - _TIME_TOLERANCE:
@@ -143,6 +152,7 @@ class _ObjectSelector:
             # The first frame after the hint always counts, even if it is much later.
             expired = result.time > hint_time + SETTINGS.hint_time and (is_start or hint in self._misses)
             ids = set() if expired else objects_at(hint, result, near=hint not in self._misses)
+            matches[hint] = ids
             self._selected_ids |= ids
             self._hinted_ids |= ids
             if not ids and hint not in self._misses:
@@ -157,6 +167,14 @@ class _ObjectSelector:
                 self._open_hints.remove(hint)
             if expired:
                 self._report(self._misses[hint], NothingAtHintError)
+        self._report_parts(matches, result)
+
+    def _report_parts(self, matches: Mapping[PointOrBox, set[int]], result: FrameResult) -> None:
+        """Reports the hints of a frame that lie beside an object on which another hint lies."""
+        exact = {hint: objects_at(hint, result, near=False) for hint, ids in matches.items() if ids}
+        for hint, ids in exact.items():
+            if not ids and matches[hint] <= set().union(*exact.values()):
+                self._report(f"the hint {hint} changes nothing: another one shows its object", PartAtHintError)
 
     def select(self, result: FrameResult) -> FrameResult:
         """The result without other objects, and without the pixels that are nearer to them."""
@@ -168,11 +186,16 @@ class _ObjectSelector:
             self._empty_shots.setdefault(result.shot, result.time)
         if self._choice.object == ALL or len(selected) == len(result.objects):
             return result
-        is_selected = np.isin(np.arange(int(result.ids.max()) + 1), selected)
+        self._has_removed = True
+        probability, ids = result.resize_probability().copy(), result.ids.copy()
+        place = bounding_box(probability > 0) or np.s_[:, :]
+        is_kept = np.isin(np.arange(int(ids.max()) + 1), selected).take(nearest_label(ids[place]))
+        probability[place] *= is_kept
+        ids[place] *= is_kept
         return result.copy_with(
-            probability=np.where(is_selected[nearest_label(result.ids)], result.probability, np.float32(0)),
+            probability=probability,
             size=None,
-            ids=np.where(is_selected[result.ids], result.ids, np.uint16(0)),
+            ids=ids,
             objects=tuple(tracked._replace(picked=tracked.id in selected) for tracked in result.objects),
         )
 
@@ -200,6 +223,14 @@ class _ObjectSelector:
             self._clip.add_warning(
                 f"the shots from {shorten_list(times, 5)} s have no hint, so their masks are empty: add a hint for "
                 f"each, as in --hint 320,180@{times[0]}"
+            )
+
+    def report_idle_hints(self) -> None:
+        """Warns if the hints have chosen all objects of the clip."""
+        if self._hinted_ids and not self._has_removed:
+            self._clip.add_warning(
+                "--hint has changed nothing, because no other object was found. To add a missing part, give one hint "
+                "on the object and one on the part"
             )
 
     def _report(self, message: str, error: type[NothingAtHintError] | None = None) -> None:
