@@ -4,11 +4,13 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from hypothesis import given
+from hypothesis import strategies as st
 from PIL import Image
 
 from gsanet.video.inputs.clip_spec import matches
 from gsanet.video.inputs.find_clips import find_clips
-from gsanet.video.inputs.frame_names import frame_key, frame_positions
+from gsanet.video.inputs.frame_names import frame_key, frame_positions, in_frame_order
 from gsanet.video.inputs.image_sequence import split_series
 from gsanet.video.open_clip import open_clip
 
@@ -188,3 +190,22 @@ def test_brackets_in_the_name_of_a_folder(tmp_path):
     assert [path.name for path in matches(f"{folder}/*.png")] == ["a.png", "b [1].png", "c1.png"]
     assert [path.name for path in matches(f"{folder}/[ac]*.png")] == ["a.png", "c1.png"]
     assert [path.name for path in matches(f"{tmp_path}/T* [2024]/b [1]*")] == ["b [1].png"]
+
+
+NUMBERS = st.integers(0, 12) | st.integers(9990, 9999)
+NAME_KINDS = [
+    st.text("aB019._- ", min_size=1, max_size=5),
+    st.builds("PICT{:04d}".format, NUMBERS),
+    st.builds("t{}.{}".format, NUMBERS, st.sampled_from(["0", "04", "1", "10", "25"])),
+    st.builds("{:08x}-frame_{}".format, st.integers(0xA0000000, 0xFFFFFFFF), NUMBERS),
+    st.builds("cam {}.{}.2024".format, st.integers(1, 14), st.integers(1, 14)),
+]
+"""One for each rule of the order."""
+
+
+@given(st.data(), st.sampled_from([*NAME_KINDS, st.one_of(NAME_KINDS)]))
+def test_shuffled_names_give_the_same_order(data, kind):
+    names = data.draw(st.lists(kind, min_size=1, max_size=8, unique=True))
+    shuffled = data.draw(st.permutations(names))
+    assert in_frame_order(shuffled) == in_frame_order(names)
+    assert frame_key(shuffled)[1] == frame_key(names)[1]
