@@ -149,7 +149,7 @@ def main() -> None:
     for file in [*map(ROOT.joinpath, NAMES), *sorted((ROOT / "docs").glob("*.md"))]:
         add(file, done)
     (PAGES / "reference.md").write_text("# Python API\n\n" + "".join(f"::: gsanet.{name}\n\n" for name in API))
-    for file in (ROOT / "src").rglob("*.py"):
+    for file in [*(ROOT / "src").rglob("*.py"), ROOT / "src/gsanet/__init__.pyi"]:
         copy = SOURCE / file.relative_to(ROOT / "src")
         copy.parent.mkdir(parents=True, exist_ok=True)
         copy.write_text(re.sub(r'""".*?"""', lambda text: docstring(text[0]), file.read_text(), flags=re.S))

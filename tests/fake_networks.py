@@ -15,7 +15,7 @@ from gsanet.cli.main import main
 from gsanet.runtime.interface import Prediction, Runtime
 from gsanet.runtime.load import load_runtime
 from gsanet.segment import result, segmenter
-from gsanet.segment.matting.network import CELL, INPUTS, PACKAGED, open_matting
+from gsanet.segment.matting.network import CELL, INPUTS, open_matting
 from gsanet.segment.networks import load
 from gsanet.segment.networks.crops import crop_input_size
 from gsanet.segment.networks.load import load_propagation_network, load_tracker
@@ -25,7 +25,8 @@ from gsanet.utils.startup import stop_signal
 from gsanet.video.resize import resize
 from gsanet.weights.file_hash import hash_weights
 from gsanet.weights.header import read_config
-from gsanet.weights.packaged import REFINER, find_weights
+from gsanet.weights.models import DEFAULT_MODEL
+from gsanet.weights.packaged import find_weights
 from waiting import wait_until
 
 WITH_FAKE_NETWORKS = [sys.executable, __file__]
@@ -101,8 +102,8 @@ def _load_runtime(model="lite", runtime="auto", device="auto", precision="auto")
     return _fake_gsanet() if is_default else load_runtime(model, runtime, device, precision)
 
 
-def _load_tracker(refine=None, device="cpu", side=None, packaged=REFINER):
-    return FakeTracker() if (refine or packaged) == REFINER else load_tracker(refine, device, side, packaged)
+def _load_tracker(refine=None, device="cpu", side=None, packaged=DEFAULT_MODEL):
+    return FakeTracker() if (refine or packaged) == DEFAULT_MODEL else load_tracker(refine, device, side, packaged)
 
 
 def _load_propagation(tracker, *arguments):
@@ -110,7 +111,7 @@ def _load_propagation(tracker, *arguments):
 
 
 def _open_matting(name, device):
-    return FakeMatting() if name == PACKAGED else open_matting(name, device)
+    return FakeMatting() if name == DEFAULT_MODEL else open_matting(name, device)
 
 
 def use_fake_networks(on):

@@ -53,6 +53,7 @@ INSIDE = {
         "segment.propagation",
         "segment.motion",
         "segment.options",
+        "segment.result",
         "segment.settings",
     },
     "segment.propagation": {"segment.motion", "segment.settings"},

@@ -12,7 +12,7 @@ from gsanet.segment.networks.dino_tracker import DinoTracker
 from gsanet.segment.networks.load import load_tracker
 from gsanet.segment.networks.merged_patches import single_patches
 from gsanet.utils.types import ImageArray, Maps
-from gsanet.weights.packaged import REFINER, find_refiner
+from gsanet.weights.packaged import find_refiner
 from train_networks.precision import has_bfloat16
 
 
@@ -34,4 +34,4 @@ def encode_for_training(rgb: ImageArray) -> Maps:
 
 @cache
 def _load_in_bfloat16() -> MaskRefiner:
-    return load_refiner(find_refiner(REFINER)).bfloat16()
+    return load_refiner(find_refiner("lite")).bfloat16()

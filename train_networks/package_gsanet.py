@@ -17,8 +17,11 @@ from safetensors.numpy import load_file, save
 
 from gsanet.utils.files import atomic_write
 from gsanet.weights.header import read_config
-from gsanet.weights.packaged import FREE_BACKBONES, REFINER, find_weights
+from gsanet.weights.packaged import find_weights
 from gsanet.weights.shared_tensors import SHARED_KEY
+
+FREE_BACKBONES = "free.backbones"
+"""Stem of the file with the frozen ImageNet weights in the GSA-Net of the model ``free``."""
 
 
 def write_trained_tensors(weights: Path, out: Path) -> None:
@@ -30,7 +33,7 @@ def write_trained_tensors(weights: Path, out: Path) -> None:
         parent, frozen = FREE_BACKBONES, {name: tensor for name, tensor in tensors.items() if ".backbone." in name}
         _write(out.with_stem(parent), save(frozen))
     else:
-        with find_weights(parent := REFINER) as file:
+        with find_weights(parent := "lite") as file:
             frozen = load_file(file)
     shared = sorted(name for name in tensors.keys() & frozen.keys() if np.array_equal(tensors[name], frozen[name]))
     trained = {name: tensor for name, tensor in tensors.items() if name not in shared}

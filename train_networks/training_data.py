@@ -11,7 +11,7 @@ from gsanet.model.backbone import Backbone, build_backbone
 from gsanet.utils.errors import GsanetError
 from gsanet.weights.checkpoint import load_model
 from gsanet.weights.imagenet import load_imagenet
-from gsanet.weights.packaged import FREE, packaged_files
+from gsanet.weights.models import packaged_files
 from train_networks.choice.real_clips import CHOICES, ClipWithBoxes, ClipWithMasks, davis_clips, read_choices
 from train_networks.clips.free_library import open_free_library
 from train_networks.clips.library import Library, Reader, davis_videos
@@ -119,7 +119,7 @@ class FreeData(TrainingData):
     """That of the model ``free``. All of it allows commercial use."""
 
     labels = COMMITTED.with_name("free_labels.jsonl.xz")
-    files = (CREDITS, *packaged_files(f"{FREE}*.safetensors"))  # the tracker and the choice learn from its GSA-Net
+    files = (CREDITS, *packaged_files("free*.safetensors"))  # the tracker and the choice learn from its GSA-Net
 
     @cached_property
     def records(self) -> list[Record]:

@@ -37,7 +37,8 @@ from gsanet.training.losses import mask_loss
 from gsanet.video import VideoFile
 from gsanet.video.sample_clip import sample_clip
 from gsanet.weights.checkpoint import load_model
-from gsanet.weights.packaged import find_weights, packaged_weights
+from gsanet.weights.models import packaged_models
+from gsanet.weights.packaged import find_weights
 from gsanet.weights.published import published_names
 from gsanet.weights.transfer import init_from_checkpoint
 
@@ -159,7 +160,7 @@ def measure_kmeans(weights: str | None) -> list[Row]:
     Args:
         weights: a file, or a name inside the package. None: ``lite``, or random weights if it is missing.
     """
-    if weights is None and "lite" not in packaged_weights():
+    if weights is None and "lite" not in packaged_models():
         torch.manual_seed(0)
         model, weights_label = GSANet(variant("lite")).eval(), "random weights"
     else:

@@ -15,7 +15,6 @@ import argparse
 import hashlib
 import json
 import sys
-import time
 from itertools import product
 from pathlib import Path
 from typing import Any
@@ -34,10 +33,11 @@ from gsanet import Segmenter
 from gsanet.evaluation.compare import bootstrap
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import make_folder, try_lock, write_text
-from gsanet.weights.packaged import FREE, find_weights
+from gsanet.utils.files import make_folder, write_text
+from gsanet.utils.locks import FOREVER, hold_lock
+from gsanet.weights.packaged import find_weights
 
-STORED = {"lite": HERE / "lite.json", FREE: HERE / "free.json"}
+STORED = {"lite": HERE / "lite.json", "free": HERE / "free.json"}
 
 RIGHT, BAD = 90, 80
 
@@ -103,9 +103,7 @@ def read_stored(file: Path) -> dict[str, dict[str, list[float]]]:
 def store_scores(file: Path, name: str, scores: dict[str, Score], cache: Path) -> None:
     """Replaces some scores of a set. Those that another run on the same *cache* has stored meanwhile are kept."""
     make_folder(cache)
-    with (cache / "store.lock").open("ab") as lock:
-        while try_lock(lock, inherited=True) is False:
-            time.sleep(0.05)
+    with hold_lock(cache / "store.lock", FOREVER):
         stored = read_stored(file)
         stored.setdefault(name, {}).update({clip: [round(value, 2) for value in own] for clip, own in scores.items()})
         write_text(file, json.dumps(stored).replace("], ", "],\n  ").replace("}, ", "},\n ") + "\n", parents=True)
@@ -113,7 +111,7 @@ def store_scores(file: Path, name: str, scores: dict[str, Score], cache: Path) -
 
 def open_segmenter(name: str, arguments: argparse.Namespace) -> Segmenter:
     """The segmenter for a set. Its networks use the cache."""
-    model = HELD_OUT_MODEL if name in HELD_OUT_SETS and arguments.model != FREE else arguments.model
+    model = HELD_OUT_MODEL if name in HELD_OUT_SETS and arguments.model != "free" else arguments.model
     onnxruntime.InferenceSession = CachedSession
     CachedSession.folder = arguments.cache.absolute() / gsanet_hash(model)
     quality = "fast" if name == "live" else arguments.quality  # the preset of `gsanet live`

@@ -9,6 +9,7 @@ import re
 import shutil
 import subprocess
 import sys
+from contextlib import ExitStack
 from fractions import Fraction
 from pathlib import Path
 from types import SimpleNamespace
@@ -22,7 +23,7 @@ from benchmarks.quality import cached_session as cache
 from benchmarks.quality.fetch_clips import read_sources
 from gsanet import Segmenter, open_clip
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import try_lock
+from gsanet.utils.locks import hold_lock
 from gsanet.video import VideoWriter
 from gsanet.video.images.io import write_mask
 
@@ -242,8 +243,8 @@ def test_a_clip_that_ends_before_its_labels_is_refused(clone):
 def test_store_keeps_the_scores_of_another_run(clone, quality, tmp_path, monkeypatch):
     """The other run holds the lock, and writes while this one is blocked."""
     stored = clone.folder / "lite.json"
-    with (tmp_path / "store.lock").open("ab") as lock:
-        assert try_lock(lock, inherited=True)
+    with ExitStack() as lock:
+        assert lock.enter_context(hold_lock(tmp_path / "store.lock"))
 
         def finish_other_run(_):
             stored.write_text('{"subjects": {"other": [2, 1]}}')

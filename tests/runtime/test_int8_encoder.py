@@ -9,7 +9,7 @@ from gsanet.runtime.onnx.providers import new_session
 from gsanet.runtime.onnx.weights import find_encoder
 from gsanet.segment.networks.merged_patches import single_patches
 from gsanet.video.resize import resize
-from gsanet.weights.packaged import REFINER, find_refiner
+from gsanet.weights.packaged import find_refiner
 from gsanet.weights.protobuf import parse_model
 
 pytestmark = pytest.mark.process
@@ -19,7 +19,7 @@ SIZE = (112, 196)
 
 @pytest.fixture(scope="module")
 def encoder():
-    return find_encoder(find_refiner(REFINER)).read_bytes()
+    return find_encoder(find_refiner("lite")).read_bytes()
 
 
 def features(content, threads=1):

@@ -21,12 +21,12 @@ from gsanet.segment.networks.merged_patches import single_patches
 from gsanet.segment.networks.tracker import FULL_FRAME, Click, FrameFeatures
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import iou_at_least
-from gsanet.weights.packaged import REFINER, find_refiner
+from gsanet.weights.packaged import find_refiner
 from gsanet.weights.protobuf import parse_model, read_metadata
 
 ASSETS = Path(gsanet.__file__).parent / "assets"
 
-FILE = find_refiner(REFINER)
+FILE = find_refiner("lite")
 
 
 @pytest.fixture
@@ -34,7 +34,7 @@ def on_gpu(monkeypatch):
     """Opens the packaged network as on a GPU, but computes on the CPU."""
     monkeypatch.setattr(torch_refiner, "open_refiner", lambda file, device: open_refiner(file, "cpu"))
     refinement._open_network.cache_clear()
-    yield lambda device: load_refinement_network(REFINER, device)
+    yield lambda device: load_refinement_network("lite", device)
     refinement._open_network.cache_clear()
 
 

@@ -19,14 +19,14 @@ from gsanet.evaluation import region_similarity
 from gsanet.runtime.load import has_free_weights
 from gsanet.runtime.onnx.export import export_weights
 from gsanet.runtime.onnx.graph import observe_calls
-from gsanet.runtime.onnx.verdicts import GRAPHS
+from gsanet.runtime.onnx.verdicts import graphs_of
 from gsanet.segment.engine.open_pipeline import open_pipeline
 from gsanet.segment.gpu_check import sample_calls
 from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.networks.tracker import FrameFeatures
 from gsanet.segment.options import preset
 from gsanet.serve.jobs.sample import sample_results
-from gsanet.weights.packaged import packaged_file
+from gsanet.weights.models import packaged_model
 from tiny_transformers import save_sam2
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "serve"))
@@ -159,7 +159,7 @@ def test_errors_name_a_remedy(segmenter, tiny_runtime, tiny_frames, monkeypatch)
 def test_presets_get_free_weights(segmenter, quality):
     assert not preset(quality, {}).free_weights
     segmenter.options = preset(quality, {})
-    assert segmenter.options.free_weights and segmenter.options.refine_size == preset(quality, {}).refine_size
+    assert segmenter.options.refine == "free" and segmenter.options.refine_size == preset(quality, {}).refine_size
     assert segmenter.options.given == {"quality": quality}
 
 
@@ -194,20 +194,20 @@ def test_its_gsanet_takes_the_features_of_the_detector(segmenter, monkeypatch):
 
 def test_the_check_of_a_gpu_runs_all_its_graphs():
     calls = sample_calls("free")
-    assert calls.keys() == {*GRAPHS["free"]}
+    assert calls.keys() == {*graphs_of(packaged_model("free"))}
     sources = [own[0].graph.source("cpu") for own in calls.values()]
     assert {Path(source).parent.name for source in sources if isinstance(source, str)} == {"free_weights"}
 
 
 def test_only_its_own_files_have_free_weights(tmp_path):
-    exported = export_weights(packaged_file("free"), tmp_path / "mine.onnx")
-    assert all(map(has_free_weights, ["free", packaged_file("free"), exported, tmp_path]))
+    exported = export_weights(packaged_model("free").gsanet, tmp_path / "mine.onnx")
+    assert all(map(has_free_weights, ["free", packaged_model("free").gsanet, exported, tmp_path]))
     assert not any(map(has_free_weights, ["lite", "base", "missing", tmp_path / "missing.onnx"]))
 
 
 @pytest.mark.parametrize("model", ["free", "lite"])
 def test_a_model_on_the_hub_has_the_license_of_its_file(model, monkeypatch):
-    monkeypatch.setattr("gsanet.weights.packaged._download", lambda _: packaged_file(model))
+    monkeypatch.setattr("gsanet.weights.packaged._download", lambda _: packaged_model(model).gsanet)
     assert has_free_weights("owner/name") == (model == "free")
 
 

@@ -19,14 +19,14 @@ from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.video.images.io import read_mask, write_mask, write_rgb
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.weights.fine_tuning import MASK_HEAD, file_chooses_object
-from gsanet.weights.packaged import packaged_file
+from gsanet.weights.models import packaged_model
 from tiny import moving_square
 
 
 def copy_of_lite(file, change=0.0, info="{}"):
-    with safe_open(packaged_file("lite"), framework="np") as lite:
+    with safe_open(packaged_model("lite").gsanet, framework="np") as lite:
         header = lite.metadata()
-    tensors = load_file(packaged_file("lite"))
+    tensors = load_file(packaged_model("lite").gsanet)
     tensors[MASK_HEAD] += np.float16(change)
     save_file(tensors, file, {**header, "info": info})
     return file
@@ -57,7 +57,7 @@ def test_models_in_memory_behave_like_their_files(tiny_model):
     from gsanet.weights.checkpoint import load_model
 
     assert Segmenter(tiny_model).runtime.chooses_object
-    assert not Segmenter(load_model(packaged_file("lite"))).runtime.chooses_object
+    assert not Segmenter(load_model(packaged_model("lite").gsanet)).runtime.chooses_object
 
 
 @pytest.mark.fake_networks

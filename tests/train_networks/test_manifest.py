@@ -10,7 +10,8 @@ import train_networks
 from gsanet.model.backbone import build_backbone
 from gsanet.weights.header import read_header
 from gsanet.weights.imagenet import load_imagenet
-from gsanet.weights.packaged import FREE_BACKBONES, PACKAGED_ENCODER, PACKAGED_REFINER, TRACKER_FILES, packaged_file
+from gsanet.weights.models import packaged_model
+from gsanet.weights.packaged import PACKAGED_ENCODER
 from train_networks.labels.credits import CREDITS_PAGE, format_credits
 from train_networks.labels.free_images import CREDITS, read_credits
 from train_networks.samples import sha256
@@ -20,7 +21,7 @@ from train_networks.training_data import FreeData
 def test_all_bundled_networks_after_the_first_are_of_the_logged_run():
     manifest = json.loads((Path(train_networks.__file__).parent / "log" / "manifest.json").read_text())
     logged = {Path(name).name: digest for name, digest in (manifest["files"] | manifest["inputs"]).items()}
-    folder = PACKAGED_REFINER.parent
+    folder = packaged_model("lite").tracker.parent
     for file in (*folder.glob("lite.refiner.*"), folder / "matting.onnx"):
         assert sha256(file) == logged.get(file.name), file.name
     assert sha256(PACKAGED_ENCODER) in manifest["inputs"].values()
@@ -28,7 +29,7 @@ def test_all_bundled_networks_after_the_first_are_of_the_logged_run():
 
 def test_every_input_of_the_model_free_allows_commercial_use():
     manifest = json.loads((Path(train_networks.__file__).parent / "log" / "free" / "manifest.json").read_text())
-    data, folder = FreeData(Path()), TRACKER_FILES["free"].parent
+    data, folder = FreeData(Path()), packaged_model("free").tracker.parent
     assert manifest["inputs"] == {file.name: sha256(file) for file in (data.labels, *data.files, PACKAGED_ENCODER)}
     assert {CREDITS.name, "free.safetensors", "free.backbones.safetensors"} <= manifest["inputs"].keys()
     assert manifest["licenses"] == data.licenses()
@@ -41,12 +42,12 @@ def test_every_input_of_the_model_free_allows_commercial_use():
 
 
 def test_the_gsanet_of_free_has_imagenet_backbones_and_only_rendered_data():
-    _, config, info = read_header(packaged_file("free"))
+    _, config, info = read_header(packaged_model("free").gsanet)
     assert [line.partition(":")[0] for line in info["data"]] == ["FREE_pairs"]
     assert info["recipe"]["train"]["synthetic"] == info["recipe"]["train"]["distractor"] == 0
     load_imagenet(backbone := build_backbone(config.backbone), config.backbone)
     expected = backbone.state_dict()
-    for name, tensor in load_file(packaged_file(FREE_BACKBONES)).items():
+    for name, tensor in load_file(packaged_model("free").gsanet.with_name("free.backbones.safetensors")).items():
         assert torch.equal(tensor, expected[name.partition(".backbone.")[2]].to(tensor.dtype)), name
 
 

@@ -12,7 +12,7 @@ from gsanet.segment.propagation.background import MaskedImage
 from gsanet.segment.propagation.inputs import Context
 from gsanet.segment.propagation.memory import remember
 from gsanet.segment.propagation.network import PropagationNetwork
-from gsanet.weights.packaged import PACKAGED_REFINER
+from gsanet.weights.models import packaged_model
 from train_networks.export import export_propagation, export_propagation_encoder, load_propagation
 from train_networks.propagation.network import FrozenEncoder, Matcher, PropagationUNet
 from train_networks.propagation.stage import pixel_importance
@@ -44,7 +44,7 @@ def test_the_exported_network_computes_what_was_trained(tiny_frames, tmp_path):
 
 
 def test_training_continues_from_the_bundled_file(tiny_frames):
-    file = part_file(PACKAGED_REFINER, "propagation")
+    file = part_file(packaged_model("lite").tracker, "propagation")
     assert_same_logits(load_propagation(file), file, tiny_frames)
 
 

@@ -20,7 +20,7 @@ from gsanet.runtime.torch_refiner import open_refiner
 from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import write_text
-from gsanet.weights.packaged import PACKAGED_MATTING
+from gsanet.weights.models import packaged_model
 from train_networks import run as stages
 from train_networks import views
 from train_networks.choice.real_clips import ClipWithBoxes
@@ -89,7 +89,7 @@ def test_the_head_continues_bit_for_bit(make_run, tmp_path, monkeypatch):
 @pytest.mark.parametrize("stage", ["tracker", "propagation", "matting"])
 def test_a_stage_learns_from_the_files_before_it(make_run, tmp_path, monkeypatch, stage):
     """The bundled files stand for those of the earlier stages. The exports are slow."""
-    run = replace(make_run(tmp_path), pretrained=PACKAGED_MATTING.parent)
+    run = replace(make_run(tmp_path), pretrained=packaged_model("lite").matting.parent)
     for name in ("export_tracker", "export_propagation_encoder", "export_propagation", "export_matting"):
         monkeypatch.setattr(stages.export, name, lambda *_: None)
     if stage == "tracker":
@@ -107,7 +107,7 @@ def test_the_model_free_learns_only_from_its_own_gsanet_and_data(make_run, free_
     assert run.refiner.name == "free.refiner.onnx"
     assert {call.args[0] for call in find_moving.call_args_list} == {"free"}
     with pytest.raises(GsanetError, match="weights of the same model"):
-        replace(run, pretrained=PACKAGED_MATTING.parent)
+        replace(run, pretrained=packaged_model("lite").matting.parent)
 
 
 @pytest.mark.slow

@@ -14,11 +14,11 @@ from gsanet.model.config import VARIANTS
 from gsanet.runtime.onnx.export import export_weights
 from gsanet.runtime.onnx.weights import read_arrays
 from gsanet.weights import shared_tensors
-from gsanet.weights.packaged import packaged_file
+from gsanet.weights.models import packaged_model
 
 pytestmark = pytest.mark.process
 
-FILE = packaged_file("base")
+FILE = packaged_model("base").gsanet
 SMALL = {"quality": "plain", "size": 256, "flow_size": 256}
 
 
@@ -38,7 +38,7 @@ def maps(segmenter, frames, **changes):
 
 def test_the_file_has_only_trained_tensors():
     config, tensors = read_arrays(FILE)
-    own, lite = load_file(FILE), load_file(packaged_file("lite"))
+    own, lite = load_file(FILE), load_file(packaged_model("lite").gsanet)
     assert config == VARIANTS["base"] and FILE.stat().st_size < 5e6
     assert not any("backbone" in name or "frozen" in name for name in own)
     assert all(np.array_equal(tensors[name], lite[name]) for name in lite if name.startswith("flow.backbone"))
@@ -90,7 +90,7 @@ def test_its_flow_size_holds_unless_the_user_gives_one(segmenter):
 
 
 def test_without_the_file_of_lite_the_error_names_it(monkeypatch):
-    monkeypatch.setattr(shared_tensors, "packaged_file", lambda name: None)
+    monkeypatch.setattr(shared_tensors, "packaged_files", lambda pattern: [])
     with pytest.raises(GsanetError, match="needs the packaged weights 'lite', which this installation lacks"):
         read_arrays(FILE)
 

@@ -24,16 +24,6 @@ def test_weights_from_a_file(tiny_weights, tiny_model, tiny_frames):
     np.testing.assert_array_equal(loaded.segment(tiny_frames[:3]), expected.segment(tiny_frames[:3]))
 
 
-def test_weights_from_the_package(tiny_weights, tmp_path, monkeypatch):
-    (tmp_path / "weights").mkdir()
-    (tmp_path / "weights" / "small.safetensors").write_bytes(tiny_weights.read_bytes())
-    monkeypatch.setattr(packaged, "_FOLDERS", {"small": tmp_path / "weights"})
-    assert packaged.packaged_weights() == ["small"]
-    assert Segmenter.from_pretrained("small").name == "small"
-    with pytest.raises(GsanetError, match=r"no weights 'large': neither a file nor one of the package's own \(small\)"):
-        Segmenter.from_pretrained("large")
-
-
 def test_weights_from_the_hub(tiny_weights, monkeypatch):
     requests = []
 

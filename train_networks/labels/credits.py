@@ -4,10 +4,10 @@ python -m train_networks.labels.credits
 """
 
 from gsanet.utils.files import write_text
-from gsanet.weights.packaged import FREE, TRACKER_FILES
+from gsanet.weights.models import packaged_model
 from train_networks.labels.free_images import Credit, read_credits
 
-CREDITS_PAGE = TRACKER_FILES[FREE].with_name("CREDITS.md")
+CREDITS_PAGE = packaged_model("free").tracker.with_name("CREDITS.md")
 
 _COCO_HEADER = """\
 # Credits of the model `free`

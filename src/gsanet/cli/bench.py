@@ -13,7 +13,7 @@ from gsanet.cli.help import Group, examples
 from gsanet.cli.train import loading_progress, read_recipe
 from gsanet.segment.options import DEFAULT_QUALITY
 from gsanet.utils.files import write_text
-from gsanet.weights.packaged import FREE, REFINER
+from gsanet.weights.models import DEFAULT_MODEL, model_for
 
 bench = typer.Typer(rich_markup_mode=None)
 app.add_typer(bench, name="bench")
@@ -40,7 +40,7 @@ def segmenting(
     repeat: Annotated[int, typer.Option(min=1, metavar="N")] = 2,
     save: Annotated[str, choice("--save", SAVES, several=True)] = "masks,overlay",
     out: Json = None,
-    model: opt.Model = "lite",
+    model: opt.Model = DEFAULT_MODEL,
     *,
     arguments: dict[str, Any],
 ) -> None:
@@ -110,7 +110,7 @@ def _check_gpu(model: str) -> None:
     from gsanet.runtime.onnx.providers import find_gpu
     from gsanet.segment.gpu_check import check_gpu, unchecked_graphs
 
-    packaged = FREE if has_free_weights(model) else REFINER
+    packaged = model_for(has_free_weights(model)).name
     if (gpu := find_gpu()) and unchecked_graphs(gpu, packaged):
         typer.echo(f"comparing {gpu} with the CPU; this happens only once", err=True)
         check_gpu(gpu, model=packaged)

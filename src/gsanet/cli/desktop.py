@@ -7,13 +7,14 @@ import typer
 
 from gsanet.cli import options as opt
 from gsanet.cli.app import command
+from gsanet.weights.models import DEFAULT_MODEL
 
 
 @command("gsanet app", "gsanet app holiday.mp4")
 @opt.segmenter_options("device")
 def app(
     clip: Annotated[Path | None, typer.Argument(metavar="[CLIP]")] = None,
-    model: opt.Model = "lite",
+    model: opt.Model = DEFAULT_MODEL,
     *,
     arguments: dict[str, Any],
 ) -> None:

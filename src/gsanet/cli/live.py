@@ -10,6 +10,7 @@ from gsanet.cli.app import command
 from gsanet.cli.stopping import handle_stop
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.startup import stop_signal
+from gsanet.weights.models import DEFAULT_MODEL
 
 
 @command(
@@ -30,7 +31,7 @@ def live(
     camera_fps: Annotated[float | None, typer.Option(metavar="N", show_default="the camera's own")] = None,
     backdrop: Annotated[str | None, typer.Option(metavar="COLOR", show_default="none")] = None,
     matting: Annotated[str | None, typer.Option(metavar="lite|free|none|FILE", show_default="none")] = None,
-    model: opt.Model = "lite",
+    model: opt.Model = DEFAULT_MODEL,
     *,
     arguments: dict[str, Any],
 ) -> None:

@@ -8,6 +8,7 @@ import typer
 from gsanet.cli import options as opt
 from gsanet.cli.app import command
 from gsanet.utils.errors import GsanetError
+from gsanet.weights.models import DEFAULT_MODEL
 
 CLIP = 60
 """Number of frames over which ``gsanet info`` averages the cost of the references."""
@@ -65,7 +66,7 @@ def info() -> None:
 )
 def export(
     out: Annotated[Path, typer.Option("--out", "-o", metavar="FOLDER|FILE.onnx")],
-    model: opt.TrainedModel = "lite",
+    model: opt.TrainedModel = DEFAULT_MODEL,
     licence: Annotated[str, typer.Option(metavar="TEXT", show_default="what is known of them")] = "",
 ) -> None:
     """Write a model as one ONNX file, which runs without PyTorch.

@@ -21,7 +21,10 @@ from gsanet.segment.options import QUALITY as PRESETS
 from gsanet.utils.errors import GsanetError
 
 _WEIGHTS = "Weights: lite or base (inside the package), a file"
-_MODEL = f"{_WEIGHTS}, free (for commercial use), owner/name on the Hugging Face hub, or what `gsanet export` wrote."
+_MODEL = (
+    f"{_WEIGHTS}, free (for commercial use), a folder with a model.json, owner/name on the Hugging Face hub, or what "
+    "`gsanet export` wrote."
+)
 
 Model = Annotated[str, typer.Option(help=_MODEL, metavar="MODEL", rich_help_panel=QUALITY)]
 ModelArgument = Annotated[str, typer.Argument(help=_MODEL, metavar="MODEL")]

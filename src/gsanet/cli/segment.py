@@ -23,6 +23,7 @@ from gsanet.utils.errors import GsanetError, Interrupted
 from gsanet.utils.files import is_url
 from gsanet.utils.input_files import check_not_input, protect_inputs
 from gsanet.utils.shell import quote_argument
+from gsanet.weights.models import DEFAULT_MODEL
 
 if TYPE_CHECKING:
     from gsanet.video.inputs.clip_spec import ClipSpec
@@ -68,7 +69,7 @@ def segment(
         bool | None,
         typer.Option("--each/--no-each", show_default="photographs: each, frames: one clip", rich_help_panel=FRAMES),
     ] = None,
-    model: opt.Model = "lite",
+    model: opt.Model = DEFAULT_MODEL,
     *,
     time_range: Any,
     image_settings: dict[str, Any],
@@ -235,7 +236,7 @@ def _write_files(
 @opt.segmenter_options("quality", "device", "precision", "runtime")
 def demo(
     out: Annotated[Path, typer.Option("--out", "-o", metavar="FOLDER")] = Path("gsanet-demo"),
-    model: opt.Model = "lite",
+    model: opt.Model = DEFAULT_MODEL,
     *,
     arguments: dict[str, Any],
 ) -> None:

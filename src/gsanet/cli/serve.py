@@ -11,6 +11,7 @@ from gsanet.cli.commands import register
 from gsanet.serve.jobs.limits import Limits
 from gsanet.utils.errors import Interrupted
 from gsanet.utils.startup import stop_signal
+from gsanet.weights.models import DEFAULT_MODEL
 
 WHERE = "Where"
 """Heading in the help."""
@@ -50,7 +51,7 @@ def serve(
         ),
     ] = None,
     page: Annotated[bool, typer.Option("--page/--no-page", rich_help_panel=WHERE)] = True,
-    model: opt.Model = "lite",
+    model: opt.Model = DEFAULT_MODEL,
     *,
     limits: Limits,
     arguments: dict[str, Any],

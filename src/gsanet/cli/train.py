@@ -14,6 +14,7 @@ from gsanet.cli.options import Model, WeightsFile
 from gsanet.utils.errors import GsanetError, Interrupted
 from gsanet.utils.input_files import check_not_input
 from gsanet.utils.startup import stop_signal
+from gsanet.weights.models import DEFAULT_MODEL
 
 Out = Annotated[
     Path, typer.Option("--out", "-o", help="Folder of the run. An existing run is resumed.", metavar="FOLDER")
@@ -253,7 +254,7 @@ def average(models: Annotated[list[str], typer.Argument(metavar="MODEL")], outpu
 def adapt(
     clips: Annotated[list[str], typer.Argument(metavar="CLIP")],
     output: WeightsFile,
-    model: Model = "lite",
+    model: Model = DEFAULT_MODEL,
     steps: Annotated[int, typer.Option(min=1, metavar="N")] = 100,
     refine: Annotated[
         Path | None, typer.Option(exists=True, dir_okay=False, metavar="FILE", show_default=False)

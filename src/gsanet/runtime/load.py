@@ -44,7 +44,8 @@ from gsanet.utils.version import __version__
 from gsanet.weights.file_hash import hash_weights
 from gsanet.weights.fine_tuning import file_chooses_object
 from gsanet.weights.header import read_config
-from gsanet.weights.packaged import find_weights, packaged_weights
+from gsanet.weights.models import DEFAULT_MODEL, find_model
+from gsanet.weights.packaged import find_weights
 from gsanet.weights.protobuf import read_metadata
 
 if TYPE_CHECKING:
@@ -99,7 +100,7 @@ def make_runtime(
 
 
 def load_runtime(
-    name_or_path: str | os.PathLike[str] = "lite",
+    name_or_path: str | os.PathLike[str] = DEFAULT_MODEL,
     runtime: RuntimeName = "auto",
     device: str = "auto",
     precision: str = "auto",
@@ -107,7 +108,7 @@ def load_runtime(
     """Loads trained weights into a runtime.
 
     Args:
-        name_or_path: name of packaged weights (``lite``, ``base`` or ``free``), a file, a repository on the hub
+        name_or_path: name of a packaged model, folder of a model, file of weights, repository on the hub
             (``owner/name``), or an exported ``.onnx`` file or its folder.
         runtime: ``torch``, ``onnx`` or ``auto``. ``auto`` is PyTorch with ``gsanet[torch]`` and a GPU. It is
             also PyTorch if ONNX Runtime does not support the device, the precision or the structure of the model.
@@ -139,11 +140,13 @@ def load_runtime(
         else:
             loaded = _open_torch(file, device, precision)
         loaded.weights, loaded.chooses_object = hash_weights(file), file_chooses_object(file)
+    if model := find_model(name_or_path):
+        loaded.networks_of, loaded.chooses_object = model, model.chooses_object
     return loaded
 
 
 def has_free_weights(name_or_path: str | os.PathLike[str]) -> bool:
-    """Whether this is the model ``free``, or was trained or exported from it. No network is opened."""
+    """Whether these weights are those for commercial use, or come from them. No network is opened."""
     with suppress(GsanetError, OSError, KeyError, ValueError):  # :func:`load_runtime` reports the cause
         if exported := _exported_file(name_or_path):
             return OnnxMetadata.from_json(read_metadata(exported.read_bytes())[KEY]).config.free_weights
@@ -164,7 +167,7 @@ def _exported_file(name_or_path: str | os.PathLike[str]) -> Path | None:
     path = Path(name_or_path)
     if path.suffix == ".onnx":
         return step_file(path) or path
-    if os.fspath(name_or_path) in packaged_weights() or not path.is_dir():
+    if not path.is_dir() or find_model(name_or_path):
         return None
     files = [step] if (step := step_file(path)) else sorted(path.glob("*.onnx"))
     if len(files) > 1:

@@ -12,7 +12,6 @@ from collections import defaultdict
 from collections.abc import Callable, Sequence
 from contextlib import closing, suppress
 from functools import cache
-from itertools import chain
 from multiprocessing.connection import Connection
 from pathlib import Path
 
@@ -21,18 +20,19 @@ import numpy as np
 from gsanet.runtime.load import graph_device, load_runtime
 from gsanet.runtime.onnx.graph import Graph, GraphRun, Inputs, observe_calls
 from gsanet.runtime.onnx.providers import find_gpu
-from gsanet.runtime.onnx.verdicts import GRAPHS, Verdict, read_verdicts, verdicts_file, write_verdicts
+from gsanet.runtime.onnx.verdicts import GRAPHS, Verdict, graphs_of, read_verdicts, verdicts_file, write_verdicts
 from gsanet.segment.engine.open_pipeline import open_pipeline
-from gsanet.segment.matting.network import PACKAGED, matting_name
+from gsanet.segment.matting.network import matting_name
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.options import preset
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import VARIABLE, cache_folder, make_folder, try_lock
+from gsanet.utils.files import VARIABLE, cache_folder, make_folder
+from gsanet.utils.locks import hold_lock
 from gsanet.utils.processes import cpu_count, thread_count
 from gsanet.utils.worker_process import WorkerProcess
 from gsanet.video.open_clip import open_clip
 from gsanet.video.sample_clip import sample_clip
-from gsanet.weights.packaged import REFINER
+from gsanet.weights.models import DEFAULT_MODEL, packaged_model
 
 TIME_LIMIT = 120.0
 """Seconds for one graph. The first one also waits for the inputs."""
@@ -45,13 +45,13 @@ _TIMED_PASSES = 2
 
 def uses_verdicts(networks: Networks) -> bool:
     """Whether the verdicts choose the device of packaged graphs. The check opens all weights of their model."""
-    options, model = networks.options, networks.packaged_model
-    is_packaged = options.refine in (None, model) and matting_name(options.matting) in (PACKAGED, model)
+    options, model = networks.options, networks.packaged.name
+    is_packaged = options.refine in (None, model) and matting_name(options.matting) in (DEFAULT_MODEL, model)
     return is_packaged and graph_device(networks.device) == "auto"
 
 
 @cache
-def start_check(model: str = REFINER) -> None:
+def start_check(model: str = DEFAULT_MODEL) -> None:
     """Starts :func:`check_gpu` if a verdict is missing. Its process may outlive this one, so nothing waits for it."""
     gpu = find_gpu()
     if gpu is None or not unchecked_graphs(gpu, model) or getattr(sys, "frozen", False):
@@ -70,10 +70,10 @@ def start_check(model: str = REFINER) -> None:
         threading.Thread(target=process.wait, daemon=True).start()
 
 
-def unchecked_graphs(gpu: str, model: str = REFINER) -> list[str]:
+def unchecked_graphs(gpu: str, model: str = DEFAULT_MODEL) -> list[str]:
     """Names of the graphs of a packaged *model* without a verdict."""
     verdicts = read_verdicts(gpu)
-    return [name for name in GRAPHS[model] if name not in verdicts]
+    return [name for name in graphs_of(packaged_model(model)) if name not in verdicts]
 
 
 def judge_graphs(pipe: Connection, gpu: str, names: Sequence[str], model: str) -> None:
@@ -84,7 +84,7 @@ def judge_graphs(pipe: Connection, gpu: str, names: Sequence[str], model: str) -
 
 
 def check_gpu(
-    gpu: str, child: Callable[..., None] = judge_graphs, time_limit: float = TIME_LIMIT, model: str = REFINER
+    gpu: str, child: Callable[..., None] = judge_graphs, time_limit: float = TIME_LIMIT, model: str = DEFAULT_MODEL
 ) -> None:
     """Adds the missing verdicts of a device for a packaged *model*, unless another process is doing so.
 
@@ -92,8 +92,8 @@ def check_gpu(
     """
     lock_file = verdicts_file(gpu).with_suffix(".lock")
     make_folder(lock_file.parent)
-    with lock_file.open("w") as lock:
-        if try_lock(lock, inherited=True) is False or not (names := unchecked_graphs(gpu, model)):
+    with hold_lock(lock_file) as is_locked:
+        if is_locked is False or not (names := unchecked_graphs(gpu, model)):
             return
         verdicts = read_verdicts(gpu)
         with closing(WorkerProcess(child, gpu, names, model)) as process:
@@ -102,11 +102,11 @@ def check_gpu(
                 for name in names:
                     verdicts[name] = process.receive(time_limit)
             except GsanetError as error:
-                verdicts = dict.fromkeys(chain(*GRAPHS.values()), Verdict(False, f"in the check of {name}, {error}"))
+                verdicts = dict.fromkeys(GRAPHS, Verdict(False, f"in the check of {name}, {error}"))
         write_verdicts(gpu, verdicts)
 
 
-def sample_calls(model: str = REFINER) -> dict[str, list[GraphRun]]:
+def sample_calls(model: str = DEFAULT_MODEL) -> dict[str, list[GraphRun]]:
     """The first and the last call of each graph, in a cut-out of the sample clip on the CPU. Their sizes differ."""
     calls: dict[str, list[GraphRun]] = defaultdict(list)
     runtime = load_runtime(model, "onnx", "cpu")

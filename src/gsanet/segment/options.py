@@ -19,7 +19,8 @@ from gsanet.segment.object_choice import ALL, ObjectChoice, parse_object_choice,
 from gsanet.utils.config import config_dataclass
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.limits import MAX_FLOW_SIDE, MAX_INPUT_SIDE, MAX_REFINE_SIDE, MAX_SCALE, THRESHOLD
-from gsanet.weights.packaged import FREE, MATTING_VARIABLE, REFINER, find_refiner, find_sam2, is_tracker_file
+from gsanet.weights.models import DEFAULT_MODEL, packaged_models
+from gsanet.weights.packaged import MATTING_VARIABLE, find_refiner, find_sam2, is_tracker_file
 
 if TYPE_CHECKING:
     from gsanet.flow.sequence import Direction
@@ -205,7 +206,7 @@ class Options:
         if self.has_prompts and self.object not in (None, ALL):
             raise GsanetError(f"masks and exclude show the object: leave out object {self.object}")
         if self.kind is not None and self.refine is None:
-            raise GsanetError(f"object {self.object} needs the tracker: add refine {REFINER}")
+            raise GsanetError(f"object {self.object} needs the tracker: add refine {DEFAULT_MODEL}")
         if self.refine is not None and is_tracker_file(self.refine):
             find_refiner(self.refine)
         from gsanet.flow.methods import METHODS, check_methods
@@ -289,7 +290,7 @@ class Options:
                 warn_no_effect(f"--{'no-' * (value is False)}{name.replace('_', '-')}", str(reason))
 
     def to_dict(self) -> dict[str, Any]:
-        """Dictionary of plain types, ready for JSON. Omits unset options that early summaries lack.
+        """Dictionary of plain types, ready for JSON. Omits some options while they are unset.
 
         It also omits ``matting``. Summaries store it with the cut-outs, so these can be added to finished masks.
         """
@@ -297,27 +298,6 @@ class Options:
         omitted = {name for name in optional if getattr(self, name) in (None, "", (), {})} | {"matting"}
         masks = {"masks": [str(mask) for mask in self.masks]}  # files, or indices of arrays
         return {name: value for name, value in {**asdict(self), **masks}.items() if name not in omitted}
-
-    @property
-    def free_weights(self) -> bool:
-        """Whether the tracker is that of the model ``free``."""
-        return self.refine == FREE
-
-    def with_free_weights(self) -> Options:
-        """A copy in which the tracker of the model ``free`` replaces that of the preset. One of the user stays.
-
-        Raises:
-            GsanetError: the user has chosen the tracker ``lite``, or flow with weights.
-        """
-        from gsanet.flow.methods import METHODS
-
-        if any("weights" in METHODS[name].settings for name in self.methods):
-            raise GsanetError(f"flow {self.flow} has weights of its own, which the model {FREE} avoids: leave out flow")
-        if self.refine != REFINER:
-            return self
-        if "refine" in self.given:
-            raise GsanetError(f"the model {FREE} has its own tracker: leave out refine")
-        return self.with_defaults(refine=FREE)
 
     def with_defaults(self, **values: Any) -> Options:
         """A copy with *values* that a model sets. They do not count as a choice of the user."""
@@ -385,8 +365,8 @@ class OptionChanges(TypedDict, total=False):
     matting: str | os.PathLike[str] | None
 
 
-_SUBJECTS: OptionChanges = {"scales": (6 / 7,), "keyframe_interval": 8, "refine": REFINER}
-"""What the choice of subjects depends on. All presets with a tracker share it."""
+_SUBJECTS: OptionChanges = {"scales": (6 / 7,), "keyframe_interval": 8, "refine": DEFAULT_MODEL}
+"""What the choice of subjects depends on. All presets with a tracker share it. Each model puts in its own tracker."""
 
 QUALITY: dict[Quality, OptionChanges] = {
     "fast": {**_SUBJECTS, "keyframe_overlap": 0.75, "refine_size": 280},
@@ -405,12 +385,13 @@ Other sizes of GSA-Net's input, mirrored frames and flow in both directions gain
 DEFAULT_QUALITY: Quality = "balanced"
 
 
-def measured_quality(config: GSANetConfig, model: str = "lite") -> Quality:
+def measured_quality(config: GSANetConfig, model: str = DEFAULT_MODEL) -> Quality:
     """The preset with which a model is measured unless the user chooses one.
 
     The tracker of the other presets has seen videos of DAVIS train. It would hide what *model* learned.
     """
-    return "plain" if config.square or model not in ("lite", FREE) else DEFAULT_QUALITY
+    packaged = packaged_models().get(model)
+    return "plain" if config.square or packaged is None or packaged.chooses_object else DEFAULT_QUALITY
 
 
 def preset(quality: Quality | None, changes: Mapping[str, Any]) -> Options:
@@ -425,7 +406,7 @@ def preset(quality: Quality | None, changes: Mapping[str, Any]) -> Options:
     options: dict[str, Any] = {**QUALITY[quality]}
     if changes.get("size") is not None:  # the scale of a preset does not change an explicit size
         options.pop("scales", None)
-    if find_sam2(changes.get("refine") or REFINER):
+    if find_sam2(changes.get("refine") or DEFAULT_MODEL):
         options["refine_size"] = None  # the sizes are those of the packaged network
     chosen = Options().change(options).change(changes)
     vars(chosen)["_given"] = quality, tuple(changes)

@@ -7,7 +7,7 @@ from copy import copy
 from dataclasses import dataclass
 from importlib import import_module
 from pathlib import Path
-from typing import Any, Literal, NamedTuple, cast
+from typing import Any, Literal, NamedTuple, TypedDict, cast
 
 import cv2
 import numpy as np
@@ -89,6 +89,20 @@ def no_image() -> ImageArray:
     raise GsanetError("this result has no image: segment with images=True")
 
 
+class MattingFields(TypedDict):
+    """The fields of a :class:`FrameResult` that choose its matting network."""
+
+    matting: str | None
+    free_weights: bool
+    device: str
+
+
+class CutoutFields(MattingFields):
+    """The fields that say how the cut-out of a stored mask gets its edges."""
+
+    backdrop_choice: str
+
+
 @dataclass(repr=False)
 class FrameResult:
     """One segmented frame.
@@ -124,7 +138,7 @@ class FrameResult:
     predicted_iou: float | None = None
     """Estimate of the mask's intersection over union with the true one. None without the tracker."""
     free_weights: bool = False
-    """Whether the cut-out avoids the matting network ``lite``, which is for non-commercial use."""
+    """Whether the cut-out avoids the packaged matting network for non-commercial use."""
     backdrop: Backdrop | None = None
     """The plain backdrop from which the mask was separated. Its ``name`` is its color, such as ``#00b140``."""
     backdrop_choice: str = AUTO
@@ -310,6 +324,8 @@ class FrameResult:
 
     def copy_with(self, **changes: Any) -> FrameResult:
         """A copy with other values. Unlike :func:`dataclasses.replace` it computes no image or map."""
+        if unknown := changes.keys() - self.__dataclass_fields__.keys():
+            raise TypeError(f"a result has no field {min(unknown)}")
         result = copy(self)
         vars(result).pop("_mask", None)
         for name, value in changes.items():

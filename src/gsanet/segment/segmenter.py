@@ -31,6 +31,7 @@ from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import DEFAULT_FPS, check_fps
 from gsanet.video.open_clip import Source, open_clip
 from gsanet.video.readers.memory import QueueClip, to_frames, to_rgb_array
+from gsanet.weights.models import DEFAULT_MODEL
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -92,7 +93,7 @@ class Segmenter:
 
     @property
     def options(self) -> Options:
-        """Options of all clips. With the model ``free``, they name its networks."""
+        """Options of all clips. They name the networks of the model."""
         return self._options
 
     @options.setter
@@ -107,7 +108,7 @@ class Segmenter:
     @classmethod
     def from_pretrained(
         cls,
-        name_or_path: str | os.PathLike[str] = "lite",
+        name_or_path: str | os.PathLike[str] = DEFAULT_MODEL,
         options: Options | None = None,
         *,
         quality: Quality | None = None,
@@ -121,8 +122,8 @@ class Segmenter:
         """A segmenter with trained weights.
 
         Args:
-            name_or_path: a name inside the package, a file, a repository on the hub (``owner/name``), or an exported
-                model (ONNX). ``free`` is the model for commercial use.
+            name_or_path: a name inside the package, the folder of a model, a file, a repository on the hub
+                (``owner/name``), or an exported model (ONNX). ``free`` is the model for commercial use.
             runtime: ``onnx`` (ONNX Runtime), ``torch`` (PyTorch; ``gsanet[torch]``), or
                 ``auto`` (:func:`gsanet.runtime.load.load_runtime`).
             precision: also ``int8``: ONNX Runtime, with the weights in the package.
@@ -336,7 +337,7 @@ def _then_check_gpu(
         yield from results
     finally:
         if uses_verdicts(networks):
-            start_check(networks.packaged_model)
+            start_check(networks.packaged.name)
 
 
 def _resolve_options(options: Options | None, quality: Quality | None, changes: Mapping[str, Any]) -> Options:

@@ -4,12 +4,19 @@ import os
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager
-from importlib import resources
 from pathlib import Path
 
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.extras import install_hint
 from gsanet.utils.shell import quote_argument
+from gsanet.weights.models import (
+    DEFAULT_MODEL,
+    commercial_model,
+    find_model,
+    is_model_name,
+    packaged_model,
+    packaged_models,
+)
 
 HUB_FILE = "model.safetensors"
 """File name of the weights in a repository on the hub."""
@@ -17,28 +24,8 @@ HUB_FILE = "model.safetensors"
 BEST = "best.safetensors"
 """File name of the best weights in the folder of a training run."""
 
-REFINER = "lite"
-"""Name of the packaged network that corrects masks."""
-
-FREE = "free"
-"""Name of the model whose weights all allow commercial use, of its tracker, and of its matting network."""
-
-FREE_BACKBONES = "free.backbones"
-"""Name of the file with the frozen ImageNet weights in the GSA-Net of that model."""
-
-_FOLDERS = {
-    REFINER: Path(str(resources.files("gsanet") / "weights")),
-    FREE: Path(str(resources.files("gsanet") / "free_weights")),  # commercial products delete the files of the other
-}
-
-TRACKER_FILES = {name: folder / f"{name}.refiner.onnx" for name, folder in _FOLDERS.items()}
-MATTING_FILES = {name: folder / "matting.onnx" for name, folder in _FOLDERS.items()}
-"""The packaged networks, by the name of their model."""
-
-PACKAGED_REFINER, PACKAGED_MATTING = TRACKER_FILES[REFINER], MATTING_FILES[REFINER]
-
-PACKAGED_ENCODER = _FOLDERS[FREE] / "dinov2.onnx"
-"""Of both trackers."""
+PACKAGED_ENCODER = commercial_model().tracker.with_name("dinov2.onnx")
+"""Of all packaged trackers."""
 
 MATTING_VARIABLE = "GSANET_MATTING"
 """Names the matting network of runs without the option."""
@@ -54,7 +41,7 @@ def find_weights(name_or_path: str | os.PathLike[str]) -> Iterator[Path]:
     """Context that yields the path of a weights file. The file may be temporary.
 
     Args:
-        name_or_path: name of packaged weights (``lite``), a file, or a repository on the hub (``owner/name``).
+        name_or_path: name of a packaged model, folder of a model, file, or repository on the hub (``owner/name``).
 
     Raises:
         GsanetError: there are no such weights.
@@ -62,16 +49,16 @@ def find_weights(name_or_path: str | os.PathLike[str]) -> Iterator[Path]:
     name = os.fspath(name_or_path)
     if Path(name).is_file():
         yield Path(name)
-    elif file := packaged_file(name):
-        yield file
-    elif name == REFINER:
-        raise GsanetError(f"this installation lacks the non-commercial weights {REFINER}: choose the model {FREE}")
+    elif model := find_model(name):
+        if not model.gsanet.is_file():
+            raise GsanetError(f"the model {name} lacks its GSA-Net: there is no {model.gsanet}")
+        yield model.gsanet
     elif Path(name).is_dir():  # a run's folder such as runs/mine, not a repository
         raise GsanetError(f"{name} is a folder: give a weights file. For a training run, this is {Path(name, BEST)}")
     elif _REPOSITORY.fullmatch(name) and not name.endswith((".safetensors", ".pth", ".pt")):
         yield _download(name)
     else:
-        available = ", ".join(packaged_weights()) or "none in this installation"
+        available = ", ".join(sorted(packaged_models()))
         raise GsanetError(f"no weights {name!r}: neither a file nor one of the package's own ({available})")
 
 
@@ -90,46 +77,30 @@ def find_sam2(name_or_path: str | os.PathLike[str]) -> str | None:
 
 def is_tracker_file(refine: str) -> bool:
     """Whether this value of the option ``refine`` is an ONNX file of the user."""
-    return refine not in TRACKER_FILES and find_sam2(refine) is None
+    return not is_model_name(refine) and find_sam2(refine) is None
 
 
 def find_refiner(name_or_path: str | os.PathLike[str]) -> Path:
     """ONNX file of a network that refines masks.
 
     Args:
-        name_or_path: ``lite`` or ``free`` for a packaged network, or a file.
+        name_or_path: the name of a packaged model, or a file.
 
     Raises:
         GsanetError: there is no such file.
     """
-    file = TRACKER_FILES.get(os.fspath(name_or_path), Path(name_or_path))
+    name = os.fspath(name_or_path)
+    file = packaged_model(name).tracker if is_model_name(name) else Path(name)
     if file.suffix == ".safetensors":
         raise GsanetError(f"refine takes an ONNX file: write one with `gsanet export {quote_argument(file)} -o FOLDER`")
     if not file.is_file():
-        raise GsanetError(f"refine takes {REFINER}, {SAM2} or an ONNX file: there is no {file}")
+        raise GsanetError(f"refine takes {DEFAULT_MODEL}, {SAM2} or an ONNX file: there is no {file}")
     return file
-
-
-def packaged_file(name: str) -> Path | None:
-    """File of the weights with this name inside the package. None if there is none."""
-    return next((file for file in packaged_files("*.safetensors") if file.stem == name), None)
-
-
-def packaged_weights() -> list[str]:
-    """Names of the models inside the package."""
-    return sorted(file.stem for file in packaged_files("*.safetensors") if file.stem != FREE_BACKBONES)
-
-
-def packaged_files(pattern: str) -> list[Path]:
-    """The files with weights or graphs inside the package whose names match a *pattern*."""
-    return sorted(file for folder in _FOLDERS.values() for file in folder.glob(pattern))
 
 
 def license_of(name_or_path: str) -> str:
     """License of the weights, as far as it is known."""
-    if name_or_path in packaged_weights():
-        return "MIT" if name_or_path == FREE else "CC BY-NC 4.0"
-    return "that of the weights it was made from"
+    return model.license if (model := find_model(name_or_path)) else "that of the weights it was made from"
 
 
 def _download(repository: str) -> Path:

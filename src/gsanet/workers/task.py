@@ -9,6 +9,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Literal
 
+from gsanet.weights.models import DEFAULT_MODEL
+
 if TYPE_CHECKING:
     from gsanet.results.resume.clip_jobs import Existing
 
@@ -19,7 +21,7 @@ class BatchConfig:
 
     out: str
     """Output folder, or a URL that fsspec supports (``s3://bucket/masks``)."""
-    model: str = "lite"
+    model: str = DEFAULT_MODEL
     arguments: Mapping[str, Any] = field(default_factory=dict)
     """Arguments of :meth:`gsanet.segment.segmenter.Segmenter.from_pretrained`."""
     save: tuple[str, ...] = ()

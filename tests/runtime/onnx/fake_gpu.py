@@ -7,7 +7,7 @@ import numpy as np
 
 from gsanet.runtime.onnx import graph, providers
 from gsanet.segment import gpu_check
-from gsanet.weights.packaged import PACKAGED_MATTING
+from gsanet.weights.models import packaged_model
 
 GPU = "directml"
 
@@ -49,6 +49,8 @@ class FakeSession:
 def judge_graphs(fault, pipe, gpu, names, model):
     """Main function of the child process. The matting network stands for all graphs."""
     graph.new_session, FakeSession.fault, time.perf_counter = FakeSession, fault, lambda: FakeSession.clock
-    verdict = gpu_check.judge(graph.Graph.open(PACKAGED_MATTING), gpu, [matting_inputs(64, 64), matting_inputs(64, 96)])
+    verdict = gpu_check.judge(
+        graph.Graph.open(packaged_model("lite").matting), gpu, [matting_inputs(64, 64), matting_inputs(64, 96)]
+    )
     for _ in names:
         pipe.send(verdict)

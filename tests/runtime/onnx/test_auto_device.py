@@ -12,10 +12,10 @@ from fake_gpu import GPU, FakeSession, judge_graphs, matting_inputs
 from gsanet import GsanetError, Segmenter
 from gsanet.runtime.onnx import graph, providers
 from gsanet.runtime.onnx.graph import DeviceArray, Graph
-from gsanet.runtime.onnx.verdicts import GRAPHS, Verdict, auto_device, verdicts_file, write_verdicts
+from gsanet.runtime.onnx.verdicts import Verdict, auto_device, graphs_of, verdicts_file, write_verdicts
 from gsanet.segment import gpu_check
 from gsanet.utils.device import GPU_LOCK
-from gsanet.weights.packaged import PACKAGED_MATTING
+from gsanet.weights.models import packaged_model
 
 pytestmark = pytest.mark.process
 
@@ -32,7 +32,7 @@ def gpu(monkeypatch, tmp_path):
 @pytest.fixture
 def trusted(monkeypatch):
     monkeypatch.setattr(graph, "new_session", FakeSession)
-    write_verdicts(GPU, dict.fromkeys(GRAPHS["lite"], Verdict(True, "fast")))
+    write_verdicts(GPU, dict.fromkeys(graphs_of(packaged_model("lite")), Verdict(True, "fast")))
 
 
 @pytest.mark.parametrize(
@@ -63,7 +63,9 @@ def test_other_graphs_other_versions_and_damaged_files_have_no_verdict(trusted, 
 
 
 def test_after_an_error_all_graphs_continue_on_the_cpu_with_one_warning(trusted, monkeypatch, caplog):
-    first, second, forced = (Graph.open(PACKAGED_MATTING, device=device) for device in ("auto", "auto", GPU))
+    first, second, forced = (
+        Graph.open(packaged_model("lite").matting, device=device) for device in ("auto", "auto", GPU)
+    )
     expected = first.run(None, INPUTS)[0]
     lost = DeviceArray(first, INPUTS, 0, Mock(shape=lambda: expected.shape, numpy=lambda: 1 / 0))
     assert first.device == second.device == GPU
@@ -82,7 +84,7 @@ def test_a_call_locks_a_gpu_against_other_threads(trusted, monkeypatch, device):
 
     with ThreadPoolExecutor(1) as other:
         monkeypatch.setattr(FakeSession, "run", lambda *_: [other.submit(is_locked).result()])
-        assert Graph.open(PACKAGED_MATTING, device=device).run(None, INPUTS) == [device == GPU]
+        assert Graph.open(packaged_model("lite").matting, device=device).run(None, INPUTS) == [device == GPU]
 
 
 @pytest.mark.parametrize(("device", "matting", "checks"), [("auto", "", 1), ("cpu", "", 0), ("auto", "none", 0)])

@@ -14,8 +14,9 @@ import pytest
 from gsanet import sample_clip, segment_to_file
 from gsanet.runtime.onnx.gpu_rewrites import rewrite_for_gpus
 from gsanet.runtime.onnx.providers import new_session
-from gsanet.runtime.onnx.verdicts import GRAPHS
+from gsanet.runtime.onnx.verdicts import graphs_of
 from gsanet.segment.gpu_check import sample_calls
+from gsanet.weights.models import packaged_model
 from gsanet.weights.protobuf import parse_model
 
 pytestmark = pytest.mark.process
@@ -30,7 +31,7 @@ needs_swiftshader = pytest.mark.skipif(
 
 SMALLEST_GRAPH = """
 from fake_gpu import *
-inputs, graphs = matting_inputs(64, 64), [graph.Graph.open(PACKAGED_MATTING, device=own) for own in ("webgpu", "cpu")]
+inputs, graphs = matting_inputs(64, 64), [graph.Graph.open(packaged_model("lite").matting, device=own) for own in ("webgpu", "cpu")]
 actual, expected = (own.encode(inputs)[0] for own in graphs)
 print(actual.on("webgpu").device_name(), np.abs(np.asarray(actual) - expected).max())
 """
@@ -56,7 +57,7 @@ def on_swiftshader(program, *arguments):
 
 def test_rewritten_graphs_have_the_same_results():
     calls = sample_calls()
-    assert calls.keys() == {*GRAPHS["lite"]}
+    assert calls.keys() == {*graphs_of(packaged_model("lite"))}
     for name, (first, last) in calls.items():
         assert [own.shape for own in first.inputs.values()] != [own.shape for own in last.inputs.values()], name
         source = first.graph.source("webgpu")
@@ -97,7 +98,9 @@ def test_a_clip_runs_all_graphs_on_webgpu(tmp_path):
     """The software GPU needs about half an hour of CPU time for these three frames."""
     options = ["-o", tmp_path / "gpu.webm", "--start", 1.6, "--end", 1.72, "--device", "webgpu"]
     lines = on_swiftshader(COMMAND, "segment", sample_clip(), *options).splitlines()
-    assert {f"{name} on webgpu" for name in GRAPHS["lite"]} <= {*lines} and not any(" on cpu" in line for line in lines)
+    assert {f"{name} on webgpu" for name in graphs_of(packaged_model("lite"))} <= {*lines} and not any(
+        " on cpu" in line for line in lines
+    )
     expected = masks_of(segment_to_file(sample_clip(), tmp_path / "cpu.webm", start=1.6, end=1.72))
     actual = masks_of(tmp_path / "gpu.webm")
     assert len(actual) == 3 and (actual & expected).sum() / (actual | expected).sum() >= 0.98

@@ -13,6 +13,7 @@ from gsanet.segment.matting import network
 from gsanet.segment.result import FrameResult
 from gsanet.segment.segmenter import Segmenter
 from gsanet.video.color.layer import Layer
+from gsanet.weights.models import packaged_models
 
 HEIGHT, WIDTH = 240, 426
 BACKGROUNDS = {"white": (255, 255, 255), "black": (0, 0, 0), "green": (0, 255, 0)}
@@ -257,7 +258,7 @@ def test_a_file_replaces_the_network(tmp_path, monkeypatch):
     expected, weights = result_of(image, probability).matte, resources.files("gsanet") / "weights"
     (tmp_path / "own.onnx").write_bytes((weights / "matting.onnx").read_bytes())
     (tmp_path / "text.onnx").write_text("no network")
-    monkeypatch.delitem(network.MATTING_FILES, "lite")
+    monkeypatch.delitem(packaged_models(), "lite")
     monkeypatch.setenv("GSANET_MATTING", str(tmp_path / "own.onnx"))
     np.testing.assert_array_equal(result_of(image, probability).matte, expected)
     for wrong in (tmp_path / "missing.onnx", tmp_path / "text.onnx", weights / "lite.refiner.onnx"):

@@ -10,7 +10,6 @@ from gsanet import Segmenter
 from gsanet.segment.networks.image_network import ImageNetwork
 from gsanet.utils.errors import GsanetError
 from gsanet.video.resize import resize
-from gsanet.weights.packaged import REFINER
 
 pytest.importorskip("onnx.helper")  # without the package, `onnx` is the folder tests/runtime/onnx
 onnx = pytest.importorskip("onnx")
@@ -51,7 +50,7 @@ def test_in_videos_its_mask_is_an_input_of_the_tracker(brightness, tiny_runtime)
     segmenter = Segmenter(tiny_runtime, refine_size=112)
     segmenter.runtime = Bright(segmenter.runtime)
     frames = red_square(3, 1)
-    alone, with_file = (segmenter.segment(frames, refine=name) for name in (REFINER, str(brightness)))
+    alone, with_file = (segmenter.segment(frames, refine=name) for name in ("lite", str(brightness)))
     assert alone.any() and (alone != with_file).any()
 
 

@@ -8,7 +8,7 @@ import pytest
 
 from gsanet import render, segment_to_folder
 from gsanet.results.render.renderer import Renderer
-from gsanet.weights.packaged import PACKAGED_MATTING
+from gsanet.weights.models import packaged_model
 
 
 @pytest.mark.fake_networks
@@ -16,7 +16,7 @@ from gsanet.weights.packaged import PACKAGED_MATTING
 def test_render_uses_the_unchanged_file_or_no_network(segmenter, clip, tmp_path, monkeypatch, caplog, state):
     (tmp_path / "models").mkdir()
     monkeypatch.chdir(tmp_path / "models")
-    file = Path(shutil.copy(PACKAGED_MATTING, "mine.onnx")).absolute()
+    file = Path(shutil.copy(packaged_model("lite").matting, "mine.onnx")).absolute()
     folder = segment_to_folder(clip, tmp_path / "out", segmenter=segmenter, save="masks,cutout", matting="mine.onnx")
     monkeypatch.chdir(tmp_path / "out")
     if state == "of an earlier release":

@@ -85,7 +85,7 @@ def test_parallel_images_have_the_masks_of_single_ones(tiny_runtime, tiny_frames
     summaries = list(
         segment_jobs(planned, lambda job: segment_clip(segmenter, job, save=("masks",), already_locked=True), workers)
     )
-    assert [isinstance(item, dict) and item["frames"] for item in summaries] == [1] * 4
+    assert [item.frames for item in summaries] == [1] * 4
     for k, job in enumerate(planned):
         (mask,) = (read_mask(file) for file in (job.folder / "masks").iterdir())
         np.testing.assert_array_equal(mask, segmenter.segment(tiny_frames[k : k + 1, :, : 96 - 8 * k])[0])

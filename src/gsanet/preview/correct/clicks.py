@@ -15,9 +15,8 @@ from gsanet.preview.frames import PreviewFrame, decode_ids, encode_mask, read_ma
 from gsanet.preview.things import list_things, segment_things
 from gsanet.runtime.load import resolve_device
 from gsanet.segment.networks.detector import Kind
-from gsanet.segment.networks.load import Networks
+from gsanet.segment.networks.load import load_tracker
 from gsanet.segment.networks.tracker import FULL_FRAME, FrameFeatures, Tracker, box_around
-from gsanet.segment.options import Options
 from gsanet.segment.result import result_from_masks
 from gsanet.serve.jobs.answers import AnsweringProcess
 from gsanet.serve.jobs.job import ServedJob
@@ -26,6 +25,7 @@ from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip, Frame
 from gsanet.video.images.io import Mask
 from gsanet.video.open_clip import open_clip
+from gsanet.weights.models import model_for
 
 _TIMEOUT = 60.0
 """Time limit for one answer, in seconds."""
@@ -82,10 +82,13 @@ def answer_clicks(pipe: Connection, device: str, free_weights: bool = False) -> 
     def open_upload(file: Path, file_id: tuple[int, ...]) -> Clip:
         return open_clip(file)  # reads all packets for its index
 
+    def tracker(is_free: bool) -> Tracker:
+        return load_tracker(model_for(is_free).name, device)
+
     @lru_cache(1)
     def open_frame(source: _UploadFrame, is_free: bool) -> tuple[Frame, FrameFeatures]:
         (frame,) = open_clip(open_upload(source.clip, source.file_id), start=source.time).frames_at([0])
-        return frame, features_for_clicks(models[is_free].tracker, frame.image)
+        return frame, features_for_clicks(tracker(is_free), frame.image)
 
     @lru_cache(_SEARCHED_FRAMES)
     def search(source: _UploadFrame, is_free: bool) -> tuple[list[tuple[Kind, Mask]], tuple[int, int]]:
@@ -93,8 +96,7 @@ def answer_clicks(pipe: Connection, device: str, free_weights: bool = False) -> 
         return [*segment_things(features)], features.size
 
     device = resolve_device(device)
-    models = {is_free: Networks(Options(), device, free_weights=is_free) for is_free in (False, True)}
-    _ = models[free_weights].tracker  # before the first click needs it
+    tracker(free_weights)  # before the first click needs it
     pipe.send("ready")
     while True:
         folder, clip, view, correction, earlier, is_free = pipe.recv()

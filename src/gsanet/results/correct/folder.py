@@ -41,7 +41,8 @@ from gsanet.video.images.io import Mask
 from gsanet.video.inputs.file_kinds import SUMMARY
 from gsanet.video.inputs.image_sequence import shorten_list
 from gsanet.video.trim import parse_time
-from gsanet.weights.packaged import FREE, REFINER, is_tracker_file
+from gsanet.weights.models import model_for
+from gsanet.weights.packaged import is_tracker_file
 
 log = logging.getLogger("gsanet")
 
@@ -254,20 +255,20 @@ def _journal_settings(stored: StoredResults, shots: Mapping[range, CorrectedFram
 
 def _networks(stored: StoredResults) -> Networks:
     """Those of the first run."""
-    packaged = FREE if stored.summary.free_weights else REFINER
-    refine = stored.options.get("refine") or packaged
+    model = model_for(stored.summary.free_weights)
+    refine = stored.options.get("refine") or model.name
     if is_tracker_file(refine) and not Path(refine).is_file():
-        terms = "" if stored.summary.free_weights else ", and its license allows only non-commercial use"
+        terms = "" if model.commercial_use else ", and its license allows only non-commercial use"
         stored.clip.add_warning(
             f"{refine}, the tracker of the first run, is not there: the packaged one replaces it{terms}"
         )
-        refine = packaged
+        refine = model.name
     given = stored.summary.given
     quality = given.get("quality")  # a preset also has settings that no option shows
     following = {name: value for name, value in (given if quality else stored.options).items() if name in _FOLLOWING}
     changes = following | {"refine": refine, "matting": stored.matting}
     options = preset(quality, changes) if quality else Options(**changes)
-    return Networks(options, stored.device, free_weights=stored.summary.free_weights)
+    return Networks(options, stored.device, model=model)
 
 
 def _corrected_frames(stored: StoredResults, shot: range, edited: Set[int], corrected: Set[int]) -> CorrectedFrames:

@@ -21,7 +21,8 @@ from gsanet.video.inputs.clip_spec import ClipSpec
 from gsanet.video.inputs.fingerprint import source_fingerprint
 from gsanet.video.trim import TimeRange
 from gsanet.video.writers.metadata import read_comment
-from gsanet.weights.packaged import MATTING_VARIABLE, packaged_file
+from gsanet.weights.models import packaged_models
+from gsanet.weights.packaged import MATTING_VARIABLE
 
 _COMMENT = re.compile(r"gsanet source=([0-9a-f]*) settings=([0-9a-f]*)")
 
@@ -73,7 +74,7 @@ def hash_settings(
     settings: Mapping[str, Any] = {
         "options": without_folders(as_json(stream_options(segmenter, clip).given)),
         **{name: value for name, value in masks if name.endswith("_hash") and value},
-        "model": segmenter.name if packaged_file(segmenter.name) else masks.weights,
+        "model": segmenter.name if segmenter.name in packaged_models() else masks.weights,
         "matting": matting and matting_hash(matting, segmenter.networks.free_weights),
         "part": time_range.to_dict(),
         "content": content,

@@ -20,7 +20,7 @@ from gsanet.results.store.clip_summary import matting_hash
 from gsanet.results.store.folder_writer import CUTOUTS
 from gsanet.results.store.summary import MaskSettings, ResultSettings, Summary
 from gsanet.runtime.onnx.metadata import part_file, subject_weights_file
-from gsanet.segment.matting.network import NONE, PACKAGED
+from gsanet.segment.matting.network import NONE
 from gsanet.segment.motion.flow_source import flow_files
 from gsanet.segment.options import DEFAULT_QUALITY, QUALITY, Options, preset
 from gsanet.segment.prompts.mask_sources import hash_masks
@@ -30,7 +30,8 @@ from gsanet.utils.errors import GsanetError
 from gsanet.video.inputs.clip_spec import ClipSpec
 from gsanet.video.inputs.fingerprint import hash_files, source_fingerprint
 from gsanet.video.trim import TimeRange
-from gsanet.weights.packaged import FREE, is_tracker_file, packaged_weights
+from gsanet.weights.models import DEFAULT_MODEL, is_model_name
+from gsanet.weights.packaged import is_tracker_file
 
 _FILES = ("masks", "refine", "flow", "flow_weights")
 """Options that may name files. These files may have moved, because their contents have hashes in the summary."""
@@ -156,15 +157,15 @@ def _as_in_this_run(stored: Summary, wanted: ResultSettings, options: Options) -
     same = {"runtime", *(name for name in _OPTIONAL if getattr(stored, name) is None)}
     if "int8" not in (stored.precision, wanted.precision):  # the machine chooses between the others
         same.add("precision")
-    if stored.model in packaged_weights():
+    if is_model_name(stored.model):
         same.add("weights")
     has_same_file = bool(stored.background_hash) and stored.background_hash == wanted.background_hash
     if has_same_file or "composite" not in stored.saved:
         same |= {"background", "background_hash"}
     is_left_out_by_preset = options.chosen_matting == NONE and options.matting is None
-    if stored.matting == PACKAGED and is_left_out_by_preset:
+    if stored.matting == DEFAULT_MODEL and is_left_out_by_preset:
         same.add("matting")
-    if stored.model_lacked_matting and wanted.matting == FREE and options.matting is None:
+    if stored.model_lacked_matting and is_model_name(wanted.matting or NONE) and options.matting is None:
         same.add("matting")
     current = without_folders(wanted.options)
     possible = [_options_for(given, stored.options, current) for given in (stored.given, *stored.other_given)]

@@ -10,10 +10,9 @@ from numpy.typing import NDArray
 
 from gsanet.results.doubtful_frames import DoubtfulFrames
 from gsanet.results.store.summary import MaskStatistics, ShotSummary
-from gsanet.segment.matting.network import NONE, matting_name, open_matting
+from gsanet.segment.matting.network import is_matting_file, matting_name, open_matting
 from gsanet.segment.result import FrameResult
 from gsanet.video.inputs.fingerprint import hash_files
-from gsanet.weights.packaged import MATTING_FILES
 
 
 def hash_mask(mask: NDArray[np.bool_]) -> str:
@@ -28,7 +27,7 @@ def name_pattern(name: str) -> str:
 
 def matting_hash(chosen: str | None, free_weights: bool) -> str | None:
     """Name or hash of the matting network. A wrong file raises a GsanetError, before the clip is segmented."""
-    if (name := matting_name(chosen, free_weights)) in (*MATTING_FILES, NONE):
+    if not is_matting_file(name := matting_name(chosen, free_weights)):
         return name
     open_matting(name, "cpu")
     return hash_files([Path(name)])
@@ -36,7 +35,7 @@ def matting_hash(chosen: str | None, free_weights: bool) -> str | None:
 
 def matting_file(matting: str | None) -> str | None:
     """The absolute path of the option *matting*, if it names a file."""
-    return None if not matting or matting in (*MATTING_FILES, NONE) else str(Path(matting).absolute())
+    return str(Path(matting).absolute()) if matting and is_matting_file(matting) else None
 
 
 class ClipSummary:

@@ -26,10 +26,10 @@ from gsanet.results.store.stored_masks import find_masks, read_results, read_sto
 from gsanet.results.store.summary import MaskStatistics, Summary, read_summary, source_mismatch, write_summary
 from gsanet.results.store.write_loop import write_results
 from gsanet.runtime.load import resolve_device
-from gsanet.segment.matting.network import NONE, PACKAGED
+from gsanet.segment.matting.network import is_matting_file
 from gsanet.segment.motion.flow_source import find_shots
 from gsanet.segment.options import NO_BACKDROP, Options
-from gsanet.segment.result import FrameResult
+from gsanet.segment.result import CutoutFields, FrameResult
 from gsanet.utils.config import parse_config
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.input_files import protect_inputs
@@ -42,7 +42,8 @@ from gsanet.video.inputs.fingerprint import hash_files, source_fingerprint
 from gsanet.video.inputs.input_files import input_files
 from gsanet.video.open_clip import open_clip
 from gsanet.video.trim import TimeRange
-from gsanet.weights.packaged import FREE, MATTING_VARIABLE
+from gsanet.weights.models import DEFAULT_MODEL
+from gsanet.weights.packaged import MATTING_VARIABLE
 
 
 @dataclass(frozen=True)
@@ -100,10 +101,10 @@ class StoredResults:
 
     @cached_property
     def _stored_matting(self) -> str | None:
-        """``none``, ``free``, or the file with the stored hash. That file may have moved."""
-        stored = self.summary.matting or PACKAGED
-        if stored in (PACKAGED, FREE, NONE):
-            return None if stored == PACKAGED else stored
+        """``none``, a packaged model, or the file with the stored hash. That file may have moved."""
+        stored = self.summary.matting or DEFAULT_MODEL
+        if not is_matting_file(stored):
+            return None if stored == DEFAULT_MODEL else stored
         files = [Path(self.summary.matting_file or "")]
         for folder in self._nearby_folders:
             with suppress(OSError):
@@ -119,7 +120,7 @@ class StoredResults:
     @property
     def lacks_matting(self) -> bool:
         """Whether the cut-outs were made with a matting network of the user that is missing or has changed."""
-        return self.matting is None and self.summary.matting not in (None, PACKAGED)
+        return self.matting is None and self.summary.matting not in (None, DEFAULT_MODEL)
 
     def require_matting(self) -> None:
         """Raises a GsanetError if the packaged matting network would silently replace a file of the user."""
@@ -127,7 +128,7 @@ class StoredResults:
             raise GsanetError(f"the cut-outs of {self.folder} were made with another --matting: give it again")
 
     @property
-    def cutout_fields(self) -> dict[str, Any]:
+    def cutout_fields(self) -> CutoutFields:
         """The fields of a :class:`FrameResult` that give its cut-out the edges of these results."""
         may_have_backdrop = self.summary.backdrop or self._has_prompts or "hint" in self.options
         return {

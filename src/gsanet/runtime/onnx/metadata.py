@@ -12,8 +12,8 @@ from typing import Any, Literal
 from gsanet.model.config import GSANetConfig
 from gsanet.utils.limits import THRESHOLD
 from gsanet.utils.text_files import parse_json
+from gsanet.weights.models import packaged_files
 from gsanet.weights.onnx_constants import TRANSPOSED
-from gsanet.weights.packaged import packaged_files
 from gsanet.weights.protobuf import read_metadata
 
 KEY = "gsanet"

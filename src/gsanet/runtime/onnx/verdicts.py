@@ -16,30 +16,36 @@ from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import cache_folder, make_folder, write_text
 from gsanet.utils.text_files import read_json
 from gsanet.utils.version import __version__
-from gsanet.weights.packaged import FREE, MATTING_FILES, PACKAGED_ENCODER, REFINER, TRACKER_FILES
+from gsanet.weights.header import read_config
+from gsanet.weights.models import Model, packaged_models
+from gsanet.weights.packaged import PACKAGED_ENCODER
 
 GSANET, GSANET_AFTER_DINOV2 = "GSA-Net", "GSA-Net after DINOv2"
 
 
-def _graph_files(model: str) -> dict[Path, str]:
-    tracker = TRACKER_FILES[model]
+def _graph_files(model: Model) -> dict[Path, str]:
+    tracker = model.tracker
     return {
         PACKAGED_ENCODER: "tracker encoder",
         tracker: "tracker decoder",
         part_file(tracker, "things"): "detector",
         part_file(part_file(tracker, "propagation"), "encoder"): "propagation encoder",
         part_file(tracker, "propagation"): "propagation decoder",
-        MATTING_FILES[model]: "matting",
+        model.matting: "matting",
     }
 
 
-GRAPH_FILES = _graph_files(REFINER) | _graph_files(FREE)
-"""The name of each file. Those of both models differ only in their weights, so they share their verdicts."""
+GRAPH_FILES = {file: name for model in packaged_models().values() for file, name in _graph_files(model).items()}
+"""The name of each file. Those of all models differ only in their weights, so they share their verdicts."""
 
-GRAPHS = {
-    model: (gsanet, *_graph_files(model).values()) for model, gsanet in ((REFINER, GSANET), (FREE, GSANET_AFTER_DINOV2))
-}
-"""Names of the graphs of each packaged model."""
+GRAPHS = (GSANET, GSANET_AFTER_DINOV2, *dict.fromkeys(GRAPH_FILES.values()))
+"""Names of all graphs with a verdict."""
+
+
+def graphs_of(model: Model) -> tuple[str, ...]:
+    """Names of the graphs of a packaged *model*."""
+    gsanet = GSANET_AFTER_DINOV2 if read_config(model.gsanet).frozen_encoders else GSANET
+    return gsanet, *_graph_files(model).values()
 
 
 @dataclass(frozen=True)
@@ -77,7 +83,7 @@ def auto_device(graph: str) -> tuple[str, str]:
     """The device that ``auto`` gives the *graph* with this name, and the reason."""
     if (gpu := find_gpu()) is None:
         return "cpu", "ONNX Runtime finds no GPU"
-    if not any(graph in names for names in GRAPHS.values()):
+    if graph not in GRAPHS:
         return "cpu", f"only packaged graphs are checked: try --device {gpu}"
     verdict = read_verdicts(gpu).get(graph, Verdict(False, "not checked yet"))
     return gpu if verdict.use_gpu else "cpu", f"{gpu}: {verdict.reason}"

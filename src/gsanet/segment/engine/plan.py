@@ -1,9 +1,8 @@
 """Resolves options, preset, model and clip into the one record that the engine reads. ``summary.json`` stores it."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from gsanet.flow.dis import DIS_METHODS
-from gsanet.model.config import VARIANTS, GSANetConfig
 from gsanet.segment.motion.keyframes import WINDOW
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.options import InputView, Options
@@ -125,7 +124,7 @@ def make_plan(networks: Networks, clip: Clip, *, has_prompts: bool = False, wait
     propagates = tracks and networks.propagation is not None
     with_ids = has_prompts or options.choice is not None
     views = options.views(clip.height, clip.width, networks.config)
-    side = options.refine_size or _tracker_side(options, clip, networks.config)
+    side = options.refine_size or _tracker_side(options, clip, networks)
     bulky, thin = SETTINGS.fast_propagation_scales if is_fast else (SETTINGS.propagation_scale,) * 2
     interval, counts_seconds = _regular_interval(options, fps), propagates and "keyframe_interval" not in options.given
     schedule = _schedule(options, fps, interval, counts_seconds=counts_seconds, with_ids=with_ids)
@@ -163,9 +162,12 @@ def make_plan(networks: Networks, clip: Clip, *, has_prompts: bool = False, wait
     )
 
 
-def _tracker_side(options: Options, clip: Clip, config: GSANetConfig) -> int:
+def _tracker_side(options: Options, clip: Clip, networks: Networks) -> int:
     """The long side of GSA-Net's input. A model with frozen encoders has a larger one than the tracker needs."""
-    views = options.views(clip.height, clip.width, VARIANTS["lite"] if config.frozen_encoders else config)
+    config = networks.config
+    if config.frozen_encoders:
+        config = replace(config, size=networks.model.tracker_size, square=False)
+    views = options.views(clip.height, clip.width, config)
     return min(max(views[0].size), MAX_REFINE_SIDE)
 
 

@@ -16,7 +16,8 @@ from gsanet.runtime.onnx.graph import Graph
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.processes import thread_count
 from gsanet.utils.types import ImageArray, ProbMap
-from gsanet.weights.packaged import FREE, MATTING_FILES, MATTING_VARIABLE
+from gsanet.weights.models import DEFAULT_MODEL, commercial_model, is_model_name, packaged_model
+from gsanet.weights.packaged import MATTING_VARIABLE
 
 CELL = 4
 """Pixels along a side of a cell in the input."""
@@ -30,19 +31,24 @@ FAINT = 0.01
 INPUTS, OUTPUTS = ("image", "probability"), ("alpha", "slopes")
 """Names in the ONNX file."""
 
-PACKAGED, NONE = "lite", "none"
+NONE = "none"
 
 
 def matting_name(chosen: str | None = None, free_weights: bool = False) -> str:
-    """The matting network: ``lite``, ``free``, ``none`` or an ONNX file.
+    """The matting network: the name of a packaged model, ``none``, or an ONNX file.
 
-    It is the *chosen* one, else that of the variable ``GSANET_MATTING``, else ``lite``. With *free_weights*, the
-    default is ``free``, and ``lite`` raises a GsanetError.
+    It is the *chosen* one, else that of the variable ``GSANET_MATTING``, else a packaged one. With *free_weights*, a
+    packaged network for non-commercial use raises a GsanetError.
     """
-    name = chosen or os.environ.get(MATTING_VARIABLE) or (FREE if free_weights else PACKAGED)
-    if free_weights and name == PACKAGED:
-        raise GsanetError(f"matting {PACKAGED} is for non-commercial use: leave it out with the model free")
+    name = chosen or os.environ.get(MATTING_VARIABLE) or (commercial_model().name if free_weights else DEFAULT_MODEL)
+    if free_weights and is_model_name(name) and name != (allowed := commercial_model().name):
+        raise GsanetError(f"matting {name} is for non-commercial use: leave it out with the model {allowed}")
     return name
+
+
+def is_matting_file(name: str) -> bool:
+    """Whether a :func:`matting_name` is a file of the user."""
+    return name != NONE and not is_model_name(name)
 
 
 def estimate(image: ImageArray, probability: ProbMap, network: Graph) -> tuple[ProbMap, ProbMap]:
@@ -72,9 +78,10 @@ def open_matting(name: str, device: str) -> Graph | None:
     """The network with a :func:`matting_name`; None for ``none``. Other files raise a GsanetError."""
     if name == NONE:
         return None
-    file = MATTING_FILES.get(name, Path(name))
+    file = Path(name) if is_matting_file(name) else packaged_model(name).matting
     threads = max(1, thread_count() // 2)  # the other networks run beside it
     graph = Graph.open(file, threads, graph_device(device)) if file.is_file() else None
     if graph is None or tuple(value.name for value in graph.outputs) != OUTPUTS:
-        raise GsanetError(f"matting takes {PACKAGED}, {FREE}, {NONE} or the ONNX file of a matting network, not {name}")
+        names = f"{DEFAULT_MODEL}, {commercial_model().name}"
+        raise GsanetError(f"matting takes {names}, {NONE} or the ONNX file of a matting network, not {name}")
     return graph

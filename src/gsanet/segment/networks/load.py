@@ -1,13 +1,15 @@
 """Owns the networks of a run, and their device."""
 
 import logging
-from dataclasses import dataclass, replace
+import os
+from dataclasses import dataclass, field, replace
 from functools import cache, cached_property
 from pathlib import Path
 from typing import Any, Literal
 
 import numpy as np
 
+from gsanet.flow.methods import METHODS
 from gsanet.migrations.tracker import migrate_decoder, migrate_encoder
 from gsanet.model.config import PACKAGED_DINOV2, VARIANTS, GSANetConfig
 from gsanet.runtime.allocator import give_back_freed_memory
@@ -18,7 +20,7 @@ from gsanet.runtime.onnx.int8_encoder import multiply_in_int8
 from gsanet.runtime.onnx.metadata import REFINER_INPUTS, part_file
 from gsanet.runtime.onnx.verdicts import GRAPH_FILES
 from gsanet.runtime.onnx.weights import find_encoder
-from gsanet.segment.matting.network import PACKAGED, matting_name
+from gsanet.segment.matting.network import matting_name
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.networks.correction_network import CorrectionNetwork
 from gsanet.segment.networks.dino_tracker import DinoTracker, QuantizedDinoTracker
@@ -26,16 +28,12 @@ from gsanet.segment.networks.image_network import ImageNetwork
 from gsanet.segment.networks.tracker import Features, FrameFeatures, Tracker
 from gsanet.segment.options import Options
 from gsanet.segment.propagation.network import PropagationNetwork
+from gsanet.segment.result import MattingFields
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.extras import install_hint
 from gsanet.utils.processes import thread_count
-from gsanet.weights.packaged import (
-    FREE,
-    REFINER,
-    TRACKER_FILES,
-    find_refiner,
-    find_sam2,
-)
+from gsanet.weights.models import DEFAULT_MODEL, Model, commercial_model, is_model_name, model_for
+from gsanet.weights.packaged import MATTING_VARIABLE, find_refiner, find_sam2
 
 log = logging.getLogger("gsanet")
 
@@ -56,32 +54,39 @@ class Networks:
     """From :func:`gsanet.runtime.load.resolve_device`."""
     gsanet: Runtime | None = None
     """Says what moves or stands out. Corrections of stored masks need none."""
-    free_weights: bool = False
-    """Whether the packaged networks are those of the model ``free``. The others must not be opened then."""
+    model: Model = field(default_factory=lambda: model_for(free_weights=False))
+    """Has the networks that the options do not name."""
 
     @classmethod
-    def of(cls, model: Runtime, options: Options) -> "Networks":
-        """The networks of a *model*, on its device. Their options name the tracker that it needs.
+    def of(cls, gsanet: Runtime, options: Options) -> "Networks":
+        """The networks beside a GSA-Net, on its device. Their options name the files of its model.
 
         Raises:
-            GsanetError: the *options* mix the model ``free`` with other weights.
+            GsanetError: the *options* mix weights for commercial use with others.
         """
-        if is_free := model.config.free_weights:
-            options = options.with_free_weights()
-        elif options.free_weights:
-            raise GsanetError(f"refine {FREE} is a part of the model {FREE}: choose this model, and leave out refine")
-        if model.config.flow_size and "flow_size" not in options.given:
-            options = options.with_defaults(flow_size=model.config.flow_size)
-        return cls(options, getattr(model, "chosen_device", model.device), model, is_free)
+        model = getattr(gsanet, "networks_of", None) or model_for(gsanet.config.free_weights)
+        _check_license(model, options)
+        defaults: dict[str, Any] = {"flow_size": gsanet.config.flow_size} if gsanet.config.flow_size else {}
+        if options.refine == DEFAULT_MODEL:
+            defaults["refine"] = model.tracker_option
+        if not (model.has_packaged_matting or options.chosen_matting or os.environ.get(MATTING_VARIABLE)):
+            defaults["matting"] = str(model.matting)
+        options = options.with_defaults(**{name: defaults[name] for name in defaults.keys() - options.given.keys()})
+        return cls(options, getattr(gsanet, "chosen_device", gsanet.device), gsanet, model)
 
     def with_options(self, **changes: Any) -> "Networks":
         """The same model with other options."""
         return replace(self, options=self.options.change(changes))
 
     @property
-    def packaged_model(self) -> str:
-        """Name of the model whose packaged networks run beside GSA-Net."""
-        return FREE if self.free_weights else REFINER
+    def free_weights(self) -> bool:
+        """Whether the model allows commercial use. No packaged network that forbids it may be opened then."""
+        return self.model.commercial_use
+
+    @property
+    def packaged(self) -> Model:
+        """The packaged model with such a license. Its networks complete those of the user."""
+        return model_for(self.free_weights)
 
     @property
     def config(self) -> GSANetConfig:
@@ -111,25 +116,26 @@ class Networks:
     @cached_property
     def tracker(self) -> Tracker:
         """Segments objects in key frames, from its memory or from clicks. :meth:`Tracker.detect` is the detector."""
-        return load_tracker(self.options.refine, self.device, self.options.refine_size, self.packaged_model)
+        refine = self.options.refine or self.model.tracker_option
+        return load_tracker(refine, self.device, self.options.refine_size, self.packaged.name)
 
     @cached_property
     def image_refiner(self) -> ImageRefiner | None:
         """The network of the option ``refine``, if it is one for single images."""
-        if self.options.refine in (None, *TRACKER_FILES):
+        if self.options.refine is None or is_model_name(self.options.refine):
             return None
         network = load_refinement_network(
-            str(self.options.refine), self.device, self.options.refine_size, self.packaged_model
+            str(self.options.refine), self.device, self.options.refine_size, self.packaged.name
         )
         return network if isinstance(network, ImageRefiner) else None
 
     @cached_property
     def propagation(self) -> PropagationNetwork | None:
         """Segments every frame. Without it, maps are warped along the flow."""
-        return load_propagation_network(self.tracker, self.options.matting, self.device, self.packaged_model)
+        return load_propagation_network(self.tracker, self.options.matting, self.device, self.packaged.name)
 
     @property
-    def matting_fields(self) -> dict[str, Any]:
+    def matting_fields(self) -> MattingFields:
         """The fields of a result that choose its matting network. Results can be pickled, so they hold only names."""
         return {
             "matting": self.options.chosen_matting,
@@ -145,8 +151,20 @@ class Networks:
         return (self.image_refiner or self.tracker).device if self.options.refine else None
 
 
+def _check_license(model: Model, options: Options) -> None:
+    """Raises a GsanetError if the user's *options* name packaged networks with another license than the *model*."""
+    name, refine = commercial_model().name, options.refine
+    if not model.commercial_use:
+        if refine == name:
+            raise GsanetError(f"refine {name} is a part of the model {name}: choose this model, and leave out refine")
+    elif any("weights" in METHODS[method].settings for method in options.methods):
+        raise GsanetError(f"flow {options.flow} has weights of its own, which the model {name} avoids: leave out flow")
+    elif "refine" in options.given and refine not in (None, name) and is_model_name(str(refine)):
+        raise GsanetError(f"the model {name} has its own tracker: leave out refine")
+
+
 def load_refinement_network(
-    name_or_file: str, device: str = "cpu", side: int | None = None, packaged: str = REFINER
+    name_or_file: str, device: str = "cpu", side: int | None = None, packaged: str = DEFAULT_MODEL
 ) -> Tracker | ImageRefiner:
     """The network of ``--refine``. All clips of a process share it, because opening it takes a second.
 
@@ -164,7 +182,7 @@ def load_refinement_network(
 
 
 def load_tracker(
-    refine: str | None = None, device: str = "cpu", side: int | None = None, packaged: str = REFINER
+    refine: str | None = None, device: str = "cpu", side: int | None = None, packaged: str = DEFAULT_MODEL
 ) -> Tracker:
     """The network *refine* if it can follow objects, otherwise the *packaged* one."""
     network = load_refinement_network(refine or packaged, device, side, packaged)
@@ -172,11 +190,11 @@ def load_tracker(
 
 
 def load_propagation_network(
-    tracker: Tracker, matting: str | None = None, device: str = "cpu", packaged: str = REFINER
+    tracker: Tracker, matting: str | None = None, device: str = "cpu", packaged: str = DEFAULT_MODEL
 ) -> PropagationNetwork | None:
     """The network that segments the frames between the key frames of a *tracker*: its own or the *packaged* one.
 
-    None where a run must not open the weights of ``lite``, which are for non-commercial use (docs/licenses.md).
+    None where a run must not open packaged weights for non-commercial use (docs/licenses.md).
 
     Args:
         matting: the option of this name.
@@ -184,9 +202,9 @@ def load_propagation_network(
     if isinstance(tracker, DinoTracker) and tracker.file is not None:
         if (own := part_file(tracker.file, "propagation")).is_file():
             return _open_propagation(own, graph_device(device))
-        if packaged != FREE and matting_name(matting) != PACKAGED:  # the user has replaced the other packaged networks
+        if packaged == DEFAULT_MODEL != matting_name(matting):  # the user has replaced its other networks
             return None
-    file = part_file(TRACKER_FILES[packaged], "propagation")
+    file = part_file(find_refiner(packaged), "propagation")
     return _open_propagation(file, graph_device(device)) if file.is_file() else None
 
 

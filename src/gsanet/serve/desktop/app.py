@@ -26,7 +26,7 @@ from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.files import try_lock, write_text
 from gsanet.utils.limits import MAX_IMAGE_PIXELS
 from gsanet.utils.user_data import data_folder, read_secret, write_secret
-from gsanet.weights.packaged import FREE
+from gsanet.weights.models import DEFAULT_MODEL, commercial_model
 
 log = logging.getLogger("gsanet")
 
@@ -39,7 +39,7 @@ _LIMITS = Limits(
 )
 """Beyond any disk. JSON has no infinity."""
 
-_DEFAULTS = {"model": "lite", "device": "auto"}
+_DEFAULTS = {"model": DEFAULT_MODEL, "device": "auto"}
 
 _START_SECONDS = 120
 """Time for which a second start waits for the first one."""
@@ -95,7 +95,7 @@ def run_app(clip: Path | None, arguments: Mapping[str, Any], show: Callable[[str
 def _settings(arguments: Mapping[str, Any]) -> dict[str, str]:
     """The options of a start. A file has its absolute path, because another start has another working directory."""
     model = str(arguments.get("name_or_path", _DEFAULTS["model"]))
-    is_file = model not in (FREE, _DEFAULTS["model"]) and Path(model).exists()
+    is_file = model not in (commercial_model().name, _DEFAULTS["model"]) and Path(model).exists()
     device = str(arguments.get("device", _DEFAULTS["device"]))
     return {"model": str(Path(model).resolve()) if is_file else model, "device": device}
 
@@ -103,7 +103,9 @@ def _settings(arguments: Mapping[str, Any]) -> dict[str, str]:
 def _check_settings(wanted: Mapping[str, str], status: Mapping[str, Any], address: str) -> None:
     """Reports the settings that the running app lacks. A chosen model is required, because it decides the license."""
     # The app of release ec5dfeec reports only whether its model is free.
-    running = status.get("settings") or _DEFAULTS | ({"model": FREE} if status.get("free_weights") else {})
+    running = status.get("settings") or _DEFAULTS | (
+        {"model": commercial_model().name} if status.get("free_weights") else {}
+    )
     for name, value in wanted.items():
         if running[name] != value:
             message = (

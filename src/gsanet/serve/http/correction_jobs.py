@@ -24,7 +24,7 @@ from gsanet.serve.jobs.queue import JobQueue
 from gsanet.serve.jobs.request import PartOptions
 from gsanet.utils.config import parse_config
 from gsanet.video.trim import TimeRange
-from gsanet.weights.packaged import FREE
+from gsanet.weights.models import commercial_model
 
 _SEARCHED_SECONDS = 20.0
 """Maximum time beside a marked shot that is searched for a cut, while the client waits."""
@@ -52,7 +52,7 @@ def submit_correction(queue: JobQueue, source: ServedJob, job: ServedJob, form: 
             raise RequestError(f"{name} only repeats earlier marks: apply the new ones in another request", 422)
         if source.state != "done":
             raise RequestError(f"{name} needs a finished job", 409)
-        job.model = FREE if options.commercial else job.model
+        job.model = commercial_model().name if options.commercial else job.model
     if name or not (new or source.corrections):
         part, shots = TimeRange(*options.part) if options.part else source.request.span, _marked_shots(source, new)
         _repeat(queue, job, _with_marked_shots(queue, source, part, shots), shots)

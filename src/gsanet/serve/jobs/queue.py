@@ -25,7 +25,7 @@ from gsanet.serve.jobs.source import SourceReader
 from gsanet.serve.jobs.stored_jobs import UnreadableJob, stored_jobs
 from gsanet.serve.jobs.worker import run_worker
 from gsanet.serve.jobs.worker_group import WorkerGroup
-from gsanet.weights.packaged import FREE, REFINER
+from gsanet.weights.models import DEFAULT_MODEL, commercial_model
 
 _EXPIRY_INTERVAL = 2.0
 """Seconds between two checks for expired jobs."""
@@ -62,8 +62,8 @@ class JobQueue:
         self.root, self.limits, arguments = root, limits or Limits(), arguments or {}
         self.probe = MediaProbe(self.limits)
         self.source = SourceReader()
-        self.free_weights = has_free_weights(arguments.get("name_or_path", REFINER))
-        self._model = Path(arguments.get("name_or_path", REFINER)).name  # clients see no folders of the server
+        self.free_weights = has_free_weights(arguments.get("name_or_path", DEFAULT_MODEL))
+        self._model = Path(arguments.get("name_or_path", DEFAULT_MODEL)).name  # clients see no folders of the server
         self.clicked_masks = ClickedMasks(arguments.get("device", "auto"), self.free_weights)
         self._jobs = stored_jobs(root)
         self._closed = threading.Event()
@@ -149,8 +149,8 @@ class JobQueue:
             if not job.over:
                 job.free_weights |= self.free_weights or job.options.get("commercial", False)
                 is_fresh = job.kind != "export" and not (job.frames or job.drafts)
-                if is_fresh and job.model != FREE:  # finished frames keep the license of their model
-                    job.model = FREE if job.free_weights and not self.free_weights else self._model
+                if is_fresh and job.model != commercial_model().name:  # finished frames keep the license of their model
+                    job.model = commercial_model().name if job.free_weights and not self.free_weights else self._model
                 job.save()
                 self._groups[job.kind].submit(job)
             self._jobs[job.id] = job
@@ -238,18 +238,20 @@ class JobQueue:
 
     def _model_of(self, job: ServedJob) -> str | None:
         first = self.find(job.origin) or job
-        return job.model or (FREE if first.free_weights and job.free_weights else None)
+        return job.model or (commercial_model().name if first.free_weights and job.free_weights else None)
 
     def _allows_commercial_use(self, job: ServedJob) -> bool:
         first, model = self.find(job.origin) or job, self._model_of(job)
         # Other files may have the same name.
-        return model == FREE or (self.free_weights and model == self._model and first.free_weights)
+        return model == commercial_model().name or (self.free_weights and model == self._model and first.free_weights)
 
     def _license_warnings(self, job: ServedJob) -> list[str]:
         """An earlier server may have made the masks of a clip with other weights than the free ones of this server."""
         first, is_free = self.find(job.origin) or job, self._allows_commercial_use(job)
         if self.free_weights and not is_free and first.ended is not None and not isinstance(job, UnreadableJob):
-            return [f"{job.name} was not cut out with the model {FREE}: for commercial use, upload it again"]
+            return [
+                f"{job.name} was not cut out with the model {commercial_model().name}: for commercial use, upload it again"
+            ]
         return []
 
     def _waiting(self, kind: Kind) -> list[ServedJob]:

@@ -15,7 +15,7 @@ from gsanet.serve.jobs.queue import JobQueue
 from gsanet.utils.files import unused_path
 from gsanet.video.open_clip import open_clip
 from gsanet.video.sample_clip import sample_clip
-from gsanet.weights.packaged import REFINER
+from gsanet.weights.models import DEFAULT_MODEL
 
 ID = "sample"
 
@@ -61,7 +61,7 @@ def add_sample(queue: JobQueue) -> None:
     with (job.folder / PREVIEW).open("wb") as file:
         results = (result.copy_with(free_weights=queue.free_weights) for result in sample_results())
         job.views = [write_frame(file, result, None) for result in results]
-    job.model = REFINER
+    job.model = DEFAULT_MODEL
     job.options = {"quality": QUALITY, **TIMES}
     job.clip_info = {"fps": float(open_clip(sample_clip()).fps), "pixel_aspect": 1.0}
     job.state, job.frames, job.total = "done", len(job.views), len(job.views)

@@ -30,7 +30,7 @@ from gsanet.utils.sync import sync_tree
 from gsanet.video.clip import Clip
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.open_clip import open_clip
-from gsanet.weights.packaged import FREE, REFINER
+from gsanet.weights.models import DEFAULT_MODEL, commercial_model
 
 _NICENESS = 5
 """Niceness of worker processes. The server still responds while they use all CPU cores."""
@@ -50,7 +50,7 @@ def run_worker(pipe: Connection, arguments: Mapping[str, Any], max_frames: int) 
         max_frames: maximum number of frames of a clip. It does not depend on the length in the file header.
     """
     load_segmenter = cache(partial(open_segmenter, arguments))
-    is_free = has_free_weights(arguments.get("name_or_path", REFINER))
+    is_free = has_free_weights(arguments.get("name_or_path", DEFAULT_MODEL))
     segmenter = load_segmenter(is_free)
     pipe.send("ready")
     _ = segmenter.networks.tracker  # before the first job needs it
@@ -59,8 +59,8 @@ def run_worker(pipe: Connection, arguments: Mapping[str, Any], max_frames: int) 
 
 def open_segmenter(arguments: Mapping[str, Any], free_weights: bool) -> Segmenter:
     """The model of the server. A job that needs *free_weights* gets the model ``free``, unless that one has them."""
-    if free_weights and not has_free_weights(arguments.get("name_or_path", REFINER)):
-        return Segmenter.from_pretrained(FREE, device=arguments.get("device", "auto"))
+    if free_weights and not has_free_weights(arguments.get("name_or_path", DEFAULT_MODEL)):
+        return Segmenter.from_pretrained(commercial_model().name, device=arguments.get("device", "auto"))
     return Segmenter.from_pretrained(**arguments)
 
 
