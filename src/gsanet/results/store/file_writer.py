@@ -1,7 +1,7 @@
 """Writes the results of a clip into a single file, or into one file for each object."""
 
 import os
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack, closing
 from fractions import Fraction
 from functools import partial
@@ -81,9 +81,10 @@ class FileWriter:
         self.background = check_background(background, edits) if content == "composite" else TRANSPARENT
         if background and content != "composite":
             warn_no_effect("--background" if edits.blur is None else "--blur", f"with --save {save}")
-        size = H264.encoded_size(clip.width, clip.height)
-        is_padded = CLIP_FORMATS.get(path.suffix.lower()) is H264 and size != (clip.width, clip.height)
-        if is_padded and content not in _MATTES and not edits.reframes:
+        height, width = edits.result_size or (clip.height, clip.width)
+        size = H264.encoded_size(width, height)
+        is_padded = CLIP_FORMATS.get(path.suffix.lower()) is H264 and size != (width, height)
+        if is_padded and content not in _MATTES and (edits.result_size or not edits.reframes):
             clip.add_warning(f"{path} has {size[0]}x{size[1]} pixels, as players of H.264 need: .webm keeps the size")
 
     def write(
@@ -92,6 +93,7 @@ class FileWriter:
         provenance: Provenance,
         progress: Progress | None,
         segmenter: Segmenter | None = None,
+        crops: Mapping[int | None, Crop | None] | None = None,
     ) -> list[Path]:
         """Writes the files, and returns their paths.
 
@@ -99,6 +101,7 @@ class FileWriter:
             open_results: returns the results. Its argument says whether they need their images.
             provenance: for the metadata of each file.
             segmenter: as in :func:`gsanet.results.clip_warnings.with_warnings`.
+            crops: the crop of each object, or under the key None that of all. If missing, a first pass finds them.
 
         Raises:
             GsanetError: a file is an input or cannot be written, or no object was found for ``{id}``.
@@ -108,27 +111,32 @@ class FileWriter:
             check_not_input(other)
         make_folder(name.folder)  # a wrong one fails before the clip is segmented
         with ExitStack() as stack:
-            crops: dict[int | None, Crop | None] = {None: None}
-            if edits.reframes or name.has_id:
+            if crops is None and (edits.reframes or name.has_id):
                 passes = stack.enter_context(closing(TwoPasses(clip, progress)))
                 passes.read(open_results(False), per_object=name.has_id)
                 crops = {id: passes.box(edits, id) for id in passes.ids} if name.has_id else {None: passes.box(edits)}
                 results, progress = passes.results(), passes.progress
             else:
-                results = open_results(True)
+                results, crops = open_results(True), {None: None} if crops is None else crops
             if not crops:
                 path = Path(name)
                 raise GsanetError(
                     f"no object was found in {clip.name}, so {path} was not written: show one with --hint"
                 )
             targets, source = [], SourceColors.of(clip) if Path(name).suffix.lower() == ".mov" else None
+            pixel_aspect = edits.pixel_aspect(clip.pixel_aspect)
             for id, crop in crops.items():
                 make_folder(name.path(id).parent)
                 output = OutputFile(
-                    name.path(id), clip, fps=self._fps, is_matte=self.content in _MATTES, comment=provenance.comment
+                    name.path(id),
+                    clip,
+                    fps=self._fps,
+                    keep_aspect=pixel_aspect != 1,
+                    is_matte=self.content in _MATTES,
+                    comment=provenance.comment,
                 )
-                background = open_background(self.background, clip.pixel_aspect, edits.blur, clip.add_note)
-                behind = open_behind(edits, clip.pixel_aspect, clip.add_note)
+                background = open_background(self.background, pixel_aspect, edits.blur, clip.add_note)
+                behind = open_behind(edits, pixel_aspect, clip.add_note)
                 renderer = Renderer(clip, edits, background, crop, behind=behind, source=source)
                 targets.append(Target(stack.enter_context(output), id, renderer))
             write_targets(results, clip, targets, self.content, progress, segmenter)

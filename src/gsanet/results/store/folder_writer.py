@@ -150,12 +150,13 @@ class ClipWriter(AbstractContextManager["ClipWriter"]):
     ) -> None:
         self.folder = folder
         self.summary = ClipSummary()
+        pixel_aspect = edits.pixel_aspect(clip.pixel_aspect)
         self._renderer = Renderer(
             clip,
             edits,
-            open_background(background, clip.pixel_aspect, edits.blur, clip.add_note) if "composite" in kinds else None,
+            open_background(background, pixel_aspect, edits.blur, clip.add_note) if "composite" in kinds else None,
             box,
-            behind=open_behind(edits, clip.pixel_aspect, clip.add_note) if "composite" in kinds else None,
+            behind=open_behind(edits, pixel_aspect, clip.add_note) if "composite" in kinds else None,
             truth=None if truth is None else open_ground_truth(Path(truth), clip.name),
             source=SourceColors.of(clip) if "prores" in kinds else None,
             # With tiles, small frames get coarser edges. Only the encoder of a video hides that.
@@ -172,11 +173,12 @@ class ClipWriter(AbstractContextManager["ClipWriter"]):
             partial(write_photo, metadata=photo_metadata(clip)) if is_photo else write_image
         )
         self._writers: dict[str, Callable[[Path, Any], None]] = {"masks": write_mask, "ids": write_ids}
-        self._writers["exr"] = partial(write_exr, pixel_aspect=clip.pixel_aspect)
+        self._writers["exr"] = partial(write_exr, pixel_aspect=pixel_aspect)
         for kind in kinds:
             if kind in VIDEOS:
                 content, path = VIDEOS[kind].content, folder / video_name(kind, background, is_photo)
-                file = OutputFile(path, clip, fps=fps, keep_aspect=content != "panel")
+                keep_aspect = pixel_aspect != 1 if kind in CUTOUTS else content != "panel"
+                file = OutputFile(path, clip, fps=fps, keep_aspect=keep_aspect)
                 self._videos.append((self._unfinished.enter_context(file), content))
         self._records = [RECORDS[kind](folder, clip.files) for kind in kinds if kind in RECORDS]
 
