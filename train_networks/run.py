@@ -2,7 +2,7 @@
 
 import json
 import shutil
-from dataclasses import dataclass, replace
+from dataclasses import asdict, dataclass, replace
 from functools import partial
 from pathlib import Path
 
@@ -20,6 +20,7 @@ from gsanet.segment.networks.tracker import Tracker
 from gsanet.segment.propagation.network import Encoder, PropagationNetwork
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import write_text
+from gsanet.weights.models import MODEL_FILE, packaged_model
 from train_networks import export
 from train_networks.choice.fit import Examples, describe_errors, find_examples, fit_weights
 from train_networks.choice.real_clips import CHOICES
@@ -69,6 +70,7 @@ class Run:
             self.refiner.parent.mkdir(parents=True)
             for file in (*self.pretrained.glob(f"{self.refiner.stem}.*"), self.pretrained / self._matting.name):
                 shutil.copy(file, self.refiner.parent)
+        self._write_model()
 
     def labels(self) -> None:
         """Checks that the data has all labelled images."""
@@ -161,6 +163,12 @@ class Run:
         inputs = [self.data.labels, find_encoder(self.refiner), *self.data.files]
         export.write_manifest(self.out, files, inputs, self.data.licenses(), self.recipe.tables)
         export.join_logs(trained, self.out / "metrics.csv")
+
+    def _write_model(self) -> None:
+        """Makes the run's folder a model, with the packaged GSA-Net. ``--model`` then takes that folder."""
+        tracker, matting = (file.relative_to(self.out) for file in (self.refiner, self._matting))
+        model = replace(packaged_model(self.recipe.model), tracker=tracker, matting=matting)
+        write_text(self.out / MODEL_FILE, json.dumps(asdict(model), indent=2, default=str) + "\n", parents=True)
 
     @property
     def _tracker(self) -> Tracker:

@@ -31,10 +31,12 @@ from benchmarks.quality.scores import ALPHA_ERRORS, FAULTS, FLASHES, HOLDERS, KE
 from benchmarks.quality.sets import HELD_OUT_MODEL, HELD_OUT_SETS, PUBLIC_SETS, SETS
 from gsanet import Segmenter
 from gsanet.evaluation.compare import bootstrap
+from gsanet.runtime.load import load_runtime
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import make_folder, write_text
 from gsanet.utils.locks import FOREVER, hold_lock
+from gsanet.weights.models import find_model
 from gsanet.weights.packaged import find_weights
 
 STORED = {"lite": HERE / "lite.json", "free": HERE / "free.json"}
@@ -111,11 +113,14 @@ def store_scores(file: Path, name: str, scores: dict[str, Score], cache: Path) -
 
 def open_segmenter(name: str, arguments: argparse.Namespace) -> Segmenter:
     """The segmenter for a set. Its networks use the cache."""
-    model = HELD_OUT_MODEL if name in HELD_OUT_SETS and arguments.model != "free" else arguments.model
+    has_seen_davis = name in HELD_OUT_SETS and not find_model(arguments.model).commercial_use
+    model = HELD_OUT_MODEL if has_seen_davis else arguments.model
     onnxruntime.InferenceSession = CachedSession
     CachedSession.folder = arguments.cache.absolute() / gsanet_hash(model)
     quality = "fast" if name == "live" else arguments.quality  # the preset of `gsanet live`
-    return Segmenter.from_pretrained(model, quality=quality, runtime="onnx", device="cpu", refine=arguments.model)
+    runtime = load_runtime(model, "onnx", "cpu")
+    runtime.networks_of = find_model(arguments.model)
+    return Segmenter(runtime, quality=quality, name=model)
 
 
 def score_set(
@@ -151,7 +156,7 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--sets", type=split_names, default=[], help=f"only some of {', '.join(SETS)}")
     parser.add_argument("--clips", type=split_names, default=[], help="only these, separated by commas")
-    parser.add_argument("--model", choices=STORED, default="lite")
+    parser.add_argument("--model", default="lite", help="lite, free, or the folder of a run of train_networks")
     parser.add_argument("--quality", default="balanced")
     parser.add_argument(
         "--set", action="append", default=[], metavar="NAME=JSON", help="change an option or a setting of the engine"
@@ -167,7 +172,9 @@ def main() -> int:
     arguments = parse_arguments()
     changes = dict(map(parse_change, arguments.set))
     vars(SETTINGS).update({name: changes.pop(name) for name in vars(SETTINGS).keys() & changes.keys()})
-    stored_file = arguments.stored or STORED[arguments.model]
+    if (model := find_model(arguments.model)) is None or model.name not in STORED:
+        raise GsanetError(f"--model takes {', '.join(STORED)}, or the folder of such a model")
+    stored_file = arguments.stored or STORED[model.name]
     stored = read_stored(stored_file)
     plans = plan_sets(arguments.sets or list(SETS), arguments.clips, stored)
     print("| set | clip | score | lowest | difference |\n|---|---|---|---|---|")

@@ -250,7 +250,7 @@ def test_store_keeps_the_scores_of_another_run(clone, quality, tmp_path, monkeyp
             stored.write_text('{"subjects": {"other": [2, 1]}}')
             lock.close()
 
-        monkeypatch.setattr(clone.run, "time", SimpleNamespace(sleep=finish_other_run))
+        monkeypatch.setattr("time.sleep", finish_other_run)
         quality("--sets", "subjects", "--store", "--cache", str(tmp_path))
     assert json.loads(stored.read_text()) == {"subjects": {"other": [2, 1], "small": [95, 90]}}
 

@@ -36,7 +36,11 @@ def test_every_input_of_the_model_free_allows_commercial_use():
     attribution = {"CC BY", "CC BY 2.0", "CC BY 2.5", "CC BY 3.0", "CC BY 3.0 at", "CC BY 4.0"}
     unrestricted = {"CC0", "public domain", "no known restrictions"}
     assert {*manifest["licenses"].values()} <= {"Apache-2.0", "MIT", *attribution, *unrestricted}
-    trained = {*folder.glob("*.onnx"), *folder.glob("*.json")} - {PACKAGED_ENCODER, folder / "base.graph.onnx"}
+    trained = {*folder.glob("*.onnx"), *folder.glob("*.json")} - {
+        PACKAGED_ENCODER,
+        folder / "base.graph.onnx",
+        folder / "model.json",
+    }
     logged = {name: digest for name, digest in manifest["files"].items() if name.startswith("weights/")}
     assert {f"weights/{file.name}": sha256(file) for file in trained} == logged
 

@@ -31,7 +31,8 @@ needs_swiftshader = pytest.mark.skipif(
 
 SMALLEST_GRAPH = """
 from fake_gpu import *
-inputs, graphs = matting_inputs(64, 64), [graph.Graph.open(packaged_model("lite").matting, device=own) for own in ("webgpu", "cpu")]
+inputs = matting_inputs(64, 64)
+graphs = [graph.Graph.open(packaged_model("lite").matting, device=own) for own in ("webgpu", "cpu")]
 actual, expected = (own.encode(inputs)[0] for own in graphs)
 print(actual.on("webgpu").device_name(), np.abs(np.asarray(actual) - expected).max())
 """

@@ -1,7 +1,7 @@
 """Corrects the mask of one frame by clicks and strokes, while the client waits."""
 
 from dataclasses import dataclass, field
-from functools import lru_cache
+from functools import cache, lru_cache
 from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Any
@@ -15,8 +15,9 @@ from gsanet.preview.frames import PreviewFrame, decode_ids, encode_mask, read_ma
 from gsanet.preview.things import list_things, segment_things
 from gsanet.runtime.load import resolve_device
 from gsanet.segment.networks.detector import Kind
-from gsanet.segment.networks.load import load_tracker
+from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.tracker import FULL_FRAME, FrameFeatures, Tracker, box_around
+from gsanet.segment.options import Options
 from gsanet.segment.result import result_from_masks
 from gsanet.serve.jobs.answers import AnsweringProcess
 from gsanet.serve.jobs.job import ServedJob
@@ -82,13 +83,14 @@ def answer_clicks(pipe: Connection, device: str, free_weights: bool = False) -> 
     def open_upload(file: Path, file_id: tuple[int, ...]) -> Clip:
         return open_clip(file)  # reads all packets for its index
 
-    def tracker(is_free: bool) -> Tracker:
-        return load_tracker(model_for(is_free).name, device)
+    @cache
+    def networks(is_free: bool) -> Networks:
+        return Networks(Options(), device, model=model_for(is_free))
 
     @lru_cache(1)
     def open_frame(source: _UploadFrame, is_free: bool) -> tuple[Frame, FrameFeatures]:
         (frame,) = open_clip(open_upload(source.clip, source.file_id), start=source.time).frames_at([0])
-        return frame, features_for_clicks(tracker(is_free), frame.image)
+        return frame, features_for_clicks(networks(is_free).tracker, frame.image)
 
     @lru_cache(_SEARCHED_FRAMES)
     def search(source: _UploadFrame, is_free: bool) -> tuple[list[tuple[Kind, Mask]], tuple[int, int]]:
@@ -96,7 +98,7 @@ def answer_clicks(pipe: Connection, device: str, free_weights: bool = False) -> 
         return [*segment_things(features)], features.size
 
     device = resolve_device(device)
-    tracker(free_weights)  # before the first click needs it
+    _ = networks(free_weights).tracker  # before the first click needs it
     pipe.send("ready")
     while True:
         folder, clip, view, correction, earlier, is_free = pipe.recv()
@@ -115,7 +117,7 @@ def answer_clicks(pipe: Connection, device: str, free_weights: bool = False) -> 
                 continue
             result = result_from_masks(frame, (corrected > 0).astype(np.float32), corrected)
             result.painted = painted_pixels([*earlier, *correction.all_marks], features.size)
-            pipe.send(encode_mask(result.copy_with(from_user=True, **models[is_free].matting_fields)))
+            pipe.send(encode_mask(result.copy_with(from_user=True, **networks(is_free).matting_fields)))
             features.crop(box_around([(ids > 0).astype(np.float32)], [], features.size))  # for the next click
         except (GsanetError, OSError):
             pipe.send("this frame cannot be read any more: open the file again")
