@@ -157,7 +157,7 @@ def test_errors_name_a_remedy(segmenter, tiny_runtime, tiny_frames, monkeypatch)
 
 @pytest.mark.parametrize("quality", ["fast", "balanced", "best"])
 def test_presets_get_free_weights(segmenter, quality):
-    assert not preset(quality, {}).free_weights
+    assert preset(quality, {}).refine == "lite"
     segmenter.options = preset(quality, {})
     assert segmenter.options.refine == "free" and segmenter.options.refine_size == preset(quality, {}).refine_size
     assert segmenter.options.given == {"quality": quality}

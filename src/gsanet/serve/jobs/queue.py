@@ -250,7 +250,8 @@ class JobQueue:
         first, is_free = self.find(job.origin) or job, self._allows_commercial_use(job)
         if self.free_weights and not is_free and first.ended is not None and not isinstance(job, UnreadableJob):
             return [
-                f"{job.name} was not cut out with the model {commercial_model().name}: for commercial use, upload it again"
+                free = commercial_model().name
+                f"{job.name} was not cut out with the model {free}: for commercial use, upload it again"
             ]
         return []
 
