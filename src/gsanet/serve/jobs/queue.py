@@ -249,10 +249,8 @@ class JobQueue:
         """An earlier server may have made the masks of a clip with other weights than the free ones of this server."""
         first, is_free = self.find(job.origin) or job, self._allows_commercial_use(job)
         if self.free_weights and not is_free and first.ended is not None and not isinstance(job, UnreadableJob):
-            return [
-                free = commercial_model().name
-                f"{job.name} was not cut out with the model {free}: for commercial use, upload it again"
-            ]
+            free = commercial_model().name
+            return [f"{job.name} was not cut out with the model {free}: for commercial use, upload it again"]
         return []
 
     def _waiting(self, kind: Kind) -> list[ServedJob]:
