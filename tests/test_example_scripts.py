@@ -7,6 +7,7 @@ import runpy
 import subprocess
 import sys
 import zipfile
+from concurrent.futures import CancelledError
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -60,6 +61,22 @@ def test_replace_background(run, tiny_clip):
     frames = [frame.image for frame in gsanet.open_clip("new.mp4")]
     assert len(frames) == 12
     assert np.abs(frames[6][:8, :8].astype(int) - (0, 200, 0)).mean() < 20  # a corner without an object
+
+
+def test_service(run, tiny_clip):
+    assert "cut.webm" in run("service.py", tiny_clip, "cut.webm")
+    assert gsanet.open_clip("cut.webm").length == gsanet.open_clip(tiny_clip).length
+    assert Image.open("cut.png").mode == "RGBA"
+
+
+def test_a_job_of_the_service_has_progress_and_warnings_and_can_be_cancelled(tiny_clip):
+    segmenter = gsanet.Segmenter.from_pretrained()
+    job_class = runpy.run_path(str(EXAMPLES / "service.py"))["Job"]
+    job = job_class(tiny_clip.read_bytes())
+    job.run(segmenter.with_options(backdrop="#ff00ff"))
+    assert job.progress == 1 and job.warnings[-1].startswith("no backdrop of the color")
+    with pytest.raises(CancelledError):
+        job_class(job.upload, cancelled=True).run(segmenter)
 
 
 @pytest.mark.slow

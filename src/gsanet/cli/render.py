@@ -19,6 +19,7 @@ from gsanet.utils.files import is_url
 @command(
     "gsanet render out/holiday -o sticker.webp --crop --outline white",
     "gsanet render out/holiday -o upright.mp4 --aspect 9:16 --blur 20",
+    "gsanet render out/holiday -o shop.jpg --at 0.2 --background white --resolution 1080x1080 --margin 10%",
     "gsanet render out/holiday --save alpha --feather 3 --overwrite",
 )
 @opt.edit_options
@@ -28,6 +29,7 @@ def render(
     out: Annotated[
         str | None, typer.Option("--out", "-o", metavar="FILE|FOLDER", show_default="FOLDER", rich_help_panel=CUTOUT)
     ] = None,
+    at: Annotated[str | None, typer.Option(metavar="TIME", show_default="all frames", rich_help_panel=CUTOUT)] = None,
     background: Annotated[
         str | None, typer.Option(metavar="WHAT", show_default="that of the results", rich_help_panel=CUTOUT)
     ] = None,
@@ -51,6 +53,8 @@ def render(
         folder: Results of gsanet segment, with masks.
         out: A file or a folder, as for gsanet segment. Without it, the results themselves change, and other edits
             change all their cut-outs.
+        at: Write only the frame at this time of the clip, such as 1.5 or 1:02.5, into an image. It has the crop that
+            the video would have.
         background: New background: a color, an image, a video, original, blur, grayscale, or transparent.
         save: What to write, separated by commas.
         overwrite: Replace existing files and cut-outs.
@@ -63,7 +67,8 @@ def render(
     if out is not None and is_url(out):
         raise GsanetError(f"render writes only local files and folders, and {out} is a URL")
     written: list[Path] = []
-    options = {"save": save, "background": background, "clip": clip, "overwrite": overwrite, **edits.given()}
+    options: dict[str, Any] = {"save": save, "background": background, "at": at, "clip": clip, "overwrite": overwrite}
+    options |= edits.given()
     label = Path(out or folder).resolve().name
     with handle_stop("stopped; nothing was written"), printed_notes(), frame_progress(label) as progress:
         render_again.render(folder, out, progress=progress, on_file=written.append, **options, **arguments)

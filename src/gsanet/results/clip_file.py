@@ -1,9 +1,11 @@
 """Segments one clip into a single file, such as ``holiday.webm``, or an image in memory."""
 
 import os
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import closing
 from functools import lru_cache, partial
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any, TypeVar
 
 import numpy as np
@@ -14,21 +16,24 @@ from gsanet.results.clip_warnings import with_warnings
 from gsanet.results.render.edits import Changes, split_changes
 from gsanet.results.render.framing import choose_crop
 from gsanet.results.render.renderer import Renderer
+from gsanet.results.render.two_passes import Results
 from gsanet.results.resume.file_journal import finished_files, locked_journal
 from gsanet.results.resume.provenance import Provenance, files_to_keep, hash_settings, hash_source
 from gsanet.results.store.file_names import FileName
 from gsanet.results.store.file_writer import FileWriter, is_image_file
 from gsanet.segment.object_choice import ALL, prompt_text
 from gsanet.segment.prompts.mask_sources import mask_files
+from gsanet.segment.result import FrameResult
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.input_files import protect_inputs
+from gsanet.video.clip import Clip
 from gsanet.video.images.display import orientation_of_image, rgb_or_rgba
 from gsanet.video.images.io import SUFFIXES, encode_image, open_bytes
 from gsanet.video.inputs.clip_spec import ClipSpec, parse_clip
 from gsanet.video.inputs.file_kinds import VIDEOS as VIDEO_SUFFIXES
 from gsanet.video.inputs.input_files import input_files
-from gsanet.video.open_clip import open_clip
+from gsanet.video.open_clip import is_whole_video, open_clip
 from gsanet.video.readers.memory import to_frames
 from gsanet.video.readers.single_frame import as_photo
 from gsanet.video.trim import TimeRange
@@ -56,6 +61,8 @@ def segment_to_file(
     end: float | str | None = None,
     every: int = 1,
     progress: Callable[[int, int | None], None] | None = None,
+    watch: Callable[[FrameResult], None] | None = None,
+    on_warning: Callable[[str], object] | None = None,
     on_file: Callable[[Path], object] | None = None,
     **changes: Unpack[Changes],
 ) -> Path:
@@ -74,6 +81,9 @@ def segment_to_file(
         start, end, every: the frames to segment, as in :func:`gsanet.open_clip`.
         progress: called with the number of finished frames and the number of all frames, if it is known. Its exceptions
             end the run. The finished frames then stay in a journal only with *resume*, or after Ctrl-C.
+        watch: called with the result of each frame before it is written, for example to show a preview. Its images have
+            no edits.
+        on_warning: called with each warning about the clip, at the end of the run.
         on_file: called with the path of each finished file.
         changes: edits (:class:`gsanet.results.render.edits.Edits`), such as ``feather``, and options that replace those
             of the segmenter, such as ``hint``.
@@ -107,14 +117,15 @@ def segment_to_file(
                 written = files_to_keep(finished, provenance)
                 clip.add_note(f"{written[0]} is finished already: --overwrite replaces it")
             elif journal is None:
-                written = writer.write(
-                    lambda images: segmenter.stream(clip, images=images), provenance, progress, segmenter
-                )
+                stream = partial(segmenter.stream, clip)
+                written = writer.write(_watched(stream, watch), provenance, progress, segmenter)
             else:
                 stream = partial(journal.stream, segmenter, clip, resumes=resume or not overwrite)
-                progress = progress if resume else journal.cancelling(progress)
-                written = writer.write(lambda images: stream(images=images), provenance, progress, segmenter)
+                if not resume:
+                    progress, watch = journal.cancelling(progress), journal.cancelling(watch)
+                written = writer.write(_watched(stream, watch), provenance, progress, segmenter)
                 journal.remove()
+    _report_warnings(clip, on_warning)
     if on_file is not None:
         for path in written:
             on_file(path)
@@ -126,6 +137,9 @@ def remove(
     *,
     segmenter: Segmenter | None = None,
     overwrite: bool = False,
+    progress: Callable[[int, int | None], None] | None = None,
+    watch: Callable[[FrameResult], None] | None = None,
+    on_warning: Callable[[str], object] | None = None,
     **changes: Unpack[Changes],
 ) -> Data:
     """Cuts out the most prominent object. The result has the type of *data*.
@@ -133,6 +147,7 @@ def remove(
     ====================  ============================================================================================
     array, PIL image      RGBA, of the same size unless it is cropped. The EXIF orientation is applied
     bytes of an image     bytes of a PNG
+    bytes of a video      bytes of a WebM file. Playlists are refused, because they name other files
     path of an image      path of a new file beside it: ``dog.jpg`` gives ``dog-cutout.png``
     path of a video       the same, ``dog-cutout.webm``
     ====================  ============================================================================================
@@ -140,6 +155,7 @@ def remove(
     Args:
         segmenter: the default one if None. It is loaded once per process.
         overwrite: whether to replace an existing file, if *data* is a path.
+        progress, watch, on_warning: as for :func:`segment_to_file`.
         changes: edits (:class:`gsanet.results.render.edits.Edits`), such as ``feather``, and options that replace those
             of the segmenter, such as ``hint``.
 
@@ -150,30 +166,69 @@ def remove(
     if unused := edits.given().keys() & {"blur", "behind"}:
         raise GsanetError(f"{min(unused)} changes only a composite, and remove gives a cut-out: use segment_to_file")
     segmenter = (segmenter or _default_segmenter()).with_options(**options)
+    callbacks: dict[str, Any] = {"progress": progress, "watch": watch, "on_warning": on_warning}
+    arguments = {"segmenter": segmenter, **callbacks, **edits.given()}
     result: Any
     if isinstance(data, str | os.PathLike):
         source = Path(data)
         suffix = ".png" if open_clip(source).length == 1 else ".webm"
         file = FileName((str(source.with_name(f"{source.stem}-cutout{suffix}")),))  # braces in it are no placeholders
-        result = segment_to_file(source, file, segmenter=segmenter, save="cutout", overwrite=overwrite, **edits.given())
+        result = segment_to_file(source, file, save="cutout", overwrite=overwrite, **arguments)
         return type(data)(result)  # type: ignore[call-arg]
     if isinstance(data, bytes):
-        with open_bytes(data, "the image") as image:
-            upright = _upright(image)
-        cutout = remove(upright, segmenter=segmenter, **edits.given())
-        result = encode_image(cutout, "PNG", dpi=cutout.info.get("dpi"))
+        result = _remove_from_bytes(data, arguments)
     elif isinstance(data, Image.Image):
         upright = _upright(data)
-        result = Image.fromarray(remove(np.array(upright), segmenter=segmenter, **edits.given()))
+        result = Image.fromarray(remove(np.array(upright), **arguments))
         result.info = upright.info
     elif isinstance(data, np.ndarray) and data.ndim == 3:
         clip = open_clip(to_frames(data) if data.shape[-1] == 3 else [Image.fromarray(data)])
-        (frame,) = with_warnings(segmenter.stream(clip), clip, segmenter)
+        results = _watched(partial(segmenter.stream, clip), watch)(True)
+        (frame,) = with_warnings(results, clip, segmenter)
         box = choose_crop([[item.box for item, _ in frame.selected_objects()]], [frame.shot], clip, edits)
         result = Renderer(clip, edits, crop=box)(frame).cutout
+        if progress is not None:
+            progress(1, 1)
+        _report_warnings(clip, on_warning)
     else:
         raise GsanetError(f"remove() takes a path, bytes, a PIL image or an array (H,W,3), not {type(data).__name__}")
     return result
+
+
+def _remove_from_bytes(data: bytes, arguments: Mapping[str, Any]) -> bytes:
+    """:func:`remove` for the bytes of an image or a video. A video needs a file, because it is read several times."""
+    try:
+        with open_bytes(data, "the data") as image:
+            upright = _upright(image)
+    except GsanetError as error:
+        if not is_whole_video(data):
+            raise GsanetError(f"{error}, or as a video") from None
+        with TemporaryDirectory(prefix="gsanet-") as folder:
+            (file := Path(folder, "video")).write_bytes(data)
+            return remove(file, **arguments).read_bytes()
+    cutout = remove(upright, **arguments)
+    return encode_image(cutout, "PNG", dpi=cutout.info.get("dpi"))
+
+
+def _watched(stream: Callable[..., Results], watch: Callable[[FrameResult], None] | None) -> Callable[[bool], Results]:
+    """A function that opens a *stream*, with or without images. *watch* gets each result, always with its image."""
+    if watch is None:
+        return lambda images: stream(images=images)
+
+    def open_results(images: bool) -> Results:
+        with closing(stream(images=True)) as results:
+            for result in results:
+                watch(result.copy_with())  # reading the image of a result drops its planes
+                yield result
+
+    return open_results
+
+
+def _report_warnings(clip: Clip, on_warning: Callable[[str], object] | None) -> None:
+    """Passes on the warnings of a *clip* without its name, which may be that of a temporary file."""
+    if on_warning is not None:
+        for warning in clip.warnings:
+            on_warning(warning.removeprefix(f"{clip.path or clip.name}: "))
 
 
 def _upright(image: Image.Image) -> Image.Image:

@@ -10,10 +10,11 @@ from typing_extensions import Unpack
 
 from gsanet.results.clip_file import is_output_file
 from gsanet.results.render.edits import EditChanges, Edits
-from gsanet.results.render.two_passes import Progress
+from gsanet.results.render.framing import Crop
+from gsanet.results.render.two_passes import ObjectBoxes, Progress
 from gsanet.results.resume.provenance import Provenance, hash_source
 from gsanet.results.store.file_names import ID
-from gsanet.results.store.file_writer import FileWriter
+from gsanet.results.store.file_writer import FileWriter, is_image_file
 from gsanet.results.store.folder_writer import CUTOUTS, parse_outputs
 from gsanet.results.store.folders import lock_folders
 from gsanet.results.store.stored_masks import find_masks, missing_sources
@@ -21,9 +22,13 @@ from gsanet.results.store.stored_results import StoredResults
 from gsanet.results.store.summary import Summary, read_summary, source_mismatch
 from gsanet.segment.matting.network import NONE
 from gsanet.segment.object_choice import prompt_text
+from gsanet.segment.prompts.mask_frames import frame_index
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.input_files import protect_inputs
+from gsanet.video.clip import Clip, Frame
 from gsanet.video.inputs.input_files import input_files
+from gsanet.video.trim import TimeRange, TrimmedClip, parse_time
+from gsanet.video.writers.photo import IMAGE_FORMATS
 from gsanet.weights.packaged import MATTING_VARIABLE
 
 log = logging.getLogger("gsanet")
@@ -41,6 +46,7 @@ def render(
     *,
     save: str | Sequence[str] | None = None,
     background: str | os.PathLike[str] | Sequence[int] | None = None,
+    at: float | str | None = None,
     clip: str | os.PathLike[str] | None = None,
     matting: str | os.PathLike[str] | None = None,
     device: str = "auto",
@@ -57,6 +63,8 @@ def render(
             the results themselves get the outputs, and other edits change all their cut-outs.
         save: the contents of a file, or the outputs of a folder. A folder has those of the results if None.
         background: of a ``composite``. In a folder, that of the results if None.
+        at: a time of the clip, in seconds or as ``1:02.5``. The image *out* shows the first frame from then on, with
+            the crop that a video with the same edits has.
         clip: where the clip is now; None if it has not moved.
         matting: as for :class:`gsanet.Segmenter`; that of the results if None. If their file is missing or has
             changed, no network is used, with a warning.
@@ -74,17 +82,24 @@ def render(
     """
     chosen, stored = Edits.from_python(**edits), StoredResults.open(Path(folder), clip, matting, device)
     text = None if background is None else str(prompt_text(background))
+    if at is not None and (out is None or Path(out).suffix.lower() not in IMAGE_FORMATS or not is_output_file(out)):
+        raise GsanetError(f"--at writes one image: give an --out that ends with {', '.join(IMAGE_FORMATS)}")
     if out is not None and is_output_file(out):
         content = save if save is None or isinstance(save, str) else ",".join(save)
-        writer = FileWriter(stored.clip, out, content, text, chosen, overwrite, stored.source.fps)
+        frame = _chosen_frame(stored.clip, out, at)
+        shown = stored.clip if frame is None else TrimmedClip(stored.clip, TimeRange(frame.time, frame.time + 0.001))
+        writer = FileWriter(shown, out, content, text, chosen, overwrite, stored.source.fps)
         if writer.name.has_id and not (stored.folder / "ids").is_dir():
             raise GsanetError(f"{stored.folder} has no objects for {ID}: segment the clip with `--save masks,ids`")
         if writer.content in CUTOUTS:
             stored = _with_matting(stored)
         with protect_inputs(input_files([stored.source], text, chosen.behind, *find_masks(stored.folder).values())):
-            written = writer.write(
-                lambda images: stored.read(stored.clip), Provenance(hash_source(stored.source)), progress
-            )
+            provenance = Provenance(hash_source(stored.source))
+            if frame is None:
+                written = writer.write(lambda images: stored.read(stored.clip), provenance, progress)
+            else:
+                crops = _crops_of_video(stored, frame, chosen, writer.name.has_id, progress)
+                written = writer.write(lambda images: stored.read([frame]), provenance, None, crops=crops)
     elif ID in str(out):
         raise GsanetError(f"{ID} needs a file as --out, such as 'person{ID}.mov', and {out} is not one")
     else:
@@ -96,6 +111,33 @@ def render(
         for path in written:
             on_file(path)
     return written[0]
+
+
+def _chosen_frame(clip: Clip, file: str | os.PathLike[str], at: float | str | None) -> Frame | None:
+    """The one frame that a *file* shows; None for all frames of the *clip*."""
+    if at is None:
+        if clip.length != 1 and is_image_file(file):
+            raise GsanetError(f"{file} is a single image, and {clip.name} has more frames: choose one, as in --at 1.5")
+        return None
+    time = TimeRange(parse_time(at)).start
+    if (frame := next(clip.frames_at([frame_index(clip, time)]), None)) is None:
+        raise GsanetError(f"the frame of {clip.name} at {time:g} s cannot be read: choose another time")
+    return frame
+
+
+def _crops_of_video(
+    stored: StoredResults, frame: Frame, edits: Edits, per_object: bool, progress: Progress | None
+) -> dict[int | None, Crop | None]:
+    """The crop that a video has of each object in a *frame*, or under the key None that of all objects."""
+    boxes = ObjectBoxes(stored.clip)
+    for result in stored.read(stored.clip if edits.reframes else ()):
+        boxes.add(result)
+        if progress is not None:
+            progress(len(boxes), stored.clip.length)
+    if not per_object:
+        return {None: boxes.crop(edits)}
+    (result,) = stored.read([frame])
+    return {item.id: boxes.crop(edits, item.id) for item, _ in result.selected_objects()}
 
 
 def _with_matting(stored: StoredResults) -> StoredResults:

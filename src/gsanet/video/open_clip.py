@@ -4,10 +4,11 @@ import os
 from collections.abc import Iterable
 from contextlib import suppress
 from fractions import Fraction
-from io import IOBase
+from io import BytesIO, IOBase
 from pathlib import Path
 from typing import Any, TypeAlias
 
+import av
 import numpy as np
 from numpy.typing import NDArray
 from PIL import Image as pil
@@ -26,6 +27,7 @@ from gsanet.video.inputs.file_kinds import VIDEOS, check_not_raw, files_in, fold
 from gsanet.video.inputs.image_sequence import RGB, shorten_list
 from gsanet.video.readers.animation import Animation
 from gsanet.video.readers.camera import capture_frames
+from gsanet.video.readers.decoder import open_input
 from gsanet.video.readers.image_folder import ImageFolder
 from gsanet.video.readers.memory import ArrayClip, ListClip, LiveClip, is_capture, is_tensor, to_numpy
 from gsanet.video.readers.stream import StreamClip
@@ -191,3 +193,12 @@ def open_file(file: Path, fps: Fraction | None = None) -> Clip:
 def may_be_image(file: Path) -> bool:
     """Whether a file may be an image, by its extension or first bytes."""
     return file.suffix.lower() in SUFFIXES or image_type(file) is not None
+
+
+def is_whole_video(data: bytes) -> bool:
+    """Whether *data* is a video file that needs no other file. A playlist would let FFmpeg open files and URLs."""
+    try:
+        with open_input(BytesIO(data), options={"protocol_whitelist": "none"}) as container:
+            return bool(container.streams.video)
+    except (av.FFmpegError, OSError, UnicodeError, ValueError):
+        return False

@@ -43,6 +43,34 @@ def test_video_gives_a_webm_video(segmenter, short_clip, tmp_path):
     assert gsanet.remove(clip, segmenter=segmenter) == tmp_path / "clip-cutout.webm"
 
 
+def test_bytes_of_a_video_give_the_bytes_of_its_cutout(segmenter, short_clip, tmp_path, monkeypatch):
+    (temporary := tmp_path / "temporary").mkdir()
+    monkeypatch.setattr("tempfile.tempdir", str(temporary))
+    shown = []
+    data = gsanet.remove(
+        short_clip.read_bytes(), segmenter=segmenter, resolution="32x32", watch=lambda frame: shown.append(frame.image)
+    )
+    (tmp_path / "cutout.webm").write_bytes(data)
+    cutout = gsanet.open_clip(tmp_path / "cutout.webm")
+    assert (cutout.width, cutout.length) == (32, len(shown)) and not [*temporary.rglob("*video*")]
+
+
+def test_bytes_that_name_other_files_are_refused(segmenter, short_clip, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "own.mp4").write_bytes(short_clip.read_bytes())
+    playlist = f"#EXTM3U\n#EXT-X-TARGETDURATION:1\n#EXTINF:1,\n{tmp_path / 'own.mp4'}\n#EXT-X-ENDLIST\n"
+    for data in (b"ffconcat version 1.0\nfile own.mp4\n", playlist.encode(), b"", b"words"):
+        with pytest.raises(GsanetError, match="or as a video"):
+            gsanet.remove(data, segmenter=segmenter)
+
+
+def test_callbacks_get_the_frame_and_the_warnings_of_an_image(segmenter):
+    steps, frames, warnings = [], [], []
+    callbacks = {"progress": lambda *step: steps.append(step), "watch": frames.append, "on_warning": warnings.append}
+    gsanet.remove(Image.new("RGB", (32, 32)), segmenter=segmenter, backdrop="#ff00ff", **callbacks)
+    assert steps == [(1, 1)] and len(frames) == 1 and warnings[-1].startswith("no backdrop of the color")
+
+
 def test_other_types_are_refused(segmenter):
     with pytest.raises(GsanetError, match="not int"):
         gsanet.remove(3, segmenter=segmenter)
