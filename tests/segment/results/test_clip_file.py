@@ -105,7 +105,7 @@ def test_matte_as_a_gray_video(segmenter, short_clip, tmp_path):
         assert np.ptp(frame.image, axis=2).max() < 4
 
 
-@pytest.mark.parametrize("edits", [{}])
+@pytest.mark.parametrize("edits", [{}, {"crop": True}])
 def test_progress_cancels_before_the_first_result(segmenter, short_clip, tmp_path, monkeypatch, edits):
     def look_ahead_forever(*arguments):
         while True:

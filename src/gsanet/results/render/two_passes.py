@@ -8,6 +8,7 @@ from gsanet.results.render.framing import Crop, choose_crop
 from gsanet.segment.result import FrameResult
 from gsanet.segment.selection.result_buffer import ResultBuffer
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.threads import heartbeat
 from gsanet.video.clip import Clip
 
 Results = Generator[FrameResult, None, None]
@@ -64,7 +65,7 @@ class TwoPasses:
         Raises:
             GsanetError: the disk is full, or there are too many objects for a file *per_object*.
         """
-        with closing(results):
+        with closing(results), heartbeat(lambda: self.progress(0, self._clip.length)):
             for result in results:
                 self._buffer.put(result)
                 self._boxes.add(result)
