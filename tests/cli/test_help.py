@@ -196,7 +196,7 @@ def test_choices_equal_those_of_the_library():
     from gsanet.data.flow_folder import DIRECTIONS, SAVE
     from gsanet.evaluation.protocols import PROTOCOLS
     from gsanet.flow.methods import METHODS
-    from gsanet.flow.network import PRECISIONS as FLOW_PRECISIONS
+    from gsanet.flow.raft import PRECISIONS as FLOW_PRECISIONS
     from gsanet.prepare import DATASETS
     from gsanet.results.store.folder_writer import KINDS
     from gsanet.runtime.interface import Precision

@@ -16,7 +16,7 @@ import torch
 from torch import Tensor
 
 from gsanet.flow import flow_method, flow_to_picture, sequence_flow
-from gsanet.flow.raft import ITERATIONS, RAFTFlow, build_raft, load_raft, volume_bytes
+from gsanet.flow.raft import ITERATIONS, RAFTFlow, build_raft, load_raft, padding, volume_bytes
 from gsanet.utils.errors import GsanetError
 
 
@@ -77,7 +77,7 @@ def test_images_are_padded_with_their_border(flow, network_inputs, size):
     first, second = texture(*size), texture(*size, seed=1)
     vectors = flow(first, second)
     assert vectors.shape == (*size, 2)
-    top, bottom, left, right = flow.border(*size)
+    top, bottom, left, right = padding(*size)
     padded = [np.pad(image, ((top, bottom), (left, right), (0, 0)), mode="edge") for image in (first, second)]
     height, width = padded[0].shape[:2]
     assert height % 8 == width % 8 == 0 and min(height, width) >= 128
@@ -234,7 +234,7 @@ def test_trained_weights_find_a_shift(name, right, down):
 def test_gpu_default_is_eight_pairs_in_half_precision(monkeypatch):
     """This tests only the default settings, so it needs no GPU."""
     network = random_raft()
-    monkeypatch.setattr("gsanet.flow.network.choose_device", lambda name: torch.device("cuda"))
+    monkeypatch.setattr("gsanet.flow.raft.choose_device", lambda name: torch.device("cuda"))
     monkeypatch.setattr(network, "to", lambda device: network)
     flow = RAFTFlow(network)
     assert (flow.batch, flow.precision) == (8, "float16")

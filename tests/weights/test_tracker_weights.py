@@ -10,7 +10,7 @@ from timm.models.vision_transformer import vit_small_patch14_dinov2
 
 from gsanet import Segmenter
 from gsanet.model.config import GSANetConfig
-from gsanet.model.mask_refiner import ADDED, MaskRefiner
+from gsanet.model.mask_refiner import MaskRefiner
 from gsanet.runtime.onnx.export import export_weights
 from gsanet.runtime.torch_refiner import open_refiner
 from gsanet.segment.networks.dino_tracker import DinoTracker
@@ -58,7 +58,11 @@ def test_networks_without_the_added_layers_load(tmp_path):
     model = MaskRefiner(SMALL).eval()
     save_model(model, tmp_path / "new.safetensors")
     with safe_open(tmp_path / "new.safetensors", framework="pt") as file:
-        tensors = {name: file.get_tensor(name) for name in file.keys() if not name.startswith(ADDED)}  # noqa: SIM118
+        tensors = {
+            name: file.get_tensor(name)
+            for name in file.keys()
+            if not name.startswith(("key.", "clicks.", "blocks.2.", "tasks"))
+        }
         save_file(tensors, tmp_path / "old.safetensors", metadata=file.metadata())
     assert len(tensors) < len(model.state_dict())
     picture = torch.rand(1, 4, 84, 84)

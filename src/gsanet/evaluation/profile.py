@@ -46,7 +46,7 @@ STAGES = {
     "write": "edges of cut-outs, and result files",
     "other": "reducing frames, and opening the networks",
 }
-"""Name of each stage, in order, with its meaning. Programs read these names, so none is ever removed."""
+"""Name of each stage, in order, with its meaning."""
 
 PARTS = ("rgb", "motion", "slots")
 """Stages that are part of ``network``. Only PyTorch measures them."""

@@ -2,12 +2,33 @@
 
 import re
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, TypeVar
 
 _ADDED_SETTINGS = ("frozen_encoders", "vote", "flow_size", "free_weights")
 
 _DIS = {"medium": "dis", "sharp": "dis-sharp", "fine": "dis-fine", "fast": "dis-fast", "ultrafast": "dis-ultrafast"}
 _FLOW_METHODS = (*_DIS.values(), "raft-small", "raft-large")
+
+_ADDED_TO_TRACKER = (
+    "key.",
+    "sharpness",
+    "recall.",
+    "clicks.",
+    "blocks.2.",
+    "around_clicks.",
+    "neighbors.",
+    "scores.",
+    "tasks",
+    "detected.",
+)
+"""Beginnings of the names of the tensors that earlier trackers lack."""
+
+_Tensor = TypeVar("_Tensor")
+
+
+def migrate_tracker(stored: Mapping[str, _Tensor], initial: Mapping[str, _Tensor]) -> dict[str, _Tensor]:
+    """The *stored* tensors of a tracker, with the *initial* ones of later layers. These change no mask."""
+    return {name: tensor for name, tensor in initial.items() if name.startswith(_ADDED_TO_TRACKER)} | dict(stored)
 
 
 def current_name(name: str) -> str:

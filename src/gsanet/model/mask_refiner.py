@@ -21,19 +21,6 @@ from gsanet.model.refiner_task import Task
 PATCH = REFINER_MULTIPLE // 2
 """Side of DINOv2's patches in pixels."""
 
-ADDED = (
-    "key.",
-    "sharpness",
-    "recall.",
-    "clicks.",
-    "blocks.2.",
-    "around_clicks.",
-    "neighbors.",
-    "scores.",
-    "tasks",
-    "detected.",
-)
-"""Beginnings of the names of all tensors that networks of earlier releases lack. Initial values change no mask."""
 
 _SHARPNESS = (10.0, 20.0, 40.0)
 """Initial factors of the cosine similarity before the softmax. Each gives one reading of the memory."""
@@ -85,7 +72,7 @@ class MaskRefiner(nn.Module):
     """Network that corrects masks. H and W are multiples of :data:`~gsanet.model.input_size.REFINER_MULTIPLE`.
 
     Args:
-        config: as in the recipe ``lite-refiner``. The backbone is a DINOv2 model of timm, of any size. ``channels`` is
+        config: the backbone is a DINOv2 model of timm, of any size. ``channels`` is
             the width of the patch features, ``detail_channels`` and ``edge_channels`` those at strides 4 and 2.
     """
 
@@ -117,7 +104,7 @@ class MaskRefiner(nn.Module):
         self.tasks = nn.Parameter(torch.zeros(len(Task) - 1, width))  # differences from the first task
         self.detected = _PatchEmbedding(width, bias=False)
         nn.init.eye_(self.key.weight)  # features of DINOv2 can be compared as they are
-        # Without training, these layers change nothing, so networks without them can be loaded (:data:`ADDED`).
+        # Without training, these layers change nothing, so weights that lack them can be loaded.
         of_last_block = map(self.blocks[-1].get_submodule, ("attn.proj", "mlp.fc2"))
         of_inputs = (self.recall, self.clicks, self.around_clicks, self.detected)
         for layer in (*of_inputs, self.neighbors, self.scores[-1], *of_last_block):

@@ -3,7 +3,7 @@
 from enum import IntEnum
 
 TASK_INPUT = "task"
-"""Optional input of an exported decoder: int64 (1,), by default :attr:`Task.OBJECT`. Earlier releases lack it."""
+"""Optional input of an exported decoder: int64 (1,), by default :attr:`Task.OBJECT`."""
 
 DETECTED_INPUT = "detected"
 """The next optional input: the head's map of a subject in the crop, float32 (1,h,w) of any size. By default it is 0.

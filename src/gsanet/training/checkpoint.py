@@ -103,7 +103,7 @@ def load_state(path: Path, parts: dict[str, Any], config: dict[str, Any]) -> Tra
         raise GsanetError(f"{path} was written by a newer gsanet: update gsanet to resume this run")
     new = _content(TrainState(), parts, config)
     saved = migrate(saved, new)
-    saved_config = merged(config, saved["config"])  # older versions stored fewer settings
+    saved_config = merged(config, saved["config"])  # a setting that is newer than the run cannot differ
     changed = [".".join(names) for names, _, _ in diff_settings(saved_config, config) if names[-1] not in _CHANGEABLE]
     if changed:
         raise _cannot_resume(path, changed)

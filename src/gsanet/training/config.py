@@ -210,7 +210,7 @@ def _variant(values: dict[str, Any]) -> GSANetConfig:
 def keep_normalization(recipe: TrainingConfig, run: Path, pretrained: GSANetConfig | None) -> TrainingConfig:
     """Recipe with the mean and deviation of the run that it continues, or of its initial weights.
 
-    They replace only the values of the encoder's pretraining. Earlier versions gave every encoder those of the variant.
+    They replace only the values of the encoder's pretraining. A run may have used those of its variant.
     """
     model = recipe.model
     if {"mean": model.mean, "std": model.std} != pretrained_normalization(model.backbone):

@@ -153,7 +153,7 @@ class _Trainer:
                 f"{checkpoint} already has {self.state.step} steps, more than the requested {self.config.steps}: "
                 "use another --out"
             )
-        # Earlier releases did not score the initial weights. Their runs keep their kind of validation.
+        # A continued run keeps its kind of validation, also if it has no score of its initial weights.
         stage.compares_with_start = bool(pretrained) and (self.state.step == 0 or self.state.initial is not None)
         self.specs = micro_batch_specs(stage, self.state.step, fabric.global_rank, fabric.world_size)
         self.wrapped, self.optimizer = fabric.setup(_LossWrapper(self.model, stage), optimizer, move_to_device=False)

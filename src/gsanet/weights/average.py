@@ -4,8 +4,6 @@ from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from torch import nn
-
 from gsanet.utils.errors import GsanetError
 from gsanet.weights.checkpoint import AnyModel, load_any
 from gsanet.weights.state_dict import module_tensors
@@ -40,11 +38,3 @@ def average_of(files: Sequence[Path]) -> AnyModel:
         values = [state[name].double() for state in states if name in state]
         tensor.copy_(sum(values[1:], values[0]) / len(values))
     return mean
-
-
-def interpolate_weights(model: nn.Module, initial: nn.Module, share: float) -> None:
-    """Keeps this *share* of a *model*'s changes since its *initial* weights (Wortsman et al., "WiSE-FT", 2022)."""
-    before = initial.state_dict()
-    for name, tensor in model.state_dict().items():
-        if tensor.is_floating_point():
-            tensor.lerp_(before[name], 1 - share)

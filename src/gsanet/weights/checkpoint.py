@@ -13,8 +13,8 @@ from typing import Any, TypeAlias
 import torch
 from safetensors.torch import save
 
-from gsanet.migrations.weights import current_name
-from gsanet.model.mask_refiner import ADDED, MaskRefiner
+from gsanet.migrations.weights import current_name, migrate_tracker
+from gsanet.model.mask_refiner import MaskRefiner
 from gsanet.model.network import GSANet, SaliencyNet
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.files import atomic_write
@@ -96,7 +96,7 @@ def load_any(path: Path) -> AnyModel:
     if not all(bool(tensor.isfinite().all()) for tensor in tensors.values()):
         raise not_finite(path)
     if kind == "refiner":
-        tensors = {k: v for k, v in module_tensors(model).items() if k.startswith(ADDED)} | tensors
+        tensors = migrate_tracker(tensors, module_tensors(model))
     load_tensors(model, tensors, str(path))
     load_frozen_encoders(model)
     return model.eval()

@@ -38,7 +38,7 @@ class Evidence:
         self._network, flow = network, frame.inputs.computed_flow() if frame.inputs else None
         self.features = subject_features(self.things, self.saliency, self.image, flow) if self.things else {}
         self.votes = np.zeros(len(self.things))
-        for name, values in self.features.items():  # files of earlier releases have fewer weights
+        for name, values in self.features.items():  # a feature without a weight has no vote
             self.votes += np.multiply(network.subject_weights.get(name, 0), values)
         self._is_living = np.array([thing.kind != Kind.OTHER for thing in self.things], bool)
         self.strength = float(self.votes[self._is_living].clip(0).sum())
