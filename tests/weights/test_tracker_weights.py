@@ -60,7 +60,7 @@ def test_networks_without_the_added_layers_load(tmp_path):
     with safe_open(tmp_path / "new.safetensors", framework="pt") as file:
         tensors = {
             name: file.get_tensor(name)
-            for name in file.keys()
+            for name in file.keys()  # noqa: SIM118
             if not name.startswith(("key.", "clicks.", "blocks.2.", "tasks"))
         }
         save_file(tensors, tmp_path / "old.safetensors", metadata=file.metadata())
