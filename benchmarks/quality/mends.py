@@ -20,7 +20,8 @@ from gsanet.evaluation import region_similarity
 from gsanet.preview.correct.corrections import JobCorrections
 from gsanet.preview.correct.drafts import Drafts
 from gsanet.preview.correct.options import Correction
-from gsanet.serve.jobs.job import ServedJob
+from gsanet.preview.correct.request import CorrectionRequest
+from gsanet.preview.state import Preview
 from gsanet.utils.config import parse_config
 from gsanet.utils.masks import dilated
 
@@ -84,16 +85,15 @@ def score_mend(file: Path, labels: Path, segmenter: Segmenter) -> Score:
     """J after the marks. All scores are recorded in :data:`MENDS`."""
     recorded, clip = json.loads((labels / "marks.json").read_text()), open_clip(file.absolute())
     correction = parse_config(Correction, {"marks": recorded["marks"], "object": 0})
-    # The server's quality only chooses the mattes here, which no score needs.
-    job = ServedJob("", Path(), options={"quality": "fast"}, corrections=[(recorded["frame"], correction)])
+    preview, request = Preview(corrections=[(recorded["frame"], correction)]), CorrectionRequest()
     previous = Path.cwd()
     with TemporaryDirectory() as folder:
         os.chdir(folder)  # as the worker of a job does
         try:
-            drafts = Drafts(job, lambda *_: None)
+            drafts = Drafts([], None, {"matting": "none"}, lambda *_: None)
             drafts.replace_all(segmenter.with_options(object="all", matting="none").stream(clip), lambda _: None)
             before = score_drafts(drafts, labels)
-            JobCorrections(segmenter.networks, clip, job, drafts, lambda *_: None).run(lambda *_: None)
+            JobCorrections(segmenter.networks, clip, preview, request, drafts, lambda *_: None).run(lambda *_: None)
             after = score_drafts(drafts, labels)
         finally:
             os.chdir(previous)

@@ -49,7 +49,7 @@ def test_jobs_give_the_same_answers(client, answers):
     for id, before in answers.items():
         now = describe(client, id)
         old, new = before.pop("options"), now.pop("options")  # their defaults are those of the running release
-        assert old.keys() <= new.keys() and (old["quality"], old["save"]) == (new["quality"], new["save"])
+        assert old.keys() - {"fovea"} <= new.keys() and (old["quality"], old["save"]) == (new["quality"], new["save"])
         for old, new in zip(before.pop("corrections"), now.pop("corrections"), strict=True):
             assert old.items() <= new.items(), "later releases may add options"
         assert now == before

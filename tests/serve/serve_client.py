@@ -11,6 +11,9 @@ from types import SimpleNamespace
 import numpy as np
 
 from fake_networks import WITH_FAKE_NETWORKS, use_fake_networks
+from gsanet.serve.jobs.job import ServedJob, Upload
+from gsanet.serve.jobs.progress import Progress
+from gsanet.serve.jobs.requests import SegmentationRequest
 from gsanet.serve.jobs.worker import run_worker
 from gsanet.video import VideoWriter
 from tiny import moving_square
@@ -70,3 +73,9 @@ def write_square_clip(path, frames, fps=12):
         for index in range(frames):
             writer.write(np.roll(first, 20 + abs(index % 60 - 30), axis=1))
     return path
+
+
+def preview_job(folder, media, total=None, **fields):
+    """A job with a preview of an upload called a.mp4."""
+    request, upload = SegmentationRequest(preview=True), Upload("a.mp4", media)
+    return ServedJob(folder.name, folder, request, upload, progress=Progress(total=total), **fields)

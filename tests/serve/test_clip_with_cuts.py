@@ -6,6 +6,7 @@ from fractions import Fraction
 import cv2
 import numpy as np
 import pytest
+from serve_client import preview_job
 from test_corrections import correct, queue  # noqa: F401 - fixtures
 from typer.testing import CliRunner
 
@@ -17,7 +18,6 @@ from gsanet.segment.engine import pipeline
 from gsanet.segment.resume_point import ResumePoint
 from gsanet.serve.http.correction_jobs import submit_part
 from gsanet.serve.http.uploads import UploadForm
-from gsanet.serve.jobs.job import ServedJob
 from gsanet.serve.jobs.probe import MediaInfo
 from gsanet.video import VideoWriter
 
@@ -119,16 +119,16 @@ def test_results_that_an_earlier_release_stored_as_one_shot(clip):
 @pytest.mark.parametrize(("finished", "options"), [(18, {}), (18, {"quality": "best"}), (5, {})])
 def test_a_click_on_the_page_changes_only_its_shot(clip, queue, correct, finished, options):  # noqa: F811
     media = MediaInfo(".mp4", *SIZE[::-1], 1.5)
-    source = ServedJob("a", queue.root / "a", name="a.mp4", media=media, watch=True, total=3 * SHOT)
+    source = preview_job(queue.root / "a", media, total=3 * SHOT)
     source.folder.mkdir()
     results = Segmenter.from_pretrained(object="all").stream(clip.rename(source.folder / "clip.mp4"))
     with (source.folder / PREVIEW).open("wb") as file:
-        source.views = [write_frame(file, result, source.total) for result in results][:finished]
-    source.state = "done" if finished == source.total else "running"
+        source.preview.views = [write_frame(file, result, source.progress.total) for result in results][:finished]
+    source.state = "done" if finished == source.progress.total else "running"
     queue.submit(source)
     job = correct(source, time=0.25, exclude=[CORNER], **options)
-    masks = np.stack([decode_ids(read_mask(job.folder, view), SIZE) > 0 for view in job.views])
-    assert [view.shot for view in job.views] == [index // SHOT for index in range(3 * SHOT)]
+    masks = np.stack([decode_ids(read_mask(job.folder, view), SIZE) > 0 for view in job.preview.views])
+    assert [view.shot for view in job.preview.views] == [index // SHOT for index in range(3 * SHOT)]
     assert by_shot(masks, CENTER) == SUBJECTS
     assert not masks[3][CORNER[::-1]] and masks[SHOT:, CORNER[1], CORNER[0]].all()
 
@@ -136,7 +136,7 @@ def test_a_click_on_the_page_changes_only_its_shot(clip, queue, correct, finishe
 @pytest.mark.parametrize("is_corrected", [False, True])
 def test_a_wider_part_on_the_page_finds_the_shots_on_both_sides(clip, queue, correct, is_corrected):  # noqa: F811
     media, options = MediaInfo(".mp4", *SIZE[::-1], 1.5), {"start": 0.6, "end": 0.8, "backdrop": "none"}
-    source = ServedJob("a", queue.root / "a", name="a.mp4", media=media, watch=True, options=options)
+    source = preview_job(queue.root / "a", media, options=options)
     source.folder.mkdir()
     clip.rename(source.folder / "clip.mp4")
     correct(None, source)
@@ -144,8 +144,8 @@ def test_a_wider_part_on_the_page_finds_the_shots_on_both_sides(clip, queue, cor
         source = correct(source, time=0.75, exclude=[CORNER])
     with queue.reserve() as job:
         submit_part(queue, source, job, UploadForm())
-    masks = np.stack([decode_ids(read_mask(job.folder, view), SIZE) > 0 for view in correct(source, job).views])
-    assert [view.shot for view in job.views] == [index // SHOT for index in range(3 * SHOT)]
+    masks = np.stack([decode_ids(read_mask(job.folder, view), SIZE) > 0 for view in correct(source, job).preview.views])
+    assert [view.shot for view in job.preview.views] == [index // SHOT for index in range(3 * SHOT)]
     assert (by_shot(masks, CENTER), by_shot(masks, CORNER)) == (SUBJECTS, [True, not is_corrected, True])
 
 

@@ -13,9 +13,9 @@ import cv2
 import numpy as np
 import pytest
 from PIL import Image
+from serve_client import preview_job
 
 from gsanet import open_clip
-from gsanet.preview.correct.clicks import ClickedMasks, answer_clicks
 from gsanet.preview.correct.marks import corrected_ids
 from gsanet.preview.correct.options import Correction
 from gsanet.preview.frames import PREVIEW, decode_ids, read_image, read_mask, write_frame
@@ -28,7 +28,7 @@ from gsanet.serve.http.correction_jobs import submit_correction
 from gsanet.serve.http.preview_queries import corrected_mask, frame_things
 from gsanet.serve.http.submissions import submit_export
 from gsanet.serve.http.uploads import UploadForm
-from gsanet.serve.jobs.job import ServedJob
+from gsanet.serve.jobs.clicks import ClickedMasks, answer_clicks
 from gsanet.serve.jobs.limits import RequestError
 from gsanet.serve.jobs.probe import MediaInfo
 from gsanet.serve.jobs.queue import JobQueue
@@ -71,7 +71,7 @@ def queue(monkeypatch, tmp_path):
 @pytest.fixture
 def source(queue, tiny_frames):
     """A finished preview with two rectangles as objects 3 and 4. Nothing moves."""
-    job = ServedJob("a", queue.root / "a", name="a.mp4", media=MediaInfo(".mp4", 96, 64, 1.0), watch=True, total=12)
+    job = preview_job(queue.root / "a", MediaInfo(".mp4", 96, 64, 1.0), total=12)
     job.folder.mkdir()
     image = tiny_frames[0]
     with VideoWriter(job.folder / "clip.mp4", Fraction(12), crf=0) as writer:
@@ -82,7 +82,7 @@ def source(queue, tiny_frames):
     with (job.folder / PREVIEW).open("wb") as file:
         for i in range(12):
             result = result_from_masks(Frame(i, i / 12, str(i), image), (ids > 0).astype(np.float32), ids)
-            job.views.append(write_frame(file, result, 12))
+            job.preview.views.append(write_frame(file, result, 12))
     job.state = "done"
     queue.submit(job)
     return job
@@ -122,8 +122,8 @@ ADDED, OTHER_ADDED, SQUARE, SMALL = (80, 10), (80, 50), (45, 30), (14, 55)
 
 def shown(job):
     """The places above that are in the mask. They must be the same in all frames."""
-    assert (job.state, job.error, len(job.views)) == ("done", None, 12)
-    masks = [decode_ids(read_mask(job.folder, frame), (64, 96)) for frame in job.views]
+    assert (job.state, job.error, len(job.preview.views)) == ("done", None, 12)
+    masks = [decode_ids(read_mask(job.folder, frame), (64, 96)) for frame in job.preview.views]
     (places,) = {frozenset((x, y) for x, y in (ADDED, OTHER_ADDED, SQUARE, SMALL) if ids[y, x]) for ids in masks}
     return places
 
@@ -135,17 +135,17 @@ def test_each_correction_holds_in_both_directions_and_in_later_runs(queue, sourc
     assert shown(second) == {ADDED, SQUARE}, "also in and before the frame of the first one"
     queue.remove(first)
     best = correct(second, quality="best")
-    assert shown(best) == {ADDED, SQUARE} and best.request.values["quality"] == "best"
+    assert shown(best) == {ADDED, SQUARE} and best.settings.values["quality"] == "best"
     assert [step.time for step in queue.status(best).corrections] == [0.25, 0.75]
 
 
 @pytest.mark.parametrize(("object", "id", "exported"), [(3, 3, (3,)), (0, 5, (3,)), (None, 5, (3, 5))])
 def test_the_object_of_a_click_on_a_separate_region(queue, source, correct, object, id, exported):
     job = correct(source, time=0.25, hint=[ADDED], object=object)
-    assert {decode_ids(read_mask(job.folder, frame), (64, 96))[ADDED[::-1]] for frame in job.views} == {id}
+    assert {decode_ids(read_mask(job.folder, frame), (64, 96))[ADDED[::-1]] for frame in job.preview.views} == {id}
     with queue.reserve("export") as export:
         submit_export(queue, job, export, UploadForm(fields={"options": '{"format": "webm", "objects": [3]}'}))
-    assert export.export.objects == exported
+    assert export.request.options.objects == exported
 
 
 def test_the_object_of_a_click_must_exist(queue, source):
@@ -154,37 +154,46 @@ def test_the_object_of_a_click_must_exist(queue, source):
 
 
 def test_an_added_object_changes_only_its_shot(source, correct):
-    source.views = [view._replace(is_unsure=index > 8, shot=index // 6) for index, view in enumerate(source.views)]
+    source.preview.views = [
+        view._replace(is_unsure=index > 8, shot=index // 6) for index, view in enumerate(source.preview.views)
+    ]
     job = correct(source, time=0.25, hint=[ADDED])
-    old, new = ([read_mask(own.folder, view) for view in own.views] for own in (source, job))
+    old, new = ([read_mask(own.folder, view) for view in own.preview.views] for own in (source, job))
     assert all(decode_ids(mask, (64, 96))[ADDED[::-1]] for mask in new[:6]) and new[6:] == old[6:]
     assert "check frames 9 to 11 (0:00.75)" in job.warnings[0]
-    assert all(view.is_unsure for view in job.views[9:]) and [view.shot for view in job.views] == [0] * 6 + [1] * 6
+    assert (
+        all(view.is_unsure for view in job.preview.views[9:])
+        and [view.shot for view in job.preview.views] == [0] * 6 + [1] * 6
+    )
 
 
 def replace_masks(source, indices, ids):
     with (source.folder / PREVIEW).open("ab") as file:
         for index in indices:
-            frame = Frame(index, index / 12, "", read_image(source.folder, source.views[index])[..., ::-1])
-            source.views[index] = write_frame(file, result_from_masks(frame, (ids > 0).astype(np.float32), ids), 12)
+            frame = Frame(index, index / 12, "", read_image(source.folder, source.preview.views[index])[..., ::-1])
+            source.preview.views[index] = write_frame(
+                file, result_from_masks(frame, (ids > 0).astype(np.float32), ids), 12
+            )
 
 
 def test_mended_frames_are_changed_and_no_longer_unsure(source, correct):
-    ids = decode_ids(read_mask(source.folder, source.views[0]), (64, 96))
+    ids = decode_ids(read_mask(source.folder, source.preview.views[0]), (64, 96))
     ids[20:40, 50:60] = 0
     replace_masks(source, (4, 5), ids)
-    source.views = [view._replace(is_unsure=index in (4, 5, 9)) for index, view in enumerate(source.views)]
+    source.preview.views = [
+        view._replace(is_unsure=index in (4, 5, 9)) for index, view in enumerate(source.preview.views)
+    ]
     job = correct(source, time=4 / 12, marks=[{"points": [(55, 25), (55, 35)], "width": 10}])
-    assert [index for index, view in enumerate(job.views) if view.is_changed] == [4, 5]
+    assert [index for index, view in enumerate(job.preview.views) if view.is_changed] == [4, 5]
     assert job.warnings == ["a.mp4: check frame 9 (0:00.75): the masks there are unsure"]
-    assert not any(view.is_changed for view in correct(job, hint=[ADDED], replace=True).views)
+    assert not any(view.is_changed for view in correct(job, hint=[ADDED], replace=True).preview.views)
 
 
 def test_the_warning_numbers_the_frames_of_a_part_as_in_the_whole_clip(source):
     replace_masks(source, (5, 7, 11), np.zeros((64, 96), np.uint16))
-    source.views[11] = source.views[11]._replace(is_changed=True)
+    source.preview.views[11] = source.preview.views[11]._replace(is_changed=True)
     clip = open_clip(source.folder / source.clip, start=0.25, every=2)
-    warn_of_frames(clip, source.views[3::2])
+    warn_of_frames(clip, source.preview.views[3::2])
     assert [line.partition(": ")[2] for line in clip.warnings] == ["check frames 5 to 7 (0:00.42): there is no object"]
 
 
@@ -204,7 +213,7 @@ def test_clicks_in_several_frames_at_once(source, correct):
 
 def test_another_object_replaces_all_objects_and_corrections(source, correct):
     job = correct(correct(source, time=0.25, hint=[OTHER_ADDED]), time=0.5, hint=[ADDED], replace=True)
-    assert shown(job) == {ADDED} and len(job.corrections) == 1
+    assert shown(job) == {ADDED} and len(job.preview.corrections) == 1
 
 
 def test_an_earlier_click_does_not_bring_a_removed_object_back(source, correct):
@@ -247,7 +256,7 @@ def test_similar_things_in_one_proposal_are_listed_and_added_one_by_one(queue, s
 
 def test_earlier_frames_can_keep_their_masks(queue, source, correct):
     job = correct(source, time=0.5, hint=[ADDED], keep_earlier=True)
-    old, new = ([read_mask(own.folder, frame) for frame in own.views] for own in (source, job))
+    old, new = ([read_mask(own.folder, frame) for frame in own.preview.views] for own in (source, job))
     assert new[:6] == old[:6] and [decode_ids(mask, (64, 96))[ADDED[::-1]] for mask in new] == [0] * 6 + [5] * 6
     with pytest.raises(RequestError, match="quality runs the whole clip again"):
         submit(queue, source, hint=[ADDED], keep_earlier=True, quality="best")
@@ -274,20 +283,20 @@ def test_only_the_clicked_thing_changes(source, correct, monkeypatch):
 
 
 def test_a_running_job_can_be_corrected(source, correct):
-    source.state, source.views = "running", source.views[:5]
+    source.state, source.preview.views = "running", source.preview.views[:5]
     assert shown(correct(source, time=0.25, hint=[ADDED])) == {ADDED, SQUARE, SMALL}
 
 
 def test_an_unfinished_correction_of_an_earlier_release_runs_without_its_source(queue, source, correct):
     job = submit(queue, source, time=0.25, hint=[ADDED])
-    job.drafts = []
+    job.preview.drafts = []
     (job.folder / "earlier.bin").unlink()
     assert shown(correct(source, job)) == {ADDED, SQUARE, SMALL}
 
 
 def test_masks_and_their_mattes_are_opaque_images(source):
     """Safari multiplies the colors of other images by their alpha."""
-    with Image.open(BytesIO(read_mask(source.folder, source.views[0]))) as mask:
+    with Image.open(BytesIO(read_mask(source.folder, source.preview.views[0]))) as mask:
         assert (mask.mode, mask.getpixel(SQUARE)) == ("RGB", (255, 3, 0))
         ((name, content, _),) = mask.private_chunks
     with Image.open(BytesIO(content)) as matte:
@@ -364,12 +373,12 @@ def test_the_model_free_repeats_marks_and_the_choice_of_objects(queue, source, c
     job = submit(queue, corrected, commercial=True, objects=objects)
     assert not queue.status(job).can_stop, "the frames of two models must not mix"
     assert shown(correct(corrected, job)) == places and queue.status(job).model == "free"
-    assert all(decode_ids(read_mask(job.folder, view), (64, 96))[30, 64] for view in job.views)
+    assert all(decode_ids(read_mask(job.folder, view), (64, 96))[30, 64] for view in job.preview.views)
     assert shown(correct(job, quality="best")) == places
 
 
 def test_a_removed_object_stays_out_if_new_masks_join_it_with_a_kept_one(source, correct, monkeypatch):
-    ids = np.uint16(decode_ids(read_mask(source.folder, source.views[0]), (64, 96)) > 0)
+    ids = np.uint16(decode_ids(read_mask(source.folder, source.preview.views[0]), (64, 96)) > 0)
     corrected = correct(source, time=0.25, marks=[{"points": [ADDED]}], removed=[4])
     results = lambda _, clip: (result_from_masks(frame, np.float32(ids), ids) for frame in clip)  # noqa: E731
     monkeypatch.setattr("gsanet.segment.segmenter.Segmenter.stream", results)

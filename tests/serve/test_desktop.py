@@ -14,6 +14,7 @@ from desktop_helpers import download_and_quit, get, open_result
 from page_helpers import DONE, run, wait_until
 
 from gsanet import GsanetError
+from gsanet.preview.correct.request import CorrectionRequest
 from gsanet.serve.desktop import app as desktop
 from gsanet.serve.desktop.browser import open_browser, remove_redirect_file
 from gsanet.serve.desktop.routes import IDLE_SECONDS, Desktop
@@ -21,6 +22,7 @@ from gsanet.serve.jobs.folder import make_job_folder
 from gsanet.serve.jobs.job import ServedJob
 from gsanet.serve.jobs.limits import Limits
 from gsanet.serve.jobs.queue import JobQueue
+from gsanet.serve.jobs.requests import RenderRequest, SegmentationRequest
 from waiting import wait_until as wait_for
 
 
@@ -108,9 +110,10 @@ def test_the_app_ends_without_a_page_but_never_during_a_job():
 
 def test_the_disk_limit_deletes_only_downloads(tmp_path):
     with closing(JobQueue(tmp_path, Limits(max_disk=1e-9), keeps_work=True)) as queue:
-        for kind in ("segmentation", "export", "correction"):
+        requests = {"segmentation": SegmentationRequest(), "export": RenderRequest(), "correction": CorrectionRequest()}
+        for kind, request in requests.items():
             make_job_folder(tmp_path / kind)
-            queue.submit(job := ServedJob(kind, tmp_path / kind, kind, state="done", ended=1.0))
+            queue.submit(job := ServedJob(kind, tmp_path / kind, request, state="done", ended=1.0))
         queue.make_space(job)
         assert [job.id for job in queue.jobs()] == ["segmentation", "correction"]
 
@@ -139,7 +142,6 @@ def test_an_unreadable_clip_is_listed_with_the_cause_until_it_is_deleted(start_a
     page.close()
 
 
-@pytest.mark.parametrize("is_earlier_release", [False, True])
 @pytest.mark.parametrize(
     ("running", "arguments", "opens", "message"),
     [
@@ -150,11 +152,8 @@ def test_an_unreadable_clip_is_listed_with_the_cause_until_it_is_deleted(start_a
         ("free", {"name_or_path": "free"}, True, ""),
     ],
 )
-def test_a_second_start_reports_other_settings(
-    running, arguments, opens, message, is_earlier_release, tmp_path, monkeypatch, caplog
-):
+def test_a_second_start_reports_other_settings(running, arguments, opens, message, tmp_path, monkeypatch, caplog):
     def start_again(address):
-        monkeypatch.setattr(desktop, "try_lock", lambda _: False)  # a process gets its own lock twice
         if opens:
             desktop.run_app(None, arguments, shown.append)
             assert shown == [address] and message in caplog.text and bool(message) == bool(caplog.text)
@@ -167,8 +166,6 @@ def test_a_second_start_reports_other_settings(
     monkeypatch.setenv("GSANET_DATA", str(tmp_path))
     monkeypatch.setattr(desktop, "start_queue", Mock())
     monkeypatch.setattr(Desktop, "wait", Mock())
-    if is_earlier_release:
-        monkeypatch.setattr(desktop, "Desktop", lambda queue, settings: Desktop(queue))
     desktop.run_app(None, {"name_or_path": running}, start_again)
 
 

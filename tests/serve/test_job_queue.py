@@ -20,7 +20,7 @@ from serve_client import SMALL
 
 from gsanet.serve.http.submissions import shown_name, submit_clip
 from gsanet.serve.http.uploads import UploadForm
-from gsanet.serve.jobs.job import ServedJob
+from gsanet.serve.jobs.job import ServedJob, Upload
 from gsanet.serve.jobs.limits import Limits, RequestError
 from gsanet.serve.jobs.probe import MediaInfo, MediaProbe, probe
 from gsanet.serve.jobs.queue import JobQueue
@@ -60,8 +60,10 @@ def test_a_killed_worker_fails_only_its_job(queue, tiny_clip):
     os.kill(worker_of(first), signal.SIGKILL)
     wait_until(lambda: first.over and second.over)
     assert first.state == "failed" and "SIGKILL" in str(first.error)
-    assert second.state == "done" and second.name == "a.mp4"
-    assert len(second.views) == 12 and (second.folder / "preview.bin").stat().st_size == sum(second.views[-1][1:4])
+    assert second.state == "done" and second.upload.name == "a.mp4"
+    assert len(second.preview.views) == 12 and (second.folder / "preview.bin").stat().st_size == sum(
+        second.preview.views[-1][1:4]
+    )
 
 
 @pytest.mark.process
@@ -125,7 +127,7 @@ def test_a_deleted_folder_fails_only_its_job(tmp_path, monkeypatch, is_missing):
 
     ours, theirs = multiprocessing.Pipe()
     for folder in folders:
-        ours.send(ServedJob(folder.name, folder, name="holiday.mp4", media=MediaInfo(".mp4", 1, 1, 1.0)))
+        ours.send(ServedJob(folder.name, folder, upload=Upload("holiday.mp4", MediaInfo(".mp4", 1, 1, 1.0))))
     worker = threading.Thread(target=pytest.raises, args=(EOFError, run_jobs, theirs, work))
     worker.start()
     answers = [ours.recv() for _ in range(2)]
@@ -185,7 +187,7 @@ def test_file_of_several_jpegs_is_a_photo_or_a_video_by_its_name(queue, tmp_path
     (tmp_path / "row").write_bytes(image.getvalue() * 3)
     job = add_job(queue, tmp_path / "row", name)
     wait_until(lambda: job.over)
-    assert (job.state, job.frames) == ("done", frames)
+    assert (job.state, job.progress.frames) == ("done", frames)
 
 
 def test_probe_of_an_hdr_image(tmp_path):
@@ -200,7 +202,7 @@ def test_the_time_left_is_not_estimated_from_the_first_frame(monkeypatch):
         monkeypatch.setattr(time, "monotonic", lambda now=now: float(now))
         if now >= 20:  # the first frame takes 20 seconds, each other one second
             job.update("frames", now - 19, 100)
-        estimates.append(job.seconds_left)
+        estimates.append(job.progress.seconds_left)
     known = [seconds for seconds in estimates if seconds is not None]
     assert estimates[:25] == [None] * 25 and len(known) > 60
     assert known == sorted(known, reverse=True) and known[0] == 91

@@ -113,6 +113,7 @@ def test_the_source_of_a_job_stays(start):
     [
         (lambda job: json.dumps(job | {"options": {"sharpen": 1}}), "sharpen", True),
         (lambda job: json.dumps(job | {"state": "paused"}), "job.json: state", True),
+        (lambda job: json.dumps(job | {"format": 3}), "job.json: format", True),
         (lambda job: json.dumps(job)[:40], "Invalid JSON", False),
         (lambda job: "", "Invalid JSON", False),
         (lambda job: "[]", "job.json", False),
@@ -128,7 +129,7 @@ def test_an_unreadable_job_keeps_its_files_and_names_the_cause(start, caplog, da
     server = start()
     server.queue.start()
     (status,) = server.client.get("/v1/jobs", params={"id": job.id}).json()
-    assert (status["state"], status["unreadable"], status["name"]) == ("failed", True, job.name * keeps_name)
+    assert (status["state"], status["unreadable"], status["name"]) == ("failed", True, job.upload.name * keeps_name)
     assert cause in status["error"] and "\n" not in status["error"] and status["expires_in"] > 3500
     assert job.id in caplog.text and cause in caplog.text
     url = f"/v1/jobs/{job.id}"

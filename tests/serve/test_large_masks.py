@@ -8,18 +8,18 @@ import cv2
 import numpy as np
 import pytest
 from PIL import Image
+from serve_client import preview_job
 from test_corrections import correct, queue  # noqa: F401
 
-from gsanet.preview.download import writer as exports
 from gsanet.preview.frames import PREVIEW, read_mask, write_frame
 from gsanet.segment.result import result_from_masks
 from gsanet.serve.http.submissions import submit_export
 from gsanet.serve.http.uploads import UploadForm
-from gsanet.serve.jobs.job import RESULTS, ServedJob
+from gsanet.serve.jobs.exports import write_download
+from gsanet.serve.jobs.job import RESULTS
 from gsanet.serve.jobs.probe import MediaInfo
 from gsanet.video import VideoWriter
 from gsanet.video.clip import Frame
-from gsanet.video.open_clip import open_clip
 
 pytestmark = pytest.mark.fake_networks
 
@@ -34,7 +34,7 @@ COMB[150:300, 1000:1600] = COMB[100:150, 1000:1600:3] = True
 def source(queue):  # noqa: F811
     """A finished preview of two frames."""
     media = MediaInfo(".mp4", WIDTH, HEIGHT, 1.0)
-    job = ServedJob("a", queue.root / "a", name="a.mp4", media=media, watch=True, total=2, state="done")
+    job = preview_job(queue.root / "a", media, total=2, state="done")
     job.folder.mkdir()
     image = np.random.default_rng(0).integers(0, 100, (HEIGHT, WIDTH, 3), np.uint8)
     image[COMB] = 230
@@ -43,7 +43,7 @@ def source(queue):  # noqa: F811
             writer.write(image)
             frame = Frame(index, index / 2, str(index), image)
             result = result_from_masks(frame, COMB.astype(np.float32), COMB.astype(np.uint16))
-            job.views.append(write_frame(file, result, 2))
+            job.preview.views.append(write_frame(file, result, 2))
     queue.submit(job)
     return job
 
@@ -56,9 +56,8 @@ def download(queue, monkeypatch):  # noqa: F811
         with queue.reserve("export") as job:
             submit_export(queue, source, job, UploadForm(fields={"options": json.dumps({"format": "masks"})}))
         monkeypatch.chdir(job.folder)
-        (folder := job.folder / RESULTS).mkdir()
-        exports._write_masks(job, job.export, open_clip(job.clip), folder, lambda done: None)
-        with zipfile.ZipFile(folder / "masks.zip") as archive:
+        write_download(job, job.request, "cpu", lambda *_: None)
+        with zipfile.ZipFile(job.folder / RESULTS / "masks.zip") as archive:
             return [np.asarray(Image.open(archive.open(name))) > 0 for name in archive.namelist()]
 
     return run
@@ -66,7 +65,7 @@ def download(queue, monkeypatch):  # noqa: F811
 
 def test_the_download_is_exact_and_the_page_gets_a_small_mask(source, download):
     assert np.array_equal(download(source), [COMB, COMB])
-    png = np.frombuffer(read_mask(source.folder, source.views[0]), np.uint8)
+    png = np.frombuffer(read_mask(source.folder, source.preview.views[0]), np.uint8)
     assert cv2.imdecode(png, cv2.IMREAD_COLOR).shape == (120, 960, 3)
 
 

@@ -23,7 +23,7 @@ from gsanet.preview.download.options import export_options
 from gsanet.serve.http.server import application, serve
 from gsanet.serve.jobs.limits import Limits
 from gsanet.serve.jobs.queue import JobQueue
-from gsanet.serve.jobs.request import validate_request
+from gsanet.serve.jobs.settings import validate_options
 from gsanet.serve.jobs.worker_group import WorkerGroup
 from gsanet.utils.errors import GsanetError
 from gsanet.video import VideoWriter
@@ -311,9 +311,9 @@ def test_openapi_description(client, tiny_clip):
 
 @pytest.mark.parametrize("kind", ["people", "animals"])
 def test_object_may_be_a_kind(kind):
-    assert validate_request({"object": kind}).options.object == kind
+    assert validate_options({"object": kind}).options.object == kind
 
 
 def test_green_is_that_of_green_screens():
-    request = validate_request({"background": "green", "save": ["composite"]})
+    request = validate_options({"background": "green", "save": ["composite"]})
     assert request.background == "rgb(0,177,64)"

@@ -15,7 +15,7 @@ from gsanet.cli.app import app
 from gsanet.cli.serve import option_help
 from gsanet.serve.http.security import SecurityMiddleware, cookie_name
 from gsanet.serve.http.server import address_of, check_host, listen, serve
-from gsanet.serve.jobs import request as job_request
+from gsanet.serve.jobs import settings as job_settings
 from gsanet.serve.jobs.limits import Limits
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.hosts import is_loopback
@@ -173,8 +173,8 @@ def test_command_service_and_server_use_the_same_option_names():
     root = typer.main.get_command(app)
     command_options = {param.name for param in root.commands["segment"].params if param.name != "help"}
     of_the_server = {"model", "runtime", "device", "precision", "batch"}
-    not_in_jobs = {*job_request.OF_THE_SERVER, *of_the_server, *ONLY_IN_THE_COMMAND}
-    job_options = set(vars(job_request.JobOptions()))
+    not_in_jobs = {*job_settings.OF_THE_SERVER, *of_the_server, *ONLY_IN_THE_COMMAND}
+    job_options = set(vars(job_settings.JobOptions()))
     assert command_options - not_in_jobs <= job_options
     assert not not_in_jobs & job_options
     assert command_options & job_options <= set(option_help())

@@ -13,7 +13,7 @@ from test_strokes import ids_of, stroke
 from gsanet.serve.http.correction_jobs import submit_part
 from gsanet.serve.http.submissions import submit_export
 from gsanet.serve.http.uploads import UploadForm
-from gsanet.serve.jobs.job import JOB_JSON
+from gsanet.serve.jobs.job import ServedJob
 from gsanet.serve.jobs.limits import RequestError
 from gsanet.serve.jobs.worker import run_worker
 
@@ -38,7 +38,7 @@ def stop(queue, monkeypatch):
         with pytest.raises(KeyboardInterrupt):
             run_worker(SimpleNamespace(send=send, recv=lambda: deepcopy(job)), {}, 100)
         job.stop([index / 12 for index in range(12)])
-        return JOB_JSON.validate_json((job.folder / "job.json").read_bytes())
+        return ServedJob.load(job.folder)
 
     return run
 
@@ -63,7 +63,7 @@ def test_it_continues_after_its_finished_frames(queue, source, stop, correct, op
     stopped = stop(source, 5, time=0.5, **options)
     assert stopped.state == "done" and queue.status(stopped).uncorrected == [(0, 3), (9, 11)]
     job, changed = continued(correct, stopped)
-    assert changed == [9, 3, 10, 2, 11, 1, 0] and shown(job) == places and len(job.corrections) == 1
+    assert changed == [9, 3, 10, 2, 11, 1, 0] and shown(job) == places and len(job.preview.corrections) == 1
     assert queue.status(job).uncorrected == []
     with pytest.raises(RequestError, match="must have a point"):
         submit(queue, job)
@@ -83,7 +83,7 @@ def test_marks_of_other_frames_are_kept_for_later(queue, source, stop, correct, 
     stopped = stop(source, count, kind, time=0.25, hint=[ADDED], more=more)
     assert queue.status(stopped).uncorrected == [(0, 11)]
     job = correct(stopped)
-    assert shown(job) == {ADDED, OTHER_ADDED, SQUARE, SMALL} and len(job.corrections) == 2
+    assert shown(job) == {ADDED, OTHER_ADDED, SQUARE, SMALL} and len(job.preview.corrections) == 2
 
 
 def test_earlier_frames_still_keep_their_masks(queue, source, stop, correct):
@@ -106,18 +106,18 @@ def test_earlier_frames_still_keep_their_masks(queue, source, stop, correct):
 def test_another_correction_finishes_it_first(source, stop, correct, options, places):
     stopped = stop(source, 2, time=0.25, hint=[ADDED], more=[{"time": 0.5, "hint": [OTHER_ADDED]}])
     job = correct(stopped, **options)
-    assert shown(job) == places and not job.uncorrected
+    assert shown(job) == places and not job.preview.uncorrected
 
 
 def test_a_better_run_continues(queue, source, stop, correct):
     stopped = stop(correct(source, time=0.5, hint=[ADDED]), 4, quality="best")
     assert queue.status(stopped).uncorrected == [(4, 11)]
     job, changed = continued(correct, stopped)
-    assert changed == [*range(4, 12)] and shown(job) == {ADDED, SQUARE, SMALL} and not job.uncorrected
+    assert changed == [*range(4, 12)] and shown(job) == {ADDED, SQUARE, SMALL} and not job.preview.uncorrected
 
 
 def test_a_wider_part_keeps_the_unfinished_frames(queue, source, stop, correct):
-    source.views = source.views[3:]
+    source.preview.views = source.preview.views[3:]
     source.set_part(0.25, None)
     stopped = stop(source, 3, time=0.5, hint=[ADDED])
     with queue.reserve() as wider:
@@ -138,13 +138,13 @@ def test_an_export_warns_of_its_unfinished_frames(queue, source, stop, options, 
 
 
 def test_only_the_marked_shots_are_unfinished(queue, source, stop, correct):
-    source.views = [view._replace(shot=index // 4) for index, view in enumerate(source.views)]
+    source.preview.views = [view._replace(shot=index // 4) for index, view in enumerate(source.preview.views)]
     stopped = stop(source, 2, time=0.34, hint=[ADDED], more=[{"time": 0.9, "hint": [OTHER_ADDED]}])
     assert queue.status(stopped).uncorrected == [(6, 11)]
     job, changed = continued(correct, stopped)
-    assert sorted(changed) == [*range(6, 12)] and not job.uncorrected
+    assert sorted(changed) == [*range(6, 12)] and not job.preview.uncorrected
 
 
 def test_another_model_repeats_the_waiting_marks_too(queue, source, stop):
     stopped = stop(source, 2, time=0.25, hint=[ADDED], more=[{"time": 0.5, "hint": [OTHER_ADDED]}])
-    assert [index for index, _ in submit(queue, stopped, commercial=True).corrections] == [3, 6]
+    assert [index for index, _ in submit(queue, stopped, commercial=True).preview.corrections] == [3, 6]

@@ -41,7 +41,7 @@ def test_job_continues_after_a_restart(tiny_clip, tmp_path, monkeypatch, preview
     with closing(JobQueue(tmp_path)) as queue:
         queue.start()
         stopped = add_clip(queue, tiny_clip, preview)
-        wait_until(lambda: stopped.frames == 3)
+        wait_until(lambda: stopped.progress.frames == 3)
     monkeypatch.setattr("gsanet.serve.jobs.queue.run_worker", run_fake_worker)
     with closing(JobQueue(tmp_path)) as queue:
         queue.start()
@@ -49,9 +49,9 @@ def test_job_continues_after_a_restart(tiny_clip, tmp_path, monkeypatch, preview
         wait_until(lambda: job.over)
     assert job.state == "done" and not (job.folder / JOURNAL).exists()
     (count,) = re.findall(r"continues a stopped run after (\d+)", " ".join(job.notes))
-    assert int(count) >= stopped.frames
+    assert int(count) >= stopped.progress.frames
     if preview:
-        assert len(job.views) == FRAMES and job.views[:3] == stopped.views
+        assert len(job.preview.views) == FRAMES and job.preview.views[:3] == stopped.preview.views
     else:
         with zipfile.ZipFile(job.folder / "results" / "masks.zip") as archive:
             assert len(archive.namelist()) == FRAMES
@@ -61,29 +61,29 @@ def test_stop_keeps_the_finished_frames_for_the_next_server(tiny_clip, tmp_path,
     monkeypatch.setattr("gsanet.serve.jobs.queue.run_worker", partial(run_fake_worker, hold_at=3))
     with closing(JobQueue(tmp_path)) as queue:
         running, waiting = add_clip(queue, tiny_clip), add_clip(queue, tiny_clip)
-        wait_until(lambda: running.frames == 3)
+        wait_until(lambda: running.progress.frames == 3)
         queue.stop(waiting)
         queue.stop(running)
     monkeypatch.setattr("gsanet.serve.jobs.queue.run_worker", run_fake_worker)
     with closing(JobQueue(tmp_path)) as queue:
         for id, state, count in ((running.id, "done", 3), (waiting.id, "stopped", 0)):
             stopped = queue.find(id)
-            assert (stopped.state, len(stopped.views)) == (state, count)
+            assert (stopped.state, len(stopped.preview.views)) == (state, count)
             with queue.reserve() as job:
                 submit_part(queue, stopped, job, UploadForm())
             wait_until(lambda job=job: job.over)
-            assert len(job.views) == FRAMES and job.views[:count] == stopped.views
-    assert open_clip(tiny_clip, **running.request.span.to_dict()).length == 3
+            assert len(job.preview.views) == FRAMES and job.preview.views[:count] == stopped.preview.views
+    assert open_clip(tiny_clip, **running.settings.span.to_dict()).length == 3
 
 
 def test_stop_keeps_the_finished_frames_of_a_failed_job(tiny_clip, tmp_path, monkeypatch):
     monkeypatch.setattr("gsanet.serve.jobs.queue.run_worker", partial(run_fake_worker, hold_at=3))
     with closing(JobQueue(tmp_path)) as queue:
         job = add_clip(queue, tiny_clip)
-        wait_until(lambda: job.frames == 3)
+        wait_until(lambda: job.progress.frames == 3)
         job.update("failed", "not enough memory")
         queue.stop(job)
-        assert (job.state, job.error, len(job.views)) == ("done", None, 3)
+        assert (job.state, job.error, len(job.preview.views)) == ("done", None, 3)
 
 
 def test_a_stopped_correction_keeps_its_finished_frames_and_the_old_ones(tiny_clip, tmp_path, monkeypatch):
@@ -93,7 +93,7 @@ def test_a_stopped_correction_keeps_its_finished_frames_and_the_old_ones(tiny_cl
         return job
 
     def masks(job):
-        return [read_mask(job.folder, view) for view in job.views]
+        return [read_mask(job.folder, view) for view in job.preview.views]
 
     monkeypatch.setattr("gsanet.serve.jobs.queue.run_worker", run_fake_worker)
     with closing(JobQueue(tmp_path)) as queue:
@@ -103,13 +103,13 @@ def test_a_stopped_correction_keeps_its_finished_frames_and_the_old_ones(tiny_cl
     marks = [{"points": [[84, 12]], "width": 20}]
     with closing(JobQueue(tmp_path)) as queue:
         job = correct(source, marks=marks, more=[{"time": 0.3, "marks": marks}])
-        wait_until(lambda: job.frames == 2)
+        wait_until(lambda: job.progress.frames == 2)
         assert queue.status(job).can_stop
         queue.stop(job)
     monkeypatch.setattr("gsanet.serve.jobs.queue.run_worker", run_fake_worker)
     with closing(JobQueue(tmp_path)) as queue:
         job = queue.find(job.id)
-        assert (job.state, len(job.corrections)) == ("done", 1), "the second one has not begun"
+        assert (job.state, len(job.preview.corrections)) == ("done", 1), "the second one has not begun"
         assert masks(job)[4:] == masks(source)[4:] and not decode_ids(masks(source)[3], (64, 96))[12, 84]
         assert all(decode_ids(mask, (64, 96))[12, 84] for mask in masks(job)[:4])
         again = correct(job, quality="fast")

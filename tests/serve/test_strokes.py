@@ -14,12 +14,13 @@ from test_corrections import ADDED, SMALL, SQUARE, correct, queue, shown, source
 from gsanet.preview.correct.corrected_masks import read_corrected
 from gsanet.preview.correct.marks import corrected_ids
 from gsanet.preview.correct.options import Correction, Mark, Stroke
+from gsanet.preview.correct.request import MASKS
 from gsanet.preview.correct.strokes import paint
 from gsanet.preview.frames import decode_ids, read_mask
 from gsanet.segment.networks.tracker import FrameFeatures
 from gsanet.segment.prompts.follow import follow_objects
 from gsanet.segment.prompts.user_prompts import OTHER
-from gsanet.serve.jobs.job import JOB_JSON, MASKS
+from gsanet.serve.jobs.job import ServedJob
 from gsanet.utils.errors import GsanetError
 
 pytestmark = pytest.mark.fake_networks
@@ -36,7 +37,7 @@ def covered(*points, width=12):
 
 
 def ids_of(job, index):
-    return decode_ids(read_mask(job.folder, job.views[index]), SIZE)
+    return decode_ids(read_mask(job.folder, job.preview.views[index]), SIZE)
 
 
 @pytest.mark.parametrize("width", [1, 2, 5, 12, 31])
@@ -61,7 +62,7 @@ def test_strokes_hold_exactly_and_are_followed(source, correct):
     job = correct(source, time=0.25, strokes=[stroke(ADDED)], more=more)
     assert shown(job) == {ADDED, SMALL}
     assert ids_of(job, 3)[covered(ADDED)].all() and not ids_of(job, 9)[covered(SQUARE)].any()
-    assert JOB_JSON.validate_json(JOB_JSON.dump_json(job)).corrections == job.corrections
+    assert ServedJob.load(job.folder).preview.corrections == job.preview.corrections
 
 
 def test_a_stroke_holds_after_a_correction_of_another_frame_and_in_a_better_run(source, correct):
@@ -73,7 +74,7 @@ def test_a_stroke_holds_after_a_correction_of_another_frame_and_in_a_better_run(
 
 def test_a_stroke_holds_after_frames_were_added_before_it(source, correct):
     job = correct(source, time=0.25, strokes=[stroke(SQUARE, keep=False)])
-    job.corrections, job.masks_start = [(1, job.corrections[0][1])], job.views[2].time
+    job.preview.corrections, job.preview.masks_start = [(1, job.preview.corrections[0][1])], job.preview.views[2].time
     np.savez(job.folder / MASKS, [1], ids_of(job, 3))
     later = correct(job, time=0.75, strokes=[stroke(SQUARE, width=16)])
     assert not ids_of(later, 3)[covered(SQUARE)].any()

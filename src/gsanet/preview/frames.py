@@ -62,6 +62,10 @@ _JPEG = (cv2.IMWRITE_JPEG_QUALITY, 85)
 _PNG = (cv2.IMWRITE_PNG_COMPRESSION, 2)
 
 
+PreviewPosition = tuple[float, int, int, int, list[int]]
+"""A frame as the REST service lists it: its time, its offset, the bytes of its image and its mask, and its IDs."""
+
+
 class PreviewFrame(NamedTuple):
     """Position and times of one frame in the file."""
 
@@ -76,14 +80,14 @@ class PreviewFrame(NamedTuple):
     is_unsure: bool = False
     shot: int = 0
     areas: tuple[int, ...] = ()
-    """Pixels of each object. Jobs of earlier releases lack them."""
+    """Pixels of each object; 0 if unknown."""
     shot_backdrop: ShotBackdrop | None = None
-    """As in its result. Jobs of earlier releases lack it."""
+    """As in its result."""
     is_changed: bool = False
     """Whether clicks or strokes have changed its mask visibly."""
 
     @property
-    def position(self) -> tuple[float, int, int, int, list[int]]:
+    def position(self) -> PreviewPosition:
         """The frame as the REST service lists it."""
         return self.time, self.offset, self.image_bytes, self.mask_bytes, [id for id, _ in self.boxes]
 

@@ -2,33 +2,35 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing
-from itertools import islice, zip_longest
+from itertools import islice
 from pathlib import Path
 
 from gsanet.preview.correct.corrected_masks import read_corrected
+from gsanet.preview.correct.request import MASKS
 from gsanet.preview.finished_frames import append_finished, read_finished, write_finished
 from gsanet.preview.frames import PREVIEW, PreviewFrame, read_result, write_frame
 from gsanet.preview.shots import ids_in, shot_ranges, without_objects
+from gsanet.preview.state import Preview
 from gsanet.results.clip_warnings import NOTHING_FOUND, warn_of_doubts, with_warnings
 from gsanet.results.correct.mends import CorrectedFrames, masks_of, with_mends
 from gsanet.results.doubtful_frames import DoubtfulFrames
 from gsanet.results.render.two_passes import Progress, Results
 from gsanet.segment.object_choice import ALL
+from gsanet.segment.options import Options
 from gsanet.segment.prompts.follow import follow_objects
 from gsanet.segment.prompts.guidance import shots_with
 from gsanet.segment.resume_point import ResumePoint, Sighting, resume_after
 from gsanet.segment.segmenter import Segmenter
-from gsanet.serve.jobs.job import MASKS, ServedJob
 from gsanet.video.clip import Clip
 from gsanet.video.frame_range import ReversedClip
 from gsanet.video.trim import index_at
 
 
 class MissingFrames:
-    """Completes the preview of a *job* in the current folder. Objects keep their IDs, and corrections hold."""
+    """Completes a *preview* in the current folder. Objects keep their IDs, and corrections hold."""
 
-    def __init__(self, segmenter: Segmenter, clip: Clip, job: ServedJob, progress: Progress) -> None:
-        self._segmenter, self._clip, self._job, self._progress = segmenter, clip, job, progress
+    def __init__(self, segmenter: Segmenter, clip: Clip, preview: Preview, progress: Progress) -> None:
+        self._segmenter, self._clip, self._preview, self._progress = segmenter, clip, preview, progress
         self._frames = _rewrite_finished()
 
     def complete(self) -> Iterator[PreviewFrame]:
@@ -67,7 +69,7 @@ class MissingFrames:
     def _segment_forwards(self) -> Results:
         """Results of the frames after the finished ones."""
         frames, options = self._frames.copy(), self._segmenter.options
-        if self._job.corrections:
+        if self._preview.corrections:
             return self._continue(self._clip, frames)
         point = resume_point(self._clip, frames, from_user=options.has_prompts)
         return self._segmenter.stream(self._clip, resume=point)  # the options may have hints for later frames
@@ -75,7 +77,7 @@ class MissingFrames:
     def _continue(self, clip: Clip, frames: Sequence[PreviewFrame]) -> Results:
         """Results of a *clip* after its first *frames*. Their masks take the place of hints and corrections."""
         segmenter = self._segmenter.with_options(object=ALL, hint=None, exclude=None)
-        is_chosen = self._job.has_chosen_objects
+        is_chosen = has_chosen_objects(self._segmenter.options)
         corrected = self._corrected_masks(frames)
         shot = shot_ranges(frames)[-1]
         is_corrected = any(index in shot for index in corrected)
@@ -96,10 +98,15 @@ class MissingFrames:
 
     def _corrected_masks(self, frames: Sequence[PreviewFrame]) -> CorrectedFrames:
         """The corrected ones of all finished *frames*, by their index in this order."""
-        if not self._job.corrections:
+        if not self._preview.corrections:
             return {}
-        masks, by_time = read_corrected(Path(MASKS), self._job.added_before(frames)), sorted(frames)
+        masks, by_time = read_corrected(Path(MASKS), self._preview.added_before(frames)), sorted(frames)
         return {frames.index(by_time[index]): mask for index, mask in masks.items()}
+
+
+def has_chosen_objects(options: Options) -> bool:
+    """Whether the *options* say which objects a clip keeps. New shots then get no subjects of their own."""
+    return bool(options.hint) or options.object not in (None, ALL)
 
 
 def warn_of_frames(clip: Clip, frames: Iterable[PreviewFrame]) -> None:
@@ -129,9 +136,9 @@ def _rewrite_finished() -> list[PreviewFrame]:
 def resume_point(clip: Clip, frames: Sequence[PreviewFrame], *, from_user: bool, file: str = PREVIEW) -> ResumePoint:
     """The state after the first *frames* of a *clip*, which are in this preview *file*."""
     sightings = (
-        Sighting(index, id, area or 0)  # jobs of early releases have no areas
+        Sighting(index, id, area)
         for index, frame in enumerate(frames)
-        for (id, _), area in zip_longest(frame.boxes, frame.areas)
+        for (id, _), area in zip(frame.boxes, frame.areas, strict=True)
     )
     point = resume_after(clip, len(frames), sightings, lambda frame: read_result(frame, frames[frame.index], file))
     point.last.from_user = from_user

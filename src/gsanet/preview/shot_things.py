@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
 
 import cv2
@@ -9,7 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.preview.frames import PreviewFrame, read_image
-from gsanet.serve.jobs.job import ServedJob
+from gsanet.preview.state import Preview
 from gsanet.utils.masks import convex_hull
 from gsanet.utils.types import ImageArray
 
@@ -62,21 +63,27 @@ def _searched_frames(frames: Sequence[PreviewFrame], shot: int) -> list[PreviewF
     return [own[(2 * part + 1) * len(own) // (2 * count)] for part in range(count)]
 
 
-def shot_things(job: ServedJob, shot: int, things_of: Callable[[PreviewFrame], list[Thing]]) -> list[Thing]:
+def shot_things(
+    folder: Path, preview: Preview, width: int, shot: int, things_of: Callable[[PreviewFrame], list[Thing]]
+) -> list[Thing]:
     """The things of a *shot* from left to right, each with the ``time`` of its largest view.
 
     People and animals are always listed. Other things must be compact, and no piece of an object that marks have added.
+
+    Args:
+        folder: has the files of the *preview*.
+        width: of the frames of the clip.
     """
     tracks: list[list[_View]] = []
-    for frame in (frames := _searched_frames(job.views, shot)):
-        image = read_image(job.folder, frame)
-        _extend(tracks, [_View.of({**thing, "time": frame.time}, image, job.media.width) for thing in things_of(frame)])
+    for frame in (frames := _searched_frames(preview.views, shot)):
+        image = read_image(folder, frame)
+        _extend(tracks, [_View.of({**thing, "time": frame.time}, image, width) for thing in things_of(frame)])
     things = []
     for track in tracks:
         best = max(track, key=lambda view: view.mask.sum() * view.solidity)
         is_rare = len(track) == 1 < len(frames)
         is_compact = best.solidity >= (_MIN_SOLIDITY_ONCE if is_rare else _MIN_SOLIDITY)
-        if best.thing["kind"] != "other" or (is_compact and best.thing["object"] not in job.parts):
+        if best.thing["kind"] != "other" or (is_compact and best.thing["object"] not in preview.parts):
             things.append(best.thing)
     return sorted(things, key=lambda thing: thing["point"])
 

@@ -4,6 +4,7 @@ from pathlib import Path
 
 import numpy as np
 
+from gsanet.migrations.job import migrate_corrected_masks
 from gsanet.results.correct.mends import CorrectedFrame, CorrectedFrames
 from gsanet.utils.files import atomic_write
 
@@ -11,9 +12,8 @@ from gsanet.utils.files import atomic_write
 def read_corrected(file: Path, shift: int = 0) -> dict[int, CorrectedFrame]:
     """The frames by their index, after *shift* frames were added at the start of the preview."""
     with np.load(file) as stored:
-        indices, *arrays = stored.values()
-    masks = arrays[: len(indices)]
-    mends = arrays[len(indices) :] or [np.zeros(mask.shape, bool) for mask in masks]  # gsanet 0.5 stored none
+        indices, *arrays = migrate_corrected_masks([*stored.values()])
+    masks, mends = arrays[: len(indices)], arrays[len(indices) :]
     return {int(index) + shift: CorrectedFrame(*pair) for index, *pair in zip(indices, masks, mends, strict=True)}
 
 

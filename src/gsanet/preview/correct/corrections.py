@@ -11,18 +11,19 @@ from typing import Any
 
 import numpy as np
 
-from gsanet.preview.correct.clicks import features_for_clicks
 from gsanet.preview.correct.corrected_masks import read_corrected, write_corrected
 from gsanet.preview.correct.drafts import Drafts, FinishedDrafts, Scope
 from gsanet.preview.correct.local_correction import LocalCorrection, marked_changes
-from gsanet.preview.correct.marks import corrected_ids, kept_objects
+from gsanet.preview.correct.marks import corrected_ids, features_for_clicks, kept_objects
 from gsanet.preview.correct.options import Correction
 from gsanet.preview.correct.repeated_corrections import RepeatedCorrections
+from gsanet.preview.correct.request import AFTER, BEFORE, DRAFTS, EARLIER_MASKS, MASKS, CorrectionRequest
 from gsanet.preview.correct.strokes import marks_in_frame, painted_in_frame, painted_pixels
 from gsanet.preview.correct.unfinished import Direction, Unfinished, WaitingStep
 from gsanet.preview.frames import PreviewFrame, decode_ids
-from gsanet.preview.missing_frames import resume_point
+from gsanet.preview.missing_frames import has_chosen_objects, resume_point
 from gsanet.preview.shots import best_frame, ids_in, shots_at, without_objects
+from gsanet.preview.state import Preview
 from gsanet.results.clip_warnings import with_warnings
 from gsanet.results.correct.corrector import Corrector
 from gsanet.results.correct.mends import CorrectedFrame, masks_of, with_mends
@@ -35,20 +36,19 @@ from gsanet.segment.prompts.follow import follow_objects
 from gsanet.segment.prompts.guidance import shots_with
 from gsanet.segment.prompts.user_prompts import OTHER, with_removed
 from gsanet.segment.result import FrameResult
-from gsanet.serve.jobs.job import AFTER, BEFORE, DRAFTS, EARLIER_MASKS, MASKS, ServedJob
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip
 from gsanet.video.images.io import Mask
 
 
 class JobCorrections:
-    """Applies the new corrections of a *job* to its *drafts*, one after the other.
+    """Applies the new corrections of a *preview* to its *drafts*, one after the other.
 
     Frames without a change keep their images and mattes. :data:`MASKS` always fits the drafts, so the job may stop.
     The job first finishes the work of a stopped source.
 
     Args:
-        on_change: called with the remaining work after each frame, and with new entries of :attr:`ServedJob.parts`.
+        on_change: called with the remaining work after each frame, and with new entries of :attr:`Preview.parts`.
 
     Attributes:
         unfinished: the remaining work.
@@ -59,18 +59,20 @@ class JobCorrections:
         self,
         networks: Networks,
         clip: Clip,
-        job: ServedJob,
+        preview: Preview,
+        request: CorrectionRequest,
         drafts: Drafts,
         on_change: Callable[[Unfinished, dict[int, int]], object],
     ) -> None:
         self._networks = networks.with_options(object=None, hint=None, exclude=None)
-        self._clip, self._job, self._drafts, self._on_change = clip, job, drafts, on_change
+        self._options, self._preview, self._request = networks.options, preview, request
+        self._clip, self._drafts, self._on_change = clip, drafts, on_change
         self._size, self._length = (clip.height, clip.width), clip.length or 0
-        self._corrected = read_corrected(Path(EARLIER_MASKS)) if job.applied else {}
-        self._steps = job.corrections[: job.applied]
+        self._corrected = read_corrected(Path(EARLIER_MASKS)) if preview.applied else {}
+        self._steps = preview.corrections[: preview.applied]
         """The corrections so far, with the running one."""
-        self.unfinished = _planned_work(job)
-        self._repeated = RepeatedCorrections(job, drafts)
+        self.unfinished = _planned_work(preview, request)
+        self._repeated = RepeatedCorrections(preview.corrections, request.kept_masks, drafts)
         self.lacks_frames = next(clip.frames_at([len(drafts.views)]), None) is not None
 
     def run(self, progress: Progress) -> None:
@@ -79,7 +81,7 @@ class JobCorrections:
         Raises:
             GsanetError: no object is left.
         """
-        count = len(self._job.corrections) - self._job.applied + bool(self.unfinished.directions)
+        count = len(self._preview.corrections) - self._preview.applied + bool(self.unfinished.directions)
         write_corrected(Path(MASKS), self._corrected)
         self._update()
         for number, (index, step) in enumerate(self._begin_steps()):
@@ -110,7 +112,7 @@ class JobCorrections:
     def _new_results(self, finished: Sequence[PreviewFrame], shots: Sequence[range]) -> Results:
         """Results after the *finished* frames. Outside the marked *shots*, they have the subjects of a fresh run."""
         clip, masks = self._clip, masks_of(self._corrected)
-        parts = None if self._job.has_chosen_objects else shots
+        parts = None if has_chosen_objects(self._options) else shots
         from_user = parts is None or any(len(finished) - 1 in part for part in parts)
         point = resume_point(clip, finished, from_user=from_user, file=DRAFTS) if finished else None
         followed = follow_objects(clip, masks, self._networks.with_options(object=ALL), parts=parts, resume=point)
@@ -121,7 +123,7 @@ class JobCorrections:
     def _shot(self, index: int) -> range:
         """The frames of the shot of a frame."""
         if self.lacks_frames:
-            return shots_with([index], self._clip, self._job.request.options)[0]
+            return shots_with([index], self._clip, self._options)[0]
         return shots_at(self._drafts.frames, [index])[0]
 
     def _ids_in(self, indices: range) -> set[int]:
@@ -152,10 +154,10 @@ class JobCorrections:
             yield index, step
 
     def _waiting_steps(self) -> Iterable[tuple[int, WaitingStep]]:
-        job = self._job
-        if job.repeats:
+        preview = self._preview
+        if self._request.repeats:
             return ((index, WaitingStep(step, False)) for index, step in self._repeated)
-        return zip((index for index, _ in job.corrections[job.applied :]), self.unfinished.waiting, strict=True)
+        return zip((index for index, _ in preview.corrections[preview.applied :]), self.unfinished.waiting, strict=True)
 
     def _begin(self, index: int, step: Correction, before: Ids, after: Ids, *, keep_earlier: bool) -> None:
         """Stores the marked frame of a correction, and plans its directions."""
@@ -260,17 +262,17 @@ class JobCorrections:
         return table[after]
 
 
-def _planned_work(job: ServedJob) -> Unfinished:
-    """The work of a stopped source, and then that of the *job*."""
-    if job.repeats:
+def _planned_work(preview: Preview, request: CorrectionRequest) -> Unfinished:
+    """The work of a stopped source, and then that of a *request*."""
+    if request.repeats:
         return Unfinished()
-    stopped = job.unfinished
-    new = [step for _, step in job.corrections[job.applied + len(stopped.waiting) :]]
+    stopped = preview.unfinished
+    new = [step for _, step in preview.corrections[preview.applied + len(stopped.waiting) :]]
     return replace(
         stopped,
-        waiting=(*stopped.waiting, *(WaitingStep(step, job.keep_earlier) for step in new)),
-        runs_again=stopped.runs_again or job.runs_again,
-        run_time=None if new or job.runs_again else stopped.run_time,
+        waiting=(*stopped.waiting, *(WaitingStep(step, request.keep_earlier) for step in new)),
+        runs_again=stopped.runs_again or request.runs_again,
+        run_time=None if new or request.runs_again else stopped.run_time,
     )
 
 

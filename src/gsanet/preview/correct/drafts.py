@@ -1,19 +1,19 @@
 """Preview of a running correction, whose frames change in any order."""
 
 import shutil
-from collections.abc import Callable, Container, Iterator, Mapping, Set
+from collections.abc import Callable, Container, Iterator, Mapping, Sequence, Set
 from contextlib import closing
 from pathlib import Path
-from typing import Literal
+from typing import Any, Literal
 
 import numpy as np
 
+from gsanet.preview.correct.request import DRAFTS, EARLIER_PREVIEW
 from gsanet.preview.frames import PreviewFrame, decode_ids, decode_mask, read_mask, read_result, write_frame
 from gsanet.results.render.two_passes import Results
 from gsanet.segment.label_images import Ids
 from gsanet.segment.result import FrameResult
 from gsanet.segment.settings import SETTINGS
-from gsanet.serve.jobs.job import DRAFTS, EARLIER_PREVIEW, ServedJob
 from gsanet.utils.masks import object_mask, wide_parts
 from gsanet.utils.types import ProbMap
 from gsanet.video.clip import Clip
@@ -24,19 +24,25 @@ Scope = Literal["part", "objects", "all"]
 
 
 class Drafts:
-    """Starts as a copy of the preview that *job* corrects, in the current folder.
-
-    It lacks the frames that this preview did not have yet. Jobs that repeat corrections, and those of earlier releases,
-    start without any.
+    """Starts as a copy of the corrected preview, in the current folder.
 
     Args:
-        on_change: called with the index and the new position of each frame in :attr:`ServedJob.drafts` that changes.
+        views: the frames of that preview. It may be unfinished. A job that repeats corrections starts without any.
+        total: number of frames of the clip.
+        edges: fields for each changed result, which decide the edges of its cut-out.
+        on_change: called with the index and the new position of each of the *views* that changes.
     """
 
-    def __init__(self, job: ServedJob, on_change: Callable[[int, PreviewFrame], object]) -> None:
-        self._job, self._on_change = job, on_change
-        self.views = dict(enumerate(job.drafts))
-        if job.drafts:
+    def __init__(
+        self,
+        views: Sequence[PreviewFrame],
+        total: int | None,
+        edges: Mapping[str, Any],
+        on_change: Callable[[int, PreviewFrame], object],
+    ) -> None:
+        self._copied, self._total, self._edges, self._on_change = len(views), total, edges, on_change
+        self.views = dict(enumerate(views))
+        if views:
             shutil.copyfile(EARLIER_PREVIEW, DRAFTS)
 
     @property
@@ -58,7 +64,7 @@ class Drafts:
 
     def put(self, result: FrameResult, scope: Scope, *, is_marked: bool) -> None:
         """Replaces a frame. If it *is_marked*, the user has seen its new mask, which is then never unsure."""
-        index, new = result.index, self._append(result.copy_with(**self._job.edges))
+        index, new = result.index, self._append(result.copy_with(**self._edges))
         old = self.views.get(index)
         if old is None or scope == "all":
             is_changed, is_unsure = False, new.is_unsure
@@ -86,11 +92,11 @@ class Drafts:
 
     def _append(self, result: FrameResult) -> PreviewFrame:
         with Path(DRAFTS).open("ab") as file:
-            return write_frame(file, result, self._job.total)
+            return write_frame(file, result, self._total)
 
     def _set(self, index: int, view: PreviewFrame) -> None:
         self.views[index] = view
-        if index < len(self._job.drafts):
+        if index < self._copied:
             self._on_change(index, view)
 
 

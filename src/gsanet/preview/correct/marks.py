@@ -11,11 +11,25 @@ from gsanet.preview.correct.strokes import paint, painted_pixels
 from gsanet.preview.things import thing_at
 from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.label_images import Ids, most_common_id, nearest_label, visible_ids
-from gsanet.segment.networks.tracker import Click, FrameFeatures
+from gsanet.segment.networks.tracker import FULL_FRAME, Click, FrameFeatures, Tracker
 from gsanet.segment.prompts.clicks import apply_clicks
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import dilated, distance_to, large_components, overlapping_components, wide_parts
+from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask
+
+_CLICK_SIDE = 224
+"""Size of crops that are encoded after a click (:meth:`Tracker.encode`). They take a quarter of the time."""
+
+_MIN_SHARE = 0.3
+"""Minimum share of an encoded crop that a smaller one must have to use its features. Otherwise, they are too coarse."""
+
+
+def features_for_clicks(network: Tracker, image: ImageArray) -> FrameFeatures:
+    """The features of an image (H,W,3), with the full frame. It serves most clicks, so that the client hardly waits."""
+    features = FrameFeatures(network.unquantized(), image, _CLICK_SIDE, _MIN_SHARE)
+    features.encode(FULL_FRAME)
+    return features
 
 
 def corrected_ids(frame: FrameFeatures, ids: Ids, correction: Correction, earlier: Sequence[Mark] = ()) -> Ids:

@@ -1,17 +1,17 @@
 """Repeats the corrections of a clip on new masks, whose objects have other IDs."""
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
 import numpy as np
 
 from gsanet.preview.correct.drafts import Drafts
-from gsanet.preview.correct.options import Correction
+from gsanet.preview.correct.marked_shots import KeptMask
+from gsanet.preview.correct.options import Correction, Steps
 from gsanet.preview.correct.unfinished import count_until
 from gsanet.preview.shots import best_frame, ids_in, shot_ranges
 from gsanet.segment.label_images import Ids, visible_ids
-from gsanet.serve.jobs.job import ServedJob
 from gsanet.utils.masks import overlapping_components
 from gsanet.video.resize import resize_mask
 
@@ -20,12 +20,12 @@ _STRAY_SHARE = 0.02
 
 
 class RepeatedCorrections:
-    """The corrections of a *job* for its new *drafts*."""
+    """Adapts *corrections* to new *drafts*, in which only the objects of the *kept* masks stay."""
 
-    def __init__(self, job: ServedJob, drafts: Drafts) -> None:
-        self._corrections, self._drafts = job.corrections, drafts
+    def __init__(self, corrections: Steps, kept: Iterable[KeptMask], drafts: Drafts) -> None:
+        self._corrections, self._drafts = corrections, drafts
         times = [frame.time for frame in drafts.frames]
-        self._kept = {count_until(times, own.time) - 1: own.mask for own in job.kept_masks}
+        self._kept = {count_until(times, own.time) - 1: own.mask for own in kept}
 
     def __iter__(self) -> Iterator[tuple[int, Correction]]:
         """Yields each correction with the index of its frame. Apply each before the next."""

@@ -15,15 +15,18 @@ from itertools import chain
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from filelock import FileLock, Timeout
+
 from gsanet.serve.desktop.browser import remove_redirect_file
 from gsanet.serve.desktop.projects import PageSettings, read_settings
 from gsanet.serve.desktop.routes import Desktop
 from gsanet.serve.http.server import address_of, application, http_server, listen, start_queue
 from gsanet.serve.http.submissions import shown_name
+from gsanet.serve.jobs.folder import LOCK
 from gsanet.serve.jobs.limits import Limits
 from gsanet.serve.jobs.queue import JobQueue
 from gsanet.utils.errors import GsanetError, error_reason
-from gsanet.utils.files import try_lock, write_text
+from gsanet.utils.files import write_text
 from gsanet.utils.limits import MAX_IMAGE_PIXELS
 from gsanet.utils.user_data import data_folder, read_secret, write_secret
 from gsanet.weights.models import DEFAULT_MODEL, commercial_model
@@ -41,9 +44,8 @@ _LIMITS = Limits(
 
 _DEFAULTS = {"model": DEFAULT_MODEL, "device": "auto"}
 
-_START_SECONDS = 120
-"""Time for which a second start waits for the first one."""
-
+_START_SECONDS, _POLL_SECONDS = 120, 0.2
+"""Time for which a second start waits for the first one, and the time between its requests."""
 
 _TOKEN = ".gsanet-token"
 """File from which a second start reads the token of the running app."""
@@ -80,16 +82,24 @@ def run_app(clip: Path | None, arguments: Mapping[str, Any], show: Callable[[str
         fragment = "" if clip is None else f"#{_upload(app, clip, read_settings(root))}"
         show(f"{address_of(HOST, app.port)}/?token={app.token}{fragment}")
 
-    with (root / "lock").open("ab") as lock:
-        while try_lock(lock) is False:  # the other process may be starting or ending
-            app = _Access(token=read_secret(root / _TOKEN), port=_last_port(root))
-            if status := _status(app):
-                _check_settings(_settings(arguments), status, address_of(HOST, app.port))
-                return show_page(app)
-            if time.monotonic() > deadline:
-                raise GsanetError(f"another gsanet app uses {root}, and does not answer: end its process")
-            time.sleep(0.2)
+    lock = FileLock(root / LOCK, timeout=_POLL_SECONDS)
+    while not _acquire(lock):  # the other process may be starting or ending
+        app = _Access(token=read_secret(root / _TOKEN), port=_last_port(root))
+        if status := _status(app):
+            _check_settings(_settings(arguments), status["settings"], address_of(HOST, app.port))
+            return show_page(app)
+        if time.monotonic() > deadline:
+            raise GsanetError(f"another gsanet app uses {root}, and does not answer: end its process")
+    try:
         return _serve(root, arguments, show_page)
+    finally:
+        lock.release()
+
+
+def _acquire(lock: FileLock) -> bool:
+    with suppress(Timeout):
+        lock.acquire()
+    return lock.is_locked
 
 
 def _settings(arguments: Mapping[str, Any]) -> dict[str, str]:
@@ -100,12 +110,8 @@ def _settings(arguments: Mapping[str, Any]) -> dict[str, str]:
     return {"model": str(Path(model).resolve()) if is_file else model, "device": device}
 
 
-def _check_settings(wanted: Mapping[str, str], status: Mapping[str, Any], address: str) -> None:
+def _check_settings(wanted: Mapping[str, str], running: Mapping[str, str], address: str) -> None:
     """Reports the settings that the running app lacks. A chosen model is required, because it decides the license."""
-    # The app of release ec5dfeec reports only whether its model is free.
-    running = status.get("settings") or _DEFAULTS | (
-        {"model": commercial_model().name} if status.get("free_weights") else {}
-    )
     for name, value in wanted.items():
         if running[name] != value:
             message = (

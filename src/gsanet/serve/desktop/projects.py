@@ -4,13 +4,15 @@ A project has the trim, the look and the history of a clip (``static/store.js``)
 clip's first job.
 """
 
+import json
 import threading
 from contextlib import suppress
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, Field
 
+from gsanet.migrations.project import migrate_project
 from gsanet.segment.options import DEFAULT_QUALITY, Quality
 from gsanet.utils.files import write_text
 
@@ -21,15 +23,38 @@ _SETTINGS = ".gsanet-settings.json"
 _lock = threading.RLock()
 
 
+class ProjectStep(BaseModel):
+    """One state of the editor. ``static/store.js`` describes the fields."""
+
+    id: str
+    shorter: str | None = None
+    part: tuple[int, int] | None = None
+    part_of_job: tuple[int, int | None] | None = Field(None, alias="partOfJob")
+    removed: list[int] = []
+    clicks: list[dict[str, Any]] = []
+    replaces: bool = False
+    edits: dict[str, Any] | None = None
+
+
 class Project(BaseModel):
-    """The fields that every project has. The page owns the others."""
+    """A clip with its history. ``static/store.js`` describes the fields."""
 
-    model_config = ConfigDict(extra="allow")
-
+    format: Literal[2]
+    key: str
+    name: str
+    order: int
     changed: int
     """Time of the last change in milliseconds. The later one of two copies wins."""
-    steps: list[dict[str, Any]] = Field(min_length=1)
+    deleted: int | None = None
+    steps: list[ProjectStep] = Field(min_length=1)
     at: int
+    replaced: list[str] = []
+    edge: str | None = None
+    look: dict[str, Any] | None = None
+
+    def to_json(self) -> str:
+        """The project with only the fields that the page has sent."""
+        return self.model_dump_json(by_alias=True, exclude_unset=True)
 
 
 class PageSettings(BaseModel):
@@ -41,8 +66,8 @@ class PageSettings(BaseModel):
 
 def read_project(folder: Path) -> Project | None:
     """None if it is missing or damaged. The page then makes one from the jobs of the clip."""
-    with _lock, suppress(OSError, ValueError):
-        return Project.model_validate_json((folder / PROJECT).read_bytes())
+    with _lock, suppress(OSError, ValueError, TypeError, KeyError):
+        return Project.model_validate(migrate_project(json.loads((folder / PROJECT).read_bytes())))
     return None
 
 
@@ -51,7 +76,7 @@ def write_project(folder: Path, project: Project) -> None:
     with _lock:
         stored = read_project(folder)
         if stored is None or stored.changed < project.changed:
-            write_text(folder / PROJECT, project.model_dump_json())
+            write_text(folder / PROJECT, project.to_json())
 
 
 def remove_project(folder: Path) -> None:

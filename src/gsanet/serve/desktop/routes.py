@@ -42,7 +42,7 @@ class Desktop:
         router = APIRouter(prefix="/v1/app", include_in_schema=False)
         router.get("")(self.status)
         router.delete("/clips/{key}", status_code=204)(self.delete_clip)
-        router.get("/clips/{key}")(self.get_project)
+        router.get("/clips/{key}", response_model_exclude_unset=True)(self.get_project)
         router.put("/clips/{key}", status_code=204)(self.put_project)
         router.get("/clips/{key}/background")(self.get_background)
         router.put("/clips/{key}/background", status_code=204)(self.put_background)
@@ -55,16 +55,18 @@ class Desktop:
         self._idle_ticks, queue = 0, self._queue
         clips: dict[str, dict[str, Any]] = {}
         for job in self._own_jobs():
-            if job.watch:
+            if job.has_preview:
                 key = job.origin or job.id
-                clips.setdefault(key, {"key": key, "name": job.name or job.id, "jobs": []})["jobs"].append(job.id)
+                clips.setdefault(key, {"key": key, "name": job.upload.name or job.id, "jobs": []})["jobs"].append(
+                    job.id
+                )
         projects = {job.id: read_project(job.folder) for job in queue.jobs() if not job.origin}
         return {
             "clips": [*clips.values()],
             "changed": {key: project.changed if project else 0 for key, project in projects.items()},
             "bytes": folder_bytes(*(job.folder for job in self._own_jobs())),
             "folder": str(queue.root),
-            "busy": any(not job.over and job.watch for job in queue.jobs()),
+            "busy": any(not job.over and job.has_preview for job in queue.jobs()),
             "free_weights": queue.free_weights,
             "settings": self._settings,
             "page_settings": read_settings(queue.root),

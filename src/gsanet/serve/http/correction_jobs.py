@@ -8,20 +8,23 @@ from math import inf
 from gsanet.preview.correct.corrected_masks import read_corrected, write_corrected
 from gsanet.preview.correct.marked_shots import MarkedShot, marked_shots, split_shots
 from gsanet.preview.correct.options import Corrections, Steps
+from gsanet.preview.correct.request import AFTER, BEFORE, EARLIER_MASKS, EARLIER_PREVIEW, MASKS, CorrectionRequest
 from gsanet.preview.correct.unfinished import TOLERANCE, WaitingStep, count_until
 from gsanet.preview.finished_frames import write_finished
 from gsanet.preview.frames import PREVIEW, read_mask
 from gsanet.preview.shots import shots_at
+from gsanet.preview.state import Preview
 from gsanet.results.store.hard_links import link_or_copy
 from gsanet.serve.http.new_steps import new_steps
 from gsanet.serve.http.preview_queries import frame_index, with_kept_objects
 from gsanet.serve.http.submissions import check_length, take_clip_and_model
 from gsanet.serve.http.uploads import UploadForm
 from gsanet.serve.jobs import sample
-from gsanet.serve.jobs.job import AFTER, BEFORE, EARLIER_MASKS, EARLIER_PREVIEW, MASKS, ServedJob
+from gsanet.serve.jobs.job import ServedJob
 from gsanet.serve.jobs.limits import RequestError
 from gsanet.serve.jobs.queue import JobQueue
-from gsanet.serve.jobs.request import PartOptions
+from gsanet.serve.jobs.requests import SegmentationRequest
+from gsanet.serve.jobs.settings import PartOptions
 from gsanet.utils.config import parse_config
 from gsanet.video.trim import TimeRange
 from gsanet.weights.models import commercial_model
@@ -38,14 +41,17 @@ def submit_correction(queue: JobQueue, source: ServedJob, job: ServedJob, form: 
     """
     options = with_kept_objects(parse_config(Corrections, form.options()), source)
     changes = {name: value for name in ("quality", "backdrop", "commercial") if (value := getattr(options, name))}
-    if not (options.points or options.objects is not None) and (options.more or not (changes or source.unfinished)):
+    if not (options.points or options.objects is not None) and (
+        options.more or not (changes or source.preview.unfinished)
+    ):
         raise RequestError("hint or exclude must have a point, strokes a stroke, or marks a mark", 422)
     if options.keep_earlier and options.quality:
         raise RequestError("quality runs the whole clip again: leave it out, or keep_earlier", 422)
-    if not source.views and (source.corrections or options.objects is not None):
+    if not source.preview.views and (source.preview.corrections or options.objects is not None):
         raise RequestError("the job has no masks yet: try again later", 409)
     new = new_steps(source, options)
-    job.options, job.watch, job.total = source.options | changes, True, source.total
+    job.options, job.progress.total = source.options | changes, source.progress.total
+    job.request = CorrectionRequest()
     take_clip_and_model(job, source)
     if name := next((name for name in ("commercial", "backdrop") if name in changes), None):
         if any(step.points for _, step in new):
@@ -53,11 +59,11 @@ def submit_correction(queue: JobQueue, source: ServedJob, job: ServedJob, form: 
         if source.state != "done":
             raise RequestError(f"{name} needs a finished job", 409)
         job.model = commercial_model().name if options.commercial else job.model
-    if name or not (new or source.corrections):
-        part, shots = TimeRange(*options.part) if options.part else source.request.span, _marked_shots(source, new)
+    if name or not (new or source.preview.corrections):
+        part, shots = TimeRange(*options.part) if options.part else source.settings.span, _marked_shots(source, new)
         _repeat(queue, job, _with_marked_shots(queue, source, part, shots), shots)
     else:
-        job.keep_earlier, job.runs_again = options.keep_earlier, bool(options.quality)
+        job.request = CorrectionRequest(options.keep_earlier, runs_again=bool(options.quality))
         _add_corrections(queue, job, source, new)
     if source.ended is not None:
         source.ended = time.time()  # the client may return to it
@@ -78,17 +84,18 @@ def submit_part(queue: JobQueue, source: ServedJob, job: ServedJob, form: Upload
         raise RequestError("the sample has no other part", 403)
     if source.applies_corrections and not source.over:
         raise RequestError("a correction is running: wait for it, or stop it", 409)
-    job.options, job.watch = source.options | ({"quality": options.quality} if options.quality else {}), True
+    job.options = source.options | ({"quality": options.quality} if options.quality else {})
+    job.request = SegmentationRequest(preview=True)
     job.set_part(options.start, options.end)
     take_clip_and_model(job, source)
     check_length(job, queue.limits.max_seconds)  # a wrong request stops nothing
     queue.stop(source)
-    has_frames = bool(source.views) and (source.state == "done" or not source.applies_corrections)
+    has_frames = bool(source.preview.views) and (source.state == "done" or not source.applies_corrections)
     removal = with_kept_objects(Corrections(removed=options.removed), source)
-    shots = _marked_shots(source, new_steps(source, removal)) if has_frames else source.outside
-    part = _with_marked_shots(queue, source, job.request.span, shots)
+    shots = _marked_shots(source, new_steps(source, removal)) if has_frames else source.preview.outside
+    part = _with_marked_shots(queue, source, job.settings.span, shots)
     joined = _joined_part(source, part, queue.limits.max_seconds) if has_frames else None
-    if joined is None or split_shots(source.outside, joined)[0]:
+    if joined is None or split_shots(source.preview.outside, joined)[0]:
         _repeat(queue, job, part, shots)
     else:
         _take_frames(job, source, joined)
@@ -97,38 +104,43 @@ def submit_part(queue: JobQueue, source: ServedJob, job: ServedJob, form: Upload
 
 def _add_corrections(queue: JobQueue, job: ServedJob, source: ServedJob, new: Steps) -> None:
     """For a job that applies *new* corrections to the masks of *source*. Another object ends those of its shot."""
-    replaced = {index for shot in shots_at(source.views, (i for i, step in new if step.replace)) for index in shot}
-    begun = source.corrections_from()
+    old, begun = source.preview, source.preview.corrections_from()
+    replaced = {index for shot in shots_at(old.views, (i for i, step in new if step.replace)) for index in shot}
     earlier = [(index, step) for index, step in begun if index not in replaced]
     waiting = [(index, own) for index, own in _waiting_steps(source) if index not in replaced]
-    job.unfinished = replace(
-        source.unfinished,
-        directions={} if begun and begun[-1][0] in replaced else source.unfinished.directions,
-        waiting=tuple(own for _, own in waiting),
+    directions = {} if begun and begun[-1][0] in replaced else old.unfinished.directions
+    job.preview = Preview(
+        drafts=old.views.copy(),
+        corrections=[*earlier, *((index, own.correction) for index, own in waiting), *new],
+        applied=len(earlier),
+        unfinished=replace(old.unfinished, directions=directions, waiting=tuple(own for _, own in waiting)),
+        parts=old.parts.copy(),
+        outside=old.outside,
     )
-    job.corrections, job.applied = [*earlier, *((index, own.correction) for index, own in waiting), *new], len(earlier)
-    job.drafts, job.parts, job.outside = source.views.copy(), source.parts.copy(), source.outside
     link_or_copy(source.folder / PREVIEW, job.folder / EARLIER_PREVIEW)
     if earlier:  # frames that *source* has added before the corrected ones shift their indices
-        masks = read_corrected(source.folder / MASKS, source.added_before(source.views))
+        masks = read_corrected(source.folder / MASKS, old.added_before(old.views))
         write_corrected(job.folder / EARLIER_MASKS, {i: mask for i, mask in masks.items() if i not in replaced})
-    if new and new[0][1].points and not job.unfinished:  # otherwise, the frame may change before this correction
+    if new and new[0][1].points and not job.preview.unfinished:  # otherwise, the frame may change before this step
         index, first = new[0]
-        (job.folder / BEFORE).write_bytes(read_mask(source.folder, source.views[index]))
-        (job.folder / AFTER).write_bytes(queue.clicked_masks(source, source.views[index], first))
+        (job.folder / BEFORE).write_bytes(read_mask(source.folder, old.views[index]))
+        (job.folder / AFTER).write_bytes(queue.clicked_masks(source, old.views[index], first))
 
 
 def _waiting_steps(source: ServedJob) -> list[tuple[int, WaitingStep]]:
     """The corrections that waited when *source* was stopped, with the indices of their frames."""
-    return [(frame_index(source, own.correction), own) for own in source.unfinished.waiting]
+    return [(frame_index(source, own.correction), own) for own in source.preview.unfinished.waiting]
 
 
 def _marked_shots(source: ServedJob, new: Steps) -> list[MarkedShot]:
     """All corrections of the clip of *source*, with some *new* ones."""
-    begun, size = source.corrections_from(), (source.media.height, source.media.width)
-    count = len(begun) - bool(source.unfinished.directions)
+    begun, size = source.preview.corrections_from(), (source.upload.media.height, source.upload.media.width)
+    count = len(begun) - bool(source.preview.unfinished.directions)
     unfinished = [*begun[count:], *((index, own.correction) for index, own in _waiting_steps(source)), *new]
-    return [*source.outside, *marked_shots(source.folder, source.views, size, begun[:count], unfinished)]
+    return [
+        *source.preview.outside,
+        *marked_shots(source.folder, source.preview.views, size, begun[:count], unfinished),
+    ]
 
 
 def _with_marked_shots(queue: JobQueue, source: ServedJob, part: TimeRange, shots: Sequence[MarkedShot]) -> TimeRange:
@@ -148,7 +160,7 @@ def _with_marked_shots(queue: JobQueue, source: ServedJob, part: TimeRange, shot
     for shot in filter(reaches, sorted(shots, key=lambda shot: abs(shot.first - part.start))):
         following = [*times, inf][count_until(times, shot.last)]
         start, end = min(part.start, shot.first), max(part.end or inf, following)
-        if min(end, source.media.seconds) - start <= queue.limits.max_seconds:
+        if min(end, source.upload.media.seconds) - start <= queue.limits.max_seconds:
             part = TimeRange(start, None if end == inf else end)
     return part
 
@@ -157,22 +169,24 @@ def _repeat(queue: JobQueue, job: ServedJob, part: TimeRange, shots: Sequence[Ma
     """For a job that cuts out a *part* afresh. It repeats the corrections in the part, and keeps the others."""
     job.set_part(part.start, part.end)
     check_length(job, queue.limits.max_seconds)  # it validates the options, too
-    inside, job.outside = split_shots(shots, part)
+    inside, job.preview.outside = split_shots(shots, part)
     if inside:
         times = [own for own in queue.source.times(job) if part.start <= own + TOLERANCE < (part.end or inf)]
-        job.corrections = [(max(0, count_until(times, step.time) - 1), step) for shot in inside for step in shot.steps]
-        job.kept_masks = [mask for shot in inside for mask in shot.kept]
-        job.kind, job.repeats, job.total = "correction", True, len(times)
+        job.preview.corrections = [
+            (max(0, count_until(times, step.time) - 1), step) for shot in inside for step in shot.steps
+        ]
+        job.request = CorrectionRequest(repeats=True, kept_masks=[mask for shot in inside for mask in shot.kept])
+        job.progress.total = len(times)
 
 
 def _joined_part(source: ServedJob, part: TimeRange, max_seconds: float) -> TimeRange | None:
     """A *part* together with the frames of *source*. None if they cannot be one job."""
-    span, first = source.request.span, source.views[0].time
-    old_end, new_end = (span.end or inf) if source.state == "done" else source.views[-1].time, part.end or inf
+    span, first = source.settings.span, source.preview.views[0].time
+    old_end, new_end = (span.end or inf) if source.state == "done" else source.preview.views[-1].time, part.end or inf
     start, end = min(first, part.start), max(span.end or inf, new_end)
     touches = part.start <= old_end + TOLERANCE and new_end >= first - TOLERANCE
     keeps_step = span.every == 1 or start == first
-    if touches and keeps_step and min(end, source.media.seconds) - start <= max_seconds:
+    if touches and keeps_step and min(end, source.upload.media.seconds) - start <= max_seconds:
         return TimeRange(start, None if end == inf else end)
     return None
 
@@ -180,11 +194,12 @@ def _joined_part(source: ServedJob, part: TimeRange, max_seconds: float) -> Time
 def _take_frames(job: ServedJob, source: ServedJob, part: TimeRange) -> None:
     """For a job that adds the missing frames of a *part* to those of *source*."""
     job.set_part(part.start, part.end)
-    job.frames, job.clip_info = len(source.views), source.clip_info | {"draft": None, "sound": False}
-    job.outside = source.outside
+    old = source.preview
+    job.progress.frames = len(old.views)
+    job.preview = new = Preview(playback=replace(old.playback, draft=None, sound=False), outside=old.outside)
     link_or_copy(source.folder / PREVIEW, job.folder / PREVIEW)
-    write_finished(job.folder, source.views)
-    if source.corrections:
-        job.corrections, job.parts, job.unfinished = source.corrections, source.parts, source.unfinished
-        job.masks_start = source.views[0].time if source.masks_start is None else source.masks_start
+    write_finished(job.folder, old.views)
+    if old.corrections:
+        new.corrections, new.parts, new.unfinished = old.corrections, old.parts, old.unfinished
+        new.masks_start = old.views[0].time if old.masks_start is None else old.masks_start
         link_or_copy(source.folder / MASKS, job.folder / MASKS)

@@ -18,7 +18,7 @@ def new_steps(source: ServedJob, options: Corrections) -> Steps:
     """
     first = Correction(**{field.name: getattr(options, field.name) for field in fields(Correction)})
     marked = [(frame_index(source, step), step) for step in (first, *options.more) if step.points]
-    frames, steps = source.views, []
+    frames, steps = source.preview.views, []
     start = max(0, count_until([frame.time for frame in frames], options.time) - 1)
     all_ids, kept = ids_in(frames), None if options.objects is None else {*options.objects}
     for shot in sorted(shot_ranges(frames), key=lambda shot: start not in shot):  # the client shows that one

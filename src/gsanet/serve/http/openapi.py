@@ -6,9 +6,10 @@ from typing import Any, Literal
 from pydantic import BaseModel, Field, TypeAdapter
 
 from gsanet.preview.correct.options import Correction
+from gsanet.preview.frames import PreviewPosition
 from gsanet.results.render.edits import Box
 from gsanet.serve.jobs.job import State
-from gsanet.serve.jobs.request import schema
+from gsanet.serve.jobs.settings import schema
 
 FILE = {"type": "string", "contentMediaType": "application/octet-stream", "format": "binary"}
 
@@ -34,7 +35,7 @@ class Health(BaseModel):
     kept: int
 
 
-class Progress(BaseModel):
+class JobProgress(BaseModel):
     """Progress of a job."""
 
     frames: int
@@ -59,7 +60,7 @@ class JobStatus(BaseModel):
     state: State
     waiting_before: int | None = Field(description="Jobs that run before this one.")
     starts_in: int | None = Field(description="Estimated seconds until a waiting job starts.")
-    progress: Progress
+    progress: JobProgress
     options: dict[str, Any] = Field(description="All options with their values.")
     model: str | None = Field(description="The model that has segmented the clip, if it is known.")
     commercial_use: bool = Field(description="Whether the license of that model allows paid work.")
@@ -91,9 +92,6 @@ class SourceTimes(BaseModel):
     step: int = Field(description="Difference between the numbers of two of them: the option `every`.")
 
 
-PreviewPosition = tuple[float, int, int, int, list[int]]
-
-
 class PreviewIndex(BaseModel):
     """Positions of frames in the preview file."""
 
@@ -112,7 +110,7 @@ class PreviewIndex(BaseModel):
         "If the mask has more detail than 960 pixels hold, its chunk `fuLL` is the mask at its own size."
     )
     boxes: list[list[Box]] = Field(description="For each of `frames`: x, y, width and height of each of its objects.")
-    areas: list[list[int]] = Field(description="For each of `frames`: the pixels of each of its objects, if known.")
+    areas: list[list[int]] = Field(description="For each of `frames`: the pixels of each of its objects; 0 if unknown.")
     shots: list[int] = Field(description="For each of `frames`: the number of its shot.")
     drafts: list[PreviewPosition] = Field(
         description="All frames while a correction runs, in the file `preview/drafts`. Those near the points change "

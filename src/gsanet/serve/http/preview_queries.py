@@ -30,12 +30,12 @@ def corrected_mask(queue: JobQueue, source: ServedJob, form: UploadForm) -> byte
         GsanetError: *source* has no mask at this time yet, an option is wrong, or a point is outside the frame.
     """
     correction = with_kept_objects(parse_config(Correction, form.options()), source)
-    return queue.clicked_masks(source, source.views[frame_index(source, correction)], correction)
+    return queue.clicked_masks(source, source.preview.views[frame_index(source, correction)], correction)
 
 
 def frame_things(queue: JobQueue, source: ServedJob, form: UploadForm) -> Any:
     """The things in one frame of *source* (:func:`gsanet.preview.things.list_things`)."""
-    frame = source.views[frame_index(source, parse_config(Correction, form.options()))]
+    frame = source.preview.views[frame_index(source, parse_config(Correction, form.options()))]
     return queue.clicked_masks.things(source, frame)
 
 
@@ -43,37 +43,38 @@ def things_of_shot(queue: JobQueue, source: ServedJob, time: float) -> Any:
     """The things in the shot of *source* at this *time* (:func:`gsanet.preview.shot_things.shot_things`)."""
     if source.state != "done":
         raise RequestError("the things of a shot need a finished job", 409)
-    shot = source.views[frame_index(source, Correction(time=time))].shot
-    if shot not in source.things:  # clicks are answered between the frames
-        found = shot_things(source, shot, partial(queue.clicked_masks.things, source))
-        source.things = source.things | {shot: found}
-    return source.things[shot]
+    shot = source.preview.views[frame_index(source, Correction(time=time))].shot
+    if shot not in source.preview.things:  # clicks are answered between the frames
+        things_of = partial(queue.clicked_masks.things, source)
+        found = shot_things(source.folder, source.preview, source.upload.media.width, shot, things_of)
+        source.preview.things = source.preview.things | {shot: found}
+    return source.preview.things[shot]
 
 
 def export_crops(source: ServedJob, form: UploadForm) -> list[Box]:
     """The crop of each frame in a download. Raises the errors of :func:`exported_frames`."""
-    options, info = with_kept_objects(parse_config(ExportOptions, form.options()), source), source.clip_info
-    size = source.media.height, source.media.width
+    options, playback = with_kept_objects(parse_config(ExportOptions, form.options()), source), source.preview.playback
+    size = source.upload.media.height, source.upload.media.width
     crops = crops_around(
-        exported_frames(source, options), options, size, info["pixel_aspect"], info["fps"], source.folder
+        exported_frames(source, options), options, size, playback.pixel_aspect, playback.fps, source.folder
     )
     return [placed(crop, options) for crop in crops]
 
 
 def with_kept_objects(options: _Options, source: ServedJob) -> _Options:
-    """The *options* with the IDs of all objects that they keep, and of their parts (:meth:`ServedJob.with_parts`)."""
-    objects: tuple[int, ...] | None = source.with_parts(options.objects)
+    """The *options* with the IDs of all objects that they keep, and of their parts (:meth:`Preview.with_parts`)."""
+    objects: tuple[int, ...] | None = source.preview.with_parts(options.objects)
     if isinstance(options, Correction) and options.removed:
-        objects = tuple(sorted({*(ids_in(source.views) if objects is None else objects)} - {*options.removed}))
+        objects = tuple(sorted({*(ids_in(source.preview.views) if objects is None else objects)} - {*options.removed}))
     return replace(options, objects=objects)
 
 
 def exported_frames(source: ServedJob, options: ExportOptions) -> list[PreviewFrame]:
     """The frames of a download. Raises a RequestError if *source* is unfinished, or has none in the time range."""
     needs_one_frame = options.format in ONE_FRAME
-    if source.state != "done" and not (needs_one_frame and source.views):
+    if source.state != "done" and not (needs_one_frame and source.preview.views):
         raise RequestError("an export needs a finished job", 409)
-    frames = [frame for frame in source.views if options.start - TOLERANCE <= frame.time < (options.end or inf)]
+    frames = [frame for frame in source.preview.views if options.start - TOLERANCE <= frame.time < (options.end or inf)]
     if not frames:
         raise RequestError("there is no frame between start and end", 422)
     return frames[:1] if needs_one_frame else frames
@@ -81,15 +82,15 @@ def exported_frames(source: ServedJob, options: ExportOptions) -> list[PreviewFr
 
 def frame_index(source: ServedJob, correction: Correction) -> int:
     """Index of the frame of a *correction*. Raises a RequestError if *source* lacks its frame, point or object."""
-    count = sum(frame.time <= correction.time + TOLERANCE for frame in source.views)
-    if not count or (source.state != "done" and count == len(source.views)):
+    count = sum(frame.time <= correction.time + TOLERANCE for frame in source.preview.views)
+    if not count or (source.state != "done" and count == len(source.preview.views)):
         raise RequestError("this frame has no mask yet: try again later", 409)
-    if correction.time > max(source.media.seconds, source.views[count - 1].time + TOLERANCE):
+    if correction.time > max(source.upload.media.seconds, source.preview.views[count - 1].time + TOLERANCE):
         raise RequestError(f"the clip ends before {correction.time:g} s", 422)
-    width, height = source.media.width, source.media.height
+    width, height = source.upload.media.width, source.upload.media.height
     for x, y in correction.points:
         if x > width or y > height:
             raise RequestError(f"{x:g},{y:g} is outside the frame, which has {width}x{height} pixels", 422)
-    if correction.object and not any(correction.object in dict(frame.boxes) for frame in source.views):
+    if correction.object and not any(correction.object in dict(frame.boxes) for frame in source.preview.views):
         raise RequestError(f"the clip has no object {correction.object}: name one of its IDs, or 0 for a new one", 422)
     return count - 1

@@ -76,7 +76,8 @@ def application(
     # FastAPI's own pages load their scripts from another host.
     app = FastAPI(title="gsanet", version=__version__, description=_ABOUT, lifespan=life, docs_url=None, redoc_url=None)
     app.add_exception_handler(GsanetError, error_response)
-    app.include_router(create_routes(queue, option_help or {}))
+    app.state.queue = queue
+    app.include_router(create_routes(option_help or {}))
     app.include_router(routes or APIRouter())
     app.add_exception_handler(RequestValidationError, _invalid)
     app.mount("/static", StaticFiles(directory=_STATIC))

@@ -7,15 +7,17 @@ from pathlib import Path
 
 from gsanet.preview.correct.unfinished import TOLERANCE
 from gsanet.preview.download.options import ONE_FRAME, ExportOptions, export_options
+from gsanet.preview.download.request import ExportRequest
 from gsanet.preview.frames import PREVIEW
 from gsanet.preview.shots import shots_at
 from gsanet.results.store.hard_links import link_or_copy
 from gsanet.serve.http.preview_queries import exported_frames, with_kept_objects
 from gsanet.serve.http.uploads import EXAMPLE, UploadForm
-from gsanet.serve.jobs.job import RESULTS, STORED, ServedJob
+from gsanet.serve.jobs.job import RESULTS, STORED, ServedJob, Upload
 from gsanet.serve.jobs.limits import RequestError
 from gsanet.serve.jobs.queue import JobQueue
-from gsanet.serve.jobs.request import RenderOptions, requested_edits
+from gsanet.serve.jobs.requests import RenderRequest, SegmentationRequest
+from gsanet.serve.jobs.settings import RenderOptions, requested_edits
 from gsanet.serve.jobs.stored_jobs import UnreadableJob
 from gsanet.utils.config import parse_config
 from gsanet.video.images.io import SUFFIXES
@@ -33,20 +35,21 @@ def submit_clip(queue: JobQueue, job: ServedJob, form: UploadForm) -> None:
             clip.
     """
     job.options = form.options()
-    job.watch = form.fields.get("preview", "").lower() in ("true", "1", "on")
+    has_preview = form.fields.get("preview", "").lower() in ("true", "1", "on")
     if "job" in form.fields:
         _take_clip(job, find_readable_job(queue, form.fields["job"]))
     elif "file" in form.files:
         file, name = form.files["file"], form.names["file"]
         check_not_raw(Path(name))  # PIL would read its thumbnail
         # With the suffix of an image, several JPEG images in one file are a photo and not a video.
-        job.media = queue.probe(file, allow_mjpeg=Path(name).suffix.lower() not in SUFFIXES)
-        job.name = shown_name(name)
+        media = queue.probe(file, allow_mjpeg=Path(name).suffix.lower() not in SUFFIXES)
+        job.upload = Upload(shown_name(name), media)
         file.replace(job.folder / job.clip)
     else:
         raise RequestError(f"the form has no clip: send it as the part file, such as {EXAMPLE}", 422)
-    _take_background(queue, job, form)
-    if job.watch and (names := [*requested_edits(job.options, job.behind).given()]):
+    background, behind = _take_layers(queue, job, form)
+    job.request = SegmentationRequest(has_preview, background, behind)
+    if has_preview and (names := [*requested_edits(job.options, behind).given()]):
         raise RequestError(f"{names[0]} does not change a preview: give it to its export", 422)
     check_length(job, queue.limits.max_seconds)  # it validates the options, too
     queue.submit(job)
@@ -58,19 +61,20 @@ def submit_export(queue: JobQueue, source: ServedJob, job: ServedJob, form: Uplo
     Raises:
         GsanetError: *source* has no masks yet, no frame is in the time range, or an option is wrong.
     """
-    _take_background(queue, job, form)
-    job.export = export_options(form.options(), background_file=bool(job.background), behind=job.behind)
-    if not job.export.per_object:
-        job.export = with_kept_objects(job.export, source)
-    job.options, job.views = source.options, exported_frames(source, job.export)
-    first = source.views.index(job.views[0])
-    job.corrections = source.corrections_from(first)
-    marked = shots_at(source.views, (index for index, _ in source.corrections_from()))
-    job.marked_shots = sorted({source.views[index].shot for shot in marked for index in shot})
-    if count := sum(first + index in run for run in source.uncorrected for index in range(len(job.views))):
-        job.warnings = [f"{source.name}: a stopped correction has not finished {count} of the frames: continue it"]
-    if count := _count_missing(queue, source, job.export, form.options().keys()):
-        job.warnings.append(f"{source.name}: the file lacks {count} frame(s) that are not cut out: widen the part")
+    background, behind = _take_layers(queue, job, form)
+    export = export_options(form.options(), background_file=bool(background), behind=behind)
+    if not export.per_object:
+        export = with_kept_objects(export, source)
+    preview, views, name = source.preview, exported_frames(source, export), source.upload.name
+    first = preview.views.index(views[0])
+    marked = shots_at(preview.views, (index for index, _ in preview.corrections_from()))
+    marked_shots = sorted({preview.views[index].shot for shot in marked for index in shot})
+    job.options = source.options
+    job.request = ExportRequest(export, views, background, preview.corrections_from(first), marked_shots)
+    if count := sum(first + index in run for run in preview.uncorrected for index in range(len(views))):
+        job.warnings = [f"{name}: a stopped correction has not finished {count} of the frames: continue it"]
+    if count := _count_missing(queue, source, export, form.options().keys()):
+        job.warnings.append(f"{name}: the file lacks {count} frame(s) that are not cut out: widen the part")
     take_clip_and_model(job, source)
     link_or_copy(source.folder / PREVIEW, job.folder / PREVIEW)
     queue.submit(job)
@@ -78,7 +82,7 @@ def submit_export(queue: JobQueue, source: ServedJob, job: ServedJob, form: Uplo
 
 def _count_missing(queue: JobQueue, source: ServedJob, export: ExportOptions, given: Container[str]) -> int:
     """Number of frames outside the part of *source* that an *export* asks for. *given* has the names of its options."""
-    span = source.request.span
+    span = source.settings.span
     start, end = export.start if "start" in given else span.start, (export.end if "end" in given else span.end) or inf
     if export.format in ONE_FRAME or (span.start <= start + TOLERANCE and end <= (span.end or inf) + TOLERANCE):
         return 0
@@ -92,7 +96,7 @@ def submit_render(queue: JobQueue, source: ServedJob, job: ServedJob, form: Uplo
     Raises:
         GsanetError: *source* is not done or has no masks, or an option is wrong.
     """
-    if source.watch:
+    if source.has_preview:
         raise RequestError("a job with a preview has no result files: use its exports", 422)
     if source.state != "done":
         raise RequestError("render needs a finished job", 409)
@@ -103,7 +107,7 @@ def submit_render(queue: JobQueue, source: ServedJob, job: ServedJob, form: Uplo
     replaced = {field.name for field in fields(RenderOptions)}
     job.options = {name: value for name, value in source.options.items() if name not in replaced} | options
     take_clip_and_model(job, source)
-    _take_background(queue, job, form)
+    job.request = RenderRequest(*_take_layers(queue, job, form))
     (job.folder / STORED).mkdir()
     for name in names:
         link_or_copy(source.folder / RESULTS / name, job.folder / STORED / name)
@@ -143,8 +147,7 @@ def shown_name(name: str) -> str:
 
 
 def _take_clip(job: ServedJob, source: ServedJob) -> None:
-    job.name, job.media, job.damage = source.name, source.media, source.damage
-    job.source, job.origin = source.id, source.origin or source.id
+    job.upload, job.source, job.origin = source.upload, source.id, source.origin or source.id
     link_or_copy(source.folder / source.clip, job.folder / job.clip)  # *source* may expire before the job runs
 
 
@@ -154,19 +157,20 @@ def take_clip_and_model(job: ServedJob, source: ServedJob) -> None:
     job.model, job.free_weights = source.model, source.free_weights
 
 
-def _take_background(queue: JobQueue, job: ServedJob, form: UploadForm) -> None:
-    if (file := form.files.get("background")) is not None:
-        job.background = f"background{queue.probe(file).suffix}"
-        file.replace(job.folder / job.background)
-    if (file := form.files.get("behind")) is not None:
-        job.behind = f"behind{queue.probe(file).suffix}"
-        file.replace(job.folder / job.behind)
+def _take_layers(queue: JobQueue, job: ServedJob, form: UploadForm) -> tuple[str | None, str | None]:
+    """Moves the uploads ``background`` and ``behind`` into the folder of a *job*. Returns their names there."""
+
+    def take(part: str) -> str | None:
+        file = form.files.get(part)
+        return None if file is None else file.replace(job.folder / f"{part}{queue.probe(file).suffix}").name
+
+    return take("background"), take("behind")
 
 
 def check_length(job: ServedJob, max_seconds: float) -> None:
     """Raises a GsanetError if an option of a *job* is wrong, or its part is outside the clip or too long."""
-    span, length = job.request.span, job.media.seconds
-    if span.start and span.start >= length and job.media.kind != "animation":  # its length is only an estimate
+    span, length = job.settings.span, job.upload.media.seconds
+    if span.start and span.start >= length and job.upload.media.kind != "animation":  # its length is only an estimate
         raise RequestError(f"start is {span.start:g} s, but the clip has only {length:.1f} s", 422)
     seconds = (length if span.end is None else min(length, span.end)) - span.start
     if seconds > max_seconds:

@@ -11,17 +11,18 @@ import threading
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
-from math import inf
 from pathlib import Path
-from typing import BinaryIO
 
+from filelock import FileLock, Timeout
+
+from gsanet.migrations.job import is_unmarked_job
 from gsanet.serve.jobs.job import STATE
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import TempFolder, try_lock, write_text
+from gsanet.utils.files import TempFolder, write_text
 
 _PREFIX = "gsanet-jobs-"
 
-_LOCK, _KEEP = "lock", "keep"
+LOCK, _KEEP = ".gsanet-lock", "keep"
 """Files in a folder: the lock of its server, and the minutes for which that server keeps jobs."""
 
 _DELETING = threading.Lock()
@@ -49,11 +50,13 @@ def jobs_folder(port: int, keep: float) -> Iterator[Path]:
             root = Path(tempfile.gettempdir(), f"{_PREFIX}{_user_id()}-{port}")
             root = root if port else stack.enter_context(closing(TempFolder("serve"))).path
             root.mkdir(mode=0o700, exist_ok=True)
-            if root.lstat().st_uid != _user_id() or not _wait_for_lock(stack.enter_context((root / _LOCK).open("ab"))):
-                raise OSError(0, f"{root} belongs to another user or server")
+            if root.lstat().st_uid != _user_id():
+                raise OSError(0, f"{root} belongs to another user")
+            stack.enter_context(FileLock(root / LOCK, timeout=_LOCK_SECONDS))
         except OSError as error:
+            reason = f"{root} belongs to another server" if isinstance(error, Timeout) else error.strerror
             raise GsanetError(
-                f"cannot create a folder for uploads and results: {error.strerror}. Set TMPDIR to another folder"
+                f"cannot create a folder for uploads and results: {reason}. Set TMPDIR to another folder"
             ) from None
         write_text(root / _KEEP, str(keep))
         yield root
@@ -84,24 +87,20 @@ def _mark(folder: Path) -> None:
 def _is_job_folder(folder: Path) -> bool:
     with suppress(OSError, ValueError):
         return (folder / _MARKER).read_text("utf-8") == folder.name
-    with suppress(OSError, ValueError, TypeError, KeyError):  # releases up to ec5dfeec wrote no marker
-        job = json.loads((folder / STATE).read_bytes())
-        return job["id"] == folder.name and {"kind", "media", "views", "first_frames"} <= {*job}
+    with suppress(OSError, ValueError):
+        return is_unmarked_job(json.loads((folder / STATE).read_bytes()), folder.name)
     return False
 
 
 def remove_expired_jobs(own: Path) -> None:
-    """Delete the expired jobs of this user's stopped servers, beside the folder *own* of this server.
-
-    Early releases did not store how long they keep jobs. Their jobs stay until a server starts on the same port.
-    """
+    """Delete the expired jobs of this user's stopped servers, beside the folder *own* of this server."""
     for root in own.parent.glob(f"{_PREFIX}{_user_id()}-*"):
-        with suppress(OSError):
+        with suppress(OSError, ValueError):  # its server runs, or has not said how long jobs stay
             if root == own or root.is_symlink() or root.lstat().st_uid != _user_id():
                 continue
-            with (root / _LOCK).open("r+b") as lock:
-                if try_lock(lock):
-                    _remove_jobs(root, before=time.time() - 60 * _minutes_kept(root))
+            minutes = float((root / _KEEP).read_text())
+            with FileLock(root / LOCK, blocking=False):
+                _remove_jobs(root, before=time.time() - 60 * minutes)
 
 
 def describe_files(root: Path, keep: float) -> str:
@@ -113,22 +112,6 @@ def describe_files(root: Path, keep: float) -> str:
 
 def _user_id() -> int:
     return os.getuid() if hasattr(os, "getuid") else 0  # on Windows, each user has a temporary folder
-
-
-def _wait_for_lock(file: BinaryIO) -> bool:
-    end = time.monotonic() + _LOCK_SECONDS
-    while try_lock(file) is False:
-        if time.monotonic() > end:
-            return False
-        time.sleep(0.05)
-    return True
-
-
-def _minutes_kept(root: Path) -> float:
-    try:
-        return float((root / _KEEP).read_text())
-    except (OSError, ValueError):
-        return inf
 
 
 def _remove_jobs(root: Path, before: float) -> None:

@@ -12,15 +12,16 @@ from itertools import chain
 from pathlib import Path
 from typing import Any
 
-from gsanet.preview.correct.clicks import ClickedMasks
-from gsanet.preview.download.writer import run_exports
 from gsanet.preview.finished_frames import read_finished
 from gsanet.runtime.load import has_free_weights
-from gsanet.serve.http.openapi import JobStatus, Progress, ResultFile
+from gsanet.serve.http.openapi import JobProgress, JobStatus, ResultFile
+from gsanet.serve.jobs.clicks import ClickedMasks
+from gsanet.serve.jobs.exports import run_exports
 from gsanet.serve.jobs.folder import make_job_folder, remove_expired_jobs, remove_job_folder
-from gsanet.serve.jobs.job import RESULTS, Kind, ServedJob
+from gsanet.serve.jobs.job import RESULTS, ServedJob
 from gsanet.serve.jobs.limits import Limits, RequestError
 from gsanet.serve.jobs.probe import MediaProbe
+from gsanet.serve.jobs.requests import JobKind
 from gsanet.serve.jobs.source import SourceReader
 from gsanet.serve.jobs.stored_jobs import UnreadableJob, stored_jobs
 from gsanet.serve.jobs.worker import run_worker
@@ -68,10 +69,10 @@ class JobQueue:
         self._jobs = stored_jobs(root)
         self._closed = threading.Event()
         self._lock = threading.RLock()
-        self._arriving: Counter[Kind] = Counter()  # uploads in progress
+        self._arriving: Counter[JobKind] = Counter()  # uploads in progress
         shared = self._lock, self.limits.worker_timeout
         max_frames = int(self.limits.max_seconds * 240)  # at 240 frames per second
-        self._groups: dict[Kind, WorkerGroup] = {
+        self._groups: dict[JobKind, WorkerGroup] = {
             "segmentation": WorkerGroup(*shared, run_worker, arguments, max_frames, count=self.limits.jobs),
             "export": WorkerGroup(*shared, run_exports, arguments),
             "correction": WorkerGroup(*shared, run_worker, arguments, max_frames),
@@ -88,14 +89,15 @@ class JobQueue:
         self._groups["segmentation"].start()
         for job in [job for job in self._jobs.copy().values() if not job.over]:
             shutil.rmtree(job.folder / RESULTS, ignore_errors=True)
-            job.frames = len(read_finished(job.folder))
+            job.progress.frames = len(read_finished(job.folder))
             self.submit(job)
 
     @contextmanager
-    def reserve(self, kind: Kind = "segmentation") -> Iterator[ServedJob]:
+    def reserve(self, kind: JobKind = "segmentation") -> Iterator[ServedJob]:
         """Reserve a place in the queue. Yields a new job with a folder for the upload.
 
-        The block writes the upload and calls :meth:`submit`. A job that is not submitted in the block is deleted.
+        The block writes the upload, sets the request of the job, and calls :meth:`submit`. A job that is not submitted
+        in the block is deleted.
 
         Raises:
             RequestError: 429, too many jobs are waiting; 413, the block cannot write the upload.
@@ -106,7 +108,7 @@ class JobQueue:
                 raise RequestError("too many jobs are waiting: try again later", 429, seconds)
             self._arriving[kind] += 1
         job_id = secrets.token_urlsafe(18)
-        job = ServedJob(job_id, self.root / job_id, kind)
+        job = ServedJob(job_id, self.root / job_id)
         try:
             make_job_folder(job.folder)
             yield job
@@ -148,7 +150,7 @@ class JobQueue:
         with self._lock:
             if not job.over:
                 job.free_weights |= self.free_weights or job.options.get("commercial", False)
-                is_fresh = job.kind != "export" and not (job.frames or job.drafts)
+                is_fresh = job.kind != "export" and not (job.progress.frames or job.preview.drafts)
                 if is_fresh and job.model != commercial_model().name:  # finished frames keep the license of their model
                     job.model = commercial_model().name if job.free_weights and not self.free_weights else self._model
                 job.save()
@@ -167,28 +169,33 @@ class JobQueue:
         """Current state of a job, as the REST service returns it."""
         with self._lock:
             position = self._waiting(job.kind).index(job) if job.state == "waiting" else None
-            speed, left, url = job.speed, job.seconds_left, f"/v1/jobs/{job.id}/results"
+            progress, upload, url = job.progress, job.upload, f"/v1/jobs/{job.id}/results"
+            speed, left = progress.speed, progress.seconds_left if job.state == "running" else None
             speed, left = speed and round(speed, 2), left and round(left, 1)
             return JobStatus(
-                **{name: getattr(job, name) for name in ("id", "name", "state", "notes", "error", "damage")},
+                **{name: getattr(job, name) for name in ("id", "state", "notes", "error")},
+                name=upload.name,
+                damage=[*upload.damage],
                 warnings=[*job.warnings, *self._license_warnings(job)],
                 waiting_before=position,
                 starts_in=None if position is None else round(self._groups[job.kind].seconds_to_start(position)),
-                progress=Progress(frames=job.frames, total=job.total, frames_per_second=speed, seconds_left=left),
-                options=job.request.values,
+                progress=JobProgress(
+                    frames=progress.frames, total=progress.total, frames_per_second=speed, seconds_left=left
+                ),
+                options=job.settings.values,
                 model=self._model_of(job),
                 commercial_use=self._allows_commercial_use(job),
-                width=job.media.width,
-                height=job.media.height,
+                width=upload.media.width,
+                height=upload.media.height,
                 results=[ResultFile(name=name, bytes=size, url=f"{url}/{name}") for name, size in job.results.items()],
                 expires_in=round(self._seconds_kept(job)) if self._expires(job) else None,
-                media=job.media.kind,
-                part=(job.request.span.start, job.request.span.end),
+                media=upload.media.kind,
+                part=(job.settings.span.start, job.settings.span.end),
                 unreadable=isinstance(job, UnreadableJob),
                 can_stop=job.can_stop,
                 applies_corrections=job.applies_corrections,
-                corrections=[correction for _, correction in job.corrections],
-                uncorrected=[(run[0], run[-1]) for run in job.uncorrected],
+                corrections=[correction for _, correction in job.preview.corrections],
+                uncorrected=[(run[0], run[-1]) for run in job.preview.uncorrected],
             )
 
     def stop(self, job: ServedJob) -> None:
@@ -205,8 +212,8 @@ class JobQueue:
                 return
             self._groups[job.kind].kill(job)
             job.stop(times)
-        if job.views:
-            job.clip_info |= self.source.write_sound(job)
+        if job.preview.views:
+            job.preview.playback = self.source.write_sound(job)
             job.save()
 
     def remove(self, job: ServedJob) -> None:
@@ -250,10 +257,10 @@ class JobQueue:
         first, is_free = self.find(job.origin) or job, self._allows_commercial_use(job)
         if self.free_weights and not is_free and first.ended is not None and not isinstance(job, UnreadableJob):
             free = commercial_model().name
-            return [f"{job.name} was not cut out with the model {free}: for commercial use, upload it again"]
+            return [f"{job.upload.name} was not cut out with the model {free}: for commercial use, upload it again"]
         return []
 
-    def _waiting(self, kind: Kind) -> list[ServedJob]:
+    def _waiting(self, kind: JobKind) -> list[ServedJob]:
         return [job for job in self._jobs.values() if job.kind == kind and job.state == "waiting"]
 
     def _expires(self, job: ServedJob) -> bool:

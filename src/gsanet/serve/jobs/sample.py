@@ -7,11 +7,14 @@ from typing import Any, Final
 import numpy as np
 
 from gsanet.preview.frames import PREVIEW, write_frame
+from gsanet.preview.state import Playback
 from gsanet.segment.result import FrameResult, result_from_masks
 from gsanet.serve.jobs.folder import make_job_folder
-from gsanet.serve.jobs.job import ServedJob
+from gsanet.serve.jobs.job import ServedJob, Upload
 from gsanet.serve.jobs.probe import probe
+from gsanet.serve.jobs.progress import Progress
 from gsanet.serve.jobs.queue import JobQueue
+from gsanet.serve.jobs.requests import SegmentationRequest
 from gsanet.utils.files import unused_path
 from gsanet.video.open_clip import open_clip
 from gsanet.video.sample_clip import sample_clip
@@ -55,16 +58,16 @@ def add_sample(queue: JobQueue) -> None:
     if (stored := queue.find(ID)) and stored.state == "done":
         return
     folder = unused_path(queue.root / ID)
-    job = ServedJob(ID, folder, name="Big Buck Bunny.mp4", media=probe(sample_clip()), watch=True)
+    job = ServedJob(ID, folder, SegmentationRequest(preview=True), Upload("Big Buck Bunny.mp4", probe(sample_clip())))
     make_job_folder(folder)
     shutil.copyfile(sample_clip(), job.folder / job.clip)
     with (job.folder / PREVIEW).open("wb") as file:
         results = (result.copy_with(free_weights=queue.free_weights) for result in sample_results())
-        job.views = [write_frame(file, result, None) for result in results]
+        job.preview.views = [write_frame(file, result, None) for result in results]
     job.model = DEFAULT_MODEL
     job.options = {"quality": QUALITY, **TIMES}
-    job.clip_info = {"fps": float(open_clip(sample_clip()).fps), "pixel_aspect": 1.0}
-    job.state, job.frames, job.total = "done", len(job.views), len(job.views)
+    job.preview.playback = Playback(float(open_clip(sample_clip()).fps))
+    job.state, job.progress = "done", Progress(len(job.preview.views), len(job.preview.views))
     if queue.keeps_work:
         job.save()
     queue.submit(job)

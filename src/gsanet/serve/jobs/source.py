@@ -2,11 +2,11 @@
 
 from functools import lru_cache
 from multiprocessing.connection import Connection
-from typing import Any
 
 import cv2
 
 from gsanet.preview.frames import write_sound
+from gsanet.preview.state import Playback
 from gsanet.segment.motion.flow_source import find_shots
 from gsanet.serve.jobs.answers import AnsweringProcess
 from gsanet.serve.jobs.job import ServedJob
@@ -31,11 +31,11 @@ class SourceReader(AnsweringProcess):
 
     def times(self, job: ServedJob) -> list[float]:
         """Time of each frame of the whole clip. With the option ``every``, only those in the step of the job."""
-        return list(self.ask((job.folder / job.clip, _times, job.request.span)))
+        return list(self.ask((job.folder / job.clip, _times, job.settings.span)))
 
     def first_frame(self, job: ServedJob) -> int:
         """Number of the first of these frames in the clip."""
-        return int(self.ask((job.folder / job.clip, _first_frame, job.request.span)))
+        return int(self.ask((job.folder / job.clip, _first_frame, job.settings.span)))
 
     def image(self, job: ServedJob, time: float) -> bytes:
         """The first frame from *time* on, as a JPEG file with square pixels."""
@@ -43,11 +43,13 @@ class SourceReader(AnsweringProcess):
 
     def has_cut(self, job: ServedJob, first: float, last: float) -> bool:
         """Whether the frames at two times are in different shots."""
-        return bool(self.ask((job.folder / job.clip, _has_cut, first, last, job.request.options.flow_size)))
+        return bool(self.ask((job.folder / job.clip, _has_cut, first, last, job.settings.options.flow_size)))
 
-    def write_sound(self, job: ServedJob) -> dict[str, Any]:
-        """Writes the sound of a stopped job. Returns its :attr:`ServedJob.clip_info`."""
-        return dict(self.ask((job.folder / job.clip, _write_sound, job.request.span, job.views[-1].time)))
+    def write_sound(self, job: ServedJob) -> Playback:
+        """Writes the sound of a stopped job."""
+        last_time = job.preview.views[-1].time
+        playback: Playback = self.ask((job.folder / job.clip, _write_sound, job.settings.span, last_time))
+        return playback
 
 
 def _serve(pipe: Connection) -> None:
@@ -87,8 +89,8 @@ def _has_cut(clip: Clip, first: float, last: float, flow_size: int) -> bool:
     return len(next(find_shots(frames, flow_size))) < frames.length
 
 
-def _write_sound(clip: Clip, span: TimeRange, last_time: float) -> dict[str, Any]:
+def _write_sound(clip: Clip, span: TimeRange, last_time: float) -> Playback:
     assert clip.path is not None
     fps = float(clip.fps / span.every)
     has_sound = write_sound(clip.path, span.start, last_time + 1 / fps)
-    return {"fps": fps, "pixel_aspect": float(clip.pixel_aspect), "sound": has_sound}
+    return Playback(fps, float(clip.pixel_aspect), has_sound)

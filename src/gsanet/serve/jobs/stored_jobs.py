@@ -1,15 +1,14 @@
 """Reads the jobs of an earlier server."""
 
-import json
 import logging
 from contextlib import suppress
-from dataclasses import replace
 from pathlib import Path
 
 from pydantic import ValidationError
 
 from gsanet.serve.jobs.folder import end_time, job_folders, remove_job_folder
-from gsanet.serve.jobs.job import JOB_JSON, STATE, ServedJob
+from gsanet.serve.jobs.job import STATE, ServedJob, Upload, stored_values
+from gsanet.serve.jobs.requests import RenderRequest, SegmentationRequest
 from gsanet.utils.errors import GsanetError, error_reason
 
 log = logging.getLogger("gsanet.serve")
@@ -27,12 +26,12 @@ def stored_jobs(root: Path) -> dict[str, ServedJob]:
     jobs: dict[str, ServedJob] = {}
     for folder in job_folders(root):
         try:
-            job = replace(JOB_JSON.validate_json((folder / STATE).read_bytes()), folder=folder)
-            _ = job.request  # validates the options
+            job = ServedJob.load(folder)
+            _ = job.settings  # validates the options
             jobs[job.id] = job
         except FileNotFoundError:
             remove_job_folder(folder)
-        except (OSError, ValueError, TypeError, LookupError, GsanetError) as error:
+        except (OSError, ValueError, TypeError, LookupError, AttributeError, GsanetError) as error:
             job = jobs.setdefault(folder.name, _placeholder(folder, error))
             if isinstance(job, UnreadableJob):
                 log.warning("%s: %s", folder, job.error)
@@ -40,13 +39,15 @@ def stored_jobs(root: Path) -> dict[str, ServedJob]:
 
 
 def _placeholder(folder: Path, error: Exception) -> UnreadableJob:
-    job = UnreadableJob(folder.name, folder, watch=True, state="failed", ended=end_time(folder))
+    job = UnreadableJob(folder.name, folder, SegmentationRequest(preview=True), state="failed", ended=end_time(folder))
     job.error = f"this job cannot be read, and keeps its files ({_cause(error)}): update gsanet, or delete the job"
-    with suppress(OSError, ValueError, TypeError, LookupError):
-        stored = json.loads((folder / STATE).read_bytes())
-        job.name, job.origin, job.watch = str(stored["name"]), str(stored.get("origin", "")), bool(stored["watch"])
-        if stored["kind"] == "export":
-            job.kind = "export"
+    with suppress(OSError, ValueError, TypeError, LookupError, AttributeError):
+        stored = stored_values(folder)
+        job.upload, job.origin = Upload(str(stored["upload"]["name"])), str(stored.get("origin", ""))
+        if stored["request"]["task"] in ("export", "render"):
+            job.request = RenderRequest()
+        elif stored["request"]["task"] == "segment":
+            job.request = SegmentationRequest(preview=bool(stored["request"]["preview"]))
     return job
 
 

@@ -13,6 +13,7 @@ from typing import Any
 
 from gsanet.preview.correct.corrections import JobCorrections
 from gsanet.preview.correct.drafts import Drafts
+from gsanet.preview.correct.request import DRAFTS, CorrectionRequest
 from gsanet.preview.frames import PREVIEW, PreviewFrame, copy_to_preview, write_frame, write_sound
 from gsanet.preview.missing_frames import MissingFrames, warn_of_frames
 from gsanet.results.clip_folder import segment_clip
@@ -24,7 +25,8 @@ from gsanet.results.store.folder_writer import parse_outputs
 from gsanet.results.store.summary import read_summary, write_summary
 from gsanet.runtime.load import has_free_weights
 from gsanet.segment.segmenter import Segmenter
-from gsanet.serve.jobs.job import DRAFTS, RESULTS, ServedJob
+from gsanet.serve.jobs.job import RESULTS, ServedJob
+from gsanet.serve.jobs.requests import SegmentationRequest
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.sync import sync_tree
 from gsanet.video.clip import Clip
@@ -67,7 +69,7 @@ def open_segmenter(arguments: Mapping[str, Any], free_weights: bool) -> Segmente
 def run_jobs(pipe: Connection, run: Callable[[ServedJob], Messages]) -> None:
     """Run the jobs from *pipe*, each in its folder, until it closes.
 
-    Before, the process sends ``ready``. During a job it sends ``("frames", done, total)``, ``("clip", metadata)``,
+    Before, the process sends ``ready``. During a job it sends ``("frames", done, total)``, ``("playback", fields)``,
     ``("draft", index, frame)``, ``("unfinished", work, parts)`` and ``("view", frame)``. The last message is
     ``("done", warnings, notes, {name of a result: bytes})`` or ``("failed", line)``.
 
@@ -106,16 +108,17 @@ def _segment(pipe: Connection, segmenter: Segmenter, max_frames: int, job: Serve
             )
         pipe.send(("frames", done, total))
 
-    request, job.device = job.request, segmenter.networks.device
-    segmenter = Segmenter(segmenter.runtime, request.options, batch=segmenter.batch, name=segmenter.name)
-    if job.watch:
+    request, settings = job.request, job.settings
+    segmenter = Segmenter(segmenter.runtime, settings.options, batch=segmenter.batch, name=segmenter.name)
+    if job.has_preview:
         return _write_preview(pipe, segmenter, job, progress)
-    clip_job, background = _clip_job(job), job.background or request.background
+    assert isinstance(request, SegmentationRequest)
+    clip_job, background = _clip_job(job), request.background or settings.background
     segment_clip(
         segmenter,
         clip_job,
-        save=parse_outputs(request.save, background, request.edits),
-        background=check_background(background, request.edits),
+        save=parse_outputs(settings.save, background, settings.edits),
+        background=check_background(background, settings.edits),
         progress=progress,
         journal_file=Path(JOURNAL),
     )
@@ -123,18 +126,18 @@ def _segment(pipe: Connection, segmenter: Segmenter, max_frames: int, job: Serve
 
 
 def _clip_job(job: ServedJob) -> ClipJob:
-    source, request = parse_clip(job.clip), job.request
-    return ClipJob(source, Path(RESULTS, source.name), time_range=request.span, edits=request.edits, resumes=True)
+    source, settings = parse_clip(job.clip), job.settings
+    return ClipJob(source, Path(RESULTS, source.name), time_range=settings.span, edits=settings.edits, resumes=True)
 
 
 def publish(job: ServedJob, folder: Path) -> Messages:
     """Make the results in *folder* those of the job, with the name of the upload. Returns their warnings and notes."""
     summary = read_summary(folder)
     assert summary is not None
-    warnings = [*map(job.with_upload_name, summary.warnings)]
+    name, warnings = job.upload.name, [*map(job.with_upload_name, summary.warnings)]
     # The fingerprint of the source contains its path.
     write_summary(
-        folder, summary.replace(clip=Path(job.name).stem, source=job.name, source_facts=None, warnings=warnings)
+        folder, summary.replace(clip=Path(name).stem, source=name, source_facts=None, warnings=warnings)
     )
     pack(job, folder)
     return summary.warnings, summary.notes
@@ -142,29 +145,34 @@ def publish(job: ServedJob, folder: Path) -> Messages:
 
 def _write_preview(pipe: Connection, segmenter: Segmenter, job: ServedJob, progress: Progress) -> Messages:
     """Segment the clip, or follow its corrected objects, and write its preview; no result files."""
-    clip, times = open_clip(job.clip, **job.request.span.to_dict()), []
-    pipe.send(("clip", {"fps": float(clip.fps), "pixel_aspect": float(clip.pixel_aspect)}))
-    progress(job.frames, clip.length)
+    clip, times = open_clip(job.clip, **job.settings.span.to_dict()), []
+    pipe.send(("playback", {"fps": float(clip.fps), "pixel_aspect": float(clip.pixel_aspect)}))
+    progress(job.progress.frames, clip.length)
     views = (_corrected_frames if job.applies_corrections else _segmented_frames)(pipe, segmenter, clip, job, progress)
     for view in views:
         pipe.send(("view", view))
         times.append(view.time)
-    if not (job.damage or job.applies_corrections):
+    if not (job.upload.damage or job.applies_corrections):
         clip.whole.check_end()
     if len(times) > 1:
-        pipe.send(("clip", {"sound": write_sound(job.clip, times[0], times[-1] + float(1 / clip.fps))}))
+        pipe.send(("playback", {"sound": write_sound(job.clip, times[0], times[-1] + float(1 / clip.fps))}))
     return clip.warnings, clip.notes
 
 
 def _corrected_frames(
     pipe: Connection, segmenter: Segmenter, clip: Clip, job: ServedJob, progress: Progress
 ) -> Iterator[PreviewFrame]:
-    drafts = Drafts(job, lambda index, view: pipe.send(("draft", index, view)))
-    if job.repeats:
+    request, networks, preview = job.request, segmenter.networks, job.preview
+    assert isinstance(request, CorrectionRequest)
+    edges = job.edges(networks.device)
+    drafts = Drafts(preview.drafts, job.progress.total, edges, lambda index, view: pipe.send(("draft", index, view)))
+    if request.repeats:
         has_ids = segmenter.options.choice or segmenter.options.has_prompts
         results = (segmenter if has_ids else segmenter.with_options(object="all")).stream(clip)
         drafts.replace_all(results, lambda result: progress(result.index + 1, clip.length))
-    corrections = JobCorrections(segmenter.networks, clip, job, drafts, lambda *work: pipe.send(("unfinished", *work)))
+    corrections = JobCorrections(
+        networks, clip, preview, request, drafts, lambda *work: pipe.send(("unfinished", *work))
+    )
     corrections.run(progress)
     if corrections.unfinished.runs_again or corrections.lacks_frames:
         corrections.segment_again(progress)
@@ -179,9 +187,9 @@ def _segmented_frames(
 ) -> Iterator[PreviewFrame]:
     if not (segmenter.options.choice or segmenter.options.has_prompts):
         segmenter = segmenter.with_options(object="all")
-        if clip.length != 1 and not job.frames:
+        if clip.length != 1 and not job.progress.frames:
             _send_first_frame(pipe, segmenter, clip)
-    return MissingFrames(segmenter, clip, job, progress).complete()
+    return MissingFrames(segmenter, clip, job.preview, progress).complete()
 
 
 def _send_first_frame(pipe: Connection, segmenter: Segmenter, clip: Clip) -> None:
@@ -190,7 +198,7 @@ def _send_first_frame(pipe: Connection, segmenter: Segmenter, clip: Clip) -> Non
         for frame in clip.frames_at([0]):
             for result in Segmenter(segmenter.runtime, quality="fast", object="all").stream(frame.image):
                 position = write_frame(file, result, clip.length)[1:4]
-                pipe.send(("clip", {"draft": (frame.time, *position, [item.id for item in result.objects])}))
+                pipe.send(("playback", {"draft": (frame.time, *position, [item.id for item in result.objects])}))
 
 
 def pack(job: ServedJob, folder: Path) -> None:
@@ -198,9 +206,9 @@ def pack(job: ServedJob, folder: Path) -> None:
 
     Annotations of a photo name the upload, unless ``frames/`` has the image that they name.
     """
-    if job.media.kind == "image" and not (folder / "frames").is_dir():
+    if job.upload.media.kind == "image" and not (folder / "frames").is_dir():
         for file in filter(Path.is_file, (folder / CocoWriter.name, folder / CvatWriter.name)):
-            file.write_text(file.read_text().replace(f'"{job.clip}"', json.dumps(job.name)))
+            file.write_text(file.read_text().replace(f'"{job.clip}"', json.dumps(job.upload.name)))
     for child in sorted(folder.iterdir()):
         if child.is_dir():
             with zipfile.ZipFile(folder.with_name(f"{child.name}.zip"), "w") as archive:

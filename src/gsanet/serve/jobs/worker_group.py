@@ -64,15 +64,15 @@ class WorkerGroup:
             worker.close()
 
     def _seconds_left(self, job: ServedJob) -> float:
-        usual = max(0.0, self._mean_seconds - (time.monotonic() - job.began))
-        return usual if job.seconds_left is None else job.seconds_left
+        usual = max(0.0, self._mean_seconds - (time.monotonic() - job.progress.began))
+        return usual if job.progress.seconds_left is None else job.progress.seconds_left
 
     def _run(self, job: ServedJob) -> None:
         """Run a job in an idle process, unless it has ended."""
         with self._lock:
             if job.over:
                 return
-            job.state, job.began = "running", time.monotonic()
+            job.state, job.progress.began = "running", time.monotonic()
             worker = self._running[job] = self._idle.pop()
         self._follow(worker, job)
         with suppress(GsanetError):  # the next job reports it
@@ -87,7 +87,7 @@ class WorkerGroup:
             self.start(worker)
             worker.send(job)
             # Objects that are followed backwards give no result for a long time: a second for each frame is added.
-            timeout = self._timeout + len(job.corrections) * (job.total or 0)
+            timeout = self._timeout + len(job.preview.corrections) * (job.progress.total or 0)
             while not job.over:
                 kind, *payload = worker.receive(timeout)
                 with self._lock:
@@ -103,7 +103,7 @@ class WorkerGroup:
         if not has_reported_end:
             worker.close()  # a killed process may still count as alive for a moment
         elif job.state == "done":
-            self._mean_seconds = 0.7 * self._mean_seconds + 0.3 * (time.monotonic() - job.began)
+            self._mean_seconds = 0.7 * self._mean_seconds + 0.3 * (time.monotonic() - job.progress.began)
         if job.state == "failed":
             shutil.rmtree(job.folder / RESULTS, ignore_errors=True)
         if job.state == "cancelled":

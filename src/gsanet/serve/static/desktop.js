@@ -18,7 +18,7 @@ export async function connectDesktop(files) {
   login.showsForm = false; // the next start of the app opens a tab, whose cookie also logs this page in
   const saveSettings = () => putSettings(newClipOptions()).catch(() => {});
   if (status.page_settings) showSettings(status.page_settings);
-  else if (settings().quality) saveSettings(); // releases up to ec5dfeec kept them in the browser
+  else if (settings().quality) saveSettings(); // the app has none yet, and takes those of this browser
   for (const id of ['quality', 'commercial']) $(id).addEventListener('input', saveSettings);
   changes.addEventListener('clip', ({ detail: key }) => save(key));
   Object.assign(backgroundFiles, { get: getBackground, put: putBackground });

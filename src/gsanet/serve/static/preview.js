@@ -9,7 +9,7 @@ const EXACT = { colorSpaceConversion: 'none', premultiplyAlpha: 'none' };
 const CHUNKS = { maTE: ['matte', 'image/png'], coLR: ['colors', 'image/jpeg'] }; // private PNG chunk -> property and file type
 
 /**
- * The pixels of a mask file, exactly as stored. Its property `matte` is the opacity; earlier releases have it as alpha.
+ * The pixels of a mask file, exactly as stored. Its property `matte` is the opacity. A file without it has the opacity as alpha.
  * Before a plain backdrop, its property `colors` has the colors of the cut-out.
  */
 export async function decodeMask(blob) {

@@ -1,6 +1,8 @@
 // The clips of this person with their history, and the settings of the page. All tabs of a browser share them.
 // In the app, they are the working copy of the projects on disk (projects.js).
 
+import { FORMAT, migrateClip } from './migrations.js';
+
 const CLIP = 'gsanet.clip.'; // and the ID of its first job. A common list would lose clips of tabs that write at the same time.
 const SETTINGS = 'gsanet.settings';
 
@@ -28,11 +30,12 @@ function write(key, value) {
 }
 
 /**
- * A clip is {key, name, order, changed, steps, at, replaced, edge, look, deleted}. `steps[at]` is what the editor shows; Undo and Redo
+ * A clip is {format, key, name, order, changed, steps, at, replaced, edge, look, deleted}. `steps[at]` is what the editor shows; Undo and Redo
  * change `at`. `order`, `changed` and `deleted` are times in milliseconds. `replaced` has the IDs of its jobs without a step.
  * A step is {id, part, removed, clicks, replaces, edits}: a job, the first and the last chosen frame of the source, the IDs of
  * the removed objects, the clicks and strokes that are not applied yet, whether these show another object, and the values of edits.js.
  * If its job has replaced a shorter one, `shorter` is the ID of that one.
+ * Without a `part`, it may have `partOfJob`, whose frames count from the first one of its job. There, null is the last frame.
  * A click is {time, x, y, adds}, with x and y from 0 to 1. A stroke is {time, points, width, adds}, in pixels of the frame.
  */
 export const clip = key => read(CLIP + key);
@@ -53,7 +56,7 @@ export const setClip = value => write(CLIP + value.key, value);
 
 /** Adds a clip with its first job. */
 export function remember({ id, name }) {
-  setClip({ key: id, name, order: Date.now(), changed: 0, steps: [stepOf(id)], at: 0 });
+  setClip({ format: FORMAT, key: id, name, order: Date.now(), changed: 0, steps: [stepOf(id)], at: 0 });
   return clip(id);
 }
 
@@ -73,8 +76,4 @@ export const settings = () => read(SETTINGS, {});
 
 export const changeSettings = values => write(SETTINGS, { ...settings(), ...values });
 
-// Releases up to ec5dfeec had one look for all clips, in the settings. Their clips count as older than any change.
-for (const old of clips().filter(({ changed }) => changed === undefined)) {
-  const { background, color, tint, 'tint-color': tintColor } = settings();
-  setClip({ ...old, look: { background, color, tint, 'tint-color': tintColor }, changed: 1 });
-}
+for (const stored of clips().filter(({ format }) => format !== FORMAT)) setClip(migrateClip(stored, settings()));

@@ -35,9 +35,9 @@ export class Trim {
     $('faster').onclick = () => this.#submit(editor.history.key, { ...this.options, quality: 'fast' });
   }
 
-  /** First and last position of the part. Releases up to ec5dfeec stored indices of the preview with the clip. */
+  /** First and last position of the part. */
   get part() {
-    const { step, clip: { part: [first, last] = [0, null] } } = this.editor.history, [start, end] = this.#ofJob;
+    const { step } = this.editor.history, [first, last] = step.partOfJob ?? [0, null], [start, end] = this.#ofJob;
     return this.dragged ?? step.part ?? [start + first, last === null ? end : start + last];
   }
 

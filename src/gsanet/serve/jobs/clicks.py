@@ -8,7 +8,7 @@ from typing import Any
 
 import numpy as np
 
-from gsanet.preview.correct.marks import corrected_ids
+from gsanet.preview.correct.marks import corrected_ids, features_for_clicks
 from gsanet.preview.correct.options import Correction
 from gsanet.preview.correct.strokes import marks_in_frame, painted_pixels
 from gsanet.preview.frames import PreviewFrame, decode_ids, encode_mask, read_mask
@@ -16,13 +16,12 @@ from gsanet.preview.things import list_things, segment_things
 from gsanet.runtime.load import resolve_device
 from gsanet.segment.networks.detector import Kind
 from gsanet.segment.networks.load import Networks
-from gsanet.segment.networks.tracker import FULL_FRAME, FrameFeatures, Tracker, box_around
+from gsanet.segment.networks.tracker import FrameFeatures, box_around
 from gsanet.segment.options import Options
 from gsanet.segment.result import result_from_masks
 from gsanet.serve.jobs.answers import AnsweringProcess
 from gsanet.serve.jobs.job import ServedJob
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip, Frame
 from gsanet.video.images.io import Mask
 from gsanet.video.open_clip import open_clip
@@ -30,12 +29,6 @@ from gsanet.weights.models import model_for
 
 _TIMEOUT = 60.0
 """Time limit for one answer, in seconds."""
-
-_CLICK_SIDE = 224
-"""Size of crops that are encoded after a click (:meth:`Tracker.encode`). They take a quarter of the time."""
-
-_MIN_SHARE = 0.3
-"""Minimum share of an encoded crop that a smaller one must have to use its features. Otherwise, they are too coarse."""
 
 _SEARCHED_FRAMES = 64
 """Number of frames whose things are kept. Each takes about a megabyte."""
@@ -68,7 +61,7 @@ class ClickedMasks(AnsweringProcess):
         Raises:
             RequestError: 422, the frame cannot be read, or the network finds no object at the clicks.
         """
-        earlier = marks_in_frame(job.corrections_from(), job.views.index(frame))
+        earlier = marks_in_frame(job.preview.corrections_from(), job.preview.views.index(frame))
         return bytes(self._answer((job.folder, job.clip, frame, correction, earlier, job.free_weights)))
 
     def things(self, job: ServedJob, frame: PreviewFrame) -> Any:
@@ -121,10 +114,3 @@ def answer_clicks(pipe: Connection, device: str, free_weights: bool = False) -> 
             features.crop(box_around([(ids > 0).astype(np.float32)], [], features.size))  # for the next click
         except (GsanetError, OSError):
             pipe.send("this frame cannot be read any more: open the file again")
-
-
-def features_for_clicks(network: Tracker, image: ImageArray) -> FrameFeatures:
-    """The features of an image (H,W,3), with the full frame. It serves most clicks, so that the client hardly waits."""
-    features = FrameFeatures(network.unquantized(), image, _CLICK_SIDE, _MIN_SHARE)
-    features.encode(FULL_FRAME)
-    return features

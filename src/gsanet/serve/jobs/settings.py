@@ -85,7 +85,7 @@ JobOptions: Any = config_dataclass(
 
 
 @dataclass(frozen=True)
-class JobRequest:
+class JobSettings:
     """Validated options of one request."""
 
     options: Options
@@ -102,9 +102,9 @@ class JobRequest:
     """Edits of the cut-outs."""
 
 
-def validate_request(
+def validate_options(
     values: Mapping[str, Any], *, background_file: bool = False, behind: str | None = None
-) -> JobRequest:
+) -> JobSettings:
     """Validate the options of a request. *behind* is the name of that upload in the folder of the job.
 
     Raises:
@@ -120,7 +120,7 @@ def validate_request(
         "file" if background_file else (checked.choose_background(background) or BLUR).replace(THE_CLIP, ORIGINAL)
     )
     resolved |= {"save": list(save), "background": shown_background, "behind": behind and "file"}
-    return JobRequest(options, span, save, background, resolved, requested_edits(values, behind))
+    return JobSettings(options, span, save, background, resolved, requested_edits(values, behind))
 
 
 def requested_edits(values: Mapping[str, Any], behind: str | None) -> Edits:

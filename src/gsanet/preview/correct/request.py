@@ -1,0 +1,27 @@
+"""The request of a job that corrects a preview, and the files of such a job."""
+
+from dataclasses import dataclass, field
+from typing import Literal
+
+from gsanet.preview.correct.marked_shots import KeptMask
+
+MASKS, EARLIER_MASKS, BEFORE, AFTER = "masks.npz", "earlier.npz", "before.png", "after.png"
+"""Files of a correction: the masks of its corrected frames, those of its source, and its first new frame."""
+
+EARLIER_PREVIEW, DRAFTS = "earlier.bin", "drafts.bin"
+"""Files of a running correction: the preview of its source, and a copy to which it appends the changed frames."""
+
+
+@dataclass(frozen=True)
+class CorrectionRequest:
+    """Applies the corrections of a preview that have not begun."""
+
+    keep_earlier: bool = False
+    """Whether they hold only from their frames on."""
+    runs_again: bool = False
+    """Whether the whole clip is segmented again after them."""
+    repeats: bool = False
+    """Whether the job cuts out its part afresh, and then repeats all corrections."""
+    kept_masks: list[KeptMask] = field(default_factory=list)
+    """For such a job: the objects that stay in the shots from which the user has removed some."""
+    task: Literal["correct"] = "correct"

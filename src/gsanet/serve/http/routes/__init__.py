@@ -1,0 +1,1 @@
+"""The routes of the REST service, one router in each module. ``/docs`` describes them."""
