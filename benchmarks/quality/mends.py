@@ -21,7 +21,7 @@ from gsanet.preview.correct.corrections import JobCorrections
 from gsanet.preview.correct.drafts import Drafts
 from gsanet.preview.correct.options import Correction
 from gsanet.preview.correct.request import CorrectionRequest
-from gsanet.preview.state import Preview
+from gsanet.preview.state import PreviewState
 from gsanet.utils.config import parse_config
 from gsanet.utils.masks import dilated
 
@@ -85,7 +85,7 @@ def score_mend(file: Path, labels: Path, segmenter: Segmenter) -> Score:
     """J after the marks. All scores are recorded in :data:`MENDS`."""
     recorded, clip = json.loads((labels / "marks.json").read_text()), open_clip(file.absolute())
     correction = parse_config(Correction, {"marks": recorded["marks"], "object": 0})
-    preview, request = Preview(corrections=[(recorded["frame"], correction)]), CorrectionRequest()
+    preview, request = PreviewState(corrections=[(recorded["frame"], correction)]), CorrectionRequest()
     previous = Path.cwd()
     with TemporaryDirectory() as folder:
         os.chdir(folder)  # as the worker of a job does

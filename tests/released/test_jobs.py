@@ -10,7 +10,9 @@ import pytest
 from make_jobs import STONE, describe, start_server, submit
 
 from gsanet.preview.frames import decode_ids
+from gsanet.serve.desktop.projects import read_project
 from gsanet.serve.jobs.folder import jobs_folder
+from gsanet.serve.jobs.stored_jobs import stored_jobs
 
 pytestmark = pytest.mark.process
 
@@ -42,7 +44,7 @@ def answers(request):
 
 
 def test_the_newest_releases_have_jobs():
-    assert {"9f2fe005", "235186f8"} <= {folder.parent.name for folder in FOLDERS}
+    assert {"9f2fe005", "235186f8", "0388be68", "3eb7ed02"} <= {folder.parent.name for folder in FOLDERS}
 
 
 def test_jobs_give_the_same_answers(client, answers):
@@ -62,3 +64,21 @@ def test_a_stored_click_holds_in_a_further_correction_and_its_export(client, ans
     mask = client.get(f"/v1/jobs/{id}/preview/file").content[offset + image_bytes :][:mask_bytes]
     assert decode_ids(mask, (90, 160))[STONE[::-1]]
     assert describe(client, submit(client, f"{id}/exports", format="png"))["results"]
+
+
+def test_a_job_that_is_stored_again_stays_a_job(tmp_path):
+    """The folders of early releases have no marker."""
+    shutil.copytree(Path(__file__).parent / "9f2fe005" / "jobs", tmp_path, dirs_exist_ok=True)
+    before = stored_jobs(tmp_path)
+    for job in before.values():
+        job.save()
+    assert {id: job.preview for id, job in stored_jobs(tmp_path).items()} == {
+        id: job.preview for id, job in before.items()
+    }
+
+
+@pytest.mark.parametrize(
+    "file", sorted(Path(__file__).parent.glob("*/project.json")), ids=lambda file: file.parent.name
+)
+def test_a_project_keeps_all_its_values(file):
+    assert json.loads(read_project(file.parent).to_json()) == json.loads(file.read_text()) | {"format": 2}

@@ -2,6 +2,8 @@
 
 import numpy as np
 import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
 from test_corrections import ClickNetwork
 
 from gsanet.preview.correct.marks import corrected_ids
@@ -19,15 +21,17 @@ def marked(*marks, ids=IDS):
     return corrected_ids(frame, ids, Correction(marks=marks, object=0))
 
 
-@pytest.mark.parametrize("seed", range(5))
-def test_keep_never_removes_and_remove_never_adds(seed):
-    rng, marks, before = np.random.default_rng(seed), [], IDS > 0
-    for _ in range(10):
-        point = tuple(rng.uniform((20, 10), (50, 30)).tolist())
-        marks.append(Mark((point,), width=6 * int(rng.integers(2)), keep=bool(rng.integers(2))))
-        after = marked(*marks) > 0
-        assert (after[after != before] == marks[-1].keep).all()
-        before = after
+POINTS = st.tuples(st.floats(0, 96), st.floats(0, 64))
+CLICKS = st.builds(Mark, st.tuples(POINTS), keep=st.booleans())
+LINES = st.lists(POINTS, min_size=1, max_size=5).map(tuple)
+STROKES = st.builds(Mark, LINES, st.floats(1, 20), keep=st.booleans(), fill=st.booleans())
+
+
+@settings(max_examples=60, derandomize=True, deadline=None)
+@given(st.lists(CLICKS | STROKES, min_size=1, max_size=6))
+def test_keep_never_removes_and_remove_never_adds(marks):
+    before, after = marked(*marks[:-1]) > 0, marked(*marks) > 0
+    assert (after[after != before] == marks[-1].keep).all()
 
 
 @pytest.mark.parametrize(("click_is_last", "expected"), [(True, 0), (False, 3)])

@@ -11,7 +11,7 @@ from fake_networks import FakeTracker
 from gsanet import Segmenter, open_clip, segment_to_folder
 from gsanet.preview.frames import decode_mask, read_mask
 from gsanet.preview.missing_frames import MissingFrames
-from gsanet.preview.state import Preview
+from gsanet.preview.state import PreviewState
 from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.networks.tracker import ScoredMap
 from gsanet.video import VideoWriter
@@ -80,7 +80,7 @@ def run_command(clip, folder, options, progress):
 
 
 def run_app(clip, folder, options, progress):
-    missing = MissingFrames(Segmenter.from_pretrained(**options), open_clip(clip), Preview(), progress)
+    missing = MissingFrames(Segmenter.from_pretrained(**options), open_clip(clip), PreviewState(), progress)
     masks = [decode_mask(read_mask(folder, frame)) for frame in missing.complete()]
     return np.stack([ids * (probability > 0.5) for probability, ids in masks])
 

@@ -10,7 +10,7 @@ from gsanet.preview.correct.request import MASKS
 from gsanet.preview.finished_frames import append_finished, read_finished, write_finished
 from gsanet.preview.frames import PREVIEW, PreviewFrame, read_result, write_frame
 from gsanet.preview.shots import ids_in, shot_ranges, without_objects
-from gsanet.preview.state import Preview
+from gsanet.preview.state import PreviewState
 from gsanet.results.clip_warnings import NOTHING_FOUND, warn_of_doubts, with_warnings
 from gsanet.results.correct.mends import CorrectedFrames, masks_of, with_mends
 from gsanet.results.doubtful_frames import DoubtfulFrames
@@ -29,7 +29,7 @@ from gsanet.video.trim import index_at
 class MissingFrames:
     """Completes a *preview* in the current folder. Objects keep their IDs, and corrections hold."""
 
-    def __init__(self, segmenter: Segmenter, clip: Clip, preview: Preview, progress: Progress) -> None:
+    def __init__(self, segmenter: Segmenter, clip: Clip, preview: PreviewState, progress: Progress) -> None:
         self._segmenter, self._clip, self._preview, self._progress = segmenter, clip, preview, progress
         self._frames = _rewrite_finished()
 

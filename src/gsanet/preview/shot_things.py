@@ -10,7 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.preview.frames import PreviewFrame, read_image
-from gsanet.preview.state import Preview
+from gsanet.preview.state import PreviewState
 from gsanet.utils.masks import convex_hull
 from gsanet.utils.types import ImageArray
 
@@ -64,7 +64,7 @@ def _searched_frames(frames: Sequence[PreviewFrame], shot: int) -> list[PreviewF
 
 
 def shot_things(
-    folder: Path, preview: Preview, width: int, shot: int, things_of: Callable[[PreviewFrame], list[Thing]]
+    folder: Path, preview: PreviewState, width: int, shot: int, things_of: Callable[[PreviewFrame], list[Thing]]
 ) -> list[Thing]:
     """The things of a *shot* from left to right, each with the ``time`` of its largest view.
 

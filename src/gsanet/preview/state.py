@@ -23,7 +23,7 @@ class Playback:
 
 
 @dataclass
-class Preview:
+class PreviewState:
     """Metadata of the files of a preview."""
 
     views: list[PreviewFrame] = field(default_factory=list)

@@ -23,7 +23,7 @@ from gsanet.preview.correct.unfinished import Direction, Unfinished, WaitingStep
 from gsanet.preview.frames import PreviewFrame, decode_ids
 from gsanet.preview.missing_frames import has_chosen_objects, resume_point
 from gsanet.preview.shots import best_frame, ids_in, shots_at, without_objects
-from gsanet.preview.state import Preview
+from gsanet.preview.state import PreviewState
 from gsanet.results.clip_warnings import with_warnings
 from gsanet.results.correct.corrector import Corrector
 from gsanet.results.correct.mends import CorrectedFrame, masks_of, with_mends
@@ -48,7 +48,7 @@ class JobCorrections:
     The job first finishes the work of a stopped source.
 
     Args:
-        on_change: called with the remaining work after each frame, and with new entries of :attr:`Preview.parts`.
+        on_change: called with the remaining work after each frame, and with new entries of :attr:`PreviewState.parts`.
 
     Attributes:
         unfinished: the remaining work.
@@ -59,7 +59,7 @@ class JobCorrections:
         self,
         networks: Networks,
         clip: Clip,
-        preview: Preview,
+        preview: PreviewState,
         request: CorrectionRequest,
         drafts: Drafts,
         on_change: Callable[[Unfinished, dict[int, int]], object],
@@ -262,7 +262,7 @@ class JobCorrections:
         return table[after]
 
 
-def _planned_work(preview: Preview, request: CorrectionRequest) -> Unfinished:
+def _planned_work(preview: PreviewState, request: CorrectionRequest) -> Unfinished:
     """The work of a stopped source, and then that of a *request*."""
     if request.repeats:
         return Unfinished()

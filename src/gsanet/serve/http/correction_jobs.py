@@ -13,7 +13,7 @@ from gsanet.preview.correct.unfinished import TOLERANCE, WaitingStep, count_unti
 from gsanet.preview.finished_frames import write_finished
 from gsanet.preview.frames import PREVIEW, read_mask
 from gsanet.preview.shots import shots_at
-from gsanet.preview.state import Preview
+from gsanet.preview.state import PreviewState
 from gsanet.results.store.hard_links import link_or_copy
 from gsanet.serve.http.new_steps import new_steps
 from gsanet.serve.http.preview_queries import frame_index, with_kept_objects
@@ -109,7 +109,7 @@ def _add_corrections(queue: JobQueue, job: ServedJob, source: ServedJob, new: St
     earlier = [(index, step) for index, step in begun if index not in replaced]
     waiting = [(index, own) for index, own in _waiting_steps(source) if index not in replaced]
     directions = {} if begun and begun[-1][0] in replaced else old.unfinished.directions
-    job.preview = Preview(
+    job.preview = PreviewState(
         drafts=old.views.copy(),
         corrections=[*earlier, *((index, own.correction) for index, own in waiting), *new],
         applied=len(earlier),
@@ -196,7 +196,7 @@ def _take_frames(job: ServedJob, source: ServedJob, part: TimeRange) -> None:
     job.set_part(part.start, part.end)
     old = source.preview
     job.progress.frames = len(old.views)
-    job.preview = new = Preview(playback=replace(old.playback, draft=None, sound=False), outside=old.outside)
+    job.preview = new = PreviewState(playback=replace(old.playback, draft=None, sound=False), outside=old.outside)
     link_or_copy(source.folder / PREVIEW, job.folder / PREVIEW)
     write_finished(job.folder, old.views)
     if old.corrections:

@@ -62,7 +62,7 @@ def export_crops(source: ServedJob, form: UploadForm) -> list[Box]:
 
 
 def with_kept_objects(options: _Options, source: ServedJob) -> _Options:
-    """The *options* with the IDs of all objects that they keep, and of their parts (:meth:`Preview.with_parts`)."""
+    """The *options* with the IDs of all objects that they keep, and of their parts (:meth:`PreviewState.with_parts`)."""
     objects: tuple[int, ...] | None = source.preview.with_parts(options.objects)
     if isinstance(options, Correction) and options.removed:
         objects = tuple(sorted({*(ids_in(source.preview.views) if objects is None else objects)} - {*options.removed}))

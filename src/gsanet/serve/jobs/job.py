@@ -12,12 +12,13 @@ from typing import Any, Literal
 from pydantic import TypeAdapter
 
 from gsanet.migrations.job import migrate_job
+from gsanet.preview.correct.options import Correction
 from gsanet.preview.correct.request import DRAFTS, EARLIER_PREVIEW, CorrectionRequest
 from gsanet.preview.correct.unfinished import count_until
 from gsanet.preview.download.request import ExportRequest
 from gsanet.preview.finished_frames import FINISHED, read_finished
 from gsanet.preview.frames import PREVIEW, copy_to_preview
-from gsanet.preview.state import Preview
+from gsanet.preview.state import PreviewState
 from gsanet.serve.jobs.probe import MediaInfo
 from gsanet.serve.jobs.progress import Progress
 from gsanet.serve.jobs.requests import KINDS, JobKind, JobRequest, SegmentationRequest
@@ -79,7 +80,7 @@ class ServedJob:
     notes: list[str] = field(default_factory=list)
     results: dict[str, int] = field(default_factory=dict)
     """Size of each result file in bytes, by name."""
-    preview: Preview = field(default_factory=Preview)
+    preview: PreviewState = field(default_factory=PreviewState)
     """Empty in a job that writes result files."""
     format: Literal[2] = 2
     """Of :data:`STATE`."""
@@ -133,6 +134,12 @@ class ServedJob:
         """Whether the job writes a preview for the page instead of result files."""
         request = self.request
         return request.preview if isinstance(request, SegmentationRequest) else isinstance(request, CorrectionRequest)
+
+    @property
+    def corrections(self) -> list[Correction]:
+        """All corrections that the masks follow, the oldest first."""
+        owner = self.request if isinstance(self.request, ExportRequest) else self.preview
+        return [correction for _, correction in owner.corrections]
 
     @property
     def applies_corrections(self) -> bool:

@@ -194,7 +194,7 @@ class JobQueue:
                 unreadable=isinstance(job, UnreadableJob),
                 can_stop=job.can_stop,
                 applies_corrections=job.applies_corrections,
-                corrections=[correction for _, correction in job.preview.corrections],
+                corrections=job.corrections,
                 uncorrected=[(run[0], run[-1]) for run in job.preview.uncorrected],
             )
 
