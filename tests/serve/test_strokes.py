@@ -123,8 +123,8 @@ def test_a_click_removes_the_part_that_a_stroke_cuts_off(source, correct):
 @pytest.mark.parametrize(
     ("strokes", "message"),
     [
-        ([stroke()], r"strokes\[0\].points must hold at least 1"),
-        ([stroke(ADDED, width=1e9)], "width must be at most 4000"),
+        ([stroke()], r"strokes\[0\].points should have at least 1 item"),
+        ([stroke(ADDED, width=1e9)], "width should be less than or equal to 4000"),
         ([stroke(ADDED, (900, 10))], "900,10 is outside the frame"),
         ([stroke(*[ADDED] * 2501)] * 2, "strokes must hold at most 5000 points"),
         ([stroke(ADDED) | {"kep": False}], "did you mean keep"),

@@ -12,7 +12,7 @@ import numpy as np
 
 from gsanet.preview.correct.strokes import painted_in_frame
 from gsanet.preview.download import social
-from gsanet.preview.download.framing import crops_around
+from gsanet.preview.download.framing import crops_around, rendered_indices
 from gsanet.preview.download.options import NO_CUTOUT, ExportOptions
 from gsanet.preview.download.request import ExportRequest
 from gsanet.preview.frames import SOUND, decode_mask, read_mask, write_sound
@@ -77,7 +77,7 @@ class DownloadWriter:
             raise GsanetError(f"per_object needs 1 to {MAX_OBJECTS} objects, and there are {len(ids)}: choose others")
 
         def report(finished_objects: int, done: int, total: int | None) -> None:
-            progress((finished_objects * len(views) + done) // len(ids), total)
+            progress((finished_objects * (total or 0) + done) // len(ids), total)
 
         folder.mkdir()
         for number, id in enumerate(ids):
@@ -94,7 +94,7 @@ class DownloadWriter:
         crops = crops_around(
             views, export, (clip.height, clip.width), float(clip.pixel_aspect), float(clip.fps), Path()
         )
-        size, start, max_bytes = crop_size(crops), 0.0, (export.max_megabytes or inf) * 1e6
+        size, start, max_bytes = crop_size(crops, export), 0.0, (export.max_megabytes or inf) * 1e6
         side, social_side = min(export.size or inf, max(size)), float(_MIN_SIDE)
         if export.social:
             aspect = export.ratio or size[1] / size[0] * float(clip.pixel_aspect)
@@ -106,7 +106,7 @@ class DownloadWriter:
 
         def open_file(long_side: float) -> OutputFile:
             if not export.social:
-                return OutputFile(path, clip)
+                return OutputFile(path, clip, keep_aspect=export.resolution is None)
             fps, format = (
                 social.frame_rate(clip.fps),
                 social.video_format(end - start, max_bytes, long_side / social_side),
@@ -117,7 +117,7 @@ class DownloadWriter:
 
         def write(long_side: float) -> int:
             text = self._request.background or export.background
-            pixel_aspect = Fraction(1) if export.social else clip.pixel_aspect
+            pixel_aspect = Fraction(1) if export.social else export.pixel_aspect(clip.pixel_aspect)
             background = open_background(text, pixel_aspect, export.blur, clip.add_note)
             behind = open_behind(export, pixel_aspect, clip.add_note)
             source = SourceColors.of(clip) if export.format == "prores" else None
@@ -137,9 +137,12 @@ class DownloadWriter:
     def _results(self, export: ExportOptions, progress: Progress) -> Results:
         """Frames of the clip with the masks of the chosen objects from the preview file."""
         request, views = self._request, self._request.views
-        progress(0, len(views))
+        indices = rendered_indices(views, export)
+        frames = self.clip if export.at is None else self.clip.frames_at(indices)
+        progress(0, len(indices))
         shots = [number for number, shot in enumerate(shot_ranges(views)) for _ in shot]  # writers count them from 0
-        for index, (view, frame) in enumerate(zip(views, self.clip, strict=False)):
+        for done, (index, frame) in enumerate(zip(indices, frames, strict=False), 1):
+            view = views[index]
             probability, nearest_ids = decode_mask(read_mask(Path(), view))
             if export.objects is not None:
                 probability[~np.isin(nearest_ids, (0, *export.objects))] = 0
@@ -148,7 +151,7 @@ class DownloadWriter:
             edges = {**self._edges, "from_user": self._edges["from_user"] or view.shot in request.marked_shots}
             painted = painted_in_frame(request.corrections, index, frame.size)
             yield result.copy_with(shot=shots[index], painted=painted, **edges)
-            progress(index + 1, len(views))
+            progress(done, len(indices))
 
 
 def _shrink_until_it_fits(

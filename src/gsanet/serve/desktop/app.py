@@ -15,8 +15,6 @@ from itertools import chain
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from filelock import FileLock, Timeout
-
 from gsanet.serve.desktop.browser import remove_redirect_file
 from gsanet.serve.desktop.projects import PageSettings, read_settings
 from gsanet.serve.desktop.routes import Desktop
@@ -28,6 +26,7 @@ from gsanet.serve.jobs.queue import JobQueue
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.files import write_text
 from gsanet.utils.limits import MAX_IMAGE_PIXELS
+from gsanet.utils.locks import hold_lock
 from gsanet.utils.user_data import data_folder, read_secret, write_secret
 from gsanet.weights.models import DEFAULT_MODEL, commercial_model
 
@@ -82,24 +81,16 @@ def run_app(clip: Path | None, arguments: Mapping[str, Any], show: Callable[[str
         fragment = "" if clip is None else f"#{_upload(app, clip, read_settings(root))}"
         show(f"{address_of(HOST, app.port)}/?token={app.token}{fragment}")
 
-    lock = FileLock(root / LOCK, timeout=_POLL_SECONDS)
-    while not _acquire(lock):  # the other process may be starting or ending
+    while True:  # the other process may be starting or ending
+        with hold_lock(root / LOCK, _POLL_SECONDS) as is_locked:
+            if is_locked is not False:
+                return _serve(root, arguments, show_page)
         app = _Access(token=read_secret(root / _TOKEN), port=_last_port(root))
         if status := _status(app):
             _check_settings(_settings(arguments), status["settings"], address_of(HOST, app.port))
             return show_page(app)
         if time.monotonic() > deadline:
             raise GsanetError(f"another gsanet app uses {root}, and does not answer: end its process")
-    try:
-        return _serve(root, arguments, show_page)
-    finally:
-        lock.release()
-
-
-def _acquire(lock: FileLock) -> bool:
-    with suppress(Timeout):
-        lock.acquire()
-    return lock.is_locked
 
 
 def _settings(arguments: Mapping[str, Any]) -> dict[str, str]:

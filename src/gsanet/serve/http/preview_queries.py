@@ -7,7 +7,7 @@ from typing import Any, TypeVar
 
 from gsanet.preview.correct.options import Correction, Corrections
 from gsanet.preview.correct.unfinished import TOLERANCE
-from gsanet.preview.download.framing import crops_around
+from gsanet.preview.download.framing import crops_around, rendered_indices
 from gsanet.preview.download.options import ONE_FRAME, ExportOptions
 from gsanet.preview.frames import PreviewFrame
 from gsanet.preview.shot_things import shot_things
@@ -62,7 +62,7 @@ def export_crops(source: ServedJob, form: UploadForm) -> list[Box]:
 
 
 def with_kept_objects(options: _Options, source: ServedJob) -> _Options:
-    """The *options* with the IDs of all objects that they keep, and of their parts (:meth:`PreviewState.with_parts`)."""
+    """The *options* with the IDs of all objects that they keep, and of their parts."""
     objects: tuple[int, ...] | None = source.preview.with_parts(options.objects)
     if isinstance(options, Correction) and options.removed:
         objects = tuple(sorted({*(ids_in(source.preview.views) if objects is None else objects)} - {*options.removed}))
@@ -71,12 +71,13 @@ def with_kept_objects(options: _Options, source: ServedJob) -> _Options:
 
 def exported_frames(source: ServedJob, options: ExportOptions) -> list[PreviewFrame]:
     """The frames of a download. Raises a RequestError if *source* is unfinished, or has none in the time range."""
-    needs_one_frame = options.format in ONE_FRAME
+    needs_one_frame = options.format in ONE_FRAME and options.at is None
     if source.state != "done" and not (needs_one_frame and source.preview.views):
         raise RequestError("an export needs a finished job", 409)
     frames = [frame for frame in source.preview.views if options.start - TOLERANCE <= frame.time < (options.end or inf)]
     if not frames:
         raise RequestError("there is no frame between start and end", 422)
+    rendered_indices(frames, options)  # it refuses a time after the end
     return frames[:1] if needs_one_frame else frames
 
 

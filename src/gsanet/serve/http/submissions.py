@@ -6,10 +6,12 @@ from math import inf
 from pathlib import Path
 
 from gsanet.preview.correct.unfinished import TOLERANCE
+from gsanet.preview.download.framing import rendered_indices
 from gsanet.preview.download.options import ONE_FRAME, ExportOptions, export_options
 from gsanet.preview.download.request import ExportRequest
 from gsanet.preview.frames import PREVIEW
 from gsanet.preview.shots import shots_at
+from gsanet.results.render.edits import Edits
 from gsanet.results.store.hard_links import link_or_copy
 from gsanet.serve.http.preview_queries import exported_frames, with_kept_objects
 from gsanet.serve.http.uploads import EXAMPLE, UploadForm
@@ -52,6 +54,7 @@ def submit_clip(queue: JobQueue, job: ServedJob, form: UploadForm) -> None:
     if has_preview and (names := [*requested_edits(job.options, behind).given()]):
         raise RequestError(f"{names[0]} does not change a preview: give it to its export", 422)
     check_length(job, queue.limits.max_seconds)  # it validates the options, too
+    _check_resolution(queue, job.settings.edits, is_photo=job.upload.media.kind == "image")
     queue.submit(job)
 
 
@@ -63,6 +66,7 @@ def submit_export(queue: JobQueue, source: ServedJob, job: ServedJob, form: Uplo
     """
     background, behind = _take_layers(queue, job, form)
     export = export_options(form.options(), background_file=bool(background), behind=behind)
+    _check_resolution(queue, export, is_photo=export.format in ONE_FRAME)
     if not export.per_object:
         export = with_kept_objects(export, source)
     preview, views, name = source.preview, exported_frames(source, export), source.upload.name
@@ -71,7 +75,7 @@ def submit_export(queue: JobQueue, source: ServedJob, job: ServedJob, form: Uplo
     marked_shots = sorted({preview.views[index].shot for shot in marked for index in shot})
     job.options = source.options
     job.request = ExportRequest(export, views, background, preview.corrections_from(first), marked_shots)
-    if count := sum(first + index in run for run in preview.uncorrected for index in range(len(views))):
+    if count := sum(first + index in run for run in preview.uncorrected for index in rendered_indices(views, export)):
         job.warnings = [f"{name}: a stopped correction has not finished {count} of the frames: continue it"]
     if count := _count_missing(queue, source, export, form.options().keys()):
         job.warnings.append(f"{name}: the file lacks {count} frame(s) that are not cut out: widen the part")
@@ -112,6 +116,7 @@ def submit_render(queue: JobQueue, source: ServedJob, job: ServedJob, form: Uplo
     for name in names:
         link_or_copy(source.folder / RESULTS / name, job.folder / STORED / name)
     check_length(job, queue.limits.max_seconds)  # it validates the options, too
+    _check_resolution(queue, job.settings.edits, is_photo=job.upload.media.kind == "image")
     queue.submit(job)
 
 
@@ -165,6 +170,12 @@ def _take_layers(queue: JobQueue, job: ServedJob, form: UploadForm) -> tuple[str
         return None if file is None else file.replace(job.folder / f"{part}{queue.probe(file).suffix}").name
 
     return take("background"), take("behind")
+
+
+def _check_resolution(queue: JobQueue, edits: Edits, *, is_photo: bool) -> None:
+    if edits.result_size:
+        height, width = edits.result_size
+        queue.limits.check_pixels(width, height, is_photo=is_photo)
 
 
 def check_length(job: ServedJob, max_seconds: float) -> None:

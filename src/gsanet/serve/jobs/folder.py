@@ -13,16 +13,15 @@ from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
 
-from filelock import FileLock, Timeout
-
 from gsanet.migrations.job import is_unmarked_job
 from gsanet.serve.jobs.job import STATE
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import TempFolder, write_text
+from gsanet.utils.locks import hold_lock
 
 _PREFIX = "gsanet-jobs-"
 
-LOCK, _KEEP = ".gsanet-lock", "keep"
+LOCK, _KEEP = ".gsanet-server.lock", "keep"
 """Files in a folder: the lock of its server, and the minutes for which that server keeps jobs."""
 
 _DELETING = threading.Lock()
@@ -50,13 +49,12 @@ def jobs_folder(port: int, keep: float) -> Iterator[Path]:
             root = Path(tempfile.gettempdir(), f"{_PREFIX}{_user_id()}-{port}")
             root = root if port else stack.enter_context(closing(TempFolder("serve"))).path
             root.mkdir(mode=0o700, exist_ok=True)
-            if root.lstat().st_uid != _user_id():
-                raise OSError(0, f"{root} belongs to another user")
-            stack.enter_context(FileLock(root / LOCK, timeout=_LOCK_SECONDS))
+            is_own = root.lstat().st_uid == _user_id()
+            if not is_own or stack.enter_context(hold_lock(root / LOCK, _LOCK_SECONDS)) is False:
+                raise OSError(0, f"{root} belongs to another user or server")
         except OSError as error:
-            reason = f"{root} belongs to another server" if isinstance(error, Timeout) else error.strerror
             raise GsanetError(
-                f"cannot create a folder for uploads and results: {reason}. Set TMPDIR to another folder"
+                f"cannot create a folder for uploads and results: {error.strerror}. Set TMPDIR to another folder"
             ) from None
         write_text(root / _KEEP, str(keep))
         yield root
@@ -95,12 +93,13 @@ def _is_job_folder(folder: Path) -> bool:
 def remove_expired_jobs(own: Path) -> None:
     """Delete the expired jobs of this user's stopped servers, beside the folder *own* of this server."""
     for root in own.parent.glob(f"{_PREFIX}{_user_id()}-*"):
-        with suppress(OSError, ValueError):  # its server runs, or has not said how long jobs stay
+        with suppress(OSError, ValueError):  # a folder without a time of expiry stays
             if root == own or root.is_symlink() or root.lstat().st_uid != _user_id():
                 continue
             minutes = float((root / _KEEP).read_text())
-            with FileLock(root / LOCK, blocking=False):
-                _remove_jobs(root, before=time.time() - 60 * minutes)
+            with hold_lock(root / LOCK) as is_locked:
+                if is_locked:
+                    _remove_jobs(root, before=time.time() - 60 * minutes)
 
 
 def describe_files(root: Path, keep: float) -> str:

@@ -29,6 +29,12 @@ class Limits:
     worker_timeout: PositiveFloat = 300
     """Seconds without a message after which a worker process is killed and its job fails."""
 
+    def check_pixels(self, width: int, height: int, *, is_photo: bool) -> None:
+        """Raises a RequestError (413) if the frames of an upload or of a result are too large."""
+        limit = self.max_photo_pixels if is_photo else self.max_pixels
+        if width * height > limit * 1e6:
+            raise RequestError(f"{width}x{height} is more than {limit:g} million pixels: scale it down", 413)
+
 
 class RequestError(GsanetError):
     """Error response to a request.

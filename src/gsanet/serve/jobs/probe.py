@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Literal, NamedTuple
 
 from gsanet.serve.jobs.answers import AnsweringProcess
-from gsanet.serve.jobs.limits import Limits, RequestError
+from gsanet.serve.jobs.limits import Limits
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.extras import install_hint
 
@@ -59,9 +59,7 @@ class MediaProbe(AnsweringProcess):
             RequestError: 422, the file cannot be read; 413, its frames are too large.
         """
         info: MediaInfo = self.ask((str(file), allow_mjpeg))
-        limit = self._limits.max_photo_pixels if info.kind == "image" else self._limits.max_pixels
-        if info.width * info.height > limit * 1e6:
-            raise RequestError(f"{info.width}x{info.height} is more than {limit:g} million pixels: scale it down", 413)
+        self._limits.check_pixels(info.width, info.height, is_photo=info.kind == "image")
         return info
 
 

@@ -136,9 +136,7 @@ def publish(job: ServedJob, folder: Path) -> Messages:
     assert summary is not None
     name, warnings = job.upload.name, [*map(job.with_upload_name, summary.warnings)]
     # The fingerprint of the source contains its path.
-    write_summary(
-        folder, summary.replace(clip=Path(name).stem, source=name, source_facts=None, warnings=warnings)
-    )
+    write_summary(folder, summary.replace(clip=Path(name).stem, source=name, source_facts=None, warnings=warnings))
     pack(job, folder)
     return summary.warnings, summary.notes
 
