@@ -31,14 +31,15 @@ async def _queue(request: Request) -> JobQueue:
 Queue = Annotated[JobQueue, Depends(_queue)]
 
 
-async def _preview_job(queue: Queue, id: str) -> ServedJob:
+async def find_preview_job(queue: Queue, id: str) -> ServedJob:
+    """The job with this *id*. Raises a RequestError if it is missing or unreadable, or has no preview."""
     job = find_readable_job(queue, id)
     if not job.has_preview:
         raise RequestError("the job has no preview: submit it with preview=true", 404)
     return job
 
 
-PreviewJob = Annotated[ServedJob, Depends(_preview_job)]
+PreviewJob = Annotated[ServedJob, Depends(find_preview_job)]
 
 
 async def small_form(queue: JobQueue, request: Request, job: ServedJob) -> UploadForm:

@@ -15,7 +15,7 @@ from gsanet.serve.http.openapi import (
     SourceTimes,
     options_form,
 )
-from gsanet.serve.http.routes.parameters import PreviewJob, Queue, receive_job
+from gsanet.serve.http.routes.parameters import PreviewJob, Queue, find_preview_job, receive_job
 from gsanet.serve.jobs import sample
 from gsanet.serve.jobs.limits import RequestError
 from gsanet.serve.jobs.settings import PartOptions
@@ -24,8 +24,9 @@ router = APIRouter(tags=["preview"])
 
 
 @router.get("/jobs/{id}/preview")
-async def get_preview(job: PreviewJob, after: Annotated[int, Query(ge=0)] = 0) -> PreviewIndex:
+async def get_preview(queue: Queue, id: str, after: Annotated[int, Query(ge=0)] = 0) -> PreviewIndex:
     """Frames and masks that are ready, without the first `after`."""
+    job = await find_preview_job(queue, id)
     preview, playback, url = job.preview, job.preview.playback, f"/v1/jobs/{job.id}/preview"
     views = preview.views[after:]
     drafts = preview.drafts if job.progress.frames and not job.over else []
