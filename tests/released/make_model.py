@@ -78,7 +78,7 @@ def random_model() -> GSANet:
 def main(folder: Path) -> None:
     """Write ``exported.onnx`` and ``exported_masks.npz``."""
     file = export_onnx(random_model(), folder / "exported.onnx", ModelCardInfo("miniature", "CC0"))
-    segmenter = Segmenter.from_pretrained(file, flow="dis", smooth=False, keyframes=False)
+    segmenter = Segmenter.from_pretrained(file, quality="plain", flow="dis")
     np.savez_compressed(folder / "exported_masks.npz", masks=np.packbits(segmenter.segment(moving_square(6, 64, 96))))
 
 

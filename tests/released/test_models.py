@@ -21,6 +21,7 @@ HERE = Path(__file__).parent
         "f62eafd/exported/step_64x96.onnx",
         "f62eafd/exported/references_64x96.onnx",
         "6fc2cfd/exported.onnx",
+        "ed6623d/exported.onnx",
     ],
 )
 @pytest.mark.fake_networks

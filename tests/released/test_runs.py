@@ -5,7 +5,10 @@ from __future__ import annotations
 import csv
 import json
 import shutil
+import subprocess
+import sys
 from collections.abc import Iterator
+from itertools import product
 from pathlib import Path
 from typing import Any
 
@@ -71,8 +74,7 @@ def loaded(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
     return copies
 
 
-@pytest.mark.parametrize("stage", STAGES)
-@pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.parametrize(("release", "stage"), [*product(RELEASES, STAGES), ("ed6623d", "pretrain")])
 def test_interrupted_run_resumes(release, stage, data, tmp_path, loaded):
     stored = tmp_path / "stored"
     shutil.copytree(RELEASED / release / "runs", stored)
@@ -102,6 +104,18 @@ def test_interrupted_run_resumes(release, stage, data, tmp_path, loaded):
     with (run / "metrics.csv").open() as file:
         losses = [int(row["step"]) for row in csv.DictReader(file) if row["name"] == "loss"]
     assert losses == list(range(STEPS + 1))
+
+
+@pytest.mark.process
+def test_second_stage_of_ed6623d_resumes(shared, data, tmp_path):
+    """Its checkpoint is too large for the repository. ``small.py`` is gsanet with the backbone of that run."""
+    stored = shutil.copytree(shared / "released" / "ed6623d", tmp_path / "stored")
+    before = torch.load(stored / "run-train" / "last.pt", weights_only=True)["state"]["step"]
+    command = [sys.executable, "small.py", "train", "--config", "tiny.toml", "--data", data, "-o", "run-train"]
+    command += ["--pretrained", "run-pretrain/best.safetensors", "--set", f"train.steps={before + 1}"]
+    subprocess.run(command, cwd=stored, check=True)
+    assert [run_info["step"] for run_info in list_runs(stored / "run-train")] == [before + 1]
+    assert len(json.loads((stored / "run-train" / "environment.json").read_text())) == 2
 
 
 def test_run_without_edge_head_resumes(data, tmp_path):
