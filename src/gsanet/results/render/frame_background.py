@@ -60,7 +60,8 @@ class FrameBackground:
         if moves and fit_inside(crop, frame_size) == crop:
             return cut(whole, crop, size)
         blurred = whole if self.blur else FrameBackground(DEFAULT_BLUR, self.gray)._of_image(pixels, alpha)
-        fill = cut(blurred, fit_inside(unplaced, frame_size), size)
+        x, y, width, height = fit_inside(unplaced, frame_size)
+        fill = resize(blurred[y : y + height, x : x + width], size)
         if not moves:
             return fill
         return np.where(cut(np.ones_like(alpha), crop, size)[..., None] > 0, cut(whole, crop, size), fill)
