@@ -132,6 +132,7 @@ results: $(LIGHT)
 performance: $(READY)
 	OMP_NUM_THREADS=1 $(BIN)/python -m benchmarks.speed.long_clips $(or $(CLIP),src/gsanet/assets/bunny.mp4)
 	OMP_NUM_THREADS=1 $(BIN)/python -m benchmarks.speed.short_clips $(or $(CLIP),src/gsanet/assets/bunny.mp4) --phone
+	OMP_NUM_THREADS=1 $(BIN)/python -m benchmarks.speed.features $(or $(CLIP),src/gsanet/assets/bunny.mp4)
 	$(BIN)/python -m benchmarks.speed.live --stream
 
 format: $(READY)

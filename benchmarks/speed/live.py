@@ -27,7 +27,7 @@ import av
 import cv2
 import numpy as np
 
-from benchmarks.speed.short_clips import export_revision
+from benchmarks.speed.processes import export_revision
 from gsanet import Segmenter, open_clip, sample_clip
 from gsanet.evaluation import region_similarity
 from gsanet.live.cutout import cut_out_live

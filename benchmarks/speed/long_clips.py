@@ -19,7 +19,7 @@ import av
 import numpy as np
 from PIL import Image
 
-from benchmarks.speed.short_clips import GSANET, ROOT, export_revision, measure
+from benchmarks.speed.processes import GSANET, ROOT, export_revision, measure
 from gsanet import open_clip
 from gsanet.evaluation import region_similarity
 

@@ -103,11 +103,20 @@ def test_long_clips(tiny_clip, tmp_path):
 
 @pytest.mark.slow
 def test_speed(tiny_clip):
-    row, codecs = table(
-        run("speed.short_clips", tiny_clip, "--heights", 96, "--formats", "webm", "--qualities", "plain")
-    )
-    assert codecs[1] == "codecs alone"
-    assert row[:2] == [f"{tiny_clip.stem}-96, plain, webm", "gsanet"] and row[-2:] == ["1.00", "1.00"]
+    (row,) = table(run("speed.short_clips", tiny_clip, "--heights", 96, "--qualities", "plain"))
+    assert row[:2] == [f"{tiny_clip.stem}-96, plain", "gsanet"] and row[-2:] == ["1.00", "1.00"]
+
+
+def test_every_edit_and_every_bar_has_a_row():
+    script = runpy.run_path(str(SCRIPTS / "speed/feature_rows.py"))
+    assert script["BARS"].keys() <= {row.name for row in script["all_rows"]()}
+
+
+@pytest.mark.slow
+def test_features(tiny_clip):
+    behind, _, _, *reactions = table(run("speed.features", tiny_clip, "--rows", "behind", "reactions"))
+    assert behind[0] == "`render -o a.webm --behind title.png`" and all(float(ratio) > 0 for ratio in behind[1:4])
+    assert behind[4].endswith("%") and reactions[0][0] == "first progress"
 
 
 @pytest.mark.slow

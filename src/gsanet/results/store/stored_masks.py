@@ -19,7 +19,7 @@ from gsanet.video.clip import Frame
 from gsanet.video.images.io import Mask, open_image, read_rgb
 from gsanet.video.resize import resize
 
-_FROM_NETWORK = frozenset(("probability", "ids", "flow", "slots", "panel", "panel_video"))
+FROM_NETWORK = frozenset(("probability", "ids", "flow", "slots", "panel", "panel_video"))
 """Outputs that need more than masks and images."""
 
 FROM_OBJECTS = frozenset(("coco", "cvat", "yolo"))
@@ -35,7 +35,7 @@ def missing_sources(outputs: Collection[str], folder: Path, options: Mapping[str
         return dict.fromkeys(outputs, "needs masks")
     tracked = any(options.get(name) is not None for name in ("object", "hint", "exclude", "masks"))
     without_ids = FROM_OBJECTS if tracked and not (folder / "ids").is_dir() else ()
-    reasons = dict.fromkeys(without_ids, "needs ids") | dict.fromkeys(_FROM_NETWORK, "needs the network")
+    reasons = dict.fromkeys(without_ids, "needs ids") | dict.fromkeys(FROM_NETWORK, "needs the network")
     stored = {kind for kind in ("ids", "probability") if (folder / kind).is_dir()}
     return {output: reasons[output] for output in outputs if output in reasons.keys() - stored}
 

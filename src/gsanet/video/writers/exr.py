@@ -20,12 +20,17 @@ _LINEAR = np.where(_SRGB <= 0.04045, _SRGB / 12.92, ((_SRGB + 0.055) / 1.055) **
 
 def write_exr(path: Path, image: NDArray[np.uint16], pixel_aspect: Fraction = Fraction(1)) -> None:
     """Writes 8-bit sRGB with straight 16-bit alpha (H,W,4) as premultiplied half floats in linear light."""
-    encoder = av.CodecContext.create("exr", "w")
-    encoder.height, encoder.width, encoder.pix_fmt = image.shape[0], image.shape[1], _PIXELS
-    encoder.sample_aspect_ratio, encoder.options = pixel_aspect, {"format": "half", "compression": "zip1"}
-    (packet,) = encoder.encode(_linear_frame(image)) + encoder.encode(None)
+    data = _encode(_linear_frame(image), pixel_aspect)
     with atomic_write(path) as temporary:
-        temporary.write_bytes(bytes(packet))
+        temporary.write_bytes(data)
+
+
+def _encode(frame: av.VideoFrame, pixel_aspect: Fraction) -> bytes:
+    encoder = av.CodecContext.create("exr", "w")
+    encoder.height, encoder.width, encoder.pix_fmt = frame.height, frame.width, _PIXELS
+    encoder.sample_aspect_ratio, encoder.options = pixel_aspect, {"format": "half", "compression": "zip1"}
+    (packet,) = encoder.encode(frame) + encoder.encode(None)
+    return bytes(packet)
 
 
 def _linear_frame(image: NDArray[np.uint16]) -> av.VideoFrame:
