@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 from make_refiner import register_encoder
-from make_tracker_maps import WITH_PARTS, predict
+from make_tracker_maps import SQUARE, WITH_PARTS, predict
 from typer.testing import CliRunner
 
 from gsanet.cli.app import app
@@ -41,3 +41,11 @@ def test_the_export_predicts_like_that_of_its_release(tmp_path):
     register_encoder()
     gsanet("export", HERE / "2815c0c9/runs/refiner/best.safetensors", "-o", tmp_path / "mine.onnx")
     assert predict(tmp_path / "mine.onnx") == pytest.approx(predict(WITH_PARTS), abs=0.01)
+
+
+@pytest.mark.slow  # quicker: test_the_export_predicts_like_that_of_its_release
+def test_a_run_without_a_memory_is_exported_as_a_tracker(tmp_path):
+    register_encoder()
+    gsanet("export", HERE / "ed6623d/runs/refiner/best.safetensors", "-o", tmp_path / "mine.onnx")
+    mask = predict(tmp_path / "mine.onnx") > 0.5
+    assert mask[SQUARE].mean() > 0.5 and mask[~SQUARE].mean() < 0.05

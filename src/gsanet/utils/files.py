@@ -1,19 +1,15 @@
-"""Atomic writes, file locks, cache and temporary folders."""
+"""Atomic writes, paths, cache and temporary folders."""
 
-import errno
 import os
 import re
 import secrets
 import shutil
 import stat
-import struct
-import sys
 import tempfile
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from itertools import chain, count
 from pathlib import Path
-from typing import IO, Any
 from unicodedata import normalize
 
 from platformdirs import user_cache_path
@@ -22,11 +18,6 @@ from gsanet.utils.errors import GsanetError, RetryableError
 from gsanet.utils.input_files import check_not_input
 from gsanet.utils.locks import FOREVER, hold_lock
 from gsanet.utils.sync import sync
-
-if sys.platform == "win32":
-    import msvcrt
-else:
-    import fcntl
 
 ENDING = ".part"
 """Suffix of temporary files."""
@@ -241,69 +232,6 @@ def unused_path(path: Path) -> Path:
     """*path* if nothing has this name. Otherwise the first free one of ``NAME-2.SUFFIX``, ``NAME-3.SUFFIX``, ..."""
     numbered = (path.with_stem(f"{path.stem}-{number}") for number in count(2))
     return next(free for free in chain([path], numbered) if not os.path.lexists(free))
-
-
-def try_lock(file: IO[Any] | int, *, inherited: bool = False) -> bool | None:
-    """Locks an open file or descriptor until it is closed. Never blocks.
-
-    The content stays accessible through other descriptors, also on an SMB share under Linux.
-
-    Args:
-        inherited: the lock belongs to the open file, as with ``flock``. Other open files of the same path cannot get
-            it, even in this process. Forked processes share it, perhaps for seconds after this one is killed. By
-            default, the lock belongs to the process (``lockf``). The process can take it twice, and loses it when it
-            closes the file anywhere. Windows has only locks of open files.
-
-    Returns:
-        True if the file is now locked, False if the lock is taken. None if the file system has no locks, which is
-            true for some network file systems.
-    """
-    descriptor = file if isinstance(file, int) else file.fileno()
-    try:
-        if sys.platform == "win32":
-            _lock_byte(descriptor)
-        elif inherited:
-            _lock_open_file(descriptor, wait=False)
-        else:
-            fcntl.lockf(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, _LOCKED_BYTE)
-    except (BlockingIOError, PermissionError):
-        return False
-    except OSError:
-        return None
-    return True
-
-
-if sys.platform == "win32":
-
-    def _lock_byte(descriptor: int) -> None:
-        """Locks one byte far behind the content, because other processes cannot read locked bytes."""
-        position = os.lseek(descriptor, 0, os.SEEK_CUR)
-        os.lseek(descriptor, 1 << 30, os.SEEK_SET)
-        try:
-            msvcrt.locking(descriptor, msvcrt.LK_NBLCK, 1)
-        finally:
-            os.lseek(descriptor, position, os.SEEK_SET)
-
-else:
-    _LOCKED_BYTE = 1 << 62
-    """Position behind any content. On an SMB share, other descriptors can neither read nor write locked bytes."""
-
-    _F_OFD_SETLK, _F_OFD_SETLKW = 37, 38
-    """Linux's commands for locks of an open file. Some builds of Python lack their names."""
-
-    def _lock_open_file(descriptor: int, *, wait: bool) -> None:
-        """Like ``flock``. Linux would lock all bytes of a file on an SMB share, so it gets a lock of one byte."""
-        operation = fcntl.LOCK_EX if wait else fcntl.LOCK_EX | fcntl.LOCK_NB
-        fcntl.flock(descriptor, operation)  # on Linux, this only respects the locks of releases up to 0388be68
-        if sys.platform == "linux":
-            fcntl.flock(descriptor, fcntl.LOCK_UN)
-            byte = struct.pack("hhqqi0q", fcntl.F_WRLCK, os.SEEK_SET, _LOCKED_BYTE, 1, 0)  # struct flock
-            try:
-                fcntl.fcntl(descriptor, _F_OFD_SETLKW if wait else _F_OFD_SETLK, byte)
-            except OSError as error:
-                if error.errno != errno.EINVAL:
-                    raise
-                fcntl.flock(descriptor, operation)  # some sandboxes lack the commands
 
 
 VARIABLE = "GSANET_CACHE"
