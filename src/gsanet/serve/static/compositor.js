@@ -1,20 +1,22 @@
 // Draws a frame with its mask, its background and its effects on a canvas, with WebGL.
 
-import { COMPOSITE, FILL_HOLES, GAUSSIAN, GROW, MATTE, WITHOUT_OBJECT } from './shader.js';
+import { COMPOSITE, FILL_HOLES, GAUSSIAN, GROW, MATTE, SILHOUETTE, WITHOUT_OBJECT } from './shader.js';
 import { drawTitle } from './title.js';
 
 const BACKGROUNDS = ['transparent', 'original', 'blur', 'color', 'file', 'grayscale'];
 const TARGETS = ['matte', 'ping', 'pong', 'spare']; // textures with an opacity. Each pass of an edit reads one, and writes another.
 const SMALL = ['holed', 'filled', 'blurred']; // textures with the reduced frame
-const UNITS = ['frame', 'mask', 'kept', 'backdrop', 'title', 'stored', 'colors', ...TARGETS, ...SMALL];
+const SHADOWS = ['shadow', 'smeared']; // textures with the reduced result
+const UNITS = ['frame', 'mask', 'kept', 'backdrop', 'title', 'stored', 'colors', ...TARGETS, ...SMALL, ...SHADOWS];
 const PREMULTIPLIED = ['backdrop', 'title']; // textures whose colors are multiplied by their alpha
 const GROW_STEP = 5; // most pixels in one pass
 
 // The server uses the same values.
 const SIGMA_PER_STRENGTH = 1 / 400, DEFAULT_BLUR = 10, SMALL_SIGMA = 6, OUTLINE = 1 / 300;
+const SHADOW_SIGMA = 0.015, SHADOW_DROP = 0.02, SHADOW_OPACITY = 0.4, SMALL_SHADOW_SIGMA = 3;
 
 /** The subject as the server has cut it out. The names are those of an export, which takes the title as a file. */
-export const UNEDITED = { grow: 0, feather: 0, invert: false, outline: undefined, outline_width: undefined, scale: 1, move: [0, 0], title: undefined };
+export const UNEDITED = { grow: 0, feather: 0, invert: false, outline: undefined, outline_width: undefined, shadow: false, scale: 1, move: [0, 0], title: undefined };
 
 const rgb = hex => [1, 3, 5].map(i => parseInt(hex.slice(i, i + 2), 16) / 255);
 
@@ -50,7 +52,8 @@ export class Compositor {
     this.textures = UNITS.map((name, unit) => this.#texture(unit, name === 'kept' ? gl.NEAREST : gl.LINEAR));
     this.programs = new Map(); // each is compiled when it is first needed
     this.framebuffer = gl.createFramebuffer();
-    this.maskSize = this.smallSize = this.uploaded = this.uploadedTitle = null;
+    this.sizes = new Map(); // name of a reduced texture -> its size as text
+    this.maskSize = this.uploaded = this.uploadedTitle = null;
   }
 
   /**
@@ -111,24 +114,29 @@ export class Compositor {
     const grown = this.#grow(edited, TARGETS.filter(name => ![edited, 'matte'].includes(name)), look.invert ? -lineWidth : lineWidth);
     const showsFrame = ['original', 'grayscale'].includes(look.background), hasBars = `${fitInside(this.crop)}` !== `${this.crop}`;
     if (look.background === 'blur' || (showsFrame && hasBars)) this.#blurFrame(edited, look.invert, showsFrame ? DEFAULT_BLUR : look.blur);
-    gl.bindFramebuffer(gl.FRAMEBUFFER, null);
-    gl.viewport(0, 0, canvas.width, canvas.height);
-    this.#run(COMPOSITE, at => {
+    const setSubject = at => {
       gl.uniform1i(at('edited'), UNITS.indexOf(edited));
       gl.uniform1i(at('grown'), UNITS.indexOf(grown));
       gl.uniform1f(at('inverted'), look.invert ? 1 : 0);
+      gl.uniform1f(at('lineWidth'), lineWidth);
+    };
+    if (look.shadow) this.#drawShadow(look.scale, setSubject);
+    gl.bindFramebuffer(gl.FRAMEBUFFER, null);
+    gl.viewport(0, 0, canvas.width, canvas.height);
+    this.#run(COMPOSITE, at => {
+      setSubject(at);
+      gl.uniform1f(at('shaded'), look.shadow ? SHADOW_OPACITY : 0);
       gl.uniform4fv(at('steady'), fitInside(this.shown[0].crop));
       gl.uniform4fv(at('crop'), this.crop);
       const background = look.background === 'file' && !this.backdrop ? 'transparent' : look.background;
       if (background === 'file') gl.uniform2f(at('backdropSize'), ...this.#uploadBackdrop());
       gl.uniform1i(at('background'), BACKGROUNDS.indexOf(background));
       gl.uniform1i(at('isKeyed'), this.shown[0].mask.colors ? 1 : 0);
-      const isDecorated = (look.tint || look.outline) && !this.override.background; // a correction marks the true frame
+      const isDecorated = (look.tint || look.outline || look.shadow) && !this.override.background; // a correction marks the true frame
       gl.uniform1i(at('keepsFrame'), background === 'original' && !isDecorated ? 1 : 0);
       gl.uniform3fv(at('color'), rgb(look.color));
       gl.uniform3fv(at('tint'), rgb(look.tintColor));
       gl.uniform1f(at('tinted'), look.tint ? 1 : 0);
-      gl.uniform1f(at('lineWidth'), lineWidth);
       gl.uniform3fv(at('outline'), rgb(look.outline ?? '#000000'));
       gl.uniform1f(at('split'), look.split);
       gl.uniform2i(at('pointed'), this.pointed & 255, this.pointed >> 8);
@@ -168,13 +176,7 @@ export class Compositor {
   /** Draws the frame without the object, reduced and blurred, into the texture "blurred". */
   #blurFrame(edited, invert, strength) {
     const { gl } = this, sigma = Math.max(...this.size) * strength * SIGMA_PER_STRENGTH, reduction = Math.max(1, sigma / SMALL_SIGMA);
-    const size = this.size.map(side => Math.ceil(side / reduction));
-    for (const name of `${size}` === this.smallSize ? [] : SMALL) {
-      gl.activeTexture(gl.TEXTURE0 + UNITS.indexOf(name));
-      gl.texImage2D(gl.TEXTURE_2D, 0, gl.RGBA, ...size, 0, gl.RGBA, gl.UNSIGNED_BYTE, null);
-    }
-    this.smallSize = `${size}`;
-    gl.viewport(0, 0, ...size);
+    this.#drawAtSize(SMALL, this.size.map(side => Math.ceil(side / reduction)));
     this.#setMipmaps('frame', true);
     this.#pass(WITHOUT_OBJECT, edited, ['holed'], at => {
       gl.uniform1f(at('reduction'), reduction);
@@ -184,6 +186,30 @@ export class Compositor {
     this.#pass(FILL_HOLES, 'holed', ['filled']);
     for (const name of ['frame', 'holed']) this.#setMipmaps(name, false);
     this.#blur('filled', ['holed', 'blurred'], sigma / reduction);
+  }
+
+  /** Draws the blurred silhouette of the subject into the texture "shadow". `setSubject` sets the uniforms of the subject. */
+  #drawShadow(scale, setSubject) {
+    const { gl, canvas: { width, height } } = this, side = Math.min(width, height) * scale;
+    const sigma = side * SHADOW_SIGMA, reduction = Math.max(1, sigma / SMALL_SHADOW_SIGMA), [x, y, cropWidth, cropHeight] = this.crop;
+    this.#drawAtSize(SHADOWS, [width, height].map(pixels => Math.ceil(pixels / reduction)));
+    this.#attach('shadow');
+    this.#run(SILHOUETTE, at => {
+      setSubject(at);
+      gl.uniform4f(at('crop'), x, y - cropHeight * side * SHADOW_DROP / height, cropWidth, cropHeight);
+    });
+    this.#blur('shadow', SHADOWS, sigma / reduction);
+  }
+
+  /** Gives some textures a size, and lets the next passes fill them. */
+  #drawAtSize(names, size) {
+    const { gl } = this;
+    for (const name of names.filter(other => this.sizes.get(other) !== `${size}`)) {
+      gl.activeTexture(gl.TEXTURE0 + UNITS.indexOf(name));
+      gl.texImage2D(gl.TEXTURE_2D, 0, gl.RGBA, ...size, 0, gl.RGBA, gl.UNSIGNED_BYTE, null);
+      this.sizes.set(name, `${size}`);
+    }
+    gl.viewport(0, 0, ...size);
   }
 
   #grow(source, targets, radius) {

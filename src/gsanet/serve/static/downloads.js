@@ -7,6 +7,8 @@ import { titleFile } from './title.js';
 
 const WHITE = '#ffffff';
 const SHORT = 15; // seconds; longer animations are huge
+const REFRAMING = ['aspect', 'resolution', 'social', 'crop']; // options that crop the frames. So does each margin, also 0.
+const OF_CROPS = ['format', 'margin', 'shadow', 'grow', 'feather', 'outline', 'outline_width', 'start', 'end', 'objects']; // these change the crops
 
 const SAFARI = /Mac|iPhone|iPad/.test(navigator.platform); // plays WebM without its transparency
 
@@ -90,10 +92,13 @@ export class Downloads {
 
   /** The options of the export that decide its crops; null if it shows whole frames. */
   get #cropOptions() {
-    const { job, compositor: { look } } = this.editor, { format, aspect, social, crop, grow, feather, outline, outline_width, start, end, objects } = this.#options();
-    const background = look.background === 'file' ? 'file' : undefined; // the subject stands at its bottom
-    const isCropped = job.state === 'done' && (aspect || social || crop);
-    return isCropped ? { format, aspect, social, crop, grow, feather, outline, outline_width, background, start, end, objects } : null;
+    const { job, compositor: { look } } = this.editor, options = this.#options();
+    if (job.state !== 'done' || !(REFRAMING.some(name => options[name]) || options.margin !== undefined)) return null;
+    return {
+      ...Object.fromEntries([...REFRAMING, ...OF_CROPS].map(name => [name, options[name]])),
+      background: look.background === 'file' ? 'file' : undefined, // the subject stands at its bottom
+      at: options.at === undefined ? undefined : options.start, // each time gives the crops of all frames
+    };
   }
 
   /** Asks the server for the crops of the chosen kind of file, one request at a time. */
@@ -112,7 +117,8 @@ export class Downloads {
   #options() {
     const { preview, player, compositor: { look }, objects } = this.editor, [first, last] = player.part;
     const [{ value, dataset }] = $('format').selectedOptions, kind = { format: value, ...JSON.parse(dataset.options ?? '{}') };
-    const [start, end] = this.#isSingleFrame ? [player.index, Infinity] : [first, last + 1];
+    const isOutside = this.#isSingleFrame && (player.index < first || player.index > last);
+    const [start, end] = isOutside ? [player.index, player.index + 1] : [first, last + 1];
     let background = look.background === 'color' ? look.color : look.background;
     if (background === 'transparent' && ['mp4', 'jpg'].includes(kind.format)) background = WHITE;
     return {
@@ -123,6 +129,7 @@ export class Downloads {
       threshold: look.threshold,
       start: preview.time(start),
       end: end < preview.length ? preview.time(end) : undefined,
+      at: this.#isSingleFrame ? preview.time(player.index) : undefined,
       background: background === 'file' ? undefined : background,
       tint: look.tint ? look.tintColor : undefined,
       objects: objects.kept,

@@ -1,11 +1,11 @@
 // Edits of the open clip, with the names of an export. Each finished change is a step of the history.
 
-import { $ } from './page.js';
+import { $, notice } from './page.js';
 import { TITLE_TOOLS, Title } from './title.js';
 
-const OF_SUBJECT = ['grow', 'feather', 'scale', 'move-x', 'move-y', 'outline-width', 'outline-color']; // Reset clears these, and the boxes
-const VALUES = [...OF_SUBJECT, 'blur', ...TITLE_TOOLS];
-const BOXES = ['invert', 'crop', 'outline'];
+const OF_SUBJECT = ['grow', 'feather', 'scale', 'move-x', 'move-y', 'outline-width', 'outline-color', 'margin']; // Reset clears these, and the boxes
+const VALUES = [...OF_SUBJECT, 'blur', 'resolution', ...TITLE_TOOLS];
+const BOXES = ['invert', 'crop', 'center', 'outline', 'shadow'];
 const HIDING_BLUR = '40'; // the default with Invert, which must hide a face. The server uses the same value.
 
 const aspects = () => [...document.querySelectorAll('[name=aspect]')];
@@ -22,6 +22,7 @@ export class Edits {
     this.editor = editor;
     this.title = new Title(() => this.#draw());
     $('invert').addEventListener('input', switchDefaultBlur);
+    $('resolution').addEventListener('change', () => this.#takeResolution());
     for (const input of [...VALUES.map($), ...BOXES.map($), ...aspects()]) {
       input.addEventListener('input', () => this.#draw());
       input.addEventListener('change', () => this.commit());
@@ -44,7 +45,10 @@ export class Edits {
       feather: number('feather'),
       invert: $('invert').checked,
       crop: $('crop').checked,
-      aspect: this.#values.aspect || undefined,
+      aspect: this.resolution ? undefined : this.#values.aspect || undefined,
+      resolution: this.resolution || undefined,
+      margin: $('center').checked ? number('margin') / 100 : undefined,
+      shadow: $('shadow').checked,
       outline: outlined ? $('outline-color').value : undefined,
       outline_width: outlined ? number('outline-width') : undefined,
       blur: number('blur'),
@@ -70,6 +74,7 @@ export class Edits {
     }
     for (const id of BOXES) $(id).checked = values[id] ?? false;
     for (const input of aspects()) input.checked = input.value === (values.aspect ?? '');
+    this.resolution = $('resolution').value;
     this.#draw();
   }
 
@@ -93,6 +98,13 @@ export class Edits {
     if (JSON.stringify(this.#values) !== this.stored) this.editor.history.add({ edits: this.#values });
   }
 
+  /** Uses the typed resolution once it is complete. The server checks it. */
+  #takeResolution() {
+    this.resolution = $('resolution').value = $('resolution').value.trim().replace(/\s*[x×*]\s*/i, 'x');
+    notice('download');
+    this.#draw();
+  }
+
   /** Stores the title after each key. All keys up to the next other change are one step. */
   #saveTyping() {
     const { history } = this.editor, changes = { edits: this.#values };
@@ -102,8 +114,11 @@ export class Edits {
 
   #draw() {
     const { compositor, downloads, placement, things } = this.editor;
-    for (const id of ['grow', 'feather', 'scale', 'outline-width', 'blur']) $(`${id}-value`).textContent = $(id).value;
+    for (const id of ['grow', 'feather', 'scale', 'outline-width', 'margin', 'blur']) $(`${id}-value`).textContent = $(id).value;
     $('outline-style').hidden = !$('outline').checked;
+    $('margin-style').hidden = !$('center').checked;
+    $('crop').disabled = $('center').checked; // it crops, too
+    $('aspects').disabled = Boolean(this.resolution); // it has a shape of its own
     $('reset').disabled = OF_SUBJECT.every(id => $(id).value === $(id).defaultValue) && !BOXES.some(id => $(id).checked);
     $('title-style').hidden = !this.title.value;
     compositor.edits = { ...this.options, title: this.title.value };

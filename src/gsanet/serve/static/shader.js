@@ -1,4 +1,4 @@
-// GLSL in four steps: the opacity of the object, its edits, the blurred frame, and the object on its background.
+// GLSL in five steps: the opacity of the object, its edits, the blurred frame, the shadow, and the object on its background.
 
 const vertex = (top, place) => `#version 300 es
 uniform vec4 crop; // x, y, width and height, as fractions of the image
@@ -109,23 +109,36 @@ void main() {
   result = vec4((sum.rgb + 1e-3 * textureLod(frame, place, 12.0).rgb) / (sum.a + 1e-3), 1.0);
 }`;
 
-const composite = `${COMMON}
+const SUBJECT = `${COMMON}
+uniform sampler2D grown;   // the opacity, grown by the width of the outline
+uniform float lineWidth;   // of the outline in pixels; 0 without one
+uniform float inverted;
+
+float inside(vec2 at) { return at == clamp(at, 0.0, 1.0) ? 1.0 : 0.0; } // a crop may reach beyond the image
+
+float alphaAt(vec2 at) { return abs(inverted - texture(edited, at).r); }
+
+float lineAt(vec2 at) {
+  float beyond = length((at - clamp(at, 0.0, 1.0)) * size); // the border of the image may cut the object
+  return beyond < lineWidth ? clamp(2.0 * abs(inverted - texture(grown, at).r) - 0.5, 0.0, 1.0) : 0.0;
+}`;
+
+const silhouette = `${SUBJECT}
+void main() { result = vec4(mix(lineAt(place), 1.0, alphaAt(place) * inside(place))); }`;
+
+const composite = `${SUBJECT}
 uniform vec2 backdropSize; // part of the backdrop that is shown
 uniform int background;    // 0 transparent, 1 original, 2 blur, 3 color, 4 image or video, 5 grayscale
 uniform vec4 steady;       // part of the blurred frame that fills the result
-uniform sampler2D grown;   // the opacity, grown by the width of the outline
 uniform bool isKeyed;      // whether the server has keyed a plain backdrop
 uniform sampler2D colors;  // of a keyed object, without the tint of its backdrop
 uniform sampler2D title;   // between the object and its background
 uniform bool keepsFrame;   // whether the result is the frame itself, except where the title shows
 uniform vec3 color, tint, outline;
-uniform float lineWidth;   // of the outline in pixels; 0 without one
-uniform float tinted, inverted, split;
+uniform sampler2D shadow;  // the blurred silhouette, in the shape of the result
+uniform float shaded;      // its opacity; 0 without a shadow
+uniform float tinted, split;
 uniform ivec2 pointed;     // ID of the object under the pointer
-
-float inside(vec2 at) { return at == clamp(at, 0.0, 1.0) ? 1.0 : 0.0; } // a crop may reach beyond the image
-
-float alphaAt(vec2 at) { return abs(inverted - texture(edited, at).r); }
 
 vec3 over(vec4 premultiplied, vec3 lower) { return premultiplied.rgb + (1.0 - premultiplied.a) * lower; }
 
@@ -173,9 +186,8 @@ void main() {
   vec4 letters = texture(title, spot);
   bool isUnchanged = keepsFrame && (letters.a == 0.0 || alpha >= 1.0);
   vec3 shown = mix(isUnchanged ? original : objectColor(original, alpha), tint, 0.45 * tinted);
-  float beyond = length((place - clamp(place, 0.0, 1.0)) * size); // the border of the image may cut the object
-  float line = beyond < lineWidth ? clamp(2.0 * abs(inverted - texture(grown, place).r) - 0.5, 0.0, 1.0) : 0.0;
-  if (alpha < 1.0) shown = mix(mix(over(letters, behind(original)), outline, line), shown, alpha);
+  vec3 below = over(letters, behind(original)) * (1.0 - shaded * texture(shadow, spot).r);
+  if (alpha < 1.0) shown = mix(mix(below, outline, lineAt(place)), shown, alpha);
   if (pointed != ivec2(0) && objectOf(nearest(place)) == pointed && inside(place) > 0.0) {
     shown = mix(shown, mix(original, vec3(1.0, 0.75, 0.3), 0.45), opacity(texture(mask, place).r));
   }
@@ -187,4 +199,5 @@ export const GROW = [MATTE[0], grow];
 export const GAUSSIAN = [MATTE[0], gaussian];
 export const WITHOUT_OBJECT = [MATTE[0], withoutObject];
 export const FILL_HOLES = [MATTE[0], fillHoles];
+export const SILHOUETTE = [vertex('corner.y', 'crop.xy + spot * crop.zw'), silhouette]; // into a texture with the rows of the result
 export const COMPOSITE = [vertex('1.0 - corner.y', 'crop.xy + spot * crop.zw'), composite]; // onto the canvas, which begins at the bottom
