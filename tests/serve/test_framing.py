@@ -63,3 +63,9 @@ def test_a_steady_crop_holds_the_object_of_all_frames():
 
 def test_a_smaller_subject_gets_a_larger_crop():
     assert placed((0, 0, 400, 200), ExportOptions("png", scale=0.5, move=(0.25, 0))) == (-400, -200, 800, 400)
+
+
+def test_a_margin_centers_the_object_also_within_the_shapes_of_social_media():
+    assert crops((0, 120, 40, 80), margin=0.1, resolution="500x500") == [(-30, 110, 100, 100)]
+    assert crops((0, 0, 320, 8), margin=0.1) == [(-40, -1, 400, 10)]
+    assert crops((0, 0, 320, 8), margin=0.1, social=True) == [(-42.5, -34, 405, 76)]

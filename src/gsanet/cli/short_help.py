@@ -11,7 +11,7 @@ _SEGMENT = """
   --grow PIXELS       Move the edge out, or in if negative; --feather softens.
   --outline COLOR     Draw a line around the subject; see --outline-width.
   --shadow            Put a soft shadow under the subject.
-  --crop              Crop to one steady box; --margin 10% centers the subject.
+  --crop              Crop to one steady box. --margin 10% centers the subject.
   --aspect W:H        Shape of the result, or its size: --resolution 1080x1080.
   --scale X           Size of the subject; --move 0.25,0 moves it to the right.
   --invert            Keep the background, and drop the subject.

@@ -13,13 +13,15 @@ from video_pixels import rgba
 from gsanet import GsanetError, open_clip, remove, render, segment_to_file, segment_to_folder
 from gsanet.results.render.edits import Edits
 from gsanet.results.render.effects import draw_shadow
-from gsanet.results.render.framing import centered_box, choose_crop, cut
+from gsanet.results.render.framing import centered_crops, choose_crop, cut
 from gsanet.results.render.renderer import Renderer
 from gsanet.segment.result import result_from_masks
 from gsanet.video.color.layer import Layer
 from gsanet.video.writers.video_writer import VideoWriter
 
 pytestmark = [pytest.mark.fake_networks, pytest.mark.usefixtures("known_masks")]
+
+BOXES = st.tuples(*[st.integers(1, 2000)] * 4)
 
 SHOP = {"resolution": "200x200", "margin": "10%"}
 
@@ -67,13 +69,25 @@ def test_each_value_has_one_stored_form_and_unset_ones_have_none():
         assert Edits.from_python(**edits).given() == {"resolution": "200x200", "margin": 0.1}
 
 
-@given(st.tuples(*[st.integers(1, 2000)] * 4), st.floats(0, 0.4), st.none() | st.floats(0.1, 10))
-def test_a_centered_box_has_the_margin_on_each_side(box, margin, ratio):
-    crop = centered_box([box], margin, 0, ratio)
-    for axis in (0, 1):
+@given(st.lists(BOXES, min_size=1, max_size=6), st.floats(0, 0.4), st.none() | st.floats(0.1, 10), st.booleans())
+def test_each_centered_crop_has_the_margin_on_each_side(boxes, margin, ratio, is_steady):
+    edits = Edits(margin=margin, crop=is_steady)
+    crops = centered_crops([[box] for box in boxes], [0] * len(boxes), (4000, 4000), edits, ratio, 4)
+    ((width, height),) = {crop[2:] for crop in crops}
+    assert ratio is None or min(abs(width - height * ratio), abs(height - width / ratio)) <= 0.5
+    for crop, box, axis in ((*pair, axis) for pair in zip(crops, boxes, strict=True) for axis in (0, 1)):
         before, after = box[axis] - crop[axis], crop[axis] + crop[axis + 2] - box[axis] - box[axis + 2]
-        assert abs(before - after) <= 1 and min(before, after) >= max(0, margin * crop[axis + 2] - 1)
-    assert ratio is None or min(abs(crop[2] - crop[3] * ratio), abs(crop[3] - crop[2] / ratio)) <= 0.5
+        assert min(before, after) >= margin * crop[axis + 2] - 0.3
+
+
+def test_a_margin_follows_a_drift_smoothly_and_each_shot_on_its_own():
+    drift = [[(100 + index // 2, 50, 80, 80)] for index in range(30)]
+    frames, shots = [*drift, [], [(400, 90, 80, 80)], []], [0] * 30 + [1, 1, 2]
+    lefts, tops, *_ = np.array(centered_crops(frames, shots, (360, 640), Edits(margin=0.1), 1, 24)).T
+    assert np.diff(lefts[:30]) == pytest.approx(0.5, abs=0.06)
+    assert lefts[[0, 29, 30, 31]] + 51 == pytest.approx([140, 154, 440, 440]) and tops[31] + 51 == 130
+    steady = centered_crops(drift, [0] * 30, (360, 640), Edits(margin=0.1, crop=True), 1, 24)
+    assert set(steady) == {(88, 31, 118, 118)}
 
 
 @pytest.mark.parametrize("box", [(100, 40, 40, 80), (0, 100, 40, 80), (280, 0, 40, 80)])

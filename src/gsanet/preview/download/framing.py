@@ -2,6 +2,7 @@
 
 from bisect import bisect_left
 from collections.abc import Sequence
+from math import isclose
 from pathlib import Path
 
 from gsanet.preview.correct.unfinished import TOLERANCE
@@ -9,7 +10,7 @@ from gsanet.preview.download.options import ExportOptions
 from gsanet.preview.download.social import SIDES
 from gsanet.preview.frames import PreviewFrame, read_image
 from gsanet.results.render.edits import Box
-from gsanet.results.render.framing import crops_by_shot, find_shots, following_crops, steady_crop, widen
+from gsanet.results.render.framing import centered_crops, crops_by_shot, find_shots, following_crops, steady_crop, widen
 from gsanet.utils.errors import GsanetError
 
 
@@ -27,7 +28,14 @@ def crops_around(
         folder: has the preview of the *frames*.
     """
     boxes = [[box for id, box in frame.boxes if export.objects is None or id in export.objects] for frame in frames]
-    if export.is_steady:
+    numbers = [frame.shot for frame in frames]
+    if export.centering_margin is not None:
+        crops = centered_crops(boxes, numbers, size, export, export.ratio and export.ratio / pixel_aspect, fps)
+        own = crops[0][2] / crops[0][3]
+        if export.social and not isclose(allowed := _ratio(export, own, pixel_aspect), own):
+            return centered_crops(boxes, numbers, size, export, allowed, fps)
+        return crops
+    if export.crop:
         box = steady_crop(boxes, size, export, pixel_aspect)
         if export.social:
             box = widen(box, _ratio(export, box[2] / box[3], pixel_aspect), size)
@@ -36,7 +44,6 @@ def crops_around(
     stands = export.background == "file"
     if export.ratio is None:
         return following_crops(boxes, size, ratio, fps, export.reach, stands)
-    numbers = (frame.shot for frame in frames)
     shots = find_shots(numbers, size, lambda indices: (read_image(folder, frames[index]) for index in indices))
     return crops_by_shot(boxes, shots, ratio, fps, export.reach, stands)
 

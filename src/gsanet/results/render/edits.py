@@ -24,8 +24,8 @@ from gsanet.utils.config import Name, config_dataclass, parse_config
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.limits import MAX_IMAGE_PIXELS
 
-Box = tuple[int, int, int, int]
-"""x, y, width and height in pixels of the frame."""
+Box = tuple[int | float, int | float, int, int]
+"""x, y, width and height in pixels of the frame. A crop that moves slowly lies between pixels."""
 
 Shift = Annotated[float, Field(ge=-2, le=2)]
 
@@ -81,7 +81,8 @@ class Edits:
     resolution: str | None = None
     """Width and height of the result in pixels, such as 1080x1080. It also sets the shape, as `aspect` does."""
     margin: Annotated[float | None, BeforeValidator(_parse_percent)] = None
-    """Center the subject in one steady box, with this much room on each side: 10% or 0.1 of the result, up to 40%."""
+    """Center the subject, with this much room on each side: 10% or 0.1 of the result, up to 40%. Without `crop`, the
+    result follows the subject."""
     shadow: bool = False
     """Put a soft shadow under the subject."""
     outline: str | None = None
@@ -169,17 +170,12 @@ class Edits:
     @property
     def reframes(self) -> bool:
         """Whether the result shows a box around the subject instead of the frame."""
-        return self.is_steady or self.ratio is not None
-
-    @property
-    def is_steady(self) -> bool:
-        """Whether all frames have the same box around the subject."""
-        return self.crop or self.margin is not None
+        return self.crop or self.margin is not None or self.ratio is not None
 
     @property
     def centering_margin(self) -> float | None:
-        """The margin of a steady box that centers the subject; None for a box that prefers to stay in the frame."""
-        return _SHADOW_MARGIN if self.margin is None and self.shadow else self.margin
+        """The margin of a crop that centers the subject; None for one that prefers to stay in the frame."""
+        return _SHADOW_MARGIN if self.margin is None and self.shadow and self.crop else self.margin
 
     @property
     def ratio(self) -> float | None:

@@ -1,7 +1,7 @@
-"""Crops a clip around its objects: to one steady box, or to an aspect ratio that follows them."""
+"""Crops a clip around its objects: to one steady box, or to a box that follows them."""
 
 from collections.abc import Callable, Iterable, Sequence
-from itertools import accumulate, groupby, pairwise
+from itertools import accumulate, groupby, pairwise, starmap
 from math import ceil, floor, nan
 from typing import Any, NamedTuple
 
@@ -34,6 +34,10 @@ _STEADY_MARGIN = 0.02
 _SMOOTHING, _ROUNDS = 0.1, 25
 """The path of the crop is smoothed in rounds, each with this standard deviation in seconds. It moves like a calm
 camera, and each round moves it back over the objects."""
+
+_CENTERING = 0.5
+"""Standard deviation in seconds with which the path of a centered crop is smoothed. The result follows the drift of
+the subject, and not the changes of its outline."""
 
 
 def box_at(crop: Crop | None, index: int) -> Box | None:
@@ -71,10 +75,10 @@ def find_shots(
     Args:
         read: returns the images of the frames with these indices, at any size.
     """
-    limits = [*pairwise(accumulate((len([*own]) for _, own in groupby(numbers)), initial=0))]
-    images = read([(start + end) // 2 for start, end in limits])
+    shots = _shot_slices(numbers)
+    images = read([(shot.start + shot.stop) // 2 for shot in shots])
     areas = (scaled_place(area_between_bars(image), image.shape, size) for image in images)
-    return [ShotArea(slice(*own), next(areas, np.s_[0 : size[0], 0 : size[1]])) for own in limits]
+    return [ShotArea(shot, next(areas, np.s_[0 : size[0], 0 : size[1]])) for shot in shots]
 
 
 def widen(box: Box, ratio: float, size: tuple[int, int]) -> Box:
@@ -106,30 +110,53 @@ def steady_box(boxes: Iterable[Box], size: tuple[int, int], edits: Edits) -> Box
 
 def steady_crop(frames: Sequence[Sequence[Box]], size: tuple[int, int], edits: Edits, pixel_aspect: float = 1) -> Box:
     """The box around the objects of all *frames*, with the aspect ratio of the *edits* if they have one."""
-    boxes, ratio = [box for boxes in frames for box in boxes], edits.ratio and edits.ratio / pixel_aspect
-    if boxes and edits.centering_margin is not None:
-        reach = edits.reach + (ceil(edits.line_width(size)) if edits.outline and not edits.outline_width else 0)
-        return centered_box(boxes, edits.centering_margin, reach, ratio)
-    box = steady_box(boxes, size, edits)
-    return box if ratio is None else widen(box, ratio, size)
+    box = steady_box((box for boxes in frames for box in boxes), size, edits)
+    return box if edits.ratio is None else widen(box, edits.ratio / pixel_aspect, size)
 
 
-def centered_box(boxes: Sequence[Box], margin: float, reach: int, ratio: float | None) -> Box:
-    """The smallest crop that has the *boxes* in its middle. It ignores the borders of the frame.
+def centered_crops(
+    frames: Sequence[Sequence[Box]],
+    shot_numbers: Iterable[int],
+    size: tuple[int, int],
+    edits: Edits,
+    ratio: float | None,
+    fps: float,
+) -> list[Box]:
+    """The crop of each frame: the smallest that has the objects in its middle, and the margin of the *edits* around.
+
+    All crops have one size, so the objects keep theirs. They ignore the borders of the frame.
 
     Args:
-        margin: room on each side, as a fraction of the width or the height of the crop.
-        reach: pixels by which edits enlarge the objects.
-        ratio: columns per row of the crop. If None, its sides are even, as encoders prefer.
+        frames: the boxes of the objects in each frame.
+        size: (H,W) of the frames.
+        ratio: columns per row of the crop; that of the objects if None.
     """
-    left, top, right, bottom = _bounds(boxes)
-    width, height = ((side + 2 * reach) / (1 - 2 * margin) for side in (right - left, bottom - top))
-    if ratio is None:
+    bounds = np.array([_bounds(frame) for frame in frames])
+    if np.isnan(bounds).all():
+        bounds[:] = (0, 0, *size[::-1])
+    if edits.crop:
+        path = np.tile(np.nanmin(bounds[:, :2], 0) + np.nanmax(bounds[:, 2:], 0), (len(frames), 1)) / 2
+    else:
+        path = np.concatenate([_calm_path(bounds[shot], size, fps) for shot in _shot_slices(shot_numbers)])
+    reach = edits.reach + (edits.line_width(size) if edits.outline and not edits.outline_width else 0)
+    half = np.nanmax(np.maximum(path - bounds[:, :2], bounds[:, 2:] - path), 0) + reach
+    width, height = 2 * half / (1 - 2 * (edits.centering_margin or 0)) - 0.01  # rounding errors add no pixel
+    if ratio is None:  # encoders prefer even sides
         columns, rows = 2 * ceil(width / 2), 2 * ceil(height / 2)
     else:  # the long side follows the short one, so that rounding changes the ratio least
         short = 2 * ceil(max(height, width / ratio) * min(1, ratio) / 2)
         columns, rows = round(short * max(1, ratio)), round(short / min(1, ratio))
-    return int(left + right - columns) // 2, int(top + bottom - rows) // 2, columns, rows
+    corners = path - (columns / 2, rows / 2)
+    return [(x, y, columns, rows) for x, y in corners.round(2).tolist()]
+
+
+def _calm_path(bounds: NDArray[np.float64], size: tuple[int, int], fps: float) -> NDArray[np.float64]:
+    """The smoothed center (T,2) of the objects of a shot, which have these *bounds* (T,4)."""
+    sigma = max(_CENTERING * fps, 0.1)
+    bounds, pad = _without_gaps(bounds, size), ceil(4 * sigma)
+    # An odd reflection continues a steady drift, so the first and the last frames are centered, too.
+    padded = np.pad((bounds[:, :2] + bounds[:, 2:]) / 2, ((pad, pad), (0, 0)), "reflect", reflect_type="odd")
+    return np.asarray(cv2.GaussianBlur(padded, (1, 0), 0, sigmaY=sigma)[pad:-pad], np.float64)
 
 
 def following_crops(
@@ -145,11 +172,7 @@ def following_crops(
         stands: whether the background is a scene. In the middle, the objects would float in its sky.
     """
     height, width = size
-    boxes = np.array([_bounds(frame) for frame in frames])
-    found = ~np.isnan(boxes[:, 0])
-    if not found.any():
-        boxes[:], found[:] = (width / 2, height / 2) * 2, True
-    boxes = np.stack([np.interp(range(len(boxes)), np.flatnonzero(found), edge[found]) for edge in boxes.T], 1)
+    boxes = _without_gaps(np.array([_bounds(frame) for frame in frames]), size)
     margin = _MARGIN * (boxes[:, 2:] - boxes[:, :2]) + reach
     low, high = np.floor(boxes[:, :2] - margin).clip(0), np.ceil(boxes[:, 2:] + margin).clip(0, (width, height))
     needed_width, needed_height = (high - low).max(0)
@@ -161,7 +184,7 @@ def following_crops(
         path = cv2.GaussianBlur(path, (1, 0), 0, sigmaY=max(_SMOOTHING * fps, 0.1), borderType=cv2.BORDER_REPLICATE)
         path = path.clip(high - crop, low).clip(0, space.clip(0))
     # A person whom the bottom of the frame cuts off stays at the bottom.
-    padding = np.where((False, np.median(boxes[:, 3]) > 0.98 * height), space, space // 2).clip(None, 0)
+    padding = np.where((False, float(np.median(boxes[:, 3])) > 0.98 * height), space, space // 2).clip(None, 0)
     if stands and space[1] < 0:
         padding[1] = min(padding[1], max(high[:, 1].max(), boxes[:, 3].max() + (1 - _FLOOR) * crop[1]) - crop[1])
     return [(x, y, *crop.tolist()) for x, y in (path.round().astype(int) + padding).tolist()]
@@ -195,7 +218,11 @@ def choose_crop(frames: Sequence[Sequence[Box]], shot_numbers: Iterable[int], cl
     if edits.margin is not None and (count := sum(_touches_border(boxes, size) for boxes in frames)):
         where = f" in {count} of {len(frames)} frames" if len(frames) > 1 else ""
         clip.add_note(f"the border of the frame cuts off the subject{where}, and the margin shows this edge")
-    if edits.is_steady:
+    if edits.centering_margin is not None:
+        ratio = edits.ratio and edits.ratio / pixel_aspect
+        crops = centered_crops(frames, shot_numbers, size, edits, ratio, float(clip.fps))
+        return crops[0] if edits.crop else crops
+    if edits.crop:
         return steady_crop(frames, size, edits, pixel_aspect)
     if edits.ratio is None:
         return None
@@ -207,18 +234,18 @@ def placed(crop: Box, edits: Edits) -> Box:
     """The crop that shows the subject with the edits ``scale`` and ``move``. The page uses the same formula."""
     x, y, width, height = crop
     new_width, new_height = width / edits.scale, height / edits.scale
-    left = x + (width - new_width) / 2 - edits.move[0] * new_width
-    top = y + height - new_height - edits.move[1] * new_height
-    return round(left), round(top), max(1, round(new_width)), max(1, round(new_height))
+    right = (width - new_width) / 2 - edits.move[0] * new_width
+    down = height - new_height - edits.move[1] * new_height
+    return x + round(right), y + round(down), max(1, round(new_width)), max(1, round(new_height))
 
 
-def fit_inside(box: Box, size: tuple[int, int]) -> Box:
-    """A *box*, reduced around its center and moved until it lies in a frame of *size* (H,W)."""
+def fit_inside(box: Box, size: tuple[int, int]) -> tuple[int, int, int, int]:
+    """A *box*, reduced around its center and moved until it lies on whole pixels in a frame of *size* (H,W)."""
     x, y, width, height = box
     scale = min(1, size[1] / width, size[0] / height)
     new_width, new_height = max(1, round(width * scale)), max(1, round(height * scale))
-    left = min(max(x + (width - new_width) // 2, 0), size[1] - new_width)
-    top = min(max(y + (height - new_height) // 2, 0), size[0] - new_height)
+    left = min(max(round(x) + (width - new_width) // 2, 0), size[1] - new_width)
+    top = min(max(round(y) + (height - new_height) // 2, 0), size[0] - new_height)
     return left, top, new_width, new_height
 
 
@@ -268,6 +295,19 @@ def _span(start: float, length: float, step: float, side: int) -> slice:
 
 def _touches_border(boxes: Sequence[Box], size: tuple[int, int]) -> bool:
     return any(min(x, y, size[1] - x - width, size[0] - y - height) <= 0 for x, y, width, height in boxes)
+
+
+def _without_gaps(bounds: NDArray[np.float64], size: tuple[int, int]) -> NDArray[np.float64]:
+    """The *bounds* (T,4) of objects, interpolated where there are none. Without any, the middle of the frame."""
+    found = np.flatnonzero(~np.isnan(bounds[:, 0]))
+    if not len(found):
+        return np.full(bounds.shape, (size[1] / 2, size[0] / 2) * 2)
+    return np.stack([np.interp(range(len(bounds)), found, edge[found]) for edge in bounds.T], 1)
+
+
+def _shot_slices(numbers: Iterable[int]) -> list[slice]:
+    """The runs of frames that have the same shot number."""
+    return [*starmap(slice, pairwise(accumulate((len([*own]) for _, own in groupby(numbers)), initial=0)))]
 
 
 def _bounds(boxes: Sequence[Box]) -> tuple[float, ...]:

@@ -117,7 +117,6 @@ export class Edits {
     for (const id of ['grow', 'feather', 'scale', 'outline-width', 'margin', 'blur']) $(`${id}-value`).textContent = $(id).value;
     $('outline-style').hidden = !$('outline').checked;
     $('margin-style').hidden = !$('center').checked;
-    $('crop').disabled = $('center').checked; // it crops, too
     $('aspects').disabled = Boolean(this.resolution); // it has a shape of its own
     $('reset').disabled = OF_SUBJECT.every(id => $(id).value === $(id).defaultValue) && !BOXES.some(id => $(id).checked);
     $('title-style').hidden = !this.title.value;
