@@ -205,7 +205,7 @@ def test_edits_of_revision_235186f8_stay_with_their_clip(page):
     page.evaluate(
         """() => {
             const key = 'gsanet.clip.sample', edits = { scale: '60', crop: true };
-            localStorage[key] = JSON.stringify({ ...JSON.parse(localStorage[key]), edits });
+            localStorage[key] = JSON.stringify({ ...JSON.parse(localStorage[key]), format: undefined, edits });
         }"""
     )
     page.reload()

@@ -81,7 +81,7 @@ class Edits:
     resolution: str | None = None
     """Width and height of the result in pixels, such as 1080x1080. It also sets the shape, as `aspect` does."""
     margin: Annotated[float | None, BeforeValidator(_parse_percent)] = None
-    """Center the subject, with this much room on each side: 10% or 0.1 of the result, up to 40%. Without `crop`, the
+    """Center the subject, with this much space on each side: 10% or 0.1 of the result, up to 40%. Without `crop`, the
     result follows the subject."""
     shadow: bool = False
     """Put a soft shadow under the subject."""

@@ -78,10 +78,9 @@ export class Edits {
     this.#draw();
   }
 
-  /** Shows the edits of the current step. Earlier releases stored them with the clip. */
+  /** Shows the edits of the current step. */
   showStep() {
-    const { clip, step } = this.editor.history;
-    this.show(step.edits ?? clip.edits);
+    this.show(this.editor.history.step.edits);
     this.stored = JSON.stringify(this.#values);
     this.typing = false;
   }
