@@ -79,7 +79,12 @@ def encode_record(result: FrameResult, warnings: Sequence[str] = ()) -> bytes:
         if backdrop.is_drawn:  # the plate of a filmed screen compresses badly, and follows from its color
             arrays["plate"] = np.stack(cv2.split(backdrop.plate))
     layout, data = _pack(arrays)
-    text = json.dumps(values | {"arrays": layout, "warnings": warnings}, default=lambda number: number.item()).encode()
+    return encode_values(values | {"arrays": layout, "warnings": warnings}, data)
+
+
+def encode_values(values: dict[str, Any], data: bytes = b"") -> bytes:
+    """A record with any *values* and *data*."""
+    text = json.dumps(values, default=lambda number: number.item()).encode()
     return _PREFIX.pack(len(text), len(data), zlib.crc32(text + data)) + text + data
 
 

@@ -71,8 +71,8 @@ def read_results(frames: Iterable[Frame], folder: Path, threshold: float) -> Gen
         if probability_file.is_file():
             probability = read_rgb(probability_file)[..., 0].astype(np.float32) / np.float32(255)
         else:
-            probability = _soften(mask)
-        nearest_ids = _nearest_ids(ids[frame.name], mask) if frame.name in ids else None
+            probability = soften(mask)
+        nearest_ids = read_nearest_ids(ids[frame.name], mask) if frame.name in ids else None
         yield result_from_masks(frame, agree_with_mask(probability, mask, threshold), nearest_ids, threshold)
 
 
@@ -93,7 +93,7 @@ def agree_with_mask(probability: ProbMap, mask: NDArray[np.bool_], threshold: fl
     return agreeing
 
 
-def _soften(mask: Mask) -> ProbMap:
+def soften(mask: Mask) -> ProbMap:
     """A *mask* (H,W) as a map with a soft border. A wide blur runs on a reduced copy."""
     (height, width), sigma = mask.shape, max(1.0, max(mask.shape) * _SOFTNESS)
     reduction = 2 if sigma > 2 and min(height, width) > 1 else 1
@@ -101,7 +101,7 @@ def _soften(mask: Mask) -> ProbMap:
     return resize(cv2.GaussianBlur(small, (0, 0), sigma / reduction) / np.float32(255), (height, width))
 
 
-def _nearest_ids(file: Path, mask: Mask) -> NDArray[np.uint16] | None:
+def read_nearest_ids(file: Path, mask: Mask) -> NDArray[np.uint16] | None:
     """ID of the nearest object in a *mask* (H,W), None without objects. So added pixels join an object."""
     with open_image(file) as image:  # image editors may convert the palette to colors
         ids = np.asarray(image, np.uint16) if image.mode == "P" else to_object_ids(raw_mask(image, file), file)

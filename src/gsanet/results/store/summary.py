@@ -132,8 +132,12 @@ class Summary(MaskStatistics, ResultSettings):
     """x, y, width and height; or these for each frame."""
     corrected: list[str] = []
     """Names of the frames whose masks the user has corrected."""
+    clicked: list[str] = []
+    """Those of them that only clicks have changed. Unlike painted masks, they follow later corrections."""
     mends: dict[str, dict[str, Any]] = {}
     """Index of such a frame -> the changed pixels, as RLE."""
+    undo: str | None = None
+    """Name of the file with the masks before the last correction (:mod:`gsanet.results.correct.undo`)."""
     of_other_clip: list[str] = []
     """The folders with masks of another clip, which ``render`` has left beside its outputs."""
     seconds: float
