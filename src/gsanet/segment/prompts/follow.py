@@ -93,8 +93,12 @@ def _mask_after_clicks(resume: ResumePoint, clicks: Clicks) -> Masks:
 
 
 def _with_objects_of(source: FrameResult, result: FrameResult) -> FrameResult:
-    names = ("low_res_probability", "ids", "objects", "predicted_iou")
-    return result.copy_with(**{name: getattr(source, name) for name in names})
+    return result.copy_with(
+        probability=source.low_res_probability,
+        ids=source.ids,
+        objects=source.objects,
+        predicted_iou=source.predicted_iou,
+    )
 
 
 def _saliency(stored: StoredMaps | None, indices: range) -> StoredSaliency | None:
