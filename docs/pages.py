@@ -100,10 +100,15 @@ def notebook(file: Path) -> str:
 
 
 def docstring(text: str) -> str:
-    """Replaces Sphinx roles, indents examples as code, and splits entries for two parameters, which griffe rejects."""
+    """Replaces Sphinx roles, indents examples as code, and splits entries for several parameters for griffe."""
     text = re.sub(r":[a-z]+:`~?(?:[\w.]+\.)?(\w+)`", r"`\1`", text)
     text = re.sub(r"^( *)(>>> |\.\.\. )(.*?)(  # doctest.*)?$", r"\1    \2\3", text, flags=re.M)
-    return re.sub(r"^( {8,})(\w+), (\w+): ", r"\1\3: See `\2`.\n\1\2: ", text, flags=re.M)
+
+    def split(entry: re.Match[str]) -> str:
+        indent, (first, *others) = entry[1], entry[2].split(", ")
+        return "".join(f"{indent}{name}: See `{first}`.\n" for name in others) + f"{indent}{first}: "
+
+    return re.sub(r"^( {8,})(\w+(?:, \w+)+): ", split, text, flags=re.M)
 
 
 def add(file: Path, done: set[Path]) -> None:
