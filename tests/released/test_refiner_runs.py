@@ -4,10 +4,13 @@ from pathlib import Path
 
 import pytest
 from make_refiner import register_encoder
-from make_tracker_maps import SQUARE, WITH_PARTS, predict
+from make_tracker_maps import IMAGE, INCOMPLETE, WITH_PARTS, WITHOUT_MEMORY, predict
 from typer.testing import CliRunner
 
 from gsanet.cli.app import app
+from gsanet.runtime.onnx.graph import Graph
+from gsanet.segment.motion.inputs import CropBox
+from gsanet.segment.networks.load import load_refinement_network
 from gsanet.training.config import load_config
 from gsanet.utils.text_files import parse_toml
 
@@ -44,8 +47,11 @@ def test_the_export_predicts_like_that_of_its_release(tmp_path):
 
 
 @pytest.mark.slow  # quicker: test_the_export_predicts_like_that_of_its_release
-def test_a_run_without_a_memory_is_exported_as_a_tracker(tmp_path):
+def test_a_run_without_a_memory_is_exported_as_a_tracker_that_predicts_as_before(tmp_path):
     register_encoder()
     gsanet("export", HERE / "ed6623d/runs/refiner/best.safetensors", "-o", tmp_path / "mine.onnx")
-    mask = predict(tmp_path / "mine.onnx") > 0.5
-    assert mask[SQUARE].mean() > 0.5 and mask[~SQUARE].mean() < 0.05
+    tracker = load_refinement_network(str(tmp_path / "mine.onnx"))
+    crop = tracker.encode(IMAGE, CropBox(0, 1, 0, 1), 84)
+    mask = crop.take(INCOMPLETE)
+    (expected,) = Graph.open(WITHOUT_MEMORY, 1).run(None, {"rgb": crop.rgb[None], "mask": mask[None]})
+    assert tracker.segment(crop, mask) == pytest.approx(expected[0], abs=0.01)
