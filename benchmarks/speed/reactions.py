@@ -6,15 +6,13 @@ import time
 from collections.abc import Iterator
 from contextlib import suppress
 from itertools import pairwise
+from math import nan
 from pathlib import Path
 from typing import NamedTuple
 
 from benchmarks.speed.interfaces import open_segmenter
 from benchmarks.speed.processes import GSANET, cpu_seconds_of, running
 from gsanet import Segmenter, segment_to_file
-
-_INTERRUPTED_AFTER = 4
-"""CPU seconds of the command. It has then opened its networks, and looks ahead."""
 
 
 class Delay(NamedTuple):
@@ -38,7 +36,7 @@ class _CancelledError(Exception):
 
 
 def reactions(clip: Path, scratch: Path) -> Iterator[tuple[str, Delay]]:
-    """The name and the delay of each reaction. The *clip* must take more than a few seconds."""
+    """The name and the delay of each reaction."""
     segmenter, out = open_segmenter(clip), scratch / "a.webm"
     calls = _calls_until(segmenter, clip, out, frames=0)
     yield "first progress", calls[0].until(calls[1])
@@ -51,7 +49,7 @@ def reactions(clip: Path, scratch: Path) -> Iterator[tuple[str, Delay]]:
     closed = Delay.now()
     results.close()
     yield "closing `Segmenter.stream`", closed.until(Delay.now())
-    yield "Ctrl-C, until the process has ended", _interrupt(clip, out)
+    yield "Ctrl-C, until the process has ended", _interrupt(clip, scratch)
 
 
 def _calls_until(segmenter: Segmenter, clip: Path, out: Path, frames: int) -> list[Delay]:
@@ -68,13 +66,14 @@ def _calls_until(segmenter: Segmenter, clip: Path, out: Path, frames: int) -> li
     return [*moments, Delay.now()]
 
 
-def _interrupt(clip: Path, out: Path) -> Delay:
-    with running([*GSANET, "segment", clip, "-o", out, "--overwrite"]) as process:
-        while (cpu_seconds := cpu_seconds_of(process)) < _INTERRUPTED_AFTER:
+def _interrupt(clip: Path, folder: Path) -> Delay:
+    """Interrupts the command when its journal has the first frame."""
+    with running([*GSANET, "segment", clip, "-o", folder / "stopped.webm"]) as process:
+        while not (folder / ".stopped.webm.resume").exists():
             if process.poll() is not None:
-                return Delay(float("nan"), float("nan"))
-            time.sleep(0.05)
-        started = time.perf_counter()
+                return Delay(nan, nan)
+            time.sleep(0.02)
+        started, cpu_seconds = time.perf_counter(), cpu_seconds_of(process)
         process.send_signal(signal.SIGINT)
         usage = os.wait4(process.pid, 0)[2]
         return Delay(time.perf_counter() - started, usage.ru_utime + usage.ru_stime - cpu_seconds)

@@ -14,8 +14,8 @@ from gsanet.segment.networks.saliency import StoredSaliency
 from gsanet.segment.networks.tracker import INPUT_SIDE
 from gsanet.segment.options import Options
 from gsanet.segment.prompts import guidance
-from gsanet.segment.result import FrameResult
-from gsanet.segment.selection.chosen_objects import NothingAtHintError
+from gsanet.segment.result import FrameResult, result_from_masks
+from gsanet.segment.selection.chosen_objects import NothingAtHintError, PartAtHintError
 from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import write_ids, write_mask
 
@@ -135,6 +135,25 @@ def test_a_hint_finds_an_object_that_was_not_found(frames, hint):
     assert len(masks) == len(frames)
     assert not masks[0].any()  # the results of the segmenter
     assert all(overlap(mask, square_at(index)) > 0.6 for index, mask in enumerate(masks) if index > 1)
+
+
+def find_square_without_part(pipeline):
+    """A segmenter that finds the square, and reports that a hint lies beside it."""
+    if pipeline.options.hint:
+        raise PartAtHintError("beside the square")
+    for frame in pipeline.clip:
+        yield result_from_masks(frame, square_at(0).astype(np.float32), np.ones(SIZE, np.uint16))
+
+
+@pytest.mark.parametrize("can_add", [True, False])
+def test_a_hint_beside_the_hinted_object_adds_a_part_or_warns(frames, monkeypatch, caplog, can_add):
+    monkeypatch.setattr(guidance, "run_pipeline", find_square_without_part)
+    if not can_add:
+        monkeypatch.setattr(ClickNetwork, "segment", lambda self, crop, mask, *rest, **more: np.float32(mask > 0.5))
+    y, x = np.argwhere(square_at(0)).max(0)
+    mask = masks_of(frames, hint=f"{x - 5},{y - 5} {x + 5},{y - 5}")[0]
+    assert mask[square_at(0)].all() and mask[y - 5, x + 5] == can_add
+    assert ("has added nothing" in caplog.text) != can_add and "no object found" not in caplog.text
 
 
 @pytest.mark.parametrize(
