@@ -114,7 +114,7 @@ def _quick_commands(short_clip, tiny_model, monkeypatch):
         "cli.desktop._show": Mock(),
         "serve.jobs.sample.sample_results": lambda: islice(results(), 1),
         "serve.jobs.queue.JobQueue.start": lambda queue: remove_expired_jobs(queue.root),
-        "preview.correct.clicks.ClickedMasks.start": Mock(),
+        "serve.jobs.clicks.ClickedMasks.start": Mock(),
         "evaluation.profile.profile_process": lambda *_: dict.fromkeys((*speeds, "serial_share"), 1.0),
         "evaluation.profile.profile_stages": lambda *_, **__: dict.fromkeys(profile.STAGES, 1.0),
         "evaluation.profile.profile_networks": lambda *_: {},

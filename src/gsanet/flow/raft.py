@@ -188,7 +188,7 @@ def load_raft(size: str, *, weights: Path | str | None = None, **settings: Any) 
     file_name = default.url.rpartition("/")[2]
     if weights is not None:
         _load_weights(network, Path(weights), f"torchvision's {file_name}, or its tensors as .safetensors")
-        return RAFTFlow(network, **settings)  # type: ignore[arg-type]
+        return RAFTFlow(network, **settings)
     try:
         with redirect_stdout(sys.stderr):  # torch.hub logs downloads to stdout
             network.load_state_dict(default.get_state_dict(progress=True, check_hash=True))
@@ -197,7 +197,7 @@ def load_raft(size: str, *, weights: Path | str | None = None, **settings: Any) 
             f"the weights of raft-{size} could not be downloaded ({error_reason(error)}): download torchvision's "
             f"file {file_name} yourself and pass it with --flow-weights FILE"
         ) from None
-    return RAFTFlow(network, **settings)  # type: ignore[arg-type]
+    return RAFTFlow(network, **settings)
 
 
 def volume_bytes(height: int, width: int) -> int:

@@ -37,7 +37,7 @@ def nearest_label(labels: Ids) -> Ids:
     table = np.zeros(int(regions.max()) + 1, np.uint16)
     labeled = labels > 0
     table[regions[labeled]] = labels[labeled]
-    return table.take(regions)
+    return np.asarray(table.take(regions))
 
 
 def label_pixels(mask: NDArray[np.bool_], maps: Mapping[int, ProbMap]) -> Ids:
