@@ -19,9 +19,12 @@ from gsanet import Segmenter, open_clip
 from gsanet.evaluation import region_similarity
 from gsanet.preview.correct.corrections import JobCorrections
 from gsanet.preview.correct.drafts import Drafts
-from gsanet.preview.correct.options import Correction
 from gsanet.preview.correct.request import CorrectionRequest
 from gsanet.preview.state import PreviewState
+from gsanet.results.correct.options import Correction
+from gsanet.results.correct.store import stored_ids
+from gsanet.segment.options import NO_BACKDROP
+from gsanet.segment.result import CutoutFields
 from gsanet.utils.config import parse_config
 from gsanet.utils.masks import dilated
 
@@ -33,6 +36,9 @@ RIGHT_PART, MAX_LOSS = 90, 1
 
 OUTLINE = 2
 """Pixels around the part that belong neither to it nor to the rest."""
+
+_NO_MATTES = CutoutFields(matting="none", free_weights=False, device="cpu", backdrop_choice=NO_BACKDROP)
+"""No score needs the edges of a cut-out."""
 
 
 class FrameScores(NamedTuple):
@@ -77,7 +83,9 @@ def score_frame(mask: np.ndarray, label: np.ndarray) -> tuple[float, float, floa
 
 def score_drafts(drafts: Drafts, labels: Path) -> FrameScores:
     """The scores of the frames that have a file in the folder *labels*."""
-    scores = [score_frame(drafts.ids(index, label.shape) > 0, label) for index, label in read_labels(labels).items()]
+    scores = [
+        score_frame(stored_ids(drafts, index, label.shape) > 0, label) for index, label in read_labels(labels).items()
+    ]
     return FrameScores(*np.transpose(scores))
 
 
@@ -90,7 +98,7 @@ def score_mend(file: Path, labels: Path, segmenter: Segmenter) -> Score:
     with TemporaryDirectory() as folder:
         os.chdir(folder)  # as the worker of a job does
         try:
-            drafts = Drafts([], None, {"matting": "none"}, lambda *_: None)
+            drafts = Drafts([], None, _NO_MATTES, lambda *_: None)
             drafts.replace_all(segmenter.with_options(object="all", matting="none").stream(clip), lambda _: None)
             before = score_drafts(drafts, labels)
             JobCorrections(segmenter.networks, clip, preview, request, drafts, lambda *_: None).run(lambda *_: None)

@@ -4,7 +4,7 @@ import cv2
 import numpy as np
 
 from gsanet import open_clip
-from gsanet.preview.correct.changes import ClickedChanges
+from gsanet.results.correct.changes import ClickedChanges
 from gsanet.results.correct.mends import CorrectedFrame, Mends
 
 

@@ -16,10 +16,10 @@ from PIL import Image
 from serve_client import preview_job
 
 from gsanet import open_clip
-from gsanet.preview.correct.marks import corrected_ids
-from gsanet.preview.correct.options import Correction
 from gsanet.preview.frames import PREVIEW, decode_ids, read_image, read_mask, write_frame
 from gsanet.preview.missing_frames import warn_of_frames
+from gsanet.results.correct.marks import corrected_ids
+from gsanet.results.correct.options import Correction
 from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.networks.tracker import FrameFeatures
 from gsanet.segment.prompts.follow import follow_objects
@@ -278,7 +278,7 @@ def test_only_the_clicked_thing_changes(source, correct, monkeypatch):
                 ids[44:60, 70:90], ids[48:62, 4:24] = ids[ADDED[::-1]], 0
             yield result.copy_with(ids=ids, probability=(ids > 0).astype(np.float32))
 
-    monkeypatch.setattr("gsanet.results.correct.corrector.follow_objects", with_errors)
+    monkeypatch.setattr("gsanet.results.correct.directions.follow_objects", with_errors)
     assert shown(correct(source, time=0.5, hint=[ADDED])) == {ADDED, SQUARE, SMALL}
 
 

@@ -6,8 +6,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from test_corrections import ClickNetwork
 
-from gsanet.preview.correct.marks import corrected_ids
-from gsanet.preview.correct.options import Correction, Corrections, Mark, Stroke
+from gsanet.preview.correct.options import Corrections
+from gsanet.results.correct.marks import corrected_ids
+from gsanet.results.correct.options import Correction, Mark, Stroke
 from gsanet.segment.networks.tracker import FrameFeatures
 from gsanet.utils.config import ConfigError, parse_config
 

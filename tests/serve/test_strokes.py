@@ -11,12 +11,12 @@ from PIL import Image
 from serve_client import post, wait_for_job
 from test_corrections import ADDED, SMALL, SQUARE, correct, queue, shown, source, submit  # noqa: F401 - fixtures
 
-from gsanet.preview.correct.corrected_masks import read_corrected
-from gsanet.preview.correct.marks import corrected_ids
-from gsanet.preview.correct.options import Correction, Mark, Stroke
 from gsanet.preview.correct.request import MASKS
-from gsanet.preview.correct.strokes import paint
 from gsanet.preview.frames import decode_ids, read_mask
+from gsanet.results.correct.corrected_masks import read_corrected
+from gsanet.results.correct.marks import corrected_ids
+from gsanet.results.correct.options import Correction, Mark, Stroke
+from gsanet.results.correct.strokes import paint
 from gsanet.segment.networks.tracker import FrameFeatures
 from gsanet.segment.prompts.follow import follow_objects
 from gsanet.segment.prompts.user_prompts import OTHER
@@ -142,7 +142,7 @@ def test_a_stroke_overrules_the_tracker_also_in_a_better_run(source, correct, mo
             yield result.copy_with(ids=ids, probability=(ids > 0).astype(np.float32))
 
     with_holes = correct(source, strokes=[stroke(SQUARE, keep=False)])
-    for module in ("results.correct.corrector", "preview.correct.corrections"):
+    for module in ("results.correct.directions", "preview.correct.corrections"):
         monkeypatch.setattr(f"gsanet.{module}.follow_objects", with_hole)
     job = correct(with_holes, marks=[stroke(SQUARE, width=14)])
     assert shown(job) == shown(correct(job, quality="best")) == {SQUARE, SMALL}

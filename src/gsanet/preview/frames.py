@@ -13,6 +13,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet.results.correct.store import FrameMaps
 from gsanet.results.render.edits import Box
 from gsanet.segment.backdrop.decision import ShotBackdrop
 from gsanet.segment.backdrop.surface import fill_in
@@ -21,12 +22,11 @@ from gsanet.segment.matting.alpha import KeyedRegion, matte
 from gsanet.segment.matting.colors import cut_out
 from gsanet.segment.result import FrameResult, result_from_masks
 from gsanet.utils.files import atomic_write
-from gsanet.utils.masks import object_mask
 from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Frame
 from gsanet.video.color.layer import Layer
 from gsanet.video.color.yuv import as_rgb
-from gsanet.video.resize import limit_size, limited_size, resize
+from gsanet.video.resize import limit_size, resize
 from gsanet.video.writers.audio import WRONG_SOUND, AudioSource, attach_sound
 from gsanet.video.writers.formats import AudioFormat
 
@@ -138,11 +138,6 @@ def write_sound(clip: str | Path, start: float, end: float) -> bool:
     return False
 
 
-def mask_size(size: tuple[int, int]) -> tuple[int, int]:
-    """Size (h,w) of the mask that the page shows of a frame with this *size* (H,W)."""
-    return limited_size(size, _MASK_SIZE)
-
-
 def encode_mask(result: FrameResult, image_size: int = _MASK_SIZE) -> bytes:
     """Probability, object IDs and opacity as one PNG file, as the page reads it.
 
@@ -229,16 +224,14 @@ def read_result(frame: Frame, view: PreviewFrame, name: str = PREVIEW) -> FrameR
     return result.copy_with(shot=view.shot, shot_backdrop=view.shot_backdrop)
 
 
-def decode_mask(png: bytes) -> tuple[NDArray[np.float32], NDArray[np.uint16]]:
+def decode_mask(png: bytes) -> FrameMaps:
     """Probability and ID of the nearest object, each (h,w), at the largest size in the file."""
     image = cv2.imdecode(np.frombuffer(_find_chunk(png, _DETAIL_CHUNK) or png, np.uint8), cv2.IMREAD_COLOR)
     assert image is not None
-    return image[..., 2].astype(np.float32) / np.float32(255), image[..., 0].astype(np.uint16) << 8 | image[..., 1]
+    probability = image[..., 2].astype(np.float32) / np.float32(255)
+    return FrameMaps(probability, image[..., 0].astype(np.uint16) << 8 | image[..., 1])
 
 
 def decode_ids(png: bytes, size: tuple[int, int]) -> NDArray[np.uint16]:
     """Object IDs of a mask with the *size* (H,W)."""
-    probability, nearest_ids = decode_mask(png)
-    nearest = cv2.resize(nearest_ids, size[::-1], interpolation=cv2.INTER_NEAREST_EXACT)
-    mask = object_mask(cv2.resize(probability, size[::-1]).astype(np.float32))
-    return np.where(mask, np.maximum(nearest, np.uint16(1)), np.uint16(0))
+    return decode_mask(png).ids(size)

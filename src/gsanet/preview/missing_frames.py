@@ -5,13 +5,13 @@ from contextlib import closing
 from itertools import islice
 from pathlib import Path
 
-from gsanet.preview.correct.corrected_masks import read_corrected
 from gsanet.preview.correct.request import MASKS
 from gsanet.preview.finished_frames import append_finished, read_finished, write_finished
 from gsanet.preview.frames import PREVIEW, PreviewFrame, read_result, write_frame
 from gsanet.preview.shots import ids_in, shot_ranges, without_objects
 from gsanet.preview.state import PreviewState
 from gsanet.results.clip_warnings import NOTHING_FOUND, warn_of_doubts, with_warnings
+from gsanet.results.correct.corrected_masks import read_corrected
 from gsanet.results.correct.mends import CorrectedFrames, masks_of, with_mends
 from gsanet.results.doubtful_frames import DoubtfulFrames
 from gsanet.results.render.two_passes import Progress, Results

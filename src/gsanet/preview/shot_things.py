@@ -15,7 +15,7 @@ from gsanet.utils.masks import convex_hull
 from gsanet.utils.types import ImageArray
 
 Thing = dict[str, Any]
-"""As from :func:`gsanet.preview.things.list_things`."""
+"""As from :func:`gsanet.results.correct.things.list_things`."""
 
 _FRAMES = 5
 """Frames of a shot that are searched. A single one often lacks a thing."""

@@ -5,9 +5,9 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from gsanet.preview.correct.marked_shots import MarkedShot
-from gsanet.preview.correct.options import Steps
 from gsanet.preview.correct.unfinished import Unfinished
 from gsanet.preview.frames import PreviewFrame, PreviewPosition
+from gsanet.results.correct.options import Steps
 
 
 @dataclass(frozen=True)

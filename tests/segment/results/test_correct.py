@@ -15,9 +15,9 @@ from PIL import Image
 from gsanet import Segmenter, open_clip
 from gsanet.cli.main import main
 from gsanet.results.clip_folder import segment_clip
-from gsanet.results.correct import corrector
+from gsanet.results.correct import directions
 from gsanet.results.correct.folder import correct_results
-from gsanet.results.correct.journal import FinishedFrames
+from gsanet.results.correct.journal import CorrectionJournal
 from gsanet.results.resume.clip_jobs import plan_clips
 from gsanet.results.store.folder_writer import ClipWriter
 from gsanet.segment.engine import pipeline
@@ -375,9 +375,9 @@ def test_the_options_and_the_network_of_the_first_run_hold(results, monkeypatch)
     options = {"clean": False, "keyframe_interval": 3, "refine": str(file)}
     file.write_text(json.dumps({**json.loads(file.read_text()), "options": options}))
     monkeypatch.setattr("gsanet.segment.networks.load.load_tracker", lambda name, *_: names.add(name) or Network())
-    follow = corrector.follow_objects
+    follow = directions.follow_objects
     monkeypatch.setattr(
-        corrector, "follow_objects", lambda *args, **more: used.append(args[2].options) or follow(*args, **more)
+        directions, "follow_objects", lambda *args, **more: used.append(args[2].options) or follow(*args, **more)
     )
     paint(results, 4)
     correct_results(results)
@@ -392,9 +392,9 @@ def test_the_warning_for_a_moved_tracker_names_the_license(results):
     assert any("moved.onnx" in line and "non-commercial" in line for line in json.loads(file.read_text())["warnings"])
 
 
-@pytest.mark.parametrize(("edited_again", "followed"), [(False, [7, 1, 8, 0]), (True, [4, 5, 3, 6, 2, 7, 1, 8, 0])])
+@pytest.mark.parametrize(("edited_again", "followed"), [(False, [7, 1, 8, 0]), (True, [5, 3, 6, 2, 7, 1, 0])])
 def test_a_stopped_correction_continues_unless_the_masks_have_changed(results, monkeypatch, edited_again, followed):
-    add, added = FinishedFrames.add, []
+    add, added = CorrectionJournal.add, []
 
     def add_and_stop(frames, result):
         add(frames, result)
@@ -404,7 +404,7 @@ def test_a_stopped_correction_continues_unless_the_masks_have_changed(results, m
 
     paint(results, 4)
     before = masks(results)
-    monkeypatch.setattr(FinishedFrames, "add", add_and_stop)
+    monkeypatch.setattr(CorrectionJournal, "add", add_and_stop)
     with pytest.raises(KeyboardInterrupt):
         correct_results(results)
     assert np.array_equal(masks(results), before)
@@ -419,7 +419,7 @@ def test_a_stopped_correction_continues_unless_the_masks_have_changed(results, m
 
 def test_the_command_says_that_it_continues(results, monkeypatch, capsys):
     def stop(done, total):
-        if done:
+        if done > 1:
             raise KeyboardInterrupt
 
     paint(results, 4)
@@ -441,7 +441,7 @@ def test_a_file_of_the_user_with_the_name_of_the_journal_stays(results):
 
 
 def test_a_filled_hole_stays_filled_in_a_later_correction(results, monkeypatch):
-    follow = corrector.follow_objects
+    follow = directions.follow_objects
 
     def holed(index):
         return square_at(index) & ~eroded(square_at(index), 11)
@@ -450,7 +450,7 @@ def test_a_filled_hole_stays_filled_in_a_later_correction(results, monkeypatch):
         for result in follow(clip, given, *arguments, **options):
             yield result if result.index in given else result.copy_with(probability=holed(result.index) * np.float32(1))
 
-    monkeypatch.setattr(corrector, "follow_objects", with_holes)
+    monkeypatch.setattr(directions, "follow_objects", with_holes)
     for index in range(9):
         write_mask(results / "masks" / f"{index:05d}.png", holed(index))
     for edited in (0, 5):

@@ -7,11 +7,11 @@ from pathlib import Path
 
 import numpy as np
 
-from gsanet.preview.correct.changes import StoredMask
-from gsanet.preview.correct.options import Correction, Steps
 from gsanet.preview.correct.unfinished import TOLERANCE
 from gsanet.preview.frames import PreviewFrame, decode_ids, read_mask
 from gsanet.preview.shots import best_frame, ids_in, shots_at
+from gsanet.results.correct.changes import StoredMask
+from gsanet.results.correct.options import Correction, Steps
 from gsanet.video.resize import limited_size
 from gsanet.video.trim import TimeRange
 

@@ -8,9 +8,10 @@ import numpy as np
 
 from gsanet.preview.correct.drafts import Drafts
 from gsanet.preview.correct.marked_shots import KeptMask
-from gsanet.preview.correct.options import Correction, Steps
 from gsanet.preview.correct.unfinished import count_until
 from gsanet.preview.shots import best_frame, ids_in, shot_ranges
+from gsanet.results.correct.options import Correction, Steps
+from gsanet.results.correct.store import stored_ids
 from gsanet.segment.label_images import Ids, visible_ids
 from gsanet.utils.masks import overlapping_components
 from gsanet.video.resize import resize_mask
@@ -53,7 +54,9 @@ class RepeatedCorrections:
     def _removal(self, shot: range) -> Iterator[tuple[int, Correction]]:
         """The correction that removes what lies outside the kept masks of a *shot*, if anything does."""
         samples = {
-            index: self._drafts.ids(index, mask.shape[:2]) for index, mask in self._kept.items() if index in shot
+            index: stored_ids(self._drafts, index, mask.shape[:2])
+            for index, mask in self._kept.items()
+            if index in shot
         }
         votes, has_strays = Counter[int](), False
         for index, ids in samples.items():

@@ -3,15 +3,14 @@
 from bisect import bisect_right
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from typing import Annotated, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
-from pydantic import PlainSerializer, TypeAdapter
 
-from gsanet.preview.correct.changes import ClickedChanges
-from gsanet.preview.correct.options import Correction
 from gsanet.preview.frames import PreviewFrame
 from gsanet.preview.shots import shot_ranges
+from gsanet.results.correct.directions import Directions
+from gsanet.results.correct.options import Correction
 
 TOLERANCE = 0.001
 """Seconds by which the time in a request may differ from the time of a frame."""
@@ -24,20 +23,6 @@ class WaitingStep(NamedTuple):
     keep_earlier: bool
 
 
-class Direction(NamedTuple):
-    """Progress of a correction from its marked frame, forwards or backwards."""
-
-    done: int
-    """Number of finished frames, with the marked one."""
-    changes: ClickedChanges | None
-    """Its regions in the last of them. None if it replaces all masks."""
-
-
-_FIELDS: TypeAdapter[tuple[int, ClickedChanges | None]] = TypeAdapter(tuple[int, ClickedChanges | None])
-_StoredDirection = Annotated[Direction, PlainSerializer(lambda direction: _FIELDS.dump_python(direction, mode="json"))]
-"""Older versions of pydantic ignore the field types of a named tuple, and then fail at its masks."""
-
-
 @dataclass(frozen=True)
 class Unfinished:
     """Work in this order: the correction that has begun, the waiting ones, and a new run through the whole clip.
@@ -47,8 +32,8 @@ class Unfinished:
 
     begun: Correction = field(default_factory=Correction)
     """The last correction that has begun."""
-    directions: dict[int, _StoredDirection] = field(default_factory=dict)
-    """Its unfinished directions: 1 is forwards, and -1 backwards."""
+    directions: Directions = field(default_factory=dict)
+    """Its unfinished directions."""
     waiting: tuple[WaitingStep, ...] = ()
     runs_again: bool = False
     """Whether the clip is segmented again at the end."""

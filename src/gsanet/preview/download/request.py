@@ -3,9 +3,9 @@
 from dataclasses import dataclass, field
 from typing import Literal
 
-from gsanet.preview.correct.options import Steps
 from gsanet.preview.download.options import ExportOptions
 from gsanet.preview.frames import PreviewFrame
+from gsanet.results.correct.options import Steps
 
 
 @dataclass(frozen=True)

@@ -1,16 +1,14 @@
 """Renders downloads from the masks of a finished job, without running the network on the clip again."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import replace
 from fractions import Fraction
 from functools import partial
 from math import inf
 from pathlib import Path
-from typing import Any
 
 import numpy as np
 
-from gsanet.preview.correct.strokes import painted_in_frame
 from gsanet.preview.download import social
 from gsanet.preview.download.framing import crops_around, rendered_indices
 from gsanet.preview.download.options import NO_CUTOUT, ExportOptions
@@ -18,6 +16,7 @@ from gsanet.preview.download.request import ExportRequest
 from gsanet.preview.frames import SOUND, decode_mask, read_mask, write_sound
 from gsanet.preview.shots import ids_in, shot_ranges
 from gsanet.results.clip_warnings import with_warnings
+from gsanet.results.correct.strokes import painted_in_frame
 from gsanet.results.render.background import open_background
 from gsanet.results.render.behind import open_behind
 from gsanet.results.render.framing import crop_size
@@ -25,7 +24,7 @@ from gsanet.results.render.renderer import Renderer
 from gsanet.results.render.two_passes import MAX_OBJECTS, Progress, Results
 from gsanet.results.store.file_writer import Target, write_targets
 from gsanet.results.store.folder_writer import ClipWriter
-from gsanet.segment.result import result_from_masks
+from gsanet.segment.result import CutoutFields, result_from_masks
 from gsanet.utils.errors import GsanetError
 from gsanet.video.open_clip import open_clip
 from gsanet.video.readers.source_colors import SourceColors
@@ -47,13 +46,16 @@ class DownloadWriter:
         file: the uploaded clip.
         span: the part of it that the preview shows.
         edges: fields for each result, which decide the edges of its cut-out.
+        has_prompts: whether the user has shown the objects of all shots.
 
     Attributes:
         clip: the frames of the download. It collects the warnings and notes.
     """
 
-    def __init__(self, request: ExportRequest, file: str, span: TimeRange, edges: Mapping[str, Any]) -> None:
-        self._request, self._file, self._edges = request, file, edges
+    def __init__(
+        self, request: ExportRequest, file: str, span: TimeRange, edges: CutoutFields, *, has_prompts: bool
+    ) -> None:
+        self._request, self._file, self._edges, self._has_prompts = request, file, edges, has_prompts
         end = min((end for end in (request.options.end, span.end) if end is not None), default=None)
         self.clip = open_clip(file, start=request.views[0].time, end=end, every=span.every)
 
@@ -148,9 +150,9 @@ class DownloadWriter:
                 probability[~np.isin(nearest_ids, (0, *export.objects))] = 0
             ids = nearest_ids if export.format == "coco" else None
             result = result_from_masks(frame, probability, ids, export.threshold)
-            edges = {**self._edges, "from_user": self._edges["from_user"] or view.shot in request.marked_shots}
+            from_user = self._has_prompts or view.shot in request.marked_shots
             painted = painted_in_frame(request.corrections, index, frame.size)
-            yield result.copy_with(shot=shots[index], painted=painted, **edges)
+            yield result.copy_with(shot=shots[index], painted=painted, from_user=from_user, **self._edges)
             progress(done, len(indices))
 
 

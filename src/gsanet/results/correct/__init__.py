@@ -1,1 +1,1 @@
-"""Carries the changes of a user through stored results. Start at :mod:`gsanet.results.correct.corrector`."""
+"""Corrects masks, for the page and for ``gsanet correct``. Start at :mod:`gsanet.results.correct.corrector`."""

@@ -1,111 +1,202 @@
-"""Carries corrected frames through stored results: for ``gsanet correct`` and for the marks of the page."""
+"""Carries the change of one frame through its shot: for the marks of the page, and for ``gsanet correct``.
 
-from collections.abc import Callable, Generator, Mapping
+The tracker follows the corrected mask in both directions (:mod:`.directions`). The changed pixels overrule it while the
+flow can carry them (:mod:`.mends`). The stored masks then take only what continues the change
+(:mod:`.local_correction`).
+"""
+
+from collections.abc import Callable, Generator
 from contextlib import ExitStack, closing
-from dataclasses import dataclass, field
+from copy import deepcopy
 from heapq import merge
-from itertools import islice, takewhile
-from types import MappingProxyType
-from typing import Protocol
 
-from gsanet.results.correct.mends import CorrectedFrames, Mends
+import numpy as np
+
+from gsanet.results.correct.directions import Direction, Directions, frames_from, track
+from gsanet.results.correct.local_correction import LocalCorrection, marked_changes
+from gsanet.results.correct.marks import corrected_ids, features_for_clicks, kept_objects
+from gsanet.results.correct.mends import CorrectedFrame, CorrectedFrames, Mends
+from gsanet.results.correct.options import Correction, Steps
+from gsanet.results.correct.store import FrameStore, Scope, stored_ids
+from gsanet.results.correct.strokes import marks_in_frame, painted_in_frame, painted_pixels
 from gsanet.results.render.two_passes import Results
-from gsanet.segment.label_images import visible_ids
+from gsanet.segment.engine.objects import ObjectManager
+from gsanet.segment.label_images import Ids, visible_ids
 from gsanet.segment.networks.load import Networks
-from gsanet.segment.networks.saliency import StoredMaps
-from gsanet.segment.options import Options
-from gsanet.segment.prompts.follow import follow_objects
-from gsanet.segment.prompts.other_objects import MaskedFrame
-from gsanet.segment.prompts.user_prompts import OTHER
+from gsanet.segment.prompts.user_prompts import OTHER, with_removed
 from gsanet.segment.result import FrameResult
-from gsanet.segment.resume_point import ResumePoint
-from gsanet.segment.settings import SETTINGS
 from gsanet.video.clip import Clip
-from gsanet.video.frame_range import FrameRange
+from gsanet.video.images.io import Mask
 
 
-class ResultFilter(Protocol):
-    """Says how much of the followed results replaces the stored ones, in one direction of time."""
-
-    is_finished: bool
-    """Whether all further frames stay as they are."""
-
-    def apply(self, followed: FrameResult, mends: Mends) -> FrameResult | None:
-        """The new result of the next frame. None if it stays as it is."""
-
-
-@dataclass(frozen=True)
 class Corrector:
-    """Follows the objects of corrected frames, and stores each new result at once. So it may be stopped at any time."""
+    """Applies corrections to the frames in a *store*. Each one needs :meth:`begin`, and then :meth:`follow`.
 
-    clip: Clip
-    networks: Networks
-    stored: StoredMaps
-    """They take the place of GSA-Net, and say what else stands out in each key frame."""
-    store: Callable[[FrameResult], None]
-    finished: Mapping[int, FrameResult] = field(default_factory=dict)
-    """What a stopped run of the same correction has stored. Shots count from the first corrected frame."""
+    It stores each changed frame at once, so it may be stopped at any time.
 
-    def correct(
+    Args:
+        corrected: the frames with the earlier corrections. It gets the new ones, too.
+        steps: the earlier corrections, whose strokes hold. It gets the new ones, too.
+        on_corrected: called with the index of each frame that changes in *corrected*.
+    """
+
+    def __init__(
         self,
-        frames: range,
-        start: int,
-        corrected: CorrectedFrames,
-        limits: Mapping[int, ResultFilter] = MappingProxyType({}),
-    ) -> Generator[int, None, None]:
-        """Corrects some *frames*, those near *start* first. Yields the index of each one when it is finished.
+        clip: Clip,
+        networks: Networks,
+        store: FrameStore,
+        corrected: dict[int, CorrectedFrame],
+        steps: Steps,
+        on_corrected: Callable[[int], object],
+    ) -> None:
+        self._clip, self._store, self._size = clip, store, (clip.height, clip.width)
+        self.networks = networks.with_options(object=None, hint=None, exclude=None)
+        self.corrected, self.steps, self._on_corrected = corrected, steps, on_corrected
 
-        Args:
-            start: one of the *corrected* frames.
-            limits: for the directions 1 (forwards) and -1 (backwards). Without one, all masks are replaced.
-        """
-        corrected = {index: frame for index, frame in corrected.items() if index in frames}
-        forwards, backwards = range(start, frames.stop), range(start, frames.start - 1, -1)
-        with closing(Mends(self.clip, corrected)) as mends, ExitStack() as stack:
-            directions = []
-            for indices in [forwards, backwards] if start > frames.start else [forwards]:
-                direction = self._correct(indices, corrected, mends, limits.get(indices.step))
-                directions.append(stack.enter_context(closing(direction)))
-            for index, result in merge(*directions, key=lambda frame: abs(frame[0] - start)):
+    def ids(self, index: int) -> Ids:
+        """The present object IDs (H,W) of a frame."""
+        return stored_ids(self._store, index, self._size)
+
+    def apply_marks(self, index: int, step: Correction, before: Ids) -> Ids:
+        """The object IDs (H,W) of a frame after the clicks and strokes of a correction."""
+        (frame,) = self._clip.frames_at([index])
+        features = features_for_clicks(self.networks.tracker, frame.image)
+        return corrected_ids(features, before, step, marks_in_frame(self.steps, index))
+
+    def with_clip_ids(self, step: Correction, before: Ids, after: Ids, shot: range) -> Ids:
+        """The IDs (H,W) *after* marks. An added object gets an ID that no other frame has, unless it was only lost."""
+        if step.replace or not before.any():
+            ids = self.kept_ids(step, shot)
+            if step.object and not step.replace:
+                return after
+            if len(ids) == 1 and not (step.replace or step.whole):  # the marks show where it is
+                return (after > 0) * np.uint16(*ids)
+            return self._with_unused_ids(after, before * 0)
+        return after if step.object else self._with_unused_ids(after, before)
+
+    def kept_ids(self, step: Correction, shot: range) -> set[int]:
+        """The IDs of the objects of a *shot* that a correction keeps."""
+        ids = self._store.object_ids(shot)
+        return ids if step.objects is None else ids & {*step.objects}
+
+    def begin(self, index: int, step: Correction, before: Ids, after: Ids, frames: range) -> Directions:
+        """Takes the object IDs (H,W) of a frame *before* and *after* a correction that may change some *frames*."""
+        self.steps.append((index, step))
+        self._add_corrected(index, after, before > 0, _mend(step, before, after))
+        # Only a choice of objects gets new masks. The objects that stay may have been part of those that go.
+        is_choice = step.objects is not None and not step.points and bool(self.kept_ids(step, frames))
+        changes = None if step.replace or is_choice else marked_changes(step, before, after)
+        return {sign: Direction(0, deepcopy(changes)) for sign in ((1, -1) if index > frames.start else (1,))}
+
+    def follow(
+        self, marked: int, step: Correction, frames: range, directions: Directions
+    ) -> Generator[Directions, None, None]:
+        """Corrects the *frames* near the *marked* one first. Yields the unfinished *directions* after each frame."""
+        scope = _scope(directions)
+        corrected = self._all_corrected(marked, step, frames) if scope == "all" else {marked: self.corrected[marked]}
+        indices = {sign: frames_from(marked, frames, sign) for sign in directions}
+        limits = {
+            sign: LocalCorrection(self._store, step, changes, self.painted, indices[sign])
+            for sign, (_, changes) in directions.items()
+            if changes
+        }
+        with closing(Mends(self._clip, corrected)) as mends, ExitStack() as stack:
+            streams = []
+            for sign, (done, _) in directions.items():
+                followed = track(self._clip, self.networks, self._store, corrected, indices[sign], done)
+                stream = _new_results(followed, mends, limits.get(sign), skipped=marked if sign < 0 else None)
+                streams.append(stack.enter_context(closing(stream)))
+            for index, result in merge(*streams, key=lambda frame: abs(frame[0] - marked)):
                 if result is not None:
-                    self.store(result)
-                yield index
+                    self._put(result, scope)
+                directions = {
+                    sign: own._replace(done=abs(index - marked) + 1) if index in indices[sign] else own
+                    for sign, own in directions.items()
+                }
+                directions = {
+                    sign: own
+                    for sign, own in directions.items()
+                    if own.done < len(indices[sign]) and not (sign in limits and limits[sign].is_finished)
+                }
+                yield directions
 
-    def _correct(
-        self, indices: range, corrected: CorrectedFrames, mends: Mends, limit: ResultFilter | None
-    ) -> Generator[tuple[int, FrameResult | None], None, None]:
-        """Index and new result of each frame in one direction. Only the forward one yields their common first frame."""
-        with closing(self._follow(indices, corrected)) as results:
-            for followed in map(mends.apply, results):
-                new = limit.apply(followed, mends) if limit else followed
-                if indices.step > 0 or followed.index != indices.start:
-                    yield followed.index, new
-                if limit and limit.is_finished:
-                    return
+    def hold(self, index: int) -> None:
+        """Lets later runs keep the present mask of a frame."""
+        nothing = np.zeros(self._size, bool)
+        self._add_corrected(index, self.ids(index), nothing, nothing)
 
-    def _follow(self, indices: range, corrected: CorrectedFrames) -> Results:
-        """The tracker's results of the unfinished frames with these *indices*. Shots count from 0 in this order."""
-        done, resume = len([*takewhile(self.finished.__contains__, indices)]), None
-        if done == len(indices):
-            return
-        if done > 1:
-            resume = ResumePoint(self.finished[indices[done - 1]].copy_with(index=done - 1), {}, 0)
-        results = follow_objects(
-            FrameRange(self.clip, indices),
-            {indices.index(index): frame.ids for index, frame in corrected.items() if index in indices},
-            # Only GSA-Net needs another flow than the default one.
-            self.networks.with_options(online=False, flow=Options().flow, flow_weights=None),
-            stored=lambda index: self.stored(indices[index]),
-            resume=resume,
-            beyond=self._views_of_hidden_objects(indices, corrected),
-        )
-        with closing(results):
-            for result in islice(results, bool(resume), None):
-                yield result.copy_with(index=indices[result.index])
+    def painted(self, index: int) -> Mask | None:
+        """The pixels (H,W) under the strokes of a frame, if it has any."""
+        return painted_in_frame(self.steps, index, self._size)
 
-    def _views_of_hidden_objects(self, indices: range, corrected: CorrectedFrames) -> list[MaskedFrame]:
-        """The nearest *corrected* frames outside the *indices* with an object that the first of these lacks."""
-        shown = {*visible_ids(corrected[indices.start].ids), OTHER}
-        others = [index for index in corrected if index not in indices and {*visible_ids(corrected[index].ids)} - shown]
-        nearest = sorted(others, key=lambda index: abs(index - indices.start))[: SETTINGS.given_masks]
-        return [MaskedFrame(frame.image, corrected[frame.index].ids) for frame in self.clip.frames_at(nearest)]
+    def _all_corrected(self, marked: int, step: Correction, frames: range) -> CorrectedFrames:
+        """The corrected ones of some *frames*, with the objects that a *step* keeps. They must hold in new masks."""
+        earlier = {
+            index: CorrectedFrame(self._with_removed(index, kept_objects(ids, step), ids > 0), mend)
+            for index, (ids, mend) in self.corrected.items()
+            if index in frames
+        }
+        return earlier | {marked: self.corrected[marked]}
+
+    def _put(self, result: FrameResult, scope: Scope) -> None:
+        is_marked = result.index in self.corrected
+        self._store.put(result.copy_with(painted=self.painted(result.index)), scope, is_marked=is_marked)
+        if is_marked:
+            self.hold(result.index)
+
+    def _add_corrected(self, index: int, ids: Ids, before: Mask, mend: Mask) -> None:
+        """Stores the new *ids* of a frame. What its earlier corrections have removed and mended stays marked."""
+        if earlier := self.corrected.get(index):
+            before, mend = before | (earlier.ids > 0), mend | earlier.mend
+        self.corrected[index] = CorrectedFrame(self._with_removed(index, ids, before), mend)
+        self._on_corrected(index)
+
+    def _with_removed(self, index: int, ids: Ids, before: Mask) -> Ids:
+        """As :func:`with_removed`, for a frame. The parts that its strokes have removed may have any width."""
+        if (painted := self.painted(index)) is not None and ids[ids != OTHER].any():
+            ids = np.where(painted & before & (ids == 0), np.uint16(OTHER), ids)
+        return with_removed(ids, before)
+
+    def _with_unused_ids(self, after: Ids, before: Ids) -> Ids:
+        added = [id for id in visible_ids(after) if not (before[after == id] == id).any()]
+        table = np.arange(OTHER + 1, dtype=np.uint16)
+        objects = ObjectManager([int(before.max()), *self._store.object_ids()])
+        table[added] = [objects.new_id() for _ in added]
+        return table[after]
+
+
+def frames_left(marked: int, frames: range, directions: Directions) -> int:
+    """Number of the *frames* that the unfinished *directions* from a *marked* frame may still change."""
+    return sum(len(frames_from(marked, frames, sign)) - done for sign, (done, _) in directions.items())
+
+
+def _new_results(
+    followed: Results, mends: Mends, limit: LocalCorrection | None, skipped: int | None
+) -> Generator[tuple[int, FrameResult | None], None, None]:
+    """Index and new result of each frame in one direction; None if it stays as it is.
+
+    Args:
+        skipped: index of a frame that the other direction yields.
+    """
+    with closing(followed):
+        for result in map(mends.apply, followed):
+            new = limit.apply(result, mends) if limit else result
+            if result.index != skipped:
+                yield result.index, new
+            if limit and limit.is_finished:
+                return
+
+
+def _scope(directions: Directions) -> Scope:
+    """That of the correction with these unfinished *directions*. Only a local one has changes."""
+    changes = [own.changes for own in directions.values() if own.changes]
+    if not changes:
+        return "all"
+    return "objects" if changes[0].has_whole_objects else "part"
+
+
+def _mend(step: Correction, before: Ids, after: Ids) -> Mask:
+    """The pixels (H,W) that a correction has painted, and the parts that it has changed. Whole objects need no mend."""
+    common = [*{*visible_ids(before)} & {*visible_ids(after)}]
+    parts = ((before > 0) != (after > 0)) & np.isin(np.maximum(before, after), common)
+    return (parts & (not step.replace)) | painted_pixels(step.all_marks, after.shape[:2])

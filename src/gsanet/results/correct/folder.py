@@ -1,50 +1,34 @@
-"""Corrects finished results: the masks that a user has painted over stay, and the frames around them follow."""
+"""Corrects a result folder by painted masks and by clicks, and undoes such a correction."""
 
-import json
-import logging
 import os
-from collections.abc import Callable, Iterable, Mapping, Sequence, Set
-from contextlib import closing
-from functools import partial
+from collections.abc import Callable, Iterable, Iterator, Sequence, Set
+from contextlib import AbstractContextManager, closing, contextmanager
+from dataclasses import replace
 from itertools import filterfalse
 from pathlib import Path
-from typing import Any
-from zlib import crc32
 
-import numpy as np
-
-from gsanet.data.rle import decode_rle
 from gsanet.results.clip_warnings import is_about_masks, warn_of_doubts
-from gsanet.results.correct.corrector import Corrector
-from gsanet.results.correct.journal import CorrectionHeader, FinishedFrames, finished_frames
-from gsanet.results.correct.mends import CorrectedFrame, CorrectedFrames
-from gsanet.results.doubtful_frames import DoubtfulFrames, contains
+from gsanet.results.correct.folder_store import FolderStore
+from gsanet.results.correct.journal import CorrectionJournal, open_journal
+from gsanet.results.correct.painted_masks import check_mask_files, edited_frames, given_frames, named_frames
+from gsanet.results.correct.steps import StepRunner, checksum, plan_steps, read_clicks
+from gsanet.results.correct.store import differ_visibly
+from gsanet.results.correct.undo import OF_MASKS, forget_undo, keep_for_undo, results_before
+from gsanet.results.doubtful_frames import DoubtfulFrames, Run, contains
 from gsanet.results.render.ground_truth import PANELS
 from gsanet.results.render.two_passes import Progress, Results
 from gsanet.results.store.annotations import encode_rle
-from gsanet.results.store.clip_summary import hash_mask
 from gsanet.results.store.folders import lock_folders
-from gsanet.results.store.stored_masks import FROM_OBJECTS, find_masks, read_stored_mask
+from gsanet.results.store.stored_masks import FROM_OBJECTS, find_masks
 from gsanet.results.store.stored_results import StoredResults
-from gsanet.results.store.summary import Summary
+from gsanet.results.store.summary import MaskStatistics, Summary
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.options import Options, preset
-from gsanet.segment.prompts.mask_frames import frame_index
-from gsanet.segment.prompts.user_prompts import with_removed
 from gsanet.segment.result import FrameResult
-from gsanet.segment.settings import SETTINGS
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.masks import wide_parts
-from gsanet.utils.text_files import read_json
-from gsanet.video.clip import Clip
-from gsanet.video.images.io import Mask
-from gsanet.video.inputs.file_kinds import SUMMARY
-from gsanet.video.inputs.image_sequence import shorten_list
-from gsanet.video.trim import parse_time
+from gsanet.utils.threads import heartbeat
 from gsanet.weights.models import model_for
 from gsanet.weights.packaged import is_tracker_file
-
-log = logging.getLogger("gsanet")
 
 _FOLLOWING = (
     "threshold",
@@ -63,92 +47,215 @@ _FOLLOWING = (
 def correct_results(
     folder: str | os.PathLike[str],
     *,
-    clip: str | os.PathLike[str] | None = None,
+    keep: Sequence[str] = (),
+    remove: Sequence[str] = (),
     frames: Sequence[str] = (),
+    clip: str | os.PathLike[str] | None = None,
     background: str | os.PathLike[str] | None = None,
     behind: str | os.PathLike[str] | None = None,
     device: str = "auto",
     matting: str | os.PathLike[str] | None = None,
-    progress: Callable[[int, int | None], None] | None = None,
+    progress: Progress | None = None,
 ) -> list[str]:
-    """Follows the object from the edited masks in the results *folder*, and writes all results again.
+    """Carries the changes of painted masks and of clicks through their shots, and writes all results again.
 
-    Only shots with an edited mask change. Edited masks stay exactly as they are, also in later corrections. If the run
-    fails or is stopped, the results stay as they were. The same call then continues after the finished frames.
+    Only what continues such a change is replaced. Painted masks stay exactly as they are, also in later corrections. If
+    the run fails or is stopped, the results stay as they were. The same call then continues after the finished frames.
 
     Args:
+        keep, remove: points such as ``320,180@1.5`` on parts to add, and on parts to remove.
+        frames: names of the frames whose masks were painted. Without any, the changed files are taken.
         clip: where the clip is now; None if it has not moved.
-        frames: names of the frames whose masks were edited; None to find them.
         background: where the background of a ``composite`` is now, or another one; None if it has not moved. Another
-            one needs no edited mask.
+            one needs no correction.
         behind: the same for its layer behind the subject.
         device: as for :class:`gsanet.Segmenter`.
         matting: likewise. Cut-outs of another network than the packaged one need it again.
         progress: called with the number of finished frames and the number of all frames.
 
     Returns:
-        The names of the frames whose masks were edited since the last run.
+        The names of the frames that were painted since the last run, or that clicks have changed.
 
     Raises:
-        GsanetError: the folder has no results with masks, no mask was edited, or the clip or the background is missing.
+        GsanetError: the folder has no results with masks, there is nothing to correct, a frame has two changed masks,
+            a click is wrong, or the clip or the background is missing.
     """
     stored = StoredResults.open(Path(folder), clip, matting, device)
-    out, summary, opened, files = stored.folder, stored.summary, stored.clip, find_masks(stored.folder)
-    indices = {name: index for index, (name, _) in stored.mask_files.items()}
-    masks = next(iter(files.values())).parent
-    if unknown := [file.name for name, file in files.items() if name not in indices]:
-        log.warning("not used, because no frame has this name: %s in %s", shorten_list(unknown, 3), masks)
-    edited = _named_masks(opened, out, frames, indices) or _edited_masks(summary, out, files, indices)
+    check_mask_files(stored)
+    edited, clicks = named_frames(stored, frames) or edited_frames(stored), read_clicks(stored.clip, keep, remove)
     changes_composite = background is not None or behind is not None
-    if not edited and not changes_composite:
-        raise GsanetError(f"no mask in {masks} was edited: paint over one. Changed IDs need --frames 42,57")
-    given = _given_frames(opened, summary)
-    corrected = sorted({*edited, *summary.corrected, *(n for n, index in indices.items() if index in given)})
-    if missing := {*corrected} - indices.keys():
-        raise GsanetError(f"{out} has no mask {min(missing)}.png, which was corrected before: restore it")
-    outputs = _correctable_outputs(stored)
-    if changes_composite and "composite" not in outputs:
-        raise GsanetError(f"{out} has no composite: `gsanet segment --resume --save composite` adds it")
-    text, edits = None if background is None else str(background), stored.find_edits(behind)
-    shots = _shots_to_follow(stored, {indices[name] for name in edited}, {indices[name] for name in corrected})
-    protected = [files[name] for name in corrected]
-    mends = {str(index): encode_rle(frame.mend) for shot in shots.values() for index, frame in shot.items()}
-    tasks = _Progress(progress, sum(map(len, shots)), opened.length or 0)
-    doubtful = DoubtfulFrames()
-    watch = partial(_add_doubt, doubtful, summary, shots, {indices[name] for name in corrected})
+    if not (edited or clicks or changes_composite):
+        raise _nothing_to_correct(stored)
+    outputs, painted = _Outputs(stored, background, behind), edited | _painted_earlier(stored)
+    steps = plan_steps(stored, edited, clicks)
+    tasks = _Progress(progress, sum(len(step.frames) for step in steps), stored.clip.length or 0)
+    with lock_folders([stored.folder]), open_journal(stored.folder, checksum(stored, steps), stored.clip) as journal:
+        if journal.object_ids:
+            stored.clip.add_note(f"continues a stopped correction after {len(journal.object_ids)} changed frames")
+        runner = StepRunner(stored, _networks(stored), journal, painted - clicks.keys())
+        with heartbeat(tasks.report):
+            runner.run(steps, tasks.follow)
+        marked = edited | (clicks.keys() & journal.corrected.keys())
+        if marked or changes_composite:
+            with _with_corrections(stored, journal, painted, marked) as summary:
+                _write_corrected(outputs, runner.store, summary, painted, tasks.write)
+    return _names(stored, marked)
+
+
+def undo_correction(
+    folder: str | os.PathLike[str],
+    *,
+    clip: str | os.PathLike[str] | None = None,
+    background: str | os.PathLike[str] | None = None,
+    behind: str | os.PathLike[str] | None = None,
+    device: str = "auto",
+    matting: str | os.PathLike[str] | None = None,
+    progress: Progress | None = None,
+) -> list[str]:
+    """Returns to the masks before the last correction, and writes all results again. Painted masks stay.
+
+    The arguments are those of :func:`correct_results`.
+
+    Returns:
+        The names of the frames whose masks are restored.
+
+    Raises:
+        GsanetError: the results have no correction to undo, or the clip or the background is missing.
+    """
+    stored = StoredResults.open(Path(folder), clip, matting, device)
+    check_mask_files(stored)
+    outputs, painted_since = _Outputs(stored, background, behind), _names(stored, edited_frames(stored))
+    with lock_folders([stored.folder]), results_before(stored, painted_since) as (before, restored):
+        protected = [file for name, file in stored.mask_files.values() if name not in restored]
+        with closing(before.read(stored.clip)) as results, outputs.write(results, protected, progress) as (new, _):
+            for name in OF_MASKS:
+                setattr(new, name, getattr(before.summary, name))
+            new.warnings = _warnings(stored, new)
+        forget_undo(stored.folder, str(stored.summary.undo))
+    return sorted(restored)
+
+
+class _Outputs:
+    """Writes the outputs of *stored* results again.
+
+    Raises:
+        GsanetError: a *background* or a layer *behind* the subject is given for results without a composite.
+    """
+
+    def __init__(
+        self, stored: StoredResults, background: str | os.PathLike[str] | None, behind: str | os.PathLike[str] | None
+    ) -> None:
+        self.stored, self._kinds = stored, _correctable_outputs(stored)
+        if (background is not None or behind is not None) and "composite" not in self._kinds:
+            raise GsanetError(f"{stored.folder} has no composite: `gsanet segment --resume --save composite` adds it")
+        self._background, self._edits = None if background is None else str(background), stored.find_edits(behind)
+
+    def write(
+        self,
+        results: Results,
+        protected: Sequence[Path],
+        progress: Progress | None,
+        watch: Callable[[FrameResult], None] | None = None,
+    ) -> AbstractContextManager[tuple[Summary, MaskStatistics]]:
+        """As :meth:`StoredResults.rewrite`."""
+        return self.stored.rewrite(
+            results, self._kinds, self._background, self._edits, progress, watch, protected=protected
+        )
+
+
+@contextmanager
+def _with_corrections(
+    stored: StoredResults, journal: CorrectionJournal, painted: Set[int], marked: Set[int]
+) -> Iterator[Summary]:
+    """Yields the summary with the newly *marked* frames. The old masks are kept for an undo."""
+    old = stored.summary
+    corrected = sorted({*old.corrected, *_names(stored, painted | marked)})
+    summary = old.replace(
+        corrected=corrected,
+        clicked=sorted({*corrected} - {*_names(stored, painted)}),
+        mends=old.mends | {str(index): encode_rle(frame.mend) for index, frame in journal.corrected.items()},
+    )
+    if not marked:
+        yield summary
+        return
+    with keep_for_undo(stored, {*_names(stored, journal.object_ids)}) as name:
+        yield summary.replace(undo=name)
+
+
+def _write_corrected(
+    outputs: _Outputs, store: FolderStore, summary: Summary, painted: Set[int], progress: Progress
+) -> None:
+    """Writes all results with the changes in a *store*. The *summary* names the corrected frames."""
+    stored, doubtful, mended = outputs.stored, DoubtfulFrames(), set[int]()
+    corrected = {stored.clip.index_of(name) for name in summary.corrected}
+
+    def on_change(old: FrameResult, new: FrameResult) -> None:
+        if _old_doubt(summary, old) and differ_visibly(old.mask, new.mask):
+            mended.add(old.index)
+
+    def add_doubt(result: FrameResult) -> None:
+        if result.index in corrected:
+            return
+        if result.is_unsure or not result.mask.any():
+            doubtful.add(result)
+        elif result.index not in mended and (run := _old_doubt(summary, result)):
+            doubtful.add_unsure(result.index, result.name, result.time, run["lowest_predicted_iou"])
+
+    protected = [stored.mask_files[index][1] for index in painted if not store.has_changed(index)]
     with (
-        lock_folders([out]),
-        finished_frames(out, _journal_settings(stored, shots), opened) as finished,
-        closing(_new_results(stored, shots, finished, tasks)) as results,
-        stored.rewrite(results, outputs, text, edits, tasks.write, watch, protected=protected) as (new, written),
+        closing(store.with_changes(replace(stored, summary=summary).read(stored.clip), on_change)) as results,
+        outputs.write(results, protected, progress, add_doubt) as (new, written),
     ):
         if written.ids is not None:  # the masks do not show the objects that were not chosen
             others = [item for item in summary.ids or () if not item["picked"]]
             written.ids = sorted((*others, *written.ids), key=lambda item: item["id"])
-        if written.mean_mask_area:
-            warn_of_doubts(opened, doubtful)
-        for name, value in written:
-            setattr(new, name, getattr(new, name) if value is None else value)
-        new.warnings = list(dict.fromkeys((*filterfalse(is_about_masks, summary.warnings), *opened.warnings)))
-        new.corrected, new.mends = corrected, summary.mends | mends
-        new.unsure, new.empty = doubtful.unsure, doubtful.empty
-    return edited
+        if not written.mean_mask_area and any(map(store.has_changed, stored.mask_files)):
+            raise GsanetError("the correction leaves no object: also mark what should stay")
+        written.unsure, written.empty, written.mean_predicted_iou = doubtful.unsure, doubtful.empty, None
+        for name in OF_MASKS:
+            value = getattr(written, name, None)
+            setattr(new, name, getattr(summary, name) if value is None else value)
+        new.matting_file = written.matting_file or new.matting_file
+        new.warnings = _warnings(stored, new)
 
 
-def _add_doubt(
-    doubtful: DoubtfulFrames,
-    summary: Summary,
-    followed: Iterable[range],
-    corrected: Set[int],
-    result: FrameResult,
-) -> None:
-    """Adds the next frame, unless the user has *corrected* it. Outside the *followed* shots, its old doubt stays."""
-    if result.index in corrected:
-        return
-    if any(result.index in shot for shot in followed) or not result.mask.any():
-        doubtful.add(result)
-    elif run := next((run for run in summary.unsure or () if contains(run, result.time)), None):
-        doubtful.add_unsure(result.index, result.name, result.time, run["lowest_predicted_iou"])
+def _old_doubt(summary: Summary, result: FrameResult) -> Run | None:
+    return next((run for run in summary.unsure or () if contains(run, result.time)), None)
+
+
+def _warnings(stored: StoredResults, new: Summary) -> list[str]:
+    """The warnings of the old summary, with those about the *new* masks."""
+    doubtful = DoubtfulFrames()
+    doubtful.unsure, doubtful.empty = new.unsure or [], new.empty
+    if new.mean_mask_area:
+        warn_of_doubts(stored.clip, doubtful)
+    return list(dict.fromkeys((*filterfalse(is_about_masks, stored.summary.warnings), *stored.clip.warnings)))
+
+
+def _painted_earlier(stored: StoredResults) -> set[int]:
+    """Indices of the frames whose masks the user has painted for earlier corrections, or given for the first run."""
+    indices = {name: index for index, (name, _) in stored.mask_files.items()}
+    if missing := {*stored.summary.corrected} - indices.keys():
+        raise GsanetError(f"{stored.folder} has no mask {min(missing)}.png, which was corrected before: restore it")
+    names = {*stored.summary.corrected} - {*stored.summary.clicked}
+    return {indices[name] for name in names} | (given_frames(stored) & stored.mask_files.keys())
+
+
+def _names(stored: StoredResults, indices: Iterable[int]) -> list[str]:
+    return [stored.mask_files[index][0] for index in sorted(indices)]
+
+
+def _nothing_to_correct(stored: StoredResults) -> GsanetError:
+    if stored.summary.mask_hashes is None:
+        return GsanetError(
+            f"{stored.folder} does not record what its masks were: name the frames that you edited, as in "
+            "--frames 42,57"
+        )
+    masks = next(iter(find_masks(stored.folder).values())).parent
+    return GsanetError(
+        f"no mask in {masks} was edited: paint over one, or click with --keep or --remove. Changed IDs need "
+        "--frames 42,57"
+    )
 
 
 def _correctable_outputs(stored: StoredResults) -> list[str]:
@@ -160,37 +267,6 @@ def _correctable_outputs(stored: StoredResults) -> list[str]:
     return sorted(stored.saved - unchanged - {"flow", "slots"})  # neither flow nor slot maps depend on the masks
 
 
-def _given_frames(clip: Clip, summary: Summary) -> set[int]:
-    """Indices of the frames whose masks the user gave for the first run. Their files may be gone."""
-    if summary.given_masks is not None:
-        return {int(index) for index in summary.given_masks.split()}
-    indices = set()
-    for text in summary.options.get("masks", ()):
-        file, _, time = text.rpartition("@")
-        index = clip.index_of(Path(text).stem)
-        indices.add(frame_index(clip, parse_time(time)) if index is None and file else index or 0)
-    return indices
-
-
-def _named_masks(clip: Clip, out: Path, frames: Sequence[str], indices: Mapping[str, int]) -> list[str]:
-    """Names of the masks of these *frames*, as the user wrote them."""
-    named = {frame: clip.index_of(frame) for frame in frames}
-    if unknown := [frame for frame, index in named.items() if index not in indices.values()]:
-        raise GsanetError(f"{out} has no frame {unknown[0]}")
-    return sorted(name for name, index in indices.items() if index in named.values())
-
-
-def _edited_masks(summary: Summary, out: Path, files: Mapping[str, Path], indices: Mapping[str, int]) -> list[str]:
-    """Names of the masks that differ from those that gsanet wrote."""
-    if summary.mask_hashes is None:
-        raise GsanetError(
-            f"{out} was made by an earlier gsanet, which did not store what its masks were: name the frames that you "
-            "edited, as in --frames 42,57"
-        )
-    hashes = dict(enumerate(summary.mask_hashes.split()))
-    return [name for name, index in indices.items() if hash_mask(read_stored_mask(files[name])) != hashes.get(index)]
-
-
 class _Progress:
     """Reports two tasks as one pass through the clip: following *count* frames, and writing all frames."""
 
@@ -200,57 +276,15 @@ class _Progress:
 
     def follow(self, done: int) -> None:
         self._followed = done
-        self.write(self._written, self._length)
+        self.report()
 
     def write(self, done: int, total: int | None) -> None:
         self._written = done
+        self.report()
+
+    def report(self) -> None:
         if self._report:
-            self._report((self._followed + done) * self._length // (self._count + self._length), total)
-
-
-def _shots_to_follow(stored: StoredResults, edited: Set[int], corrected: Set[int]) -> dict[range, CorrectedFrames]:
-    """The shots with *edited* masks that show an object, each with its corrected frames.
-
-    Args:
-        corrected: frames whose masks hold exactly: those in *edited*, and those of earlier corrections.
-    """
-    shots = {}
-    for shot in filterfalse(edited.isdisjoint, stored.shots):
-        frames = _corrected_frames(stored, shot, edited, corrected)
-        if any(frame.ids.any() for frame in frames.values()):
-            shots[shot] = frames
-        else:
-            stored.clip.add_warning(
-                "an empty mask changes only its own frame: paint the right object into a mask, or run "
-                "`gsanet segment` with --hint or --exclude"
-            )
-    return shots
-
-
-def _new_results(
-    stored: StoredResults, shots: Mapping[range, CorrectedFrames], finished: FinishedFrames, progress: _Progress
-) -> Results:
-    """The results of the whole clip, after the correction of these *shots*."""
-    clip = stored.clip
-    if finished:
-        clip.add_note(f"continues a stopped correction after {len(finished)} frames")
-        progress.follow(len(finished))
-    corrector = Corrector(clip, _networks(stored), stored.probability, finished.add, finished)
-    for shot, frames in shots.items():
-        with closing(corrector.correct(shot, min(frames), frames)) as indices:
-            for _ in indices:
-                progress.follow(len(finished))
-    fields = stored.cutout_fields | ({} if (stored.folder / "ids").is_dir() else {"ids": None, "objects": ()})
-    for number, shot in enumerate(stored.shots):
-        for result in (finished if shot in shots else stored).read(clip.frames_at(shot)):
-            yield result.copy_with(shot=number, **fields)
-
-
-def _journal_settings(stored: StoredResults, shots: Mapping[range, CorrectedFrames]) -> CorrectionHeader:
-    """What decides the results of a correction."""
-    masks = {index: crc32(frame.ids.tobytes()) for frames in shots.values() for index, frame in frames.items()}
-    summary = json.dumps(read_json(stored.folder / SUMMARY, dict[str, Any]))
-    return CorrectionHeader(summary=crc32(summary.encode()), masks=masks)
+            self._report((self._followed + self._written) * self._length // (self._count + self._length), self._length)
 
 
 def _networks(stored: StoredResults) -> Networks:
@@ -269,38 +303,3 @@ def _networks(stored: StoredResults) -> Networks:
     changes = following | {"refine": refine, "matting": stored.matting}
     options = preset(quality, changes) if quality else Options(**changes)
     return Networks(options, stored.device, model=model)
-
-
-def _corrected_frames(stored: StoredResults, shot: range, edited: Set[int], corrected: Set[int]) -> CorrectedFrames:
-    """The *corrected* frames of a *shot*, with what the user has just changed."""
-    times = [round(frame.time, 3) for frame in stored.clip.frames_at([shot[0], shot[-1]])]
-    main_id = np.uint16(_main_object(stored.summary, times[0], times[-1]))
-    given = stored.read(stored.clip.frames_at(corrected & {*shot}))
-    masks = {item.index: main_id * item.mask if item.ids is None else item.ids for item in given}
-    frames = {index: CorrectedFrame(ids, _stored_mend(stored, index)) for index, ids in masks.items()}
-    unchanged = sorted((stored.mask_files.keys() & shot) - corrected)
-    for index in masks.keys() & edited if unchanged else ():
-        # The edit has overwritten the old mask, so the nearest one stands for it.
-        (before,) = stored.read(stored.clip.frames_at([min(unchanged, key=lambda other: abs(other - index))]))
-        ids, mend = frames[index]
-        changed = wide_parts((ids > 0) != before.mask, SETTINGS.rim)
-        frames[index] = CorrectedFrame(with_removed(ids, before.mask), mend | changed)
-    return frames
-
-
-def _stored_mend(stored: StoredResults, index: int) -> Mask:
-    """The pixels (H,W) of a frame that earlier corrections have changed."""
-    size, where = (stored.clip.height, stored.clip.width), f"the mends in {stored.folder / SUMMARY}"
-    code = stored.summary.mends.get(str(index))
-    try:
-        return decode_rle(code, *size) if code else np.zeros(size, bool)
-    except ValueError as error:
-        raise GsanetError(f"one of {where} is damaged: {error}") from None
-
-
-def _main_object(summary: Summary, start: float, end: float) -> int:
-    """ID of the largest chosen object between two times; a new ID if there is none."""
-    objects = summary.ids or ()
-    inside = [item for item in objects if item["picked"] and start <= item["last_time"] and item["first_time"] <= end]
-    largest = max(inside, key=lambda item: item["area"] * item["frames"], default=None)
-    return int(largest["id"] if largest else 1 + max((item["id"] for item in objects), default=0))

@@ -5,15 +5,16 @@ from collections.abc import Sequence
 from dataclasses import replace
 from math import inf
 
-from gsanet.preview.correct.corrected_masks import read_corrected, write_corrected
 from gsanet.preview.correct.marked_shots import MarkedShot, marked_shots, split_shots
-from gsanet.preview.correct.options import Corrections, Steps
+from gsanet.preview.correct.options import Corrections
 from gsanet.preview.correct.request import AFTER, BEFORE, EARLIER_MASKS, EARLIER_PREVIEW, MASKS, CorrectionRequest
 from gsanet.preview.correct.unfinished import TOLERANCE, WaitingStep, count_until
 from gsanet.preview.finished_frames import write_finished
 from gsanet.preview.frames import PREVIEW, read_mask
 from gsanet.preview.shots import shots_at
 from gsanet.preview.state import PreviewState
+from gsanet.results.correct.corrected_masks import read_corrected, write_corrected
+from gsanet.results.correct.options import Steps
 from gsanet.results.store.hard_links import link_or_copy
 from gsanet.serve.http.new_steps import new_steps
 from gsanet.serve.http.preview_queries import frame_index, with_kept_objects

@@ -3,9 +3,10 @@
 from collections.abc import Sequence
 from dataclasses import fields, replace
 
-from gsanet.preview.correct.options import Correction, Corrections, Steps
+from gsanet.preview.correct.options import Corrections
 from gsanet.preview.correct.unfinished import count_until
 from gsanet.preview.shots import best_frame, ids_in, shot_ranges
+from gsanet.results.correct.options import Correction, Steps
 from gsanet.serve.http.preview_queries import frame_index
 from gsanet.serve.jobs.job import ServedJob
 

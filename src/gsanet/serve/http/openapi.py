@@ -5,8 +5,8 @@ from typing import Any, Literal
 
 from pydantic import BaseModel, Field, TypeAdapter
 
-from gsanet.preview.correct.options import Correction
 from gsanet.preview.frames import PreviewPosition
+from gsanet.results.correct.options import Correction
 from gsanet.results.render.edits import Box
 from gsanet.serve.jobs.job import State
 from gsanet.serve.jobs.settings import schema

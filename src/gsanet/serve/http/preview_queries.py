@@ -5,13 +5,14 @@ from functools import partial
 from math import inf
 from typing import Any, TypeVar
 
-from gsanet.preview.correct.options import Correction, Corrections
+from gsanet.preview.correct.options import Corrections
 from gsanet.preview.correct.unfinished import TOLERANCE
 from gsanet.preview.download.framing import crops_around, rendered_indices
 from gsanet.preview.download.options import ONE_FRAME, ExportOptions
 from gsanet.preview.frames import PreviewFrame
 from gsanet.preview.shot_things import shot_things
 from gsanet.preview.shots import ids_in
+from gsanet.results.correct.options import Correction
 from gsanet.results.render.edits import Box
 from gsanet.results.render.framing import placed
 from gsanet.serve.http.uploads import UploadForm
@@ -34,7 +35,7 @@ def corrected_mask(queue: JobQueue, source: ServedJob, form: UploadForm) -> byte
 
 
 def frame_things(queue: JobQueue, source: ServedJob, form: UploadForm) -> Any:
-    """The things in one frame of *source* (:func:`gsanet.preview.things.list_things`)."""
+    """The things in one frame of *source* (:func:`gsanet.results.correct.things.list_things`)."""
     frame = source.preview.views[frame_index(source, parse_config(Correction, form.options()))]
     return queue.clicked_masks.things(source, frame)
 

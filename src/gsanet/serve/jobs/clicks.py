@@ -8,11 +8,11 @@ from typing import Any
 
 import numpy as np
 
-from gsanet.preview.correct.marks import corrected_ids, features_for_clicks
-from gsanet.preview.correct.options import Correction
-from gsanet.preview.correct.strokes import marks_in_frame, painted_pixels
 from gsanet.preview.frames import PreviewFrame, decode_ids, encode_mask, read_mask
-from gsanet.preview.things import list_things, segment_things
+from gsanet.results.correct.marks import corrected_ids, features_for_clicks
+from gsanet.results.correct.options import Correction
+from gsanet.results.correct.strokes import marks_in_frame, painted_pixels
+from gsanet.results.correct.things import list_things, segment_things
 from gsanet.runtime.load import resolve_device
 from gsanet.segment.networks.detector import Kind
 from gsanet.segment.networks.load import Networks
@@ -65,7 +65,7 @@ class ClickedMasks(AnsweringProcess):
         return bytes(self._answer((job.folder, job.clip, frame, correction, earlier, job.free_weights)))
 
     def things(self, job: ServedJob, frame: PreviewFrame) -> Any:
-        """The things in a frame (:func:`gsanet.preview.things.list_things`)."""
+        """The things in a frame (:func:`gsanet.results.correct.things.list_things`)."""
         return self.ask((job.folder, job.clip, frame, None, (), job.free_weights))
 
 

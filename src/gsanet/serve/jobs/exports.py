@@ -43,7 +43,8 @@ def run_exports(pipe: Connection, arguments: Mapping[str, Any]) -> None:
 
 def write_download(job: ServedJob, request: ExportRequest, device: str, progress: Progress) -> Messages:
     """Writes the result file of an export, in the current folder."""
-    writer = DownloadWriter(request, job.clip, job.settings.span, job.edges(device))
+    span, has_prompts = job.settings.span, job.settings.options.has_prompts
+    writer = DownloadWriter(request, job.clip, span, job.edges(device), has_prompts=has_prompts)
     writer.write(folder := Path(RESULTS, "clip"), progress)
     pack(job, folder)
     return writer.clip.warnings, writer.clip.notes

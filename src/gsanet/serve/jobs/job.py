@@ -12,13 +12,14 @@ from typing import Any, Literal
 from pydantic import TypeAdapter
 
 from gsanet.migrations.job import migrate_job
-from gsanet.preview.correct.options import Correction
 from gsanet.preview.correct.request import DRAFTS, EARLIER_PREVIEW, CorrectionRequest
 from gsanet.preview.correct.unfinished import count_until
 from gsanet.preview.download.request import ExportRequest
 from gsanet.preview.finished_frames import FINISHED, read_finished
 from gsanet.preview.frames import PREVIEW, copy_to_preview
 from gsanet.preview.state import PreviewState
+from gsanet.results.correct.options import Correction
+from gsanet.segment.result import CutoutFields
 from gsanet.serve.jobs.probe import MediaInfo
 from gsanet.serve.jobs.progress import Progress
 from gsanet.serve.jobs.requests import KINDS, JobKind, JobRequest, SegmentationRequest
@@ -118,7 +119,7 @@ class ServedJob:
             return validate_options(self.options)
         return validate_options(self.options, background_file=bool(request.background), behind=request.behind)
 
-    def edges(self, device: str) -> dict[str, Any]:
+    def edges(self, device: str) -> CutoutFields:
         """The fields of a result that say how the cut-out of a stored mask gets its edges, on a *device*."""
         options = self.settings.options
         return {
@@ -126,7 +127,6 @@ class ServedJob:
             "matting": options.chosen_matting,
             "free_weights": self.free_weights,
             "backdrop_choice": options.backdrop,
-            "from_user": bool(self.preview.corrections) or options.has_prompts,
         }
 
     @property

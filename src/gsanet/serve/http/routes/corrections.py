@@ -6,7 +6,8 @@ from typing import Annotated, Any
 from anyio import to_thread
 from fastapi import APIRouter, Query, Request, Response
 
-from gsanet.preview.correct.options import Correction, Corrections
+from gsanet.preview.correct.options import Corrections
+from gsanet.results.correct.options import Correction
 from gsanet.serve.http import correction_jobs
 from gsanet.serve.http.openapi import (
     JobStatus,

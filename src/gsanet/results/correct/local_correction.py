@@ -1,28 +1,29 @@
-"""Merges the followed masks of a correction into a preview, only where the marks have changed something."""
+"""Merges the followed masks of a correction into the stored ones, only where the marks have changed something."""
 
 from collections.abc import Callable
 
 import numpy as np
 
-from gsanet.preview.correct.changes import ClickedChanges
-from gsanet.preview.correct.drafts import Drafts
-from gsanet.preview.correct.marks import kept_objects
-from gsanet.preview.correct.options import Correction
-from gsanet.preview.frames import decode_mask, mask_size
-from gsanet.results.correct.corrector import ResultFilter
+from gsanet.results.correct.changes import ClickedChanges
+from gsanet.results.correct.marks import kept_objects
 from gsanet.results.correct.mends import Mends
+from gsanet.results.correct.options import Correction
+from gsanet.results.correct.store import FrameMaps, FrameStore
 from gsanet.segment.label_images import Ids, nearest_label
 from gsanet.segment.result import FrameResult, result_from_masks
 from gsanet.utils.masks import object_mask
 from gsanet.video.clip import Frame
 from gsanet.video.images.io import Mask
-from gsanet.video.resize import resize, resize_mask
+from gsanet.video.resize import limited_size, resize, resize_mask
+
+_SIDE = 960
+"""Maximum long side at which changes are tracked."""
 
 _QUIET_SECONDS = 2.0
 """A corrected part is followed until the old masks have been right for this time."""
 
 
-class LocalCorrection(ResultFilter):
+class LocalCorrection:
     """Limits a correction in the frames with these *indices*. The first one has the marks.
 
     Args:
@@ -32,20 +33,23 @@ class LocalCorrection(ResultFilter):
 
     def __init__(
         self,
-        drafts: Drafts,
+        store: FrameStore,
         step: Correction,
         changes: ClickedChanges,
         painted: Callable[[int], Mask | None],
         indices: range,
     ) -> None:
-        self._drafts, self._step, self._painted, self._marked = drafts, step, painted, indices.start
+        self._store, self._step, self._painted, self._marked = store, step, painted, indices.start
         self._changes = changes
-        self._may_end = not self._changes.has_whole_objects and step.objects is None and indices[-1] in drafts.views
+        is_part = not changes.has_whole_objects and step.objects is None
+        self._may_end = is_part and store.maps(indices[-1]) is not None
         self._last_change: float | None = None
         self.is_finished = False
+        """Whether all further frames stay as they are."""
 
     def apply(self, followed: FrameResult, mends: Mends) -> FrameResult | None:
-        if (stored := self._drafts.mask(followed.index)) is None:  # the corrected job was unfinished
+        """The new result of the next frame. None if it stays as it is."""
+        if (stored := self._store.maps(followed.index)) is None:  # the corrected job was unfinished
             return followed
         merged = self._merge(followed, stored, mends)
         if merged is not None or self._last_change is None:
@@ -53,14 +57,14 @@ class LocalCorrection(ResultFilter):
         self.is_finished = self._may_end and abs(followed.time - self._last_change) > _QUIET_SECONDS
         return merged
 
-    def _merge(self, followed: FrameResult, stored: bytes, mends: Mends) -> FrameResult | None:
+    def _merge(self, followed: FrameResult, stored: FrameMaps, mends: Mends) -> FrameResult | None:
         """The *stored* mask of a frame with the changes of the *followed* one. None if it stays as it is.
 
         Changes from other frames leave its painted pixels alone, unless they remove the whole object.
         """
         assert followed.ids is not None
         painted, is_marked = self._painted(followed.index), followed.index == self._marked
-        old, nearest = decode_mask(stored)
+        old, nearest = stored
         gained, lost = self._regions(nearest.clip(1) * object_mask(old), followed, mends)
         size = max(gained.shape[:2], old.shape[:2], followed.low_res_probability.shape[:2])
         old, nearest = resize(old, size), resize_mask(nearest, size)
@@ -74,7 +78,8 @@ class LocalCorrection(ResultFilter):
         if painted is not None:
             held = new if is_marked else kept * ~is_removed
             probability = np.where(resize(painted.astype(np.float32), size) > 0, held, probability)
-        ids = np.where((new_ids > 0) & (is_removed | ~object_mask(kept)), new_ids, nearest.clip(1))
+        has_moved = np.isin(nearest, self._changes.exchanging) & np.isin(new_ids, self._changes.exchanging)
+        ids = np.where((new_ids > 0) & (is_removed | has_moved | ~object_mask(kept)), new_ids, nearest.clip(1))
         labels = ids * object_mask(probability)
         has_new_alpha = is_marked and painted is not None
         if not has_new_alpha and np.array_equal(labels, nearest * object_mask(old)):
@@ -99,4 +104,4 @@ def marked_changes(step: Correction, before: Ids, after: Ids) -> ClickedChanges:
 
 def _reduced(ids: Ids) -> Ids:
     """Object IDs (H,W) at the size at which changes are tracked."""
-    return resize_mask(ids, mask_size(ids.shape[:2]))
+    return resize_mask(ids, limited_size(ids.shape[:2], _SIDE))

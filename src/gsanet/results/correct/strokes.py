@@ -6,7 +6,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.preview.correct.options import Correction, Mark
+from gsanet.results.correct.options import Correction, Mark
 from gsanet.segment.label_images import most_common_id
 from gsanet.segment.networks.tracker import Click
 from gsanet.utils.masks import convex_hull, dilated, fill_holes, large_components, overlapping_components

@@ -6,9 +6,9 @@ from functools import reduce
 
 import numpy as np
 
-from gsanet.preview.correct.options import Correction, Mark
-from gsanet.preview.correct.strokes import paint, painted_pixels
-from gsanet.preview.things import thing_at
+from gsanet.results.correct.options import Correction, Mark
+from gsanet.results.correct.strokes import paint, painted_pixels
+from gsanet.results.correct.things import thing_at
 from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.label_images import Ids, most_common_id, nearest_label, visible_ids
 from gsanet.segment.networks.tracker import FULL_FRAME, Click, FrameFeatures, Tracker

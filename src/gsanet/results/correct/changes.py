@@ -5,7 +5,7 @@ example on a similar thing. Only the differences that continue the change of the
 under its strokes.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Annotated
 
 import numpy as np
@@ -65,6 +65,8 @@ class ClickedChanges:
     changes: list[_Change]
     removed: list[int]
     """IDs of the objects that are gone."""
+    exchanging: list[int] = field(default_factory=list)
+    """IDs of the objects between which a part has moved."""
 
     @classmethod
     def between(cls, before: Ids, after: Ids) -> "ClickedChanges":
@@ -76,7 +78,8 @@ class ClickedChanges:
             parts = _difference(before, after, adds=adds) & ~np.isin(after, added)
             for part in large_components(parts, SETTINGS.changed_part):
                 changes.append(_Change(adds, 0, int(part.sum()), part))
-        return cls(changes, [*(old_ids - new_ids)])
+        moved = wide_parts((before != after) & (before > 0) & (after > 0), SETTINGS.rim)
+        return cls(changes, [*(old_ids - new_ids)], np.union1d(before[moved], after[moved]).tolist())
 
     @property
     def has_whole_objects(self) -> bool:

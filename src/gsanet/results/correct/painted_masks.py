@@ -1,0 +1,111 @@
+"""Finds the masks of a result folder that a user has painted, and what the user has changed in them."""
+
+import logging
+from collections.abc import Callable, Iterable, Sequence
+from pathlib import Path
+
+import numpy as np
+
+from gsanet.flow.dis import DISFlow
+from gsanet.flow.warping import warp_labels
+from gsanet.results.store.clip_summary import hash_mask
+from gsanet.results.store.stored_masks import find_masks, read_stored_mask
+from gsanet.results.store.stored_results import StoredResults
+from gsanet.segment.label_images import Ids
+from gsanet.segment.prompts.mask_frames import frame_index
+from gsanet.segment.settings import SETTINGS
+from gsanet.utils.errors import GsanetError
+from gsanet.utils.masks import dilated, distance_to, wide_parts
+from gsanet.video.clip import Clip
+from gsanet.video.color.yuv import resized_rgb
+from gsanet.video.images.io import Mask
+from gsanet.video.inputs.file_kinds import SUMMARY
+from gsanet.video.inputs.image_sequence import find_originals, image_files, shorten_list
+from gsanet.video.resize import limited_size, resize_mask
+from gsanet.video.trim import parse_time
+
+log = logging.getLogger("gsanet")
+
+_SIDE = 640
+"""Maximum long side at which two frames are compared."""
+
+
+def named_frames(stored: StoredResults, names: Sequence[str]) -> set[int]:
+    """Indices of the frames with these *names*, as the user wrote them. Raises a GsanetError for an unknown one."""
+    indices = {name: stored.clip.index_of(name) for name in names}
+    if unknown := [name for name, index in indices.items() if index not in stored.mask_files]:
+        raise GsanetError(f"{stored.folder} has no frame {unknown[0]}")
+    return {index for index in indices.values() if index is not None}
+
+
+def edited_frames(stored: StoredResults) -> set[int]:
+    """Indices of the frames whose masks differ from those that gsanet wrote. Empty if the summary has no hashes."""
+    hashes = _hashes(stored)
+    files = stored.mask_files.items() if hashes else ()
+    return {index for index, (_, file) in files if hash_mask(read_stored_mask(file)) != hashes.get(index)}
+
+
+def given_frames(stored: StoredResults) -> set[int]:
+    """Indices of the frames whose masks the user gave for the first run. Their files may be gone."""
+    clip, summary = stored.clip, stored.summary
+    if summary.given_masks is not None:
+        return {int(index) for index in summary.given_masks.split()}
+    indices = set()
+    for text in summary.options.get("masks", ()):
+        file, _, time = text.rpartition("@")
+        index = clip.index_of(Path(text).stem)
+        indices.add(frame_index(clip, parse_time(time)) if index is None and file else index or 0)
+    return indices
+
+
+def check_mask_files(stored: StoredResults) -> None:
+    """Warns of masks that belong to no frame.
+
+    Raises:
+        GsanetError: a frame has several files, and the newest one would hide a change in another one.
+    """
+    newest, hashes = find_masks(stored.folder), _hashes(stored)
+    indices = {name: index for index, (name, _) in stored.mask_files.items()}
+    folder, last_run = next(iter(newest.values())).parent, (stored.folder / SUMMARY).stat().st_mtime_ns
+    if unknown := [file.name for name, file in newest.items() if name not in indices]:
+        log.warning("not used, because no frame has this name: %s in %s", shorten_list(unknown, 3), folder)
+    for name, file in _hidden_files(folder, newest.values()) if hashes else ():
+        if name in indices:
+            written, own, used = hashes.get(indices[name]), *map(hash_mask, map(read_stored_mask, (file, newest[name])))
+            # An earlier correction may have replaced the mask of an old copy.
+            if own not in (written, used) and (used != written or file.stat().st_mtime_ns > last_run):
+                raise GsanetError(f"{file} and {newest[name]} are different masks of one frame: delete one of them")
+
+
+def _hidden_files(folder: Path, used: Iterable[Path]) -> list[tuple[str, Path]]:
+    """The images in a *folder* beside the *used* ones, each with the name of its frame."""
+    files = image_files(folder)
+    originals = find_originals(file.stem for file in files)
+    return [(originals.get(file.stem, file.stem), file) for file in sorted({*files} - {*used})]
+
+
+def _hashes(stored: StoredResults) -> dict[int, str]:
+    return dict(enumerate((stored.summary.mask_hashes or "").split()))
+
+
+def before_painting(clip: Clip, index: int, neighbors: Sequence[int], ids_of: Callable[[int], Ids]) -> Ids:
+    """Estimates the object IDs (H,W) that a frame had before the user painted over its file.
+
+    The optical flow carries the masks of unpainted *neighbors* into the frame. The user has changed what differs from
+    one of them by more than the outline.
+    """
+    after, size = ids_of(index), limited_size((clip.height, clip.width), _SIDE)
+    images = {frame.index: resized_rgb(frame.pixels, size) for frame in clip.frames_at([index, *neighbors])}
+    before, small = after, resize_mask(after, size)
+    for neighbor in neighbors:
+        carried = warp_labels(resize_mask(ids_of(neighbor), size), DISFlow()(images[index], images[neighbor]))
+        is_changed = resize_mask(_changed_region(carried, small), after.shape[:2])
+        before = np.where(is_changed & (before == after), resize_mask(carried, after.shape[:2]), before)
+    return before
+
+
+def _changed_region(old: Ids, new: Ids) -> Mask:
+    """The wide differences of two label images (h,w), and the thin ones that lead away from an object, as a cane."""
+    rim = max(2, round(SETTINGS.rim * old.shape[1]))
+    is_far = ((new > 0) & (distance_to(old > 0) > rim)) | ((old > 0) & (distance_to(new > 0) > rim))
+    return dilated(wide_parts(old != new, SETTINGS.coarse_rim) | is_far, rim)
