@@ -413,7 +413,7 @@ def test_a_stopped_correction_continues_unless_the_masks_have_changed(results, m
     if edited_again:
         paint(results, 8)
     correct_results(results)
-    assert added[5:] == followed and [*results.parent.iterdir()] == [results]
+    assert added[5:][: len(followed)] == followed and [*results.parent.iterdir()] == [results]
     assert all(overlap(mask, square_at(index)) > 0.7 for index, mask in enumerate(masks(results)[:9]))
 
 

@@ -52,7 +52,7 @@ def results(tmp_path, tiny_frames, monkeypatch):
     with ClipWriter(folder, clip := open_clip(source), saved) as writer:
         for frame in clip:
             writer.add(result_from_masks(frame, np.where(IDS > 0, 0.8, 0.2).astype(np.float32), IDS))
-    facts = {"source": str(source), "source_facts": source_fingerprint(parse_clip(source)), "fps": 24.0}
+    facts = {"source": str(source), "source_facts": source_fingerprint(parse_clip(source)), "fps": 24.0, "given": {}}
     (folder / "summary.json").write_text(summary_text(**facts, **dict(writer.summary.statistics()), saved=saved))
     return folder
 

@@ -118,6 +118,9 @@ class FolderStore:
                     new = self._with_mask_of(self._journal.read(old.index), old)
                     on_change(old, new)
                     yield new
+                elif self._masks.has_ids and old.ids is None and old.mask.any():  # painted into an empty frame
+                    ids = self._masks.ids(old.index)
+                    yield old.copy_with(ids=ids, objects=list_objects(ids))
                 else:
                     yield old
 
