@@ -63,9 +63,11 @@ def render(
     from gsanet.results import render_again
     from gsanet.results.clip_warnings import printed_notes
     from gsanet.results.store.file_writer import choose_content
+    from gsanet.runtime.allocator import keep_freed_memory
 
     if out is not None and is_url(out):
         raise GsanetError(f"render writes only local files and folders, and {out} is a URL")
+    keep_freed_memory()  # each frame allocates the same large arrays
     written: list[Path] = []
     options: dict[str, Any] = {"save": save, "background": background, "at": at, "clip": clip, "overwrite": overwrite}
     options |= edits.given()

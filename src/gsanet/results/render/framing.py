@@ -178,6 +178,8 @@ def following_crops(
     needed_width, needed_height = (high - low).max(0)
     crop_height = max(min(height, width / ratio), needed_height, needed_width / ratio)
     crop = np.array([ceil(crop_height * ratio - 0.01), ceil(crop_height - 0.01)])
+    if (crop > (width, height)).any():  # even sides let the renderer keep the planes of the decoder
+        crop += crop % 2
     space = np.array([width, height]) - crop
     path = (low + high - crop) / 2
     for _ in range(_ROUNDS):
