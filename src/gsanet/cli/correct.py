@@ -51,10 +51,12 @@ def correct(
     """
     from gsanet.results.clip_warnings import printed_notes
     from gsanet.results.correct.folder import correct_results, undo_correction
+    from gsanet.runtime.allocator import keep_freed_memory
     from gsanet.video.inputs.image_sequence import shorten_list
 
     if undo and (keep or remove or frames):
         raise GsanetError("--undo takes no --keep, --remove or --frames: give these to the next command")
+    keep_freed_memory()  # each frame allocates the same large arrays
     arguments |= {"clip": clip, "background": background, "behind": behind}
     stopped = f"stopped; {folder} is as it was, and the same command continues"
     with handle_stop(stopped), printed_notes(), frame_progress(Path(folder).resolve().name) as progress:

@@ -6,9 +6,11 @@ under its strokes.
 """
 
 from dataclasses import dataclass, field
+from math import ceil
 from typing import Annotated
 
 import numpy as np
+from numpy.typing import NDArray
 from pydantic import PlainSerializer, PlainValidator
 
 from gsanet.data.rle import decode_rle
@@ -16,11 +18,20 @@ from gsanet.results.correct.mends import Mend
 from gsanet.results.store.annotations import encode_rle
 from gsanet.segment.label_images import Ids, visible_ids
 from gsanet.segment.settings import SETTINGS
-from gsanet.utils.masks import distance_to, large_components, overlapping_components, wide_parts
+from gsanet.utils.masks import (
+    bounding_box,
+    distance_to,
+    label_components,
+    large_components,
+    wide_parts,
+)
 from gsanet.video.images.io import Mask
 
 StoredMask = Annotated[Mask, PlainValidator(lambda code: decode_rle(code, *code["size"])), PlainSerializer(encode_rle)]
 """A mask that is run-length encoded in the file of a job."""
+
+_Components = tuple[NDArray[np.int32], NDArray[np.intp]]
+"""As from :func:`label_components`."""
 
 
 @dataclass
@@ -35,27 +46,50 @@ class _Change:
     place: StoredMask
     """Where it was last."""
 
-    def find(self, old: Ids, new: Ids) -> Mask:
-        """The region (h,w) in the next frame, from its *old* and *new* object IDs."""
-        candidates = new == self.id if self.id else _difference(old, new, adds=self.adds)
+    def find(self, differences: "_Differences") -> Mask:
+        """The region (h,w) in the next frame."""
         # Thin differences along the outlines would connect all regions. Only a thin part, such as a cane, needs them.
-        is_thin = 2 * wide_parts(self.place, SETTINGS.rim).sum() < self.place.sum()
-        cores = candidates if self.id or is_thin else wide_parts(candidates, SETTINGS.rim)
-        found = overlapping_components(cores, self.place)
-        if not found.any():
-            found = self._nearest(cores)
-        if found.any():
-            self.place = found
-        return found
+        is_thin = 2 * np.count_nonzero(wide_parts(self.place, SETTINGS.rim)) < np.count_nonzero(self.place)
+        labels, areas = differences.components(self.id, self.adds, bool(self.id) or is_thin)
+        is_found = _labels_under(self.place, labels, len(areas))
+        if not is_found.any() and (nearest := self._nearest(labels, areas)):
+            is_found[nearest] = True
+        if not is_found.any():
+            return np.zeros_like(self.place)
+        self.place = is_found.take(labels)
+        return self.place
 
-    def _nearest(self, candidates: Mask) -> Mask:
-        """The region after fast motion. A whole object may also return anywhere."""
+    def _nearest(self, labels: NDArray[np.int32], areas: NDArray[np.intp]) -> int:
+        """Label of the region after fast motion, or 0. A whole object may also return anywhere."""
+        min_area = SETTINGS.large_component * max(areas[1:].max(initial=0), 0 if self.id else self.area)
+        large = [label for label in (-areas).argsort(kind="stable").tolist() if label and areas[label] >= min_area]
+        if not large:
+            return 0
         distance = distance_to(self.place)
-        regions = large_components(candidates, SETTINGS.large_component)
-        if not self.id:
-            regions = [region for region in regions if region.sum() >= SETTINGS.large_component * self.area]
-            regions = [region for region in regions if distance[region].min() < SETTINGS.jump * region.shape[1]]
-        return min(regions, key=lambda region: distance[region].min(), default=np.zeros_like(candidates))
+        gap, _, label = min((distance[labels == label].min(), rank, label) for rank, label in enumerate(large))
+        return int(label) if self.id or gap < SETTINGS.jump * labels.shape[1] else 0
+
+
+class _Differences:
+    """The regions in which the *old* and the *new* object IDs (h,w) of a frame differ. All changes share them."""
+
+    def __init__(self, old: Ids, new: Ids) -> None:
+        self._old, self._new = old, new
+        self._known: dict[tuple[int, bool, bool], _Components] = {}
+
+    def components(self, id: int, adds: bool, has_thin_parts: bool) -> _Components:
+        """Those of the new object with this *id*. With 0, those of the added or of the removed pixels."""
+        if (key := (id, adds, has_thin_parts)) not in self._known:
+            pixels = self._new == id if id else _difference(self._old, self._new, adds=adds)
+            self._known[key] = label_components(pixels if has_thin_parts else wide_parts(pixels, SETTINGS.rim))
+        return self._known[key]
+
+    def around(self, stroke: Mask, *, adds: bool) -> Mask:
+        """A *stroke* (h,w) with the wide added or removed parts that reach under it."""
+        if not stroke.any():
+            return stroke
+        labels, areas = self.components(0, adds, False)
+        return stroke | _labels_under(stroke, labels, len(areas)).take(labels)
 
 
 @dataclass
@@ -98,21 +132,33 @@ class ClickedChanges:
                 own frame was right.
         """
         gained, lost = np.zeros(old.shape, bool), np.isin(old, self.removed) & (new == 0)
+        differences = _Differences(old, new)
         for change in self.changes:
             if change.id or not in_other_shot:
                 region = gained if change.adds else lost
-                region |= change.find(old, new)
+                region |= change.find(differences)
         if mend and not in_other_shot:
             kept, removed = mend
-            gained |= _extended(kept, _difference(old, new, adds=True))
-            lost |= _extended(removed, _difference(old, new, adds=False))
+            gained |= differences.around(kept, adds=True)
+            lost |= differences.around(removed, adds=False)
         reach = max(2, 2 * SETTINGS.rim * old.shape[1])
-        return distance_to(gained) <= reach, distance_to(lost) <= reach
+        return _near(gained, reach), _near(lost, reach)
 
 
-def _extended(stroke: Mask, difference: Mask) -> Mask:
-    """A *stroke* (h,w) with the wide parts of a *difference* that reach under it."""
-    return stroke | overlapping_components(wide_parts(difference, SETTINGS.rim), stroke)
+def _near(region: Mask, reach: float) -> Mask:
+    """The pixels (h,w) that are at most this far from a *region*."""
+    near = np.zeros_like(region)
+    if box := bounding_box(region, ceil(reach) + 1):
+        near[box] = distance_to(region[box]) <= reach
+    return near
+
+
+def _labels_under(pixels: Mask, labels: NDArray[np.int32], count: int) -> NDArray[np.bool_]:
+    """For each of *count* labels, whether its region has one of the *pixels* (h,w). 0 is no region."""
+    is_under = np.zeros(count, bool)
+    is_under[labels[pixels]] = True
+    is_under[0] = False
+    return is_under
 
 
 def _difference(old: Ids, new: Ids, *, adds: bool) -> Mask:

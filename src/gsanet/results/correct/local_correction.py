@@ -11,7 +11,7 @@ from gsanet.results.correct.options import Correction
 from gsanet.results.correct.store import FrameMaps, FrameStore
 from gsanet.segment.label_images import Ids, nearest_label
 from gsanet.segment.result import FrameResult, result_from_masks
-from gsanet.utils.masks import object_mask
+from gsanet.utils.masks import bounding_box, object_mask
 from gsanet.video.clip import Frame
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import limited_size, resize, resize_mask
@@ -58,41 +58,56 @@ class LocalCorrection:
         return merged
 
     def _merge(self, followed: FrameResult, stored: FrameMaps, mends: Mends) -> FrameResult | None:
-        """The *stored* mask of a frame with the changes of the *followed* one. None if it stays as it is.
-
-        Changes from other frames leave its painted pixels alone, unless they remove the whole object.
-        """
+        """The *stored* mask of a frame with the changes of the *followed* one. None if it stays as it is."""
         assert followed.ids is not None
         painted, is_marked = self._painted(followed.index), followed.index == self._marked
-        old, nearest = stored
-        gained, lost = self._regions(nearest.clip(1) * object_mask(old), followed, mends)
-        size = max(gained.shape[:2], old.shape[:2], followed.low_res_probability.shape[:2])
-        old, nearest = resize(old, size), resize_mask(nearest, size)
-        new_ids, gained, lost = resize_mask(followed.ids, size), resize_mask(gained, size), resize_mask(lost, size)
-        new = resize(followed.low_res_probability, size)
-        kept = old if self._step.objects is None else old * np.isin(nearest, self._step.objects)
-        probability = np.where((gained & (new > kept)) | (lost & (new < kept)), new, kept)
-        if is_marked:  # this frame has every change that the client has seen
-            probability = np.where(object_mask(probability) == (new_ids > 0), probability, new)
-        is_removed = np.isin(nearest, self._changes.removed)
-        if painted is not None:
-            held = new if is_marked else kept * ~is_removed
-            probability = np.where(resize(painted.astype(np.float32), size) > 0, held, probability)
-        has_moved = np.isin(nearest, self._changes.exchanging) & np.isin(new_ids, self._changes.exchanging)
-        ids = np.where((new_ids > 0) & (is_removed | has_moved | ~object_mask(kept)), new_ids, nearest.clip(1))
-        labels = ids * object_mask(probability)
-        has_new_alpha = is_marked and painted is not None
-        if not has_new_alpha and np.array_equal(labels, nearest * object_mask(old)):
+        regions = self._regions(stored, followed, mends)
+        size = max(regions[0].shape[:2], stored.probability.shape[:2], followed.low_res_probability.shape[:2])
+        gained, lost = (resize_mask(region, size) for region in regions)
+        changes_ids = self._step.objects is not None or bool(self._changes.removed or self._changes.exchanging)
+        box = np.s_[:, :] if is_marked or changes_ids else bounding_box(gained | lost)
+        if box is None:
             return None
-        frame = Frame(followed.index, followed.time, followed.name, followed.image)
-        merged = result_from_masks(frame, probability, nearest_label(labels) if labels.any() else ids)
-        return merged.copy_with(predicted_iou=followed.predicted_iou)
+        probability, nearest = resize(stored.probability, size).copy(), resize_mask(stored.nearest_ids, size)
+        old = FrameMaps(probability[box], nearest[box])
+        new = FrameMaps(resize(followed.low_res_probability, size)[box], resize_mask(followed.ids, size)[box])
+        strokes = None if painted is None else resize(painted.astype(np.float32), size)[box] > 0
+        merged = self._merge_maps(old, new, gained[box], lost[box], strokes, is_marked=is_marked)
+        has_new_alpha = is_marked and painted is not None
+        if not has_new_alpha and np.array_equal(_labels(merged), _labels(old)):
+            return None
+        ids = np.maximum(nearest, np.uint16(1))
+        probability[box], ids[box] = merged
+        labels = ids * object_mask(probability)
+        frame = Frame(followed.index, followed.time, followed.name, followed.pixels)
+        result = result_from_masks(frame, probability, nearest_label(labels) if labels.any() else ids)
+        return result.copy_with(predicted_iou=followed.predicted_iou)
 
-    def _regions(self, old_ids: Ids, followed: FrameResult, mends: Mends) -> tuple[Mask, Mask]:
+    def _merge_maps(
+        self, old: FrameMaps, new: FrameMaps, gained: Mask, lost: Mask, strokes: Mask | None, *, is_marked: bool
+    ) -> FrameMaps:
+        """The *old* maps with the *new* values where they may gain or lose. All arrays have one size.
+
+        Changes from other frames leave the pixels under *strokes* alone, unless they remove the whole object.
+        """
+        (kept, old_ids), (followed, new_ids), changes = old, new, self._changes
+        if self._step.objects is not None:
+            kept = kept * np.isin(old_ids, self._step.objects)
+        probability = np.where((gained & (followed > kept)) | (lost & (followed < kept)), followed, kept)
+        if is_marked:  # this frame has every change that the user has seen
+            probability = np.where(object_mask(probability) == (new_ids > 0), probability, followed)
+        is_removed = np.isin(old_ids, changes.removed)
+        if strokes is not None:
+            probability = np.where(strokes, followed if is_marked else kept * ~is_removed, probability)
+        has_moved = np.isin(old_ids, changes.exchanging) & np.isin(new_ids, changes.exchanging)
+        has_new_id = (new_ids > 0) & (is_removed | has_moved | ~object_mask(kept))
+        return FrameMaps(probability, np.where(has_new_id, new_ids, np.maximum(old_ids, np.uint16(1))))
+
+    def _regions(self, stored: FrameMaps, followed: FrameResult, mends: Mends) -> tuple[Mask, Mask]:
         """Where a frame may gain pixels, and where it may lose some, at a reduced size."""
         assert followed.ids is not None
         new = _reduced(followed.ids)
-        old = resize_mask(kept_objects(old_ids, self._step), new.shape[:2])
+        old = resize_mask(kept_objects(_labels(stored), self._step), new.shape[:2])
         mend = mends.at(followed.index, new.shape[:2])
         return self._changes.regions(old, new, mend, in_other_shot=followed.shot > 0)
 
@@ -100,6 +115,11 @@ class LocalCorrection:
 def marked_changes(step: Correction, before: Ids, after: Ids) -> ClickedChanges:
     """The changes between the object IDs (H,W) of a marked frame *before* and *after* its correction."""
     return ClickedChanges.between(_reduced(kept_objects(before, step)), _reduced(after))
+
+
+def _labels(maps: FrameMaps) -> Ids:
+    """The object IDs (h,w) at the size of the *maps*."""
+    return np.maximum(maps.nearest_ids, np.uint16(1)) * object_mask(maps.probability)
 
 
 def _reduced(ids: Ids) -> Ids:

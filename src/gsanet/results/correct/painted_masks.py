@@ -92,20 +92,24 @@ def before_painting(clip: Clip, index: int, neighbors: Sequence[int], ids_of: Ca
     """Estimates the object IDs (H,W) that a frame had before the user painted over its file.
 
     The optical flow carries the masks of unpainted *neighbors* into the frame. The user has changed what differs from
-    one of them by more than the outline.
+    all of them by more than the outline. An error may also begin or end in this frame, so a wide difference from one
+    neighbor counts, too.
     """
     after, size = ids_of(index), limited_size((clip.height, clip.width), _SIDE)
+    if not neighbors:
+        return after
     images = {frame.index: resized_rgb(frame.pixels, size) for frame in clip.frames_at([index, *neighbors])}
-    before, small = after, resize_mask(after, size)
-    for neighbor in neighbors:
-        carried = warp_labels(resize_mask(ids_of(neighbor), size), DISFlow()(images[index], images[neighbor]))
-        is_changed = resize_mask(_changed_region(carried, small), after.shape[:2])
-        before = np.where(is_changed & (before == after), resize_mask(carried, after.shape[:2]), before)
+    carried = [warp_labels(resize_mask(ids_of(own), size), DISFlow()(images[index], images[own])) for own in neighbors]
+    before, small, rim = after, resize_mask(after, size), max(2, round(SETTINGS.rim * size[1]))
+    of_all = np.all([_clear_differences(old, small, rim) for old in carried], axis=0)
+    for old in carried:
+        region = dilated(of_all | wide_parts(old != small, SETTINGS.part_width), rim)
+        is_changed = resize_mask(region, after.shape[:2]) & (before == after)
+        before = np.where(is_changed, resize_mask(old, after.shape[:2]), before)
     return before
 
 
-def _changed_region(old: Ids, new: Ids) -> Mask:
-    """The wide differences of two label images (h,w), and the thin ones that lead away from an object, as a cane."""
-    rim = max(2, round(SETTINGS.rim * old.shape[1]))
+def _clear_differences(old: Ids, new: Ids, rim: int) -> Mask:
+    """The wide differences of two label images (h,w), and thin ones beyond the *rim* of an object, such as a cane."""
     is_far = ((new > 0) & (distance_to(old > 0) > rim)) | ((old > 0) & (distance_to(new > 0) > rim))
-    return dilated(wide_parts(old != new, SETTINGS.coarse_rim) | is_far, rim)
+    return wide_parts(old != new, SETTINGS.coarse_rim) | is_far
