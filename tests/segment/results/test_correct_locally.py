@@ -3,6 +3,7 @@
 import json
 import os
 import sys
+from zlib import crc32
 
 import cv2
 import numpy as np
@@ -15,6 +16,7 @@ from gsanet.cli.main import main
 from gsanet.results.correct import directions
 from gsanet.results.correct.folder import correct_results, undo_correction
 from gsanet.results.correct.journal import CorrectionJournal
+from gsanet.results.resume.journal_records import encode_record
 from gsanet.results.store.folder_writer import ClipWriter
 from gsanet.segment.result import result_from_masks
 from gsanet.utils.errors import GsanetError
@@ -156,6 +158,18 @@ def test_stopped_clicks_continue(results, monkeypatch, stop):
         correct_results(results, **clicks)
     assert correct_results(results, **clicks) == ["00001", "00004"]
     assert shown(results) == [{ADDED, LARGE}] * FRAMES and len(added) == 2 * FRAMES + 1
+
+
+def test_a_stopped_correction_of_0388be68_keeps_its_frames_and_finishes(results):
+    """Its header has checksums of the masks, and its records are only frames."""
+    summary = crc32(json.dumps(json.loads((results / "summary.json").read_text())).encode())
+    header = json.dumps({"summary": summary, "masks": {"2": 1}, "format": 1}).encode()
+    ids, (frame,) = IDS * (IDS == 1), open_clip(results.parents[1] / "film").frames_at([0])
+    record = encode_record(result_from_masks(frame, (ids > 0).astype(np.float32), ids))
+    (journal := results.parent / ".film.correct").write_bytes(b"gsanet journal\n" + header + b"\n" + record)
+    paint(results, "00002.png")
+    correct_results(results)
+    assert shown(results) == [{ADDED, LARGE}, *[{ADDED, LARGE, SMALL}] * (FRAMES - 1)] and not journal.exists()
 
 
 def test_each_undo_takes_back_one_correction(results):
