@@ -33,7 +33,7 @@ def correct(
     *,
     arguments: dict[str, Any],
 ) -> None:
-    """Correct finished results by clicks, or from the masks that you painted.
+    """Correct finished results by clicks or painted masks.
 
     Click a wrong part, or paint over a mask such as out/holiday/masks/00042.png with any image editor. The other
     frames of its shot get the same change, and all results are written again.
