@@ -50,7 +50,7 @@ class _Change:
         """The region (h,w) in the next frame."""
         # Thin differences along the outlines would connect all regions. Only a thin part, such as a cane, needs them.
         is_thin = 2 * np.count_nonzero(wide_parts(self.place, SETTINGS.rim)) < np.count_nonzero(self.place)
-        labels, areas = differences.components(self.id, self.adds, bool(self.id) or is_thin)
+        labels, areas = differences.components(self.id, self.adds, bool(self.id or is_thin))
         is_found = _labels_under(self.place, labels, len(areas))
         if not is_found.any() and (nearest := self._nearest(labels, areas)):
             is_found[nearest] = True
