@@ -47,5 +47,6 @@ def test_a_correction_keeps_the_outputs_and_their_edits(results):
     mask[:8, :8] = 255
     Image.fromarray(mask).save(edited)
     assert correct_results(results) == ["00001"]
-    assert contents(results).keys() == files and read_summary(results).edits == stored.edits
+    outputs = {file for file in contents(results) if ".undo" not in file.parts}
+    assert outputs == files and read_summary(results).edits == stored.edits
     assert np.array_equal(Image.open(edited), mask)

@@ -6,9 +6,10 @@ from typing import Annotated, Any, Literal
 
 from pydantic import Field
 
+from gsanet.results.correct.options import ObjectIds
 from gsanet.results.render.edits import BLUR, ORIGINAL, Edits
 from gsanet.utils.colors import parse_color
-from gsanet.utils.config import NonNegativeFloat, NonNegativeInt, PositiveFloat, config_dataclass, parse_config
+from gsanet.utils.config import NonNegativeFloat, PositiveFloat, config_dataclass, parse_config
 from gsanet.utils.errors import GsanetError
 
 Format = Literal["png", "jpg", "gif", "webp", "webm", "prores", "mp4", "masks", "coco", "maps"]
@@ -18,8 +19,6 @@ ONE_FRAME = ("png", "jpg", "maps")
 
 NO_CUTOUT = ("masks", "coco", "maps")
 """Formats that show no cut-out."""
-
-ObjectIds = Annotated[tuple[NonNegativeInt, ...], Field(max_length=65_536)]
 
 
 @config_dataclass

@@ -230,7 +230,7 @@ class _ObjectSelector:
         if self._hinted_ids and not self._has_removed:
             self._clip.add_warning(
                 "--hint has changed nothing, because no other object was found. To add a missing part, give one hint "
-                "on the object and one on the part"
+                "on the object and one where the mask lacks the part, or use `gsanet correct --keep`"
             )
 
     def _report(self, message: str, error: type[NothingAtHintError] | None = None) -> None:

@@ -10,7 +10,8 @@ from typing import Annotated, Any, Literal, get_type_hints
 from pydantic import Field, TypeAdapter
 
 from gsanet.flow.methods import METHODS
-from gsanet.preview.download.options import ObjectIds, check_color, with_behind
+from gsanet.preview.download.options import check_color, with_behind
+from gsanet.results.correct.options import ObjectIds
 from gsanet.results.render.background import BLUR, GRAYSCALE, TRANSPARENT
 from gsanet.results.render.edits import ORIGINAL, THE_CLIP, Edits
 from gsanet.results.store.folder_writer import DEFAULT, KINDS, parse_outputs
