@@ -28,7 +28,8 @@ import cv2
 
 from benchmarks.quality.folders import FETCHED, LABELS, SHARED
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import TempFolder, atomic_write
+from gsanet.utils.files import atomic_write
+from gsanet.utils.temp_folder import TempFolder
 
 SOURCES = LABELS / "sources.tsv"
 

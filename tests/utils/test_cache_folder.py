@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from gsanet.utils.files import cache_folder
+from gsanet.utils.paths import cache_folder
 
 
 def test_the_environment_variable_sets_the_folder(tmp_path, monkeypatch):

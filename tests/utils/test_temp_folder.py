@@ -3,7 +3,7 @@
 import sys
 import tempfile
 
-from gsanet.utils.files import TempFolder
+from gsanet.utils.temp_folder import TempFolder
 
 
 def test_folders_of_killed_processes_are_deleted(tmp_path, monkeypatch):

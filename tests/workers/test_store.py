@@ -11,7 +11,7 @@ from small import load_segmenter, make_clip, read_files
 
 from gsanet.results.clip_folder import segment_to_folder
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import is_url
+from gsanet.utils.paths import is_url
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.trim import TimeRange
 from gsanet.workers import store as stores

@@ -15,7 +15,7 @@ from gsanet.cli.choices import ENGINES, choice
 from gsanet.cli.progress import BatchProgress, Preview, frame_progress, result_line, table
 from gsanet.cli.stopping import FINISHED_ARE_KEPT, handle_stop, how_to_continue
 from gsanet.utils.errors import GsanetError, Interrupted
-from gsanet.utils.files import is_url
+from gsanet.utils.paths import is_url
 from gsanet.utils.startup import stop_signal
 
 if TYPE_CHECKING:
@@ -166,7 +166,7 @@ def _segment_here(
 
     from gsanet.results.clip_folder import segment_clip, segment_jobs
     from gsanet.results.resume.clip_jobs import skip_finished
-    from gsanet.results.store.folders import lock_folders
+    from gsanet.results.store.folder_locks import lock_folders
 
     jobs = skip_finished(jobs, segmenter, config.save, config.background, config.truth)
     unfinished = [job for job in jobs if not job.finished]

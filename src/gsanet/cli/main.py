@@ -80,8 +80,8 @@ def _run() -> int | str | None:
 
 
 def _with_path(word: str) -> str:
-    """An argument with the path that it means (:func:`gsanet.utils.files.find_path`)."""
-    from gsanet.utils.files import find_path
+    """An argument with the path that it means (:func:`gsanet.utils.paths.find_path`)."""
+    from gsanet.utils.paths import find_path
 
     option, equals, value = word.partition("=") if word.startswith("--") else ("", "", word)
     # The command prompt of Windows does not remove single quotes.

@@ -13,7 +13,7 @@ from gsanet.cli.progress import frame_progress, print_viewers
 from gsanet.cli.stopping import handle_stop
 from gsanet.results.render.edits import Edits
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import is_url
+from gsanet.utils.paths import is_url
 
 
 @command(

@@ -20,8 +20,8 @@ from gsanet.cli.progress import MAX_NAMES, frame_progress, print_viewers, result
 from gsanet.cli.stopping import handle_stop, how_to_continue
 from gsanet.results.render.edits import Edits
 from gsanet.utils.errors import GsanetError, Interrupted
-from gsanet.utils.files import is_url
 from gsanet.utils.input_files import check_not_input, protect_inputs
+from gsanet.utils.paths import is_url
 from gsanet.utils.shell import quote_argument
 from gsanet.weights.models import DEFAULT_MODEL
 
@@ -189,7 +189,7 @@ def _write_files(
     from gsanet.results.resume.provenance import has_file
     from gsanet.results.store.file_names import NAME, FileName, warn_of_typos
     from gsanet.results.store.file_writer import choose_content
-    from gsanet.results.store.folders import unique_folder_names
+    from gsanet.results.store.folder_names import unique_folder_names
     from gsanet.segment.segmenter import Segmenter
     from gsanet.video.inputs.image_sequence import shorten_list
 

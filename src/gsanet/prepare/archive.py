@@ -13,8 +13,8 @@ from pathlib import Path
 from unicodedata import normalize
 
 from gsanet.utils.errors import GsanetError, error_reason
-from gsanet.utils.files import TempFolder
 from gsanet.utils.limits import MAX_ANNOTATION_BYTES, MAX_IMAGE_BYTES
+from gsanet.utils.temp_folder import TempFolder
 from gsanet.video.images.io import SUFFIXES
 from gsanet.video.inputs.file_kinds import SYSTEM_FOLDERS
 

@@ -21,8 +21,9 @@ from gsanet.results.render.edits import Changes, split_changes
 from gsanet.results.render.two_passes import Progress, find_crop
 from gsanet.results.resume.clip_jobs import ClipJob, Existing, open_journal, plan_clips, skip_finished
 from gsanet.results.resume.settings import as_json, result_settings
+from gsanet.results.store.folder_locks import lock_folders
+from gsanet.results.store.folder_replacement import atomic_folder, copy_tree
 from gsanet.results.store.folder_writer import DEFAULT, NEED_SLOTS, NO_IMAGE, NOT_RESUMABLE, ClipWriter, parse_outputs
-from gsanet.results.store.folders import atomic_folder, copy_tree, lock_folders
 from gsanet.results.store.output_paths import is_output_of
 from gsanet.results.store.stored_results import StoredResults
 from gsanet.results.store.summary import MaskStatistics, ResultSettings, Summary, read_summary, write_summary
@@ -77,7 +78,7 @@ def segment_clip(
         progress: called with the number of finished frames and the number of all frames, if it is known.
         watch: called with each saved result, in another thread. The results then have images and slot maps.
             Those of a stopped run have no slot maps or flow images.
-        already_locked: the caller has locked the folder (:func:`gsanet.results.store.folders.lock_folders`).
+        already_locked: the caller has locked the folder (:func:`gsanet.results.store.folder_locks.lock_folders`).
         keyframe_panels: whether only key frames get a ``panel``. GSA-Net then skips the other frames.
         journal_file: path of the journal; beside the folder if None.
         callbacks_cancel: whether an exception of *progress* or *watch* deletes the journal.

@@ -15,8 +15,8 @@ from gsanet.results.render.two_passes import ObjectBoxes, Progress
 from gsanet.results.resume.provenance import Provenance, hash_source
 from gsanet.results.store.file_names import ID
 from gsanet.results.store.file_writer import FileWriter, is_image_file
+from gsanet.results.store.folder_locks import lock_folders
 from gsanet.results.store.folder_writer import CUTOUTS, parse_outputs
-from gsanet.results.store.folders import lock_folders
 from gsanet.results.store.stored_masks import find_masks, missing_sources
 from gsanet.results.store.stored_results import StoredResults
 from gsanet.results.store.summary import Summary, read_summary, source_mismatch

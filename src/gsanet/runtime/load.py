@@ -38,7 +38,7 @@ from gsanet.runtime.onnx.providers import (
 from gsanet.runtime.onnx.session import OnnxSession, OpenGraphSession
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.extras import install_hint
-from gsanet.utils.files import cache_folder
+from gsanet.utils.paths import cache_folder
 from gsanet.utils.text_files import parse_json
 from gsanet.utils.version import __version__
 from gsanet.weights.file_hash import hash_weights

@@ -26,8 +26,9 @@ from gsanet.segment.matting.network import matting_name
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.options import preset
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import VARIABLE, cache_folder, make_folder
+from gsanet.utils.files import make_folder
 from gsanet.utils.locks import hold_lock
+from gsanet.utils.paths import VARIABLE, cache_folder
 from gsanet.utils.processes import cpu_count, thread_count
 from gsanet.utils.worker_process import WorkerProcess
 from gsanet.video.open_clip import open_clip

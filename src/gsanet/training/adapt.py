@@ -13,7 +13,7 @@ from gsanet.data.cache import digest
 from gsanet.data.layout import GT
 from gsanet.model.network import GSANet
 from gsanet.results.resume.provenance import hash_source
-from gsanet.results.store.folders import unique_folder_names
+from gsanet.results.store.folder_names import unique_folder_names
 from gsanet.segment.options import Options
 from gsanet.segment.result import FrameResult
 from gsanet.segment.segmenter import Segmenter
@@ -21,9 +21,10 @@ from gsanet.training.config import load_config
 from gsanet.training.run_folder import RunFolder
 from gsanet.training.train_stage import train
 from gsanet.utils.errors import GsanetError, Interrupted, RetryableError
-from gsanet.utils.files import TempFolder, make_folder, move
+from gsanet.utils.files import make_folder, move
 from gsanet.utils.processes import Progress
 from gsanet.utils.startup import stop_signal
+from gsanet.utils.temp_folder import TempFolder
 from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip
 from gsanet.video.images.io import write_mask, write_rgb

@@ -19,9 +19,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import make_folder, move, remove_leftovers, unused_path, write_text
+from gsanet.utils.files import make_folder, move, remove_leftovers, write_text
 from gsanet.utils.input_files import find_input
 from gsanet.utils.locks import hold_lock
+from gsanet.utils.paths import unused_path
 from gsanet.utils.shell import quote_argument
 from gsanet.utils.text_files import read_json
 

@@ -1,4 +1,4 @@
-"""Atomic writes, paths, cache and temporary folders."""
+"""Writes files atomically, and removes the temporary files of killed processes."""
 
 import os
 import re
@@ -7,16 +7,13 @@ import shutil
 import stat
 import tempfile
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
-from itertools import chain, count
+from contextlib import contextmanager, suppress
 from pathlib import Path
-from unicodedata import normalize
-
-from platformdirs import user_cache_path
 
 from gsanet.utils.errors import GsanetError, RetryableError
 from gsanet.utils.input_files import check_not_input
 from gsanet.utils.locks import FOREVER, hold_lock
+from gsanet.utils.paths import is_url
 from gsanet.utils.sync import sync
 
 ENDING = ".part"
@@ -27,29 +24,6 @@ _LOCK_ENDING = f".lock{ENDING}"
 
 _TEMPORARY = re.compile(r"(\..*\.\d+-\d+)(?:\.lock)?\.part", re.DOTALL)
 """Pattern of the names of both files. The group is their stem."""
-
-
-def is_url(path: str) -> bool:
-    """Whether *path* is a URL of remote storage, such as ``s3://bucket/masks``, and not an existing local path."""
-    return re.match(r"[A-Za-z][A-Za-z0-9+.-]+(::|://)", path) is not None and not Path(path).exists()
-
-
-def find_path(text: str) -> str:
-    """Path that a user means. ``~`` is the home folder, also where shells do not replace it: ``--out=~/masks``.
-
-    Umlauts have two forms in Unicode. If there is no file with the typed one, a file with the other one is used.
-    """
-    path = os.path.expanduser(text)  # noqa: PTH111 - Path.expanduser() raises an error for a file called ~1.mp4
-    with suppress(OSError, ValueError):
-        return path if path.isascii() or is_url(path) else str(_in_any_form(Path(path)))
-    return path
-
-
-def _in_any_form(path: Path) -> Path:
-    if path.exists() or path == path.parent:
-        return path
-    folder, name = _in_any_form(path.parent), normalize("NFC", path.name)
-    return next((file for file in folder.iterdir() if normalize("NFC", file.name) == name), path)
 
 
 _cleaned_folders: set[Path] = set()
@@ -226,58 +200,3 @@ def make_folder(folder: Path, advice: str = "") -> None:
     except OSError as error:
         reason = f"cannot make the folder {folder} ({error.strerror or error})"
         raise RetryableError(f"{reason}: {advice}" if advice else reason) from None
-
-
-def unused_path(path: Path) -> Path:
-    """*path* if nothing has this name. Otherwise the first free one of ``NAME-2.SUFFIX``, ``NAME-3.SUFFIX``, ..."""
-    numbered = (path.with_stem(f"{path.stem}-{number}") for number in count(2))
-    return next(free for free in chain([path], numbered) if not os.path.lexists(free))
-
-
-VARIABLE = "GSANET_CACHE"
-"""Environment variable with the path of another cache folder."""
-
-
-def cache_folder() -> Path:
-    """Cache folder: :data:`VARIABLE`, or else ``gsanet`` in the user's cache folder. It may not exist yet."""
-    custom_path = os.environ.get(VARIABLE)
-    return Path(custom_path).expanduser().absolute() if custom_path else user_cache_path("gsanet", appauthor=False)
-
-
-_LOCK = ".gsanet-lock"
-
-_MARKER = ".gsanet-temporary"
-"""File that identifies a temporary folder. It is created after the lock is taken."""
-
-
-class TempFolder:
-    """Temporary folder that only this user can access. It is locked while this process runs.
-
-    Args:
-        purpose: part of the name. Unlocked folders with the same purpose are deleted.
-        parent: folder that contains it; the system's folder for temporary files if None.
-
-    Attributes:
-        path: path of the folder.
-
-    Raises:
-        OSError: the folder cannot be created.
-    """
-
-    def __init__(self, purpose: str, parent: Path | None = None) -> None:
-        parent, prefix = parent or Path(tempfile.gettempdir()), f"gsanet-{purpose}-"
-        for folder in parent.glob(f"{prefix}*"):
-            if os.access(folder / _MARKER, os.W_OK):
-                with hold_lock(folder / _LOCK) as is_abandoned:
-                    pass  # Windows cannot delete the folder while its lock is open
-                if is_abandoned:
-                    shutil.rmtree(folder, ignore_errors=True)
-        self.path = Path(tempfile.mkdtemp(prefix=prefix, dir=parent))
-        self._lock = ExitStack()
-        self._lock.enter_context(hold_lock(self.path / _LOCK))
-        (self.path / _MARKER).touch()
-
-    def close(self) -> None:
-        """Deletes the folder."""
-        self._lock.close()
-        shutil.rmtree(self.path, ignore_errors=True)

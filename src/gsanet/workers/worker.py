@@ -11,7 +11,8 @@ from gsanet.results.resume.clip_jobs import ClipJob, skip_finished
 from gsanet.results.store.summary import read_summary
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError, RetryableError, error_reason
-from gsanet.utils.files import TempFolder, is_url
+from gsanet.utils.paths import is_url
+from gsanet.utils.temp_folder import TempFolder
 from gsanet.workers.store import RemoteStore
 from gsanet.workers.task import BatchConfig, ClipResult
 

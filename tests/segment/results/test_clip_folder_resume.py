@@ -14,7 +14,7 @@ import pytest
 from gsanet.results.clip_folder import segment_clip, segment_to_folder
 from gsanet.results.resume.clip_jobs import ClipJob, plan_clips, skip_finished
 from gsanet.results.resume.settings import mask_settings
-from gsanet.results.store.folders import shorten_name, unique_folder_names
+from gsanet.results.store.folder_names import shorten_name, unique_folder_names
 from gsanet.segment.options import Options
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError

@@ -7,7 +7,7 @@ from unicodedata import normalize
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from gsanet.results.store.folders import unique_folder_names
+from gsanet.results.store.folder_names import unique_folder_names
 from gsanet.video.inputs.clip_spec import ClipSpec
 
 WORDS = ["a", "A", "a-a", "a-mp4", "é", "e\u0301", "É", "ß", "SS", "x" * 239, "X" * 239, "字" * 81, "É" * 121]

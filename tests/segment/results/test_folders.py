@@ -13,14 +13,16 @@ from pathlib import Path
 
 import pytest
 
-from gsanet.results.store.folders import atomic_folder, hidden_sibling, lock_folders, replace_folder
+from gsanet.results.store.folder_locks import lock_folders
+from gsanet.results.store.folder_names import hidden_sibling
+from gsanet.results.store.folder_replacement import atomic_folder, replace_folder
 from gsanet.utils import files
 from gsanet.utils.errors import GsanetError, RetryableError
 
 SCRIPT = """
 import sys
 from pathlib import Path
-from gsanet.results.store.folders import lock_folders
+from gsanet.results.store.folder_locks import lock_folders
 with lock_folders([Path(name) for name in sys.argv[1:]]):
     print("ready", flush=True)
     sys.stdin.read()
@@ -132,7 +134,7 @@ def test_ctrl_c_between_two_renames_keeps_the_old_results(tmp_path, monkeypatch)
         raise KeyboardInterrupt
 
     (tmp_path / "a" / "old").mkdir(parents=True)
-    monkeypatch.setattr("gsanet.results.store.folders.move", move)
+    monkeypatch.setattr("gsanet.results.store.folder_replacement.move", move)
     with pytest.raises(KeyboardInterrupt):
         replace_folder(half_written(tmp_path / "a"), tmp_path / "a")
     assert sorted(path.name for path in tmp_path.rglob("*")) == ["a", "old"]

@@ -11,7 +11,7 @@ from PIL import Image
 
 from gsanet import GsanetError, render, segment_to_folder
 from gsanet.results.correct import folder as correct
-from gsanet.results.store.folders import lock_folders
+from gsanet.results.store.folder_locks import lock_folders
 from gsanet.segment.matting import guided_filter
 
 pytestmark = [pytest.mark.fake_networks, pytest.mark.usefixtures("known_masks")]

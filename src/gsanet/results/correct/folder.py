@@ -18,7 +18,7 @@ from gsanet.results.doubtful_frames import DoubtfulFrames, Run, contains
 from gsanet.results.render.ground_truth import PANELS
 from gsanet.results.render.two_passes import Progress, Results
 from gsanet.results.store.annotations import encode_rle
-from gsanet.results.store.folders import lock_folders
+from gsanet.results.store.folder_locks import lock_folders
 from gsanet.results.store.stored_masks import FROM_OBJECTS, find_masks
 from gsanet.results.store.stored_results import StoredResults
 from gsanet.results.store.summary import MaskStatistics, Summary

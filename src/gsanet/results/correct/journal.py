@@ -22,7 +22,7 @@ from gsanet.results.correct.directions import Directions
 from gsanet.results.correct.mends import CorrectedFrame
 from gsanet.results.resume.journal import Journal, JournalHeader, all_records
 from gsanet.results.resume.journal_records import Record, encode_record, encode_values, read_records
-from gsanet.results.store.folders import journal_path
+from gsanet.results.store.folder_names import journal_path
 from gsanet.segment.result import FrameResult
 from gsanet.utils.errors import Interrupted, RetryableError
 from gsanet.utils.text_files import read_json

@@ -16,7 +16,8 @@ from gsanet.results.store.hard_links import link_or_copy
 from gsanet.results.store.stored_results import StoredResults
 from gsanet.results.store.summary import MaskStatistics, read_summary
 from gsanet.utils.errors import GsanetError, error_reason
-from gsanet.utils.files import TempFolder, atomic_write, make_folder
+from gsanet.utils.files import atomic_write, make_folder
+from gsanet.utils.temp_folder import TempFolder
 from gsanet.video.inputs.file_kinds import SUMMARY
 
 _FOLDER = ".undo"

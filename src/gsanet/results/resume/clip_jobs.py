@@ -19,7 +19,7 @@ from gsanet.results.render.edits import NO_EDITS, Edits
 from gsanet.results.resume.damaged_results import find_empty_output, has_edited_masks
 from gsanet.results.resume.journal import Journal
 from gsanet.results.resume.settings import has_other_defaults, other_settings, result_settings, run_header
-from gsanet.results.store.folders import journal_path, unique_folder_names
+from gsanet.results.store.folder_names import journal_path, unique_folder_names
 from gsanet.results.store.output_paths import is_output
 from gsanet.results.store.stored_masks import missing_sources
 from gsanet.results.store.summary import Summary, read_summary, source_mismatch
@@ -83,7 +83,7 @@ def plan_clips(
 ) -> list[ClipJob]:
     """Creates one job per clip: chooses its output folder and finds existing results.
 
-    :func:`gsanet.results.store.folders.unique_folder_names` names the folders. If a folder has results of another
+    :func:`gsanet.results.store.folder_names.unique_folder_names` names the folders. If a folder has results of another
     clip, its job gets an :attr:`ClipJob.error`. The other clips are not affected.
 
     A batch that was stopped inside a clip is resumed, also if *existing* is ``error``.

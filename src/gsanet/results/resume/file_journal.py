@@ -7,7 +7,8 @@ from pathlib import Path
 from gsanet.results.resume.journal import Journal
 from gsanet.results.resume.settings import run_header
 from gsanet.results.store.file_names import FileName
-from gsanet.results.store.folders import journal_path, lock_output_file
+from gsanet.results.store.folder_locks import lock_output_file
+from gsanet.results.store.folder_names import journal_path
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError, Interrupted, RetryableError
 from gsanet.utils.files import make_folder

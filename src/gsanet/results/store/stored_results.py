@@ -19,8 +19,8 @@ from gsanet.results.render.edits import Edits
 from gsanet.results.render.looped_clip import source_hash
 from gsanet.results.render.two_passes import Progress, Results, find_crop
 from gsanet.results.store.clip_summary import hash_mask, matting_file, matting_hash
+from gsanet.results.store.folder_replacement import atomic_folder, copy_tree
 from gsanet.results.store.folder_writer import CUTOUTS, ClipWriter
-from gsanet.results.store.folders import atomic_folder, copy_tree
 from gsanet.results.store.output_paths import is_output_of, may_be_output_of
 from gsanet.results.store.stored_masks import find_masks, read_results, read_stored_mask
 from gsanet.results.store.summary import MaskStatistics, Summary, read_summary, source_mismatch, write_summary

@@ -13,7 +13,8 @@ from pathlib import Path
 from gsanet.runtime.onnx.metadata import part_file
 from gsanet.runtime.onnx.providers import find_gpu, import_onnxruntime, provider_devices
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import cache_folder, make_folder, write_text
+from gsanet.utils.files import make_folder, write_text
+from gsanet.utils.paths import cache_folder
 from gsanet.utils.text_files import read_json
 from gsanet.utils.version import __version__
 from gsanet.weights.header import read_config

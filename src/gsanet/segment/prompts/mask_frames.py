@@ -10,7 +10,7 @@ from typing import Any
 
 from gsanet.data.mask_file import count_images, list_masks
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import find_path
+from gsanet.utils.paths import find_path
 from gsanet.video.clip import Clip
 from gsanet.video.inputs.frame_names import frame_column, plain_name
 from gsanet.video.inputs.name_patterns import CLOUD_COPY, FROM_ONE, FROM_ZERO, LABEL_STUDIO_TASK, NUMBERED, RANDOM_PART

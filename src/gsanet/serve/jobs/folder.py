@@ -16,8 +16,9 @@ from pathlib import Path
 from gsanet.migrations.job import is_unmarked_job
 from gsanet.serve.jobs.job import STATE
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import TempFolder, write_text
+from gsanet.utils.files import write_text
 from gsanet.utils.locks import hold_lock
+from gsanet.utils.temp_folder import TempFolder
 
 _PREFIX = "gsanet-jobs-"
 

@@ -15,7 +15,7 @@ from gsanet.serve.jobs.probe import probe
 from gsanet.serve.jobs.progress import Progress
 from gsanet.serve.jobs.queue import JobQueue
 from gsanet.serve.jobs.requests import SegmentationRequest
-from gsanet.utils.files import unused_path
+from gsanet.utils.paths import unused_path
 from gsanet.video.open_clip import open_clip
 from gsanet.video.sample_clip import sample_clip
 from gsanet.weights.models import DEFAULT_MODEL

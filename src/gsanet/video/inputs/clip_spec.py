@@ -17,7 +17,7 @@ from urllib.parse import unquote, urlsplit
 from typing_extensions import Self
 
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import find_path
+from gsanet.utils.paths import find_path
 from gsanet.video.images.io import SUFFIXES
 from gsanet.video.inputs.frame_names import natural_key, sequence_name
 from gsanet.video.inputs.image_sequence import expand_pattern, group_sequences, shorten_list
