@@ -9,6 +9,7 @@ import re
 import shutil
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from fractions import Fraction
 from pathlib import Path
@@ -243,12 +244,12 @@ def test_a_clip_that_ends_before_its_labels_is_refused(clone):
 def test_store_keeps_the_scores_of_another_run(clone, quality, tmp_path, monkeypatch):
     """The other run holds the lock, and writes while this one is blocked."""
     stored = clone.folder / "lite.json"
-    with ExitStack() as lock:
-        assert lock.enter_context(hold_lock(tmp_path / "store.lock"))
+    with ThreadPoolExecutor(1) as other_run, ExitStack() as lock:
+        assert other_run.submit(lock.enter_context, hold_lock(tmp_path / "store.lock")).result()
 
         def finish_other_run(_):
             stored.write_text('{"subjects": {"other": [2, 1]}}')
-            lock.close()
+            other_run.submit(lock.close).result()
 
         monkeypatch.setattr("time.sleep", finish_other_run)
         quality("--sets", "subjects", "--store", "--cache", str(tmp_path))

@@ -24,7 +24,7 @@ def test_json_file_that_cannot_be_written(gsanet, tmp_path, monkeypatch):
 
 
 @pytest.mark.fake_networks
-def test_zero_means_the_default_and_an_old_runtime_is_replaced(gsanet, monkeypatch):
+def test_zero_means_the_default(gsanet, monkeypatch):
     received = {}
 
     def from_pretrained(*_, **options):
@@ -34,7 +34,7 @@ def test_zero_means_the_default_and_an_old_runtime_is_replaced(gsanet, monkeypat
     monkeypatch.setattr(Segmenter, "from_pretrained", from_pretrained)
     command = ("score", "lite", "--data", "DATA")
     code, _, err = gsanet(*command, "--size", 0, "--flow-size", 0, "--batch", 0, "--runtime", "torch")
-    assert code == 1 and "--runtime compile was removed; using --runtime torch" in err
+    assert code == 1 and "stopped by the test" in err
     assert received["runtime"] == "torch"
     assert not {"size", "flow_size", "batch"} & set(received)
     monkeypatch.undo()

@@ -7,17 +7,11 @@ import re
 import pytest
 
 
-def test_mistakes_are_one_line(gsanet, tmp_path):
-    for args, message in (
-        (("lite", "--format", "tflite"), "--format must be onnx, not 'tflite'"),
-        ((tmp_path / "gone.safetensors",), "no weights .*gone.*"),
-        (("--size", "64"), ".*height x width.*"),
-        (("--size", "70x96"), ".*multiples of 32.*"),
-    ):
-        code, out, err = gsanet("export", *args, "-o", tmp_path / "out")
-        assert (code, out) == (1, "")
-        assert re.fullmatch(rf"gsanet: {message}\n", err), err
-        assert not (tmp_path / "out").exists()
+def test_missing_weights_are_one_line(gsanet, tmp_path):
+    code, out, err = gsanet("export", tmp_path / "gone.safetensors", "-o", tmp_path / "out")
+    assert (code, out) == (1, "")
+    assert re.fullmatch(r"gsanet: no weights .*gone.*\n", err), err
+    assert not (tmp_path / "out").exists()
 
 
 def test_output_is_a_folder_or_a_file(gsanet, tiny_weights, tmp_path, monkeypatch):

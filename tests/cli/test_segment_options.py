@@ -23,7 +23,8 @@ def test_results_of_two_matting_networks_are_not_mixed(gsanet, short_clip, tiny_
     assert code == 1 and "matting none there, lite now" in err
 
     file = tmp_path / "short" / "summary.json"  # earlier releases always used the packaged network
-    file.write_text(json.dumps({key: value for key, value in json.loads(file.read_text()).items() if key != "matting"}))
+    values = json.loads(file.read_text())
+    file.write_text(json.dumps({key: values[key] for key in values.keys() - {"format", "matting"}}))
     assert "finished already" in segment("--save", "exr")[1]
     assert "matting lite there, none now" in segment("--save", "exr", "--matting", "none")[2]
 

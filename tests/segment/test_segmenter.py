@@ -189,7 +189,7 @@ def test_import_does_not_load_torch():
     import gsanet
 
     assert gsanet.Segmenter is Segmenter
-    with pytest.raises(AttributeError, match="no attribute 'Segmentr'"):
+    with pytest.raises(AttributeError, match="attribute Segmentr"):
         gsanet.Segmentr  # noqa: B018
 
 

@@ -11,7 +11,7 @@ from test_corrections import correct, queue  # noqa: F401 - fixtures
 from typer.testing import CliRunner
 
 from fake_networks import FakeTracker
-from gsanet import Segmenter
+from gsanet import Segmenter, open_clip
 from gsanet.cli.app import app
 from gsanet.preview.frames import PREVIEW, decode_ids, read_mask, write_frame
 from gsanet.segment.engine import pipeline
@@ -103,6 +103,14 @@ def test_each_command_knows_the_shots(clip, options, centers, corners):
     assert (by_shot(masks, CENTER), by_shot(masks, CORNER)) == (centers, corners)
     assert any("shots from 0.50 s" in line for line in summary["warnings"]) == (centers == FIRST_OBJECT)
     assert_that_a_correction_changes_only_its_shot(masks)
+
+
+@pytest.mark.process
+@pytest.mark.fake_networks(False)
+def test_the_propagation_network_follows_a_later_mask_online(clip):
+    options = {"masks": {2: square(2)}, "online": True, "backdrop": "none", "refine_size": 112}
+    masks = Segmenter.from_pretrained(device="cpu", **options).segment(open_clip(clip, end=0.5))
+    assert masks[2:, CENTER[1], CENTER[0]].all() and len(masks) == SHOT
 
 
 def test_results_that_an_earlier_release_stored_as_one_shot(clip):

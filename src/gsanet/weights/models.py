@@ -49,14 +49,20 @@ class Model:
         return replace(model, gsanet=gsanet, tracker=tracker, matting=matting)
 
     @property
+    def _packaged(self) -> "Model | None":
+        """The packaged model with such a license, unless this installation lacks it."""
+        return commercial_model() if self.commercial_use else packaged_models().get(DEFAULT_MODEL)
+
+    @property
     def tracker_option(self) -> str:
         """The value of the option ``refine`` for its tracker: the name of a packaged model, or a path."""
-        return next((own.name for own in packaged_models().values() if own.tracker == self.tracker), str(self.tracker))
+        packaged = self._packaged
+        return packaged.name if packaged and packaged.tracker == self.tracker else str(self.tracker)
 
     @property
     def has_packaged_matting(self) -> bool:
-        """Whether its matting network is that of a packaged model."""
-        return any(own.matting == self.matting for own in packaged_models().values())
+        """Whether its matting network is the one that runs without the option ``matting``."""
+        return self._packaged is not None and self._packaged.matting == self.matting
 
 
 def _absolute(file: Path) -> Path:
@@ -65,7 +71,7 @@ def _absolute(file: Path) -> Path:
 
 @cache
 def packaged_models() -> dict[str, Model]:
-    """The models that this installation has, by name. The default is the first."""
+    """The models that this installation has, by name."""
     models = filter(None, (Model.read(_PACKAGE / folder) for folder in _FOLDERS))
     return {model.name: model for model in models if model.gsanet.is_file()}
 

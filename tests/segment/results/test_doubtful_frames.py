@@ -22,7 +22,9 @@ def check(file, segmenter, ious, name="{:05d}"):
 
     clip, summary = open_clip(file), ClipSummary()
     write_results(results(), clip, summary.add, segmenter=segmenter)
-    return [line.removeprefix(f"{file}: ") for line in clip.warnings], summary.to_dict()
+    return [line.removeprefix(f"{file}: ") for line in clip.warnings], summary.statistics().model_dump(
+        exclude_defaults=True
+    )
 
 
 def test_a_warning_and_the_summary_name_unsure_frames(tiny_clip, segmenter):

@@ -160,6 +160,8 @@ class TrackingPipeline(Pipeline):
             return
         first.saliency = self._saliency.find(first)
         self._prompt_follower = PromptFollower([*maps], self._tracker, prompts.memory(first), self.plan.tracker_side)
+        if self.plan.online:  # as at the start of a shot, the propagation network needs a key frame after the first
+            rest = (frame if number else replace(frame, is_keyframe=True) for number, frame in enumerate(rest))
         # All regular key frames stay. A small part that the user has corrected would hardly change the agreement.
         with closing(self._find(chain([first], rest))) as found:
             yield from follow(found, self._prompt_follower, self.plan, self._propagation)
