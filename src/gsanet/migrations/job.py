@@ -6,6 +6,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet.migrations.options import migrate_options
+
 FORMAT = 2
 """Format 1 has no number in the file. It has the fields of all kinds of job side by side."""
 
@@ -63,8 +65,8 @@ def _request(values: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _options(values: Mapping[str, Any]) -> dict[str, Any]:
-    """``fovea`` had no effect. Frames without areas are older than backdrops, so their cut-outs must not find one."""
-    options = {name: value for name, value in values["options"].items() if name != "fovea"}
+    """Frames without areas are older than backdrops, so their cut-outs must not find one."""
+    options = migrate_options(values["options"])
     is_before_backdrops = any(frame[_BOXES] and not _areas(frame) for frame in values["views"])
     return options | ({"backdrop": "none"} if is_before_backdrops else {})
 
