@@ -51,6 +51,11 @@ def test_a_folder_names_its_files_and_its_license(folder):
     assert Model.read(folder.parent) is None
 
 
+def test_weights_open_beside_the_model_file_of_another_program(folder):
+    (folder / "model.json").write_text('{"modelTopology": {}}')
+    assert not file_chooses_object(folder / FREE.gsanet.name)
+
+
 @pytest.mark.parametrize(
     ("values", "message"), [({"tracker_size": "large"}, "tracker_size"), ({"gsanet": "gone.safetensors"}, "gone")]
 )

@@ -1,11 +1,13 @@
 """Tells the weights that a user has trained from those to which the choice of subjects is fitted."""
 
+from contextlib import suppress
 from pathlib import Path
 
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 from safetensors import safe_open
 
+from gsanet.utils.errors import GsanetError
 from gsanet.weights.header import read_header
 from gsanet.weights.models import Model, packaged_models
 
@@ -26,8 +28,9 @@ def file_chooses_object(weights: Path) -> bool:
     """The same for a file. A result of ``gsanet adapt`` behaves like the model that it started from."""
     if weights.suffix != ".safetensors":  # a checkpoint of the published code
         return True
-    if (model := Model.read(weights.parent)) and model.gsanet.is_file() and model.gsanet.samefile(weights):
-        return model.chooses_object
+    with suppress(GsanetError):  # other programs have files named model.json, too
+        if (model := Model.read(weights.parent)) and model.gsanet.is_file() and model.gsanet.samefile(weights):
+            return model.chooses_object
     info = read_header(weights)[2]
     if "adapted_from" in info:
         return bool(info.get("chooses_object"))
