@@ -165,10 +165,9 @@ class TrainStage(Stage):
         training size, a step could beat these weights only because they never saw that size.
         """
         data, size = self.validation_set, self.config.sizes[0]
-        frames = data.masked_of[part]
-        references: Sequence[int] = frames
+        frames, references = data.masked_of[part], self.reference_frames(part)
         if self.compares_with_start:
-            data, references = copy(data), data.frames_of[part]
+            data = copy(data)
             data.variation = replace(data.variation, long_side=model.config.flow_size or Options().flow_size)
             size = network_size(*read_size(self._first_images[part]), model.config)
         count = self.config.validate_frames // self.validation_parts if self.validation_parts else _TRAINING_FRAMES
@@ -176,6 +175,10 @@ class TrainStage(Stage):
         pairs = [(object_mask(probability), truth) for _, _, probability, truth, _ in predictions]
         j, f = (float(np.mean([metric(*pair) for pair in pairs])) for metric in (region_similarity, boundary_accuracy))
         return {"score": j, "F": f, self.validation_set.names[part]: j}
+
+    def reference_frames(self, part: int) -> Sequence[int]:
+        """The frames among which the validation of one sequence chooses its references."""
+        return (self.validation_set.frames_of if self.compares_with_start else self.validation_set.masked_of)[part]
 
     def image_grid(self, model: GSANet) -> ImageArray:
         """Image grid with two frames of each of four videos.
