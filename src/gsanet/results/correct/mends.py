@@ -156,8 +156,9 @@ def _carry(signs: _Signs, clip: Clip) -> Iterator[_Signs]:
         return
     images = (resized_rgb(frame.pixels, signs.shape[:2]) for frame in clip)
     to_first: AccumulatedFlow | None = None
+    flow = DISFlow("link")
     for previous, image in pairwise(images):
-        backward, forward = DISFlow()(image, previous), DISFlow()(previous, image)
+        backward, forward = flow(image, previous), flow(previous, image)
         similarity = photometric_similarity(image, previous, backward)
         # The two flows disagree where a pixel is covered or uncovered (Sundaram et al., ECCV 2010).
         returns = np.linalg.norm(backward + warp(forward, backward), axis=2) < _ROUND_TRIP
