@@ -73,14 +73,15 @@ def find_owners(coco: Path) -> Iterator[tuple[Path, Label]]:
         shown = [own for own in content["annotations"] if own["image_id"] == image["id"] and not own["iscrowd"]]
         people = sorted((own for own in shown if names[own["category_id"]] == "person"), key=lambda own: -own["area"])
         carried = [own for own in shown if names[own["category_id"]] in CARRIED]
-        body, others = _draw(people[:1], size), _draw(people[1:], size)
+        body, others = draw_polygons(people[:1], size), draw_polygons(people[1:], size)
         if body.mean() > 0.04 and others.sum() < 0.25 * body.sum():
-            label = Label.of(body, _draw(carried, size), others)
+            label = Label.of(body, draw_polygons(carried, size), others)
             if label.things.sum() > 0.03 * body.sum():
                 yield coco / "images" / image["file_name"], label
 
 
-def _draw(annotations: list[dict[str, Any]], size: tuple[int, int]) -> Mask:
+def draw_polygons(annotations: list[dict[str, Any]], size: tuple[int, int]) -> Mask:
+    """The mask of some *annotations* of COCO, with this *size* (H,W)."""
     mask = np.zeros(size, np.uint8)
     for polygon in (polygon for annotation in annotations for polygon in annotation["segmentation"]):
         cv2.fillPoly(mask, [np.reshape(polygon, (-1, 2)).astype(np.int32)], 1)

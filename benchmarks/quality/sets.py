@@ -11,6 +11,7 @@ README.md says where the data comes from. The scores of scores.py are:
 - mends: J of hard clips after at most three marks on the page (mends.py).
 - split: J of four of these clips after a true mask, in which two objects share the missing part.
 - held: J with the things that subjects hold and wear, in clips from COCO (belongings.py) and in those of `subjects`.
+- people: the share of the people in photographs of COCO whom `--object people` finds (small_people.py).
 - every_frame: clips with true alpha in all frames. The score is the share of the cut-outs without a visible fault.
 - talkers: the same for presenters before real rooms.
 - plain: the same for things on plain backdrops.
@@ -48,6 +49,7 @@ from benchmarks.quality.mends import score_mend, score_split
 from benchmarks.quality.private_sessions import SESSIONS, score_session
 from benchmarks.quality.rooms import ROOMS
 from benchmarks.quality.scores import IGNORED, IN_SCENES, Score
+from benchmarks.quality.small_people import find_small_people, score_people
 from gsanet import Segmenter
 from gsanet.utils.errors import GsanetError
 
@@ -142,6 +144,13 @@ def held_clips() -> Clips:
         yield Clip(f"coco-{file.stem.lstrip('0')}", partial(scores.score_owner, file, label, number % 2 == 0), (file,))
 
 
+def people_clips() -> Clips:
+    """Photographs with small people."""
+    require(COCO, "instances.json")
+    for file, people in find_small_people(COCO):
+        yield Clip(f"coco-{file.stem.lstrip('0')}", partial(score_people, file, people), (file,))
+
+
 def alpha_clips(folder: str) -> Clips:
     """Clips with true alpha in every frame."""
     for alphas in require(SHARED / folder / "alpha", "*.npz"):
@@ -200,6 +209,7 @@ SETS: dict[str, Callable[[], Clips]] = {
     "mends": mend_clips,
     "split": split_clips,
     "held": held_clips,
+    "people": people_clips,
     "every_frame": partial(alpha_clips, "every_frame"),
     "talkers": partial(alpha_clips, "talkers"),
     "plain": partial(alpha_clips, "plain"),

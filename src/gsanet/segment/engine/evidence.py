@@ -14,6 +14,7 @@ from gsanet.segment.engine.subject_features import subject_features
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.networks.recognition import Appearance
+from gsanet.segment.networks.tiled_detection import detect_with_tiles
 from gsanet.segment.networks.tracker import FrameFeatures, Tracker
 from gsanet.segment.propagation.background import MaskedImage
 from gsanet.utils.masks import CERTAIN, THRESHOLD, object_mask, weighted_mean
@@ -23,15 +24,20 @@ from gsanet.video.resize import resize
 
 
 class Evidence:
-    """The things of a key frame. Each has a vote, which is positive for a subject."""
+    """The things of a key frame. Each has a vote, which is positive for a subject.
 
-    def __init__(self, frame: FrameState, network: Tracker) -> None:
+    Args:
+        small_kind: the kind of which small things are searched, too.
+    """
+
+    def __init__(self, frame: FrameState, network: Tracker, small_kind: int | None = None) -> None:
         assert frame.saliency is not None
         checkpoint()
         self.info, self.time = replace(frame.info, image=None), frame.info.time
         self.saliency = frame.saliency
-        things = correct_kinds(FrameFeatures.of(frame, network).things, self.saliency)
-        self.things = [thing for thing in things if thing.is_candidate]
+        features = FrameFeatures.of(frame, network)
+        things = features.things if small_kind is None else detect_with_tiles(features, small_kind)
+        self.things = [thing for thing in correct_kinds(things, self.saliency) if thing.is_candidate]
         size = (self.saliency.shape[0], self.saliency.shape[1])
         self.image = resize(frame.image, size)
         self._appearances: dict[int, Appearance] = {}

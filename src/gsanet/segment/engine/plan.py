@@ -70,6 +70,8 @@ class EnginePlan:
     # Subjects
     kind: int | None
     """The kind of which all objects are chosen, such as people. None if the subjects are."""
+    searches_tiles: bool
+    """Whether the detector searches enlarged tiles for small objects of that kind. A camera cannot wait for this."""
     separates_subjects: bool
     """Whether each subject has its own ID."""
     lookahead: float
@@ -148,6 +150,7 @@ def make_plan(networks: Networks, clip: Clip, *, has_prompts: bool = False, wait
         # The preset fast has no matting network, and spends that memory to decode each frame once.
         keeps_images=is_fast and SETTINGS.lookahead * fps <= WINDOW,
         kind=options.kind,
+        searches_tiles=options.kind is not None and waits,
         separates_subjects=options.choice is not None,
         lookahead=0 if online else SETTINGS.lookahead,
         samples=() if online else SETTINGS.samples[:: 2 if is_fast else 1],

@@ -120,7 +120,7 @@ class SubjectChoice:
         self._flow = frame.to_keyframe.then(self._flow) if frame.to_keyframe else None
         if frame.saliency is None:
             return
-        evidence = Evidence(frame, self._network)
+        evidence = Evidence(frame, self._network, self._kind if self._plan.searches_tiles else None)
         linked = self._link_things(replace(frame, to_keyframe=self._flow), evidence.things)
         if frame.stored_mask is not None:
             linked = [Votes.of_stored(thing, frame.stored_mask > 0) for thing in evidence.things]
