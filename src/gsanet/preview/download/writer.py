@@ -73,7 +73,7 @@ class DownloadWriter:
 
     def _write_objects(self, export: ExportOptions, folder: Path, progress: Progress) -> None:
         """One file for each object."""
-        views = self._request.views
+        views = [self._request.views[index] for index in rendered_indices(self._request.views, export)]
         ids = sorted(id for id in ids_in(views) if export.objects is None or id in export.objects)
         if not 0 < len(ids) <= MAX_OBJECTS:
             raise GsanetError(f"per_object needs 1 to {MAX_OBJECTS} objects, and there are {len(ids)}: choose others")
