@@ -31,8 +31,16 @@ HERE = Path(__file__).resolve().parent
 ENCODERS: dict[str, list[object]] = {
     "DINOv2": ["--config", "ablation", f"--set=backbone_weights={HERE.parent / 'lite-stage1.safetensors'}"],
     "ResNet-50": ["--config", HERE / "ablation_resnet.toml"],
+    "ResNet-50-long": [
+        "--config",
+        HERE / "ablation_resnet.toml",
+        "--set=train.steps=1500",
+        "--set=train.validate_every=250",
+    ],
 }
-"""The options of ``gsanet train``. Beside DINOv2, the backbones come from stage 1, which has no slots."""
+"""The options of ``gsanet train``. Beside DINOv2, the backbones come from stage 1, which has no slots.
+
+The long runs show whether the others have converged."""
 
 FULL_MODEL = "guided slots, KNN filter, FAT"
 OTHER_REFERENCES = "the same, with references from another video"
