@@ -197,6 +197,13 @@ def test_slots(still_corner, tiny_weights):
     assert last[:4] == ["own-reference", *first[1:4]], "all frames of a still image are the same reference"
 
 
+def test_manual_has_the_stored_runs_of_the_ablation(tmp_path):
+    manual = (SCRIPTS.parent / "docs" / "paper.md").read_text(encoding="utf-8")
+    rows = [row for row in table(run("paper.ablation", tmp_path, "--seeds", "")) if row[2] == "3"]
+    assert {encoder for encoder, *_ in rows} == {"DINOv2", "ResNet-50"}
+    assert [row for row in rows if f"| {row[3]} |" not in manual] == []
+
+
 def test_each_variant_changes_the_slots(tiny_weights):
     open_variant = runpy.run_path(str(SCRIPTS / "paper/slots.py"))["open_variant"]
     images = np.random.default_rng(0).integers(0, 256, (2, 2, 128, 128, 3), np.uint8)
