@@ -39,8 +39,6 @@ from gsanet.utils.locks import FOREVER, hold_lock
 from gsanet.weights.models import find_model
 from gsanet.weights.packaged import find_weights
 
-STORED = {"lite": HERE / "lite.json", "free": HERE / "free.json"}
-
 RIGHT, BAD = 90, 80
 
 
@@ -92,6 +90,11 @@ def gsanet_hash(model: str) -> str:
     """Of the weights of GSA-Net, which are no part of its graph."""
     with find_weights(model) as weights:
         return hashlib.sha1(weights.read_bytes()).hexdigest()
+
+
+def stored_scores(model: str) -> Path:
+    """The file with the scores of the model with this name."""
+    return HERE / f"{model}.json"
 
 
 def read_stored(file: Path) -> dict[str, dict[str, list[float]]]:
@@ -156,7 +159,7 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--sets", type=split_names, default=[], help=f"only some of {', '.join(SETS)}")
     parser.add_argument("--clips", type=split_names, default=[], help="only these, separated by commas")
-    parser.add_argument("--model", default="lite", help="lite, free, or the folder of a run of train_networks")
+    parser.add_argument("--model", default="lite", help="lite, base, free, or a model folder, such as a training run")
     parser.add_argument("--quality", default="balanced")
     parser.add_argument(
         "--set", action="append", default=[], metavar="NAME=JSON", help="change an option or a setting of the engine"
@@ -172,9 +175,9 @@ def main() -> int:
     arguments = parse_arguments()
     changes = dict(map(parse_change, arguments.set))
     vars(SETTINGS).update({name: changes.pop(name) for name in vars(SETTINGS).keys() & changes.keys()})
-    if (model := find_model(arguments.model)) is None or model.name not in STORED:
-        raise GsanetError(f"--model takes {', '.join(STORED)}, or the folder of such a model")
-    stored_file = arguments.stored or STORED[model.name]
+    if (model := find_model(arguments.model)) is None:
+        raise GsanetError(f"--model takes the name of a packaged model or the folder of a model, not {arguments.model}")
+    stored_file = arguments.stored or stored_scores(model.name)
     stored = read_stored(stored_file)
     plans = plan_sets(arguments.sets or list(SETS), arguments.clips, stored)
     print("| set | clip | score | lowest | difference |\n|---|---|---|---|---|")

@@ -20,13 +20,14 @@ from pathlib import Path
 from benchmarks.quality.cached_session import prune_cache
 from benchmarks.quality.folders import RUNS
 from benchmarks.quality.plan import SetPlan, plan_sets
-from benchmarks.quality.run import STORED, open_segmenter, split_names
+from benchmarks.quality.run import open_segmenter, split_names
 from benchmarks.quality.sets import SETS, Clip
 from benchmarks.rules.places import RULES
 from benchmarks.rules.switches import switchable
 from gsanet import Segmenter
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import write_text
+from gsanet.weights.models import packaged_models
 
 MIN_GAIN = 1
 """A smaller change of a clip's score is neither a gain nor a loss."""
@@ -131,7 +132,7 @@ def main() -> None:
     parser.add_argument("--clips", type=split_names, default=[], help="only these, separated by commas")
     parser.add_argument("--rules", type=parse_rules, default=[rule.name for rule in RULES], help="likewise")
     parser.add_argument("--most", type=int, default=10, help="clips to score without each rule, at most")
-    parser.add_argument("--model", choices=STORED, default="lite")
+    parser.add_argument("--model", choices=packaged_models(), default="lite")
     parser.add_argument("--cache", type=Path, default=RUNS / "quality")
     parser.add_argument("-o", "--out", type=Path, default=RUNS / "rules")
     parser.set_defaults(quality="balanced")
