@@ -6,13 +6,13 @@
 #
 # Read docs/licenses.md before you distribute the image: it has non-commercial weights and GPL encoders.
 # tests/serve/container.sh runs the same steps where there is no builder.
-FROM python:3.11-slim AS wheel
+FROM python:3.14-slim AS wheel
 WORKDIR /src
 COPY pyproject.toml LICENSE ./
 COPY src ./src
 RUN pip wheel --no-cache-dir --no-deps --wheel-dir /wheels .
 
-FROM python:3.11-slim
+FROM python:3.14-slim
 COPY constraints.txt /tmp/constraints.txt
 COPY --from=wheel /wheels /wheels
 RUN pip install --no-cache-dir -c /tmp/constraints.txt "$(echo /wheels/*.whl)" && rm -r /wheels

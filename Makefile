@@ -1,7 +1,7 @@
 # Everything below sets itself up in .venv, with the versions of constraints.txt.
 #   make demo       put the rabbit of the bundled clip on a new background (the light installation: no PyTorch)
 #   make test       lint, types and tests: run it before a commit (installs everything, several GB)
-#   make test-all   the same with the slow tests and the lowest allowed versions: run it before a release
+#   make test-all   the same with the slow tests and those for Windows: run it before a release
 #   make fast       the quick tests: files, images, videos, datasets, scores and the engine
 #   make test-light the tests without PyTorch, in build/light: CI runs them on Windows and macOS
 #   make quality    score the masks of all clips with labels, and compare them with the stored run
@@ -10,17 +10,18 @@
 #   make docs       build the site with the manual and the Python API into build/site
 #   make dist       build the wheel, the installer and the site of a release into dist
 
-PYTHON ?= python3
+# ONNX Runtime has no wheels for later versions yet.
+PYTHON ?= python$(shell cat .python-version)
 VENV   := .venv
 BIN    := $(VENV)/bin
 LIGHT  := $(VENV)/.light
 READY  := $(VENV)/.ready
 ESLINT := .ci/eslint/node_modules/.bin/eslint
-# constraints.txt has versions for Linux with Python 3.11 and later. Elsewhere, pip takes the newest versions with wheels.
+# constraints.txt has versions for Linux. Elsewhere, pip takes the newest versions with wheels.
 PIP    := $(BIN)/python -m pip install --quiet --prefer-binary --disable-pip-version-check \
-          $$($(BIN)/python -c 'import sys; print("-c constraints.txt" * (sys.version_info >= (3, 11) and sys.platform == "linux"))')
+          $$($(BIN)/python -c 'import sys; print("-c constraints.txt" * (sys.platform == "linux"))')
 
-.PHONY: help demo quality results performance test test-all test-light test-windows installer dist lowest wheels docs chromium optional-chromium npm fast lint lint-page format graph clean
+.PHONY: help demo quality results performance test test-all test-light test-windows installer dist wheels docs chromium optional-chromium fast lint lint-page format graph clean
 
 help:
 	@sed -n '2,12s/^#   //p' Makefile
@@ -29,7 +30,7 @@ help:
 .DELETE_ON_ERROR:
 
 $(BIN)/python:
-	$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 10) and "gsanet needs Python 3.10 or newer")'
+	@command -v $(PYTHON) >/dev/null || { echo "$(PYTHON) is missing: install it, or name another one with PYTHON=" >&2; exit 1; }
 	$(PYTHON) -m venv $(VENV)
 
 $(LIGHT): pyproject.toml constraints.txt | $(BIN)/python
@@ -58,25 +59,20 @@ lint: $(READY) lint-page
 	$(BIN)/ruff check --no-cache .
 	$(BIN)/mypy
 
-# ESLint needs Node.js. As for Chromium, only `make npm` may ask for a password.
-NPM := command -v npm >/dev/null || .ci/debian-packages npm
-npm:
-	@$(NPM)
-
 $(ESLINT): .ci/eslint/package-lock.json
 	npm ci --prefix .ci/eslint --ignore-scripts --no-audit --no-fund
 	touch $(ESLINT)
 
 lint-page:
-	@export SUDO='sudo -n'; if $(NPM); then \
+	@if command -v npm >/dev/null; then \
 	    $(MAKE) --silent $(ESLINT) && $(ESLINT) --config .ci/eslint/eslint.config.mjs --max-warnings 0 src/gsanet/serve/static; \
-	else echo "npm is missing, so the JavaScript of the page is not linted. make npm installs it."; fi
+	else echo "npm is missing, so the JavaScript of the page is not linted. Install Node.js 26."; fi
 
 # One test more at once than there are processors, since some wait for browsers and other processes; four at most, for the memory's
 # sake. Each on one thread, or they wait for each other.
 # Byte code is kept, whatever the machine says: each process that a test starts would compile half a second of source.
 test: selected = -m 'not slow'
-test-all: test-light lowest wheels test-windows
+test-all: test-light wheels test-windows
 test test-all: lint optional-chromium
 	at_once=$$($(BIN)/python -c 'import os; print(min(4, os.cpu_count() + 1))'); \
 	PYTHONDONTWRITEBYTECODE= OMP_NUM_THREADS=1 $(BIN)/pytest -n $$at_once --dist loadscope --no-loadscope-reorder --durations 20 $(selected)
@@ -84,9 +80,6 @@ test test-all: lint optional-chromium
 test-light:
 	$(PYTHON) -m venv build/light
 	PYTHON=build/light/bin/python .ci/light
-
-lowest:
-	PYTHON=$(PYTHON) .ci/lowest
 
 wheels:
 	PYTHON=$(PYTHON) .ci/wheels

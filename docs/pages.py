@@ -3,8 +3,6 @@
 Links to files outside docs/ become links to pages that show these files. Formulas become MathML, which needs no script.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 command -v micromamba >/dev/null || { echo "install micromamba: it brings Python for Windows from conda-forge" >&2; exit 1; }
-python=${PYTHON:-python3} build=build/windows version=3.12
+python=${PYTHON:-python3} build=build/windows version=$(cat .python-version)
 app=$build/app packages=$build/app/Lib/site-packages
 
 rm -rf "$app" "$build"/*.whl

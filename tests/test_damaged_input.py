@@ -1,7 +1,5 @@
 """Damaged files and names give a result or an error of one line, whatever bytes are changed."""
 
-from __future__ import annotations
-
 import random
 import tarfile
 import zipfile

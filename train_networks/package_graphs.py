@@ -13,8 +13,6 @@
 - twelve images of DATA/DUTS_train without motion.
 """
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Iterator
 from pathlib import Path

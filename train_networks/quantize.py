@@ -6,8 +6,6 @@ The graph holds no weights. ONNX Runtime quantizes them per channel when it open
 of the activations, which are valid only for the weights that they were measured with.
 """
 
-from __future__ import annotations
-
 import logging
 import re
 from collections.abc import Iterable, Iterator, Mapping

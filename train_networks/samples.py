@@ -4,7 +4,7 @@ import hashlib
 import json
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 import numpy as np
 from numpy.random import Generator
@@ -12,10 +12,8 @@ from numpy.random import Generator
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import atomic_write, write_text
 
-Sample = TypeVar("Sample", bound=tuple[Any, ...])
 
-
-class Samples(Generic[Sample]):
+class Samples[Sample: tuple[Any, ...]]:
     """A *folder* with one file for each of *count* samples. Their *kind* is a named tuple of arrays.
 
     The files are not compressed, because decompression would take up to a fifth of a training step.

@@ -3,7 +3,7 @@
 import json
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 import numpy as np
 import torch
@@ -19,15 +19,13 @@ from gsanet.training.stage import Stage
 from gsanet.utils.files import atomic_write, write_text
 from train_networks.muon import Muon
 from train_networks.precision import unfuse_attention
-from train_networks.samples import Sample, Samples
-
-Model = TypeVar("Model", bound=nn.Module)
+from train_networks.samples import Samples
 
 WEIGHTS = "last.safetensors"
 """File with the result of a stage, in float32. No validation score has selected it."""
 
 
-class ModuleStage(Stage, Dataset[Any], Generic[Sample]):
+class ModuleStage[Sample: tuple[Any, ...]](Stage, Dataset[Any]):
     """Stage for any module, with the table ``train`` of a recipe. It is its own dataset.
 
     The first ``validate_frames`` of the *samples* are held out.
@@ -54,7 +52,7 @@ class ModuleStage(Stage, Dataset[Any], Generic[Sample]):
         with atomic_write(path) as temporary:
             temporary.write_bytes(save(tensors, {"training": json.dumps(info)}))
 
-    def fit(self, model: Model, out: Path, export: Callable[[Model, Path], None], file: Path) -> None:
+    def fit[Model: nn.Module](self, model: Model, out: Path, export: Callable[[Model, Path], None], file: Path) -> None:
         """Trains in the folder *out*, or continues the run there. Then it exports the last weights to the *file*.
 
         A finished stage keeps its file. Another export may have other bytes, and later stages check its hash.

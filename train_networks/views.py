@@ -82,7 +82,7 @@ class StoredViews(NamedTuple):
     """ID of the thing in the middle of the crop."""
 
     @classmethod
-    def pack(cls, views: list[View], things: dict[int, Instance], focus: int) -> "StoredViews":
+    def pack(cls, views: list[View], things: dict[int, Instance], focus: int) -> StoredViews:
         """Compresses two *views*."""
         rgb, ids, features, found = map(np.stack, zip(*views, strict=True))
         scales = np.abs(features).max((1, 2)) / 127 + np.float32(1e-6)

@@ -1,7 +1,5 @@
 """Runs the ``gsanet`` command line for benchmark scripts."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections.abc import Sequence

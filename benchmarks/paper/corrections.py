@@ -9,8 +9,6 @@ Only the k-means rows depend on the weights. The default is the model inside the
 package has none.
 """
 
-from __future__ import annotations
-
 import argparse
 import math
 from collections.abc import Callable

@@ -5,8 +5,6 @@
 The row `mask` follows the true mask of the first frame. The others get no prompt.
 """
 
-from __future__ import annotations
-
 import argparse
 import tempfile
 from pathlib import Path

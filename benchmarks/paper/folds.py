@@ -17,8 +17,6 @@ Finished folds in the output folder are kept, and interrupted runs continue. Sev
 share the work. Use a new output folder for a changed recipe.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 from pathlib import Path

@@ -38,7 +38,7 @@ class Label(NamedTuple):
     ignored: Mask
 
     @classmethod
-    def of(cls, body: Mask, candidates: Mask, ignored: Mask) -> "Label":
+    def of(cls, body: Mask, candidates: Mask, ignored: Mask) -> Label:
         """The *candidates* that touch the body are its things. The others do not count."""
         things = overlapping_components(candidates, candidates & (distance_to(body) <= TOUCH))
         return cls(body & ~things, things, (ignored | candidates) & ~body & ~things)

@@ -6,8 +6,6 @@ labels/sources.tsv lists the clips. Those that are in `runs/clips`, or in `../sh
 so a stopped run continues. `make quality` downloads the clips that it lacks in the same way.
 """
 
-from __future__ import annotations
-
 import argparse
 import csv
 import hashlib

@@ -4,8 +4,6 @@
 only serves to `report`.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from pathlib import Path

@@ -6,8 +6,6 @@ masks. They stay beside the sequence's own object, pass in front of it or behind
 `twins`, objects walk through a still image: behind a wide post, past each other, and past their own mirror image.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Finds the clips that a run of `make quality` can score, and a reason for each of the others."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field

@@ -9,8 +9,6 @@ Missing clips of the public sets are downloaded. The last lines name all sets an
 The exit status is 1 if one of them was requested with --sets or --clips, or belongs to a public set.
 """
 
-from __future__ import annotations
-
 import argparse
 import hashlib
 import json

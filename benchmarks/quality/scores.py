@@ -1,7 +1,5 @@
 """Functions that score one clip of a set in sets.py, and the statistics that they record."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Generator, Iterable, Iterator
 from contextlib import closing
@@ -68,7 +66,7 @@ FLASHES: list[int] = []
 """The number of flashing pieces in each clip of the running set."""
 
 
-def stream(segmenter: Segmenter, clip: Path | list[np.ndarray]) -> Generator[FrameResult, None, None]:
+def stream(segmenter: Segmenter, clip: Path | list[np.ndarray]) -> Generator[FrameResult]:
     """The results of a *clip*. The flashing pieces in all that are read are recorded in :data:`FLASHES`."""
     masks = []
     try:
@@ -198,7 +196,7 @@ def score_parts(clip: Path, labels: Path, segmenter: Segmenter) -> Score:
 def score_fur(image: Path, alpha: Path, segmenter: Segmenter) -> Score:
     """Accuracy of alpha at the edges."""
     frames, truths = render_fur(image, alpha)
-    scores = [100 * (1 - error) for error in map(edge_error, segmenter.stream(frames), truths)]
+    scores = [100 * (1 - error) for error in map(edge_error, segmenter.stream(frames), truths, strict=True)]
     return Score(float(np.mean(scores)), min(scores))
 
 
@@ -245,7 +243,7 @@ def score_prompted(name: str, parts: int, segmenter: Segmenter) -> Score:
     ids = np.zeros(truths[0].shape, np.uint8)
     ids[truths[0]] = np.linspace(1, 1 + parts, np.count_nonzero(truths[0]), endpoint=False)
     masks = segmenter.segment([read_rgb(frame.rgb) for frame in frames], masks={0: ids})
-    scores = [100 * score for score in map(region_similarity, masks[1:], truths[1:])]
+    scores = [100 * score for score in map(region_similarity, masks[1:], truths[1:], strict=True)]
     return Score(float(np.mean(scores)), min(scores))
 
 
@@ -288,7 +286,7 @@ def score_room(scene: str, number: int, segmenter: Segmenter) -> Score:
 def score_together(masks: np.ndarray, truth: np.ndarray) -> Score:
     """J of all *masks* (T,H,W) together."""
     together = region_similarity(np.concatenate(masks), np.concatenate(truth))
-    return Score(100 * together, 100 * min(map(region_similarity, masks, truth)))
+    return Score(100 * together, 100 * min(map(region_similarity, masks, truth, strict=True)))
 
 
 def score_dissolve(first: str, second: str, segmenter: Segmenter) -> Score:
@@ -298,5 +296,5 @@ def score_dissolve(first: str, second: str, segmenter: Segmenter) -> Score:
     for number, share in enumerate(np.linspace(0, 1, 10)[1:-1]):
         frames[16 + number] = cv2.addWeighted(frames[16 + number], 1 - share, read_rgb(after[number].rgb), share, 0)
     truths = (read_mask_annotation(frame.gt) for frame in after[8:56])
-    scores = [100 * score for score in map(region_similarity, segmenter.segment(frames)[24:], truths)]
+    scores = [100 * score for score in map(region_similarity, segmenter.segment(frames)[24:], truths, strict=True)]
     return Score(float(np.mean(scores)), min(scores))

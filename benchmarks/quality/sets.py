@@ -31,8 +31,6 @@ README.md says where the data comes from. The scores of scores.py are:
 The last six use networks that have not seen these videos.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import partial
 from itertools import cycle, islice, pairwise, product

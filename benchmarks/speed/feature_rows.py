@@ -105,7 +105,7 @@ class Inputs:
     point: str
 
     @classmethod
-    def prepare(cls, clip: Path, folder: Path) -> "Inputs":
+    def prepare(cls, clip: Path, folder: Path) -> Inputs:
         """Segments the *clip* into the *folder*.
 
         Raises:

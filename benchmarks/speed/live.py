@@ -125,7 +125,8 @@ def main() -> None:
                 masks.append(live.step(image).mask)
                 steps.append(1000 * (time.perf_counter() - before))
                 late += time.perf_counter() > start + (number + 1) / arguments.fps
-            rate, iou = len(steps) / (time.perf_counter() - start), np.mean([*map(region_similarity, masks, offline)])
+            rate = len(steps) / (time.perf_counter() - start)
+            iou = np.mean([*map(region_similarity, masks, offline, strict=True)])
         print(f"| {wait} | {rate:.1f} | {np.median(steps):.0f} | {max(steps):.0f} | {late} | {iou:.3f} |")
 
 

@@ -22,11 +22,11 @@ class Delay(NamedTuple):
     cpu_seconds: float
 
     @classmethod
-    def now(cls) -> "Delay":
+    def now(cls) -> Delay:
         """The clocks of this process."""
         return cls(time.perf_counter(), time.process_time())
 
-    def until(self, later: "Delay") -> "Delay":
+    def until(self, later: Delay) -> Delay:
         """The time from this moment to a *later* one."""
         return Delay(later.seconds - self.seconds, later.cpu_seconds - self.cpu_seconds)
 

@@ -5,8 +5,6 @@
 The image of the page needs Chromium (`make chromium`). tutorial.py draws the screenshots of the tutorial.
 """
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A node for ComfyUI that cuts the subjects out of a video."""
 
-from __future__ import annotations
-
 import logging
 import sys
 from contextlib import closing

@@ -18,7 +18,7 @@ FOLDER = Path(__file__).resolve().parent
 MODULES = {"onnxruntime": "onnxruntime", "opencv-python-headless": "cv2"}
 """Package -> its module, if other packages install the same module."""
 
-BUILD_TOOL = "hatchling>=1.27"
+BUILD_TOOL = "hatchling>=1.33"
 BUILD_PROGRAM = """
 import sys
 sys.path.insert(0, sys.argv[1])

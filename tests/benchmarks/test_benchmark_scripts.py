@@ -1,7 +1,5 @@
 """Each script of ``benchmarks/`` runs with a tiny input and prints its table. No test looks at measured times."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json

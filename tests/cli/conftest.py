@@ -1,7 +1,5 @@
 """The command line, run in the process of the tests."""
 
-from __future__ import annotations
-
 import hashlib
 import sys
 from contextlib import redirect_stderr, redirect_stdout

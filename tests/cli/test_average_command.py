@@ -1,7 +1,5 @@
 """``gsanet average`` on the command line."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

@@ -1,7 +1,5 @@
 """Damaged, invalid and oversized files give a one-line error that names the file."""
 
-from __future__ import annotations
-
 import json
 
 import numpy as np

@@ -1,7 +1,5 @@
 """``gsanet bench`` on the command line, and the options that it shares with ``gsanet score``."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 import pytest

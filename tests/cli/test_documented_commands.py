@@ -1,7 +1,5 @@
 """Parses and runs the examples of the help, the README and the manual, on tiny files and with a tiny model."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -1,7 +1,5 @@
 """``gsanet evaluate`` on the command line."""
 
-from __future__ import annotations
-
 import json
 
 import numpy as np

@@ -1,7 +1,5 @@
 """``gsanet export`` on the command line."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """``gsanet flow`` on the command line."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 import torch

@@ -1,7 +1,5 @@
 """From official archives to a trained and scored model, with the commands of the recipe ``paper-mit-b2``."""
 
-from __future__ import annotations
-
 import io
 import json
 import zipfile

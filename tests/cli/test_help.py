@@ -1,7 +1,5 @@
 """Help pages of all commands."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess
@@ -135,9 +133,8 @@ def test_every_option_has_a_text_and_a_default(help_page):
 
 
 def _remaining_args(group):
-    """Arguments that a group passes to its commands. Click 8.2 renamed the first list."""
-    first = vars(group).get("_protected_args") or vars(group).get("protected_args", [])
-    return [*first, *group.args]
+    """Arguments that a group passes to its commands."""
+    return [*group._protected_args, *group.args]
 
 
 def test_every_command_has_an_example_that_parses():
@@ -275,11 +272,6 @@ def test_options_for_research_come_last(help_page):
     assert all(f"\n  {name} " in page.partition("\nResearch:")[2] for name in ("--scales", "--flip", "--truth"))
 
 
-def test_arguments_keep_the_help_that_click_erases(monkeypatch):
-    """As Click 8.5 does with Typer up to 0.25. ``.ci/lowest`` has the real versions."""
-    init = typer.core.TyperArgument.__init__
-    monkeypatch.setattr(
-        typer.core.TyperArgument, "__init__", lambda self, **values: init(self, **values | {"help": None})
-    )
+def test_arguments_have_their_help():
     clips = typer.main.get_command(app).commands["segment"].params[0]
     assert clips.help.startswith("Videos")

@@ -1,7 +1,5 @@
 """``gsanet segment`` on folders of images: ``--fps``, ``--levels`` and broken images."""
 
-from __future__ import annotations
-
 import json
 
 import av

@@ -1,7 +1,5 @@
 """``gsanet import`` and ``gsanet info`` on the command line."""
 
-from __future__ import annotations
-
 import pytest
 import torch
 

@@ -1,7 +1,5 @@
 """No output replaces an input, in any command and by any name of the same file."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

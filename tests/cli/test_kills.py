@@ -1,7 +1,5 @@
 """A command that is killed at a random time and repeated writes the same files as an uninterrupted run."""
 
-from __future__ import annotations
-
 import os
 import random
 import shutil

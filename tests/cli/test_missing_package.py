@@ -1,10 +1,9 @@
 """A missing package or thread gives a one-line error."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys
+import tomllib
 from importlib import util
 from itertools import chain
 from pathlib import Path
@@ -13,11 +12,6 @@ import pytest
 
 from gsanet.cli.main import EXTRAS, missing_package
 from gsanet.utils.extras import install_hint
-
-if sys.version_info >= (3, 11):
-    import tomllib
-else:
-    import tomli as tomllib
 
 
 def raising(error):
@@ -106,9 +100,9 @@ ROOT = Path(__file__).parents[2]
 def test_every_imported_library_has_an_extra():
     """Packages of the default installation need no extra."""
     default_packages = {
-        "PIL", "av", "backports", "cv2", "google", "jinja2", "markupsafe", "numpy", "onnxruntime", "platformdirs",
-        "pycocotools", "pydantic", "pydantic_core", "rich", "safetensors", "tifffile", "tomli", "typer",
-        "typing_extensions", "anyio", "fastapi", "starlette", "uvicorn", "filelock", "lazy_loader", "psutil",
+        "PIL", "av", "cv2", "google", "jinja2", "markupsafe", "numpy", "onnxruntime", "platformdirs",
+        "pycocotools", "pydantic", "pydantic_core", "rich", "safetensors", "tifffile", "typer",
+        "anyio", "fastapi", "starlette", "uvicorn", "filelock", "lazy_loader", "psutil",
         "tenacity",
     }  # fmt: skip
     text = "\n".join(file.read_text(encoding="utf-8") for file in (ROOT / "src").rglob("*.py"))

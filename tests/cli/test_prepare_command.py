@@ -1,7 +1,5 @@
 """``gsanet prepare`` on the command line."""
 
-from __future__ import annotations
-
 import io
 import json
 import os

@@ -1,7 +1,5 @@
 """Preview of frames in the terminal."""
 
-from __future__ import annotations
-
 import io
 
 import numpy as np

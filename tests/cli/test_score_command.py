@@ -1,7 +1,5 @@
 """``gsanet score`` on the command line."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """``gsanet segment`` for many clips."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

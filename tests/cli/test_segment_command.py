@@ -1,7 +1,5 @@
 """``gsanet segment`` and ``gsanet demo`` on the command line."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

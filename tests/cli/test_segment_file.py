@@ -1,7 +1,5 @@
 """``gsanet segment`` with a file as ``--out``."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Results of ``gsanet segment`` after it was interrupted or killed."""
 
-from __future__ import annotations
-
 import os
 import re
 import signal

@@ -1,7 +1,5 @@
 """A command does its work even if nobody can read its output."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Ctrl-C gives exit code 130 and one line that says which results are kept."""
 
-from __future__ import annotations
-
 import pytest
 
 

@@ -1,7 +1,5 @@
 """The same two objects in every file format of masks."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

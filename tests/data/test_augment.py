@@ -1,7 +1,5 @@
 """Augmentation of image, mask and flow."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

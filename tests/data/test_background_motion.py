@@ -1,7 +1,5 @@
 """Object parts that move with the background."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

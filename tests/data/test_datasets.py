@@ -1,7 +1,5 @@
 """Training datasets and their cache."""
 
-from __future__ import annotations
-
 import pickle
 
 import cv2

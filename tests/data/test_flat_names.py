@@ -1,7 +1,5 @@
 """Flat frame names and DAVIS's lists of sequences."""
 
-from __future__ import annotations
-
 import pytest
 
 from gsanet.data.layout import by_sequence, flat_name, listed_sequences, parse_flat_name

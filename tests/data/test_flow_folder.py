@@ -1,7 +1,5 @@
 """Writing FLOW folders: both layouts, resumed runs and errors."""
 
-from __future__ import annotations
-
 import json
 import threading
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The three data layouts, and errors for other folders."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

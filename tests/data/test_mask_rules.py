@@ -1,7 +1,5 @@
 """Training, prepare and evaluation read every format of mask files in the same way."""
 
-from __future__ import annotations
-
 import logging
 from pathlib import Path
 

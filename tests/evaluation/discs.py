@@ -1,7 +1,5 @@
 """A tiny benchmark. The ground truth shows moving discs, and predictions show them slightly shifted."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

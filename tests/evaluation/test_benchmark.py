@@ -1,7 +1,5 @@
 """``benchmark`` segments and evaluates both data layouts."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import sys

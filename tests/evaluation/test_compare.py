@@ -1,7 +1,5 @@
 """Comparison of two runs: intervals, p-values and verdicts."""
 
-from __future__ import annotations
-
 import math
 from itertools import product
 

@@ -1,7 +1,5 @@
 """Evaluation of complete runs: agreement with vos-benchmark, averages and errors."""
 
-from __future__ import annotations
-
 import json
 import math
 import shutil

@@ -1,7 +1,5 @@
 """Predictions and ground truth are found and paired in every layout."""
 
-from __future__ import annotations
-
 import shutil
 
 import pytest

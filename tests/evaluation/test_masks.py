@@ -1,7 +1,5 @@
 """The evaluation reads every format of mask file, or says how to fix it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

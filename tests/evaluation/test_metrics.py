@@ -1,7 +1,5 @@
 """J and F equal those of ``vos-benchmark``, and statistics equal known values."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

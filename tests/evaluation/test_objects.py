@@ -1,7 +1,5 @@
 """The protocol of unsupervised DAVIS-2017, which scores each object."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

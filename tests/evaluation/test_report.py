@@ -1,7 +1,5 @@
 """The HTML report is a single file without external resources."""
 
-from __future__ import annotations
-
 import base64
 import io
 import json

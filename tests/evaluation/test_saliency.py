@@ -1,7 +1,5 @@
 """Saliency measures equal those of pysodmetrics, averaged over frames, then over sequences."""
 
-from __future__ import annotations
-
 import warnings
 from pathlib import Path
 

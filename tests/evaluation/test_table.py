@@ -1,7 +1,5 @@
 """Text, Markdown and LaTeX tables of scores."""
 
-from __future__ import annotations
-
 import math
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Affine motion that is fitted to optical flow."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from gsanet.data.background_motion import affine_flow, fit_affine_motion

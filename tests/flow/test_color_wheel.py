@@ -1,7 +1,5 @@
 """Flow images and their conversion back to vectors."""
 
-from __future__ import annotations
-
 import io
 
 import numpy as np

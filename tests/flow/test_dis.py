@@ -1,7 +1,5 @@
 """DIS flow, the list of flow methods, and flow of a sequence."""
 
-from __future__ import annotations
-
 import pickle
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial

@@ -1,7 +1,5 @@
 """Files of flow vectors."""
 
-from __future__ import annotations
-
 import struct
 
 import cv2

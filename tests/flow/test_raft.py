@@ -1,7 +1,5 @@
 """RAFT with random weights: padding, batches, memory and precision."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

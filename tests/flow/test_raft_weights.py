@@ -1,7 +1,5 @@
 """RAFT weights from files and downloads."""
 
-from __future__ import annotations
-
 import urllib.error
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Flow computed on smaller images."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 import cv2

@@ -1,7 +1,5 @@
 """Flow of videos with a round view on a black background."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 import pytest

@@ -2,7 +2,6 @@
 
 import fcntl
 import subprocess
-import sys
 from fractions import Fraction
 from pathlib import Path
 
@@ -18,14 +17,15 @@ ROOT = Path(__file__).parents[2]
 @pytest.fixture
 def install():
     def install(requirement, *debian_packages):
-        """Returns a Python with the *requirement*. bpy needs another NumPy than gsanet."""
+        """Returns a Python with the *requirement*. bpy needs another Python and another NumPy than gsanet."""
         folder = ROOT / "build" / "hosts"
         folder.parent.mkdir(exist_ok=True)
         with folder.with_suffix(".lock").open("w") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)  # other workers of pytest install at the same time
             subprocess.run([ROOT / ".ci" / "debian-packages", *debian_packages], check=True)
             if not folder.exists():
-                subprocess.run([sys.executable, "-m", "venv", folder], check=True)
+                create = ["micromamba", "create", "--quiet", "--yes", "--channel", "conda-forge", "--prefix", folder]
+                subprocess.run([*create, "python=3.13", "pip"], check=True)
             subprocess.run([folder / "bin" / "python", "-m", "pip", "install", "--quiet", requirement], check=True)
         return folder / "bin" / "python"
 

@@ -11,15 +11,12 @@ from PIL import Image
 
 from hosts.blender_inputs import ADDON, write_clip, write_program
 
-pytestmark = [
-    pytest.mark.slow,
-    pytest.mark.skipif(sys.version_info[:2] != (3, 11), reason="bpy 5.0 needs Python 3.11"),
-]
+pytestmark = pytest.mark.slow
 
 
 @pytest.fixture
 def blender(install, tmp_path):
-    python = install("bpy==5.0.1", "libgl1", "libsm6", "libxi6", "libxfixes3", "libxrender1", "libxkbcommon0")
+    python = install("bpy==5.3.1", "libgl1", "libsm6", "libxi6", "libxfixes3", "libxrender1", "libxkbcommon0")
 
     def run(script, program):
         environment = os.environ | {"BLENDER_USER_RESOURCES": str(tmp_path)}

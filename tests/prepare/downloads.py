@@ -1,7 +1,5 @@
 """Small copies of the official downloads, as dictionaries of path -> bytes, and functions that write them."""
 
-from __future__ import annotations
-
 import io
 import tarfile
 import zipfile

@@ -1,7 +1,5 @@
 """Prepares a download and reads its masks."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

@@ -1,7 +1,5 @@
 """A clip of a user dataset has the frames of one video, in their order."""
 
-from __future__ import annotations
-
 import json
 from pathlib import PurePosixPath
 

@@ -1,7 +1,5 @@
 """COCO annotations of gsanet and of annotation tools become masks."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

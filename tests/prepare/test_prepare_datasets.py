@@ -1,7 +1,5 @@
 """Each dataset is prepared from a small copy of its official archive or folder."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

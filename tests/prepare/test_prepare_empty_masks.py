@@ -1,7 +1,5 @@
 """Empty masks of user datasets: frames without an object, or frames that nobody has labeled."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Custom datasets: folder layouts, file names, and warnings about masks."""
 
-from __future__ import annotations
-
 import io
 import os
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Exports of Label Studio's own converter. ``label_studio/make_exports.py`` describes their frames."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A mask lands on its own frame, or ``prepare folder`` says that it cannot match it."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 from downloads import grey, photo, values

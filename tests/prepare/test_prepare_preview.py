@@ -1,7 +1,5 @@
 """The image of frames with their masks that ``prepare`` writes for a user dataset."""
 
-from __future__ import annotations
-
 import sys
 
 import cv2

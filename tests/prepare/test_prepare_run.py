@@ -1,7 +1,5 @@
 """Behavior of ``prepare`` for all datasets: resumed runs, dry runs, errors, and evaluation of the output."""
 
-from __future__ import annotations
-
 import zipfile
 from pathlib import Path
 

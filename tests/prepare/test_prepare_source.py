@@ -1,7 +1,5 @@
 """Archives and folders are read in the same way, and unsafe or damaged ones are errors."""
 
-from __future__ import annotations
-
 import io
 import stat
 import tarfile

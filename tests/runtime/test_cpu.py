@@ -1,7 +1,5 @@
 """int8 is used only on processors that compute it exactly."""
 
-from __future__ import annotations
-
 import platform
 import sysconfig
 

@@ -1,7 +1,5 @@
 """Batch norms folded into convolutions."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Number formats of both runtimes on a GPU. No test needs one."""
 
-from __future__ import annotations
-
 import pytest
 import torch
 

@@ -1,7 +1,5 @@
 """The network that corrects masks, in PyTorch and in ONNX Runtime."""
 
-from __future__ import annotations
-
 import logging
 from pathlib import Path
 

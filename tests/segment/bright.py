@@ -1,7 +1,5 @@
 """A network that finds bright red pixels, and a clip for it."""
 
-from __future__ import annotations
-
 import numpy as np
 
 

@@ -1,7 +1,5 @@
 """Segmenters with the tiny model, a clip of four frames, and control over PyTorch's threads."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import pytest

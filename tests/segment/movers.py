@@ -1,7 +1,5 @@
 """Synthetic clips of moving discs, and results with IDs."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -1,7 +1,5 @@
 """Frames in the middle of the pipeline, for tests of single stages."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import chain
 

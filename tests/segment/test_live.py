@@ -1,7 +1,5 @@
 """Live frames, and other uses of a segmenter."""
 
-from __future__ import annotations
-
 import json
 import multiprocessing
 import os

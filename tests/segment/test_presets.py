@@ -52,7 +52,7 @@ def pasted_rabbit():
 def test_each_preset_finds_the_rabbit(pasted_rabbit, quality, online, minimum):
     frames, truth = pasted_rabbit
     masks = Segmenter.from_pretrained(quality=quality, runtime="onnx", device="cpu").segment(frames, online=online)
-    assert np.mean([*map(region_similarity, masks, truth)]) > minimum
+    assert np.mean([*map(region_similarity, masks, truth, strict=True)]) > minimum
 
 
 def test_the_command_and_remove_cut_out_the_rabbit(pasted_rabbit, tmp_path, monkeypatch):

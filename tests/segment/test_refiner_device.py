@@ -1,7 +1,5 @@
 """Where the tracker runs, as users see it."""
 
-from __future__ import annotations
-
 import json
 import threading
 

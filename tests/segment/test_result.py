@@ -1,7 +1,5 @@
 """Results that users create, copy and change."""
 
-from __future__ import annotations
-
 import inspect
 import pickle
 import sys

@@ -1,7 +1,5 @@
 """Segmenter: results, options and quality presets."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from dataclasses import replace

@@ -36,7 +36,7 @@ def test_batches_avoid_shared_memory_if_it_is_short(monkeypatch, free_bytes, is_
     monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=free_bytes))
     sample = Sample(*torch.randint(256, (3, 2, 3, 64, 96), dtype=torch.uint8))
     (batch,) = iterate_batches(SimpleNamespace(dataset=[sample]), [[0]], workers=1)
-    assert isinstance(batch, Sample) and all(map(torch.equal, batch, sample))
+    assert isinstance(batch, Sample) and all(map(torch.equal, batch, sample, strict=True))
     assert batch.rgb.is_shared() == is_shared
 
 

@@ -69,4 +69,4 @@ def test_synchronized_batch_norms_compute_the_same_network(monkeypatch):
     assert not any(isinstance(module, torch.nn.BatchNorm2d) for module in synchronized.modules())
     assert list(synchronized.state_dict()) == list(model.state_dict())
     images = torch.randn(2, 3, 64, 96)
-    assert all(map(torch.equal, synchronized.rgb(images), model.rgb(images)))
+    assert all(map(torch.equal, synchronized.rgb(images), model.rgb(images), strict=True))

@@ -44,7 +44,7 @@ def test_the_new_model_repeats_the_features_of_the_trained_one(tiny_model, monke
     warm_start.warm_start(model, tiny_model, MagicMock(dataset=[MagicMock(rgb=image) for image in images.split(1)]))
     streams = [network.encode(*[network.normalize(images)] * 2) for network in (model, tiny_model)]
     (rgb, flow), (trained_rgb, trained_flow) = streams
-    assert all(map(torch.equal, rgb[:2] + flow, trained_rgb[:2] + trained_flow))
+    assert all(map(torch.equal, rgb[:2] + flow, trained_rgb[:2] + trained_flow, strict=True))
     for feature, expected in zip(rgb[2:4], trained_rgb[2:], strict=True):
         assert (feature - expected).norm() < 0.05 * expected.norm()
 

@@ -1,7 +1,5 @@
 """Validation of settings: each error is one line that names the setting."""
 
-from __future__ import annotations
-
 import pickle
 from dataclasses import field, replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The choice of the PyTorch device, with replaced GPUs."""
 
-from __future__ import annotations
-
 import sys
 
 import onnxruntime
@@ -86,7 +84,7 @@ def test_pytorch_alone_runs_onnx_runtime_and_names_the_remedy(monkeypatch, caplo
 
 
 def test_devices_without_autocast_compute_in_float32():
-    """The meta device lacks it, as Apple GPUs do in PyTorch 2.4."""
+    """The meta device lacks it."""
     meta = torch.device("meta")
     with device.autocast(meta, None):
         assert (torch.ones(2, 2, device=meta) @ torch.ones(2, 2, device=meta)).dtype == torch.float32

@@ -1,7 +1,5 @@
 """Helpers for threads: order, limits, errors and cleanup."""
 
-from __future__ import annotations
-
 import threading
 import time
 from contextlib import closing

@@ -1,7 +1,5 @@
 """Checkpoint files, and the weights with which a training stage starts."""
 
-from __future__ import annotations
-
 import json
 import os
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Weights from files, from the package and from the Hugging Face Hub, and the sample clip."""
 
-from __future__ import annotations
-
 from functools import partial
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from threading import Thread

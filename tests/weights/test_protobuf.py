@@ -1,7 +1,5 @@
 """Reading and writing ONNX files without the onnx package."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 import torch

@@ -1,7 +1,5 @@
 """Import of checkpoints from the published code, and errors for other or malicious files."""
 
-from __future__ import annotations
-
 import os
 import pickle
 import re

@@ -1,7 +1,5 @@
 """The configuration of a batch."""
 
-from __future__ import annotations
-
 import pytest
 from small import QUICK
 

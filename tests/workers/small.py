@@ -1,7 +1,5 @@
 """Small clips, the packaged model at its smallest size, and a comparison of result folders."""
 
-from __future__ import annotations
-
 import json
 from functools import cache
 

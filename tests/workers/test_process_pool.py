@@ -1,7 +1,5 @@
 """Worker processes: same results as in one process, also if a worker is killed."""
 
-from __future__ import annotations
-
 import os
 import re
 import signal

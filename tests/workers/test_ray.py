@@ -1,7 +1,5 @@
 """Ray on this machine: same results as in one process, also if a worker is killed."""
 
-from __future__ import annotations
-
 import os
 import re
 import signal

@@ -3,8 +3,6 @@
 Needs packages that are not test dependencies: pip install s3fs "moto[s3]" flask flask-cors
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import fsspec

@@ -1,7 +1,5 @@
 """The scheduler, with simulated workers."""
 
-from __future__ import annotations
-
 from collections import Counter
 from pathlib import Path
 from threading import Barrier, Event

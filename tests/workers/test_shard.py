@@ -1,7 +1,5 @@
 """Shards of a list of clips."""
 
-from __future__ import annotations
-
 import pytest
 
 from gsanet.results.resume.clip_jobs import plan_clips

@@ -1,7 +1,5 @@
 """Results on remote storage."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Retries of a worker after errors and lost results."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import fsspec

@@ -1,7 +1,5 @@
 """Default number of workers."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from types import SimpleNamespace
 

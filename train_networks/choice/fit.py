@@ -33,7 +33,7 @@ class Examples(NamedTuple):
     """Shares of the frame."""
 
     @classmethod
-    def join(cls, parts: Iterable["Examples"]) -> "Examples":
+    def join(cls, parts: Iterable[Examples]) -> Examples:
         """Those of several clips."""
         names, *others = zip(*(own for own in parts if len(own.areas)), strict=True)
         return cls(names[0], *map(np.concatenate, others))

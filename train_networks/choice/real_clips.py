@@ -54,7 +54,7 @@ class ClipWithBoxes(NamedTuple):
     def is_subject(self, index: int, detection: Detection) -> bool | None:
         """The label of a *detection* in the frame with this *index*, if it has one."""
         keep, drop = (
-            max((box_iou(box_of(detection), np.array(box)) for box in boxes.get(str(index), [])), default=0)
+            max((box_iou(box_of(detection), np.array(box, np.float32)) for box in boxes.get(str(index), [])), default=0)
             for boxes in (self.keep, self.drop)
         )
         return keep > drop if max(keep, drop) >= _SAME_BOX else None

@@ -29,13 +29,13 @@ class Sprite(NamedTuple):
     alphas: Alphas
 
     @classmethod
-    def of(cls, color: ImageArray, alpha: ImageArray, id: int | None = None) -> "Sprite":
+    def of(cls, color: ImageArray, alpha: ImageArray, id: int | None = None) -> Sprite:
         """A sprite of a *color* (h,w,3) and an *alpha* (h,w). All of it shows the thing *id*, if there is one."""
         rgba = np.asarray(cv2.cvtColor(np.dstack([color, alpha]), cv2.COLOR_RGBA2mRGBA))
         return cls(rgba, {} if id is None else {id: alpha})
 
     @classmethod
-    def of_photograph(cls, photograph: Photograph) -> "Sprite":
+    def of_photograph(cls, photograph: Photograph) -> Sprite:
         """An opaque sprite with all its things."""
         masks = {id: photograph.ids == id for id in (*photograph.things, UNLABELLED)}
         alphas = {id: soft_alpha(mask) for id, mask in masks.items() if mask.any()}
@@ -46,11 +46,11 @@ class Sprite(NamedTuple):
         """Width and height."""
         return np.array(self.rgba.shape[1::-1], float)
 
-    def map(self, function: Callable[[ImageArray], np.ndarray]) -> "Sprite":
+    def map(self, function: Callable[[ImageArray], np.ndarray]) -> Sprite:
         """Applies a *function* to the image and to each alpha."""
         return Sprite(function(self.rgba), {id: function(alpha) for id, alpha in self.alphas.items()})
 
-    def scaled(self, scale: float) -> "Sprite":
+    def scaled(self, scale: float) -> Sprite:
         """The sprite with its sides multiplied by *scale*."""
         width, height = np.rint(scale * self.extent).clip(1).astype(int).tolist()
         return self.map(lambda values: resize(values, (height, width)))

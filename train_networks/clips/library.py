@@ -4,7 +4,6 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
 
 import numpy as np
 from numpy.random import Generator
@@ -27,7 +26,6 @@ MIN_SUBJECT = 0.02
 
 _ATTEMPTS = 50
 
-Item = TypeVar("Item")
 
 Reader = Callable[[], Photograph]
 
@@ -48,7 +46,7 @@ class Library:
     """The photographs that may be backdrops. Without any, all may."""
 
     @classmethod
-    def open(cls, data: Path, records: Sequence[Record]) -> "Library":
+    def open(cls, data: Path, records: Sequence[Record]) -> Library:
         """The training images in the folder *data*, without those that any test set uses."""
 
         def labelled(*sources: str) -> list[Reader]:
@@ -69,7 +67,7 @@ class Library:
             [[partial(read_prominent, file) for file in files] for files in davis_videos(data)],
         )
 
-    def for_choice(self, data: Path, records: Sequence[Record]) -> "Library":
+    def for_choice(self, data: Path, records: Sequence[Record]) -> Library:
         """The library with photographs in which no network has been taught what is prominent.
 
         GSA-Net finds the subjects of ``DUTS_val`` whole. Of the people in COCO, it often finds only a part.
@@ -79,7 +77,7 @@ class Library:
         coco = [partial(read_labelled, data, record) for record in records if record.source == COCO]
         return replace(self, photographs=[(0.33, duts), (0.67, coco)] if coco else [(1, duts)])
 
-    def with_clips(self, data: Path, clips: Iterable[ClipRecord]) -> "Library":
+    def with_clips(self, data: Path, clips: Iterable[ClipRecord]) -> Library:
         """The library with model-labelled *clips* as further videos."""
         videos = ([partial(clip.frame, data, number) for number in range(len(clip.masks))] for clip in clips)
         return replace(self, videos=[*self.videos, *videos])
@@ -131,6 +129,6 @@ def _read_room(file: Path) -> Photograph:
     return Photograph.without_things(read_rgb(file))
 
 
-def pick(rng: Generator, items: Sequence[Item]) -> Item:
+def pick[Item](rng: Generator, items: Sequence[Item]) -> Item:
     """A random item."""
     return items[int(rng.integers(len(items)))]

@@ -63,7 +63,7 @@ def render_arm(rng: Generator, sprite: Sprite, id: int, body: Motion, speed: flo
     """Upper arm, forearm and a hand with fingers, as parts of the thing *id* in a *sprite*."""
     color, mask = sprite.rgba[..., :3], sprite.alphas[id] > 127
     depth, unit = distance_to(~mask), sprite.extent.max() / 180
-    joint = np.array(random_pixel(rng, (depth >= min(4, depth.max())) & (depth < 12))[::-1], float)
+    joint = np.array(random_pixel(rng, (depth >= min(4, float(depth.max()))) & (depth < 12))[::-1], float)
     radius = max(2, unit * rng.uniform(3, 11))
     length = unit * rng.uniform(14, 28) + 2.5 * radius
     row, column = random_pixel(rng, depth >= 0.7 * depth.max())

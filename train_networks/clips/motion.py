@@ -21,7 +21,7 @@ class Wave:
 
     def __init__(self, rng: Generator, amplitudes: ArrayLike, speed: float) -> None:
         shape = np.shape(amplitudes)
-        self._amplitudes = np.multiply(amplitudes, rng.uniform(0.3, 1, shape))
+        self._amplitudes = np.asarray(amplitudes) * rng.uniform(0.3, 1, shape)
         self._speeds, self._phases = speed * rng.uniform(0.4, 1.3, shape), rng.uniform(0, 2 * np.pi, shape)
 
     def __call__(self, time: float) -> Vector:
@@ -46,7 +46,7 @@ class Motion:
     """Shift along x for each pixel along y."""
     parallax: float = 0
     """Change of the shear per frame. The near ground passes a traveling camera faster than the horizon."""
-    parent: "Motion | None" = None
+    parent: Motion | None = None
 
     def pose(self, time: float) -> Vector:
         """Matrix (3,3) from the sprite to the frame."""
@@ -58,7 +58,7 @@ class Motion:
         own = np.vstack([np.column_stack([linear, shift]), [0, 0, 1]])
         return own if self.parent is None else self.parent.pose(time) @ own
 
-    def under(self, root: "Motion") -> "Motion":
+    def under(self, root: Motion) -> Motion:
         """This motion followed by another one, such as that of the camera."""
         return replace(self, parent=root if self.parent is None else self.parent.under(root))
 

@@ -62,7 +62,7 @@ class _Canvas:
         alpha = shape[place]
         fill = _pattern(rng, self._texture) if rng.random() < patterned else _random_color(rng)[None, None]
         depth = distance_to(alpha < 0.5).clip(max=self.side)
-        light = 1 - max(0, rng.uniform(-0.3, 0.6)) * (1 - depth / max(1, depth.max())) ** 2
+        light = 1 - max(0, rng.uniform(-0.3, 0.6)) * (1 - depth / max(1, float(depth.max()))) ** 2
         light = light * resize(rng.normal(1, rng.uniform(0, 0.2), (4, 4)).astype(np.float32), alpha.shape)
         color = (resize(fill, alpha.shape) * light[..., None]).clip(0, 255).astype(np.uint8)
         self.color[place] = blend(self.color[place], color, np.where(self.alpha[place] > 0, alpha, np.float32(1)))

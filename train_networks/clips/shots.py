@@ -175,7 +175,7 @@ class _Shot:
     def video(self) -> Clip:
         """Real motion, forwards or backwards. The mask of a frame is its only thing."""
         rng, scene = self._rng, self._scene
-        frames = self._library.video(rng)[:: rng.choice([-2, -1, -1, 1, 1, 2])]
+        frames = self._library.video(rng)[:: int(rng.choice([-2, -1, -1, 1, 1, 2]))]
         start, is_mirrored = int(rng.integers(max(1, len(frames) - 6))), self._chance(0.5)
 
         def read(time: int) -> Photograph:

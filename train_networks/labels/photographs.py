@@ -55,7 +55,7 @@ class Photograph(NamedTuple):
     things: dict[int, Instance]
 
     @classmethod
-    def without_things(cls, rgb: ImageArray) -> "Photograph":
+    def without_things(cls, rgb: ImageArray) -> Photograph:
         """An image that is all background."""
         return cls(rgb, np.zeros(rgb.shape[:2], np.uint8), {})
 

@@ -44,7 +44,7 @@ class Record(NamedTuple):
         return json.dumps({**self._asdict(), "things": [thing._asdict() for thing in self.things]})
 
     @classmethod
-    def from_json(cls, line: str) -> "Record":
+    def from_json(cls, line: str) -> Record:
         """The inverse of :meth:`to_json`."""
         fields = json.loads(line)
         return cls(**{**fields, "size": tuple(fields["size"]), "things": [Label(**own) for own in fields["things"]]})

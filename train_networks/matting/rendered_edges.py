@@ -156,7 +156,7 @@ def _draw_fine_hair(
     size, length = signed.shape, unit * np.exp(rng.uniform(0, 1.6) if dense else rng.uniform(1.2, 2.2))
     direction = _directions(rng, signed, length) + rng.normal(0, 0.3 if dense else 0.8)
     lengths = length * np.clip(1 + 0.4 * _smooth_noise(rng, size, rng.uniform(1, 8) * unit), 0.1, 2)
-    clear = np.clip(0.5 - signed / rng.uniform(1.5, 0.4 * length), 0, 1)
+    clear: NDArray[np.floating] = np.clip(0.5 - signed / rng.uniform(1.5, 0.4 * length), 0, 1)
     shade, contrast = np.full((2 * size[0], 2 * size[1]), 128, np.uint8), rng.uniform(3, 20)
     density = rng.uniform(0.6, 3) if dense else np.exp(rng.uniform(-3, -0.7))
     for share in (1.1, 0.9, 0.7, 0.55, 0.4):

@@ -176,7 +176,7 @@ def _warping_errors(stored: ClipSample) -> Mask:
     truths = stored.truth[0, 1:, ..., 0]
     before = (stored.start[0, 0, ..., 0], *truths[:-1])
     flows = (resize(flow.astype(np.float32), (SIDE, SIDE)) for flow in stored.flow[0])
-    errors = (np.stack([*map(warp, before, flows)]) > 127) != (truths > 127)
+    errors = (np.stack([*map(warp, before, flows, strict=True)]) > 127) != (truths > 127)
     wide = np.any([eroded(own, 1) for own in errors], 0)
     return np.asarray(wide if wide.any() else errors.any(0))
 

@@ -100,19 +100,19 @@ class Prompt(NamedTuple):
     """The detector's map of a subject. The soft mask includes it."""
 
     @classmethod
-    def of(cls, mask: ProbMap) -> "Prompt":
+    def of(cls, mask: ProbMap) -> Prompt:
         """A soft *mask* alone."""
         return cls(mask, np.zeros(mask.shape, np.int8), np.zeros_like(mask))
 
     @classmethod
-    def unknown(cls, view: View) -> "Prompt":
+    def unknown(cls, view: View) -> Prompt:
         """It says nothing about the object."""
         return cls.of(np.full(view.ids.shape, 0.5, np.float32))
 
 
 def choose_task(rng: Generator) -> Task:
     """One of the :data:`TASKS`."""
-    return Task(rng.choice([*TASKS], p=[*TASKS.values()]))
+    return Task(int(rng.choice([*TASKS], p=[*TASKS.values()])))
 
 
 def choose_target(rng: Generator, task: Task, things: dict[int, Instance], view: View, focus: int) -> Target:

@@ -59,7 +59,7 @@ def find_segments(rng: Generator, stored: StoredViews) -> Segments:
 
 
 @cache
-def load_sam() -> "Sam":
+def load_sam() -> Sam:
     """SAM 2.1. Only this part of a run needs ``transformers``."""
     from train_networks.labels.sam import Sam
 

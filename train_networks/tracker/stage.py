@@ -110,7 +110,7 @@ class TrackerStage(ViewStage):
             _prepare_second_pass(model, batch)
         noise = NOISE * torch.randn(batch.features.shape[1:], device=batch.features.device)
         outputs = segment_pairs(model, batch._replace(features=batch.features + lower_precision(noise)))
-        first, second = map(self._loss_of, outputs, batch.truth.unbind(1), batch.weights.unbind(1))
+        first, second = map(self._loss_of, outputs, batch.truth.unbind(1), batch.weights.unbind(1), strict=True)
         return (first + second) / 2, {"without_memory": first.detach(), "with_memory": second.detach()}
 
     def _loss_of(self, output: RefinerOutput, truth: Tensor, weights: Tensor) -> Tensor:
@@ -121,7 +121,9 @@ class TrackerStage(ViewStage):
     def validate_part(self, model: Any, part: int) -> dict[str, float]:
         """IoU by task without a memory, and with it. The photographs of these clips are also in others."""
         batch = self._held_out(part)
-        first, second = (float(own) for own in map(_iou, segment_pairs(model, batch), batch.truth.unbind(1)))
+        first, second = (
+            float(own) for own in map(_iou, segment_pairs(model, batch), batch.truth.unbind(1), strict=True)
+        )
         scores = {"score": (first + second) / 2, Task(int(batch.task[0, 0])).name.lower(): first, "memory": second}
         if part < len(self._segments) and len(self._segments[part].masks):
             batch = self[SampleSpec((part,), (Source.SEGMENT, part), size_of(part))]

@@ -4,14 +4,12 @@ import inspect
 import re
 from collections.abc import Callable, Sequence
 from functools import wraps
-from typing import Annotated, Any, TypeVar
+from typing import Annotated, Any
 
 import typer
 
 from gsanet.cli.help import Command, Group, examples
 from gsanet.utils.version import __version__
-
-Function = TypeVar("Function", bound=Callable[..., Any])
 
 _ARGS = "\nArgs:\n"
 
@@ -32,7 +30,9 @@ app = typer.Typer(
 )
 
 
-def command(*lines: str, name: str | None = None, within: typer.Typer = app) -> Callable[[Function], Function]:
+def command[Function: Callable[..., Any]](
+    *lines: str, name: str | None = None, within: typer.Typer = app
+) -> Callable[[Function], Function]:
     """Registers a function as a command. Its docstring is the help text, and the first line is the summary. The section
     ``Args:`` has the help of its options.
 

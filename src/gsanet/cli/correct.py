@@ -1,7 +1,5 @@
 """``gsanet correct``: corrects stored results."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Annotated, Any
 

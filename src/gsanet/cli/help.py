@@ -3,7 +3,6 @@
 Typer's own tables have only 20 characters per line for the text in a window of 80.
 """
 
-import inspect
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -54,14 +53,6 @@ def _write_examples(command: Any, formatter: Any, title: str, chosen: slice) -> 
 
 class Command(TyperCommand):
     """Command whose help lists options by group."""
-
-    def __init__(self, *args: Any, **kwargs: Any) -> None:
-        super().__init__(*args, **kwargs)
-        for param in self.params:
-            # Click 8.5 erases the help that Typer up to 0.25 has given to an argument.
-            if isinstance(param, TyperArgument) and param.help is None and self.callback is not None:
-                annotation = inspect.signature(self.callback).parameters[str(param.name)].annotation
-                param.help = annotation.__metadata__[0].help
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         """Parses the command line. An empty output is an error: a shell variable without a value would be this folder.

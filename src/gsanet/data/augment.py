@@ -138,7 +138,7 @@ def color_jitter(rng: np.random.Generator, image: ImageArray, augmentation: Augm
     amount = augmentation.jitter
     brightness, contrast, color, sharpness = rng.uniform(1 - amount, 1 + amount, 4)
     if rng.random() < augmentation.grey:
-        color = 0.0
+        color = np.float64(0)
     blur = rng.uniform(0.3, 1.5) if rng.random() < augmentation.blur else 0.0
     x = image.astype(np.float32)
     if amount or color != 1:

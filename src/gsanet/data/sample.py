@@ -5,7 +5,7 @@ spec. Training can therefore resume at any step.
 """
 
 from collections.abc import Callable, Sequence
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 import numpy as np
 import torch
@@ -47,10 +47,7 @@ class Sample(NamedTuple):
     """uint8 (K,1,h/s,w/s), 0..255: fraction of object pixels in each block of s x s pixels"""
 
 
-Tensors = TypeVar("Tensors", bound=tuple[Tensor, ...])
-
-
-def collate(samples: Sequence[Tensors]) -> Tensors:
+def collate[Tensors: tuple[Tensor, ...]](samples: Sequence[Tensors]) -> Tensors:
     """Concatenate the samples of a step into one batch (sum K, ...). Groups stay together."""
     return type(samples[0])(*(torch.cat(tensors) for tensors in zip(*samples, strict=True)))
 

@@ -5,8 +5,6 @@ between both frames is estimated, although the true motion is known. It thus has
 in flat regions.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

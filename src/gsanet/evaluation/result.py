@@ -1,7 +1,5 @@
 """Evaluation results and their JSON format."""
 
-from __future__ import annotations
-
 import json
 import math
 from dataclasses import asdict, dataclass, field

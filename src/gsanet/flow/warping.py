@@ -1,7 +1,7 @@
 """Warps images and maps along optical flow, and measures how reliable the flow is."""
 
 from functools import lru_cache
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -10,8 +10,6 @@ from numpy.typing import NDArray
 from gsanet.flow.color_wheel import Flow
 from gsanet.flow.resize import resize_flow
 from gsanet.utils.types import ImageArray, ProbMap
-
-Array = TypeVar("Array", NDArray[np.float32], NDArray[np.uint8])
 
 COLOR_DIFFERENCE = 15.0
 """Standard deviation of the color difference, of 255, averaged over the channels and a window of 5 x 5."""
@@ -32,7 +30,7 @@ def invert_flow(flow: Flow) -> Flow:
     return inverse
 
 
-def warp(values: Array, flow: Flow) -> Array:
+def warp[Array: (NDArray[np.float32], NDArray[np.uint8])](values: Array, flow: Flow) -> Array:
     """Warps *values* (h,w) or (h,w,K) of another frame to this frame. *flow* (h,w,2) leads from here to there."""
     return cv2.remap(values, flow + pixel_grid(flow.shape), None, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
 
@@ -66,7 +64,7 @@ class AccumulatedFlow(NamedTuple):
         """Warps the map (h',w') of the other frame to this one."""
         return warp(probability, resize_flow(self.flow, (probability.shape[0], probability.shape[1])))
 
-    def then(self, further: "AccumulatedFlow | None") -> "AccumulatedFlow":
+    def then(self, further: AccumulatedFlow | None) -> AccumulatedFlow:
         """This flow, continued by that from the other frame to a *further* one."""
         if further is None:
             return self

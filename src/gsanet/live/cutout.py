@@ -7,7 +7,6 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from importlib import import_module
 from itertools import groupby
-from typing import TypeVar
 
 import cv2
 
@@ -21,8 +20,6 @@ from gsanet.utils.extras import package_hint
 from gsanet.utils.latest import LatestValue
 from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip
-
-T = TypeVar("T")
 
 IDLE_TIME = 3.0
 """Seconds without demand after which the networks stop. After a pause, the subject is searched again."""
@@ -102,7 +99,7 @@ def _play(clip: Clip, is_wanted: Callable[[], bool]) -> Iterator[LiveImage]:
 
 
 @contextmanager
-def _in_thread(values: Iterator[T]) -> Iterator[LatestValue[T]]:
+def _in_thread[T](values: Iterator[T]) -> Iterator[LatestValue[T]]:
     """Reads the *values* in another thread during the block. Its error is raised at the end."""
     latest = LatestValue[T]()
 

@@ -41,9 +41,7 @@ class LiveImage(NamedTuple):
 
     image: ImageArray
     time: float
-    """When the camera delivered it, in seconds of ``time.perf_counter``.
-
-    Up to Python 3.12, ``time.monotonic`` ticks only every 15.6 ms on Windows, so two frames could get the same time."""
+    """When the camera delivered it, in seconds of ``time.perf_counter``."""
 
 
 class _Server(ThreadingTCPServer):

@@ -1,6 +1,6 @@
 """Converts the jobs that servers and apps of earlier releases have stored."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 import numpy as np
@@ -73,7 +73,7 @@ def _options(values: Mapping[str, Any]) -> dict[str, Any]:
 
 def _frames(frames: Sequence[list[Any]]) -> list[list[Any]]:
     """Each frame gets a shot and the areas of its objects. An unknown area is 0."""
-    with_shots = ([*frame, *[False, 0][len(frame) - _BOXES - 1 :]] for frame in frames)
+    with_shots: Iterator[list[Any]] = ([*frame, *[False, 0][len(frame) - _BOXES - 1 :]] for frame in frames)
     return [[*frame[:_AREAS], _areas(frame) or [0] * len(frame[_BOXES]), *frame[_AREAS + 1 :]] for frame in with_shots]
 
 

@@ -17,7 +17,8 @@ def migrate_header(stored: Mapping[str, Any], weights: str | None) -> dict[str, 
     """
     if stored.get("format", 1) != 1:
         return dict(stored)
-    header = {name: value for name, value in stored.items() if name != "version"} | {"format": FORMAT}
+    header = {name: value for name, value in stored.items() if name != "version"}
+    header["format"] = FORMAT
     if "summary" in header:  # of a correction, whose records now say which masks it follows
         header.pop("masks", None)
     if "options" in header:

@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 _ADDED_SETTINGS = ("frozen_encoders", "vote", "flow_size", "free_weights")
 
@@ -23,10 +23,8 @@ _ADDED_TO_TRACKER = (
 )
 """Beginnings of the names of the tensors that earlier trackers lack."""
 
-_Tensor = TypeVar("_Tensor")
 
-
-def migrate_tracker(stored: Mapping[str, _Tensor], initial: Mapping[str, _Tensor]) -> dict[str, _Tensor]:
+def migrate_tracker[Tensor](stored: Mapping[str, Tensor], initial: Mapping[str, Tensor]) -> dict[str, Tensor]:
     """The *stored* tensors of a tracker, with the *initial* ones of later layers. These change no mask."""
     return {name: tensor for name, tensor in initial.items() if name.startswith(_ADDED_TO_TRACKER)} | dict(stored)
 

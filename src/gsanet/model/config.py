@@ -1,7 +1,5 @@
 """Configuration of the network, and its packaged variants."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import asdict, replace
 from typing import Annotated, Any, Literal, NamedTuple

@@ -3,8 +3,6 @@
 docs/method.md, sections 2 to 6. Read after ``fusion``, ``clustering``, ``aggregation`` and ``slots``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Slot generator and guided slot attention of one stream (docs/method.md, sections 3 and 5)."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import torch

@@ -2,7 +2,7 @@
 
 import lzma
 import os
-import sys
+import tarfile
 import zipfile
 import zlib
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -17,11 +17,6 @@ from gsanet.utils.limits import MAX_ANNOTATION_BYTES, MAX_IMAGE_BYTES
 from gsanet.utils.temp_folder import TempFolder
 from gsanet.video.images.io import SUFFIXES
 from gsanet.video.inputs.file_kinds import SYSTEM_FOLDERS
-
-if sys.version_info >= (3, 12):
-    import tarfile
-else:  # that of Debian 12 (Python 3.11.2) cannot refuse paths outside the folder
-    from backports import tarfile
 
 ENDINGS = (".zip", ".tar", ".tar.gz", ".tgz", ".tar.bz2", ".tbz2", ".tar.xz", ".txz")
 """File extensions of archives, in lower case."""

@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import partial
 from itertools import groupby
-from typing import Literal, TypeAlias, TypeVar
+from typing import Literal
 
 from PIL import Image
 
@@ -20,12 +20,10 @@ from gsanet.utils.text_files import decode_text
 from gsanet.video.inputs.frame_names import in_frame_order
 from gsanet.video.inputs.image_sequence import find_originals
 
-Masks = TypeVar("Masks")
-
 Form = Literal["pairs", "flat", "folders"]
 """Layout of :mod:`gsanet.data.layout`: single images, ``sequence_00000`` in one folder, or one folder per sequence."""
 
-Rule: TypeAlias = Callable[[Image.Image, str], BinaryMask]
+type Rule = Callable[[Image.Image, str], BinaryMask]
 """Converts an open annotation and its name (for messages) to a mask. All objects are merged."""
 
 
@@ -194,7 +192,7 @@ def text(entries: Iterable[Entry]) -> list[str]:
     return []
 
 
-def named_as(photos: Mapping[str, Entry], masks: Mapping[str, Masks]) -> Mapping[str, Masks]:
+def named_as[Masks](photos: Mapping[str, Entry], masks: Mapping[str, Masks]) -> Mapping[str, Masks]:
     """Masks with the names of the images. If all names differ but the counts agree, they are matched in order."""
     if len(photos) == len(masks) and not set(photos) & set(masks):
         return dict(zip(photos, masks.values(), strict=True))

@@ -41,7 +41,7 @@ class _View:
     solidity: float
 
     @classmethod
-    def of(cls, thing: Thing, image: ImageArray, width: int) -> "_View":
+    def of(cls, thing: Thing, image: ImageArray, width: int) -> _View:
         """*image* is the frame at any size, and the thing has the coordinates of one with this *width*."""
         polygons = [(np.array(polygon) * image.shape[1] / width).astype(np.int32) for polygon in thing["outline"]]
         mask = cv2.fillPoly(np.zeros(image.shape[:2], np.uint8), polygons, 1)
@@ -49,10 +49,10 @@ class _View:
         colors = cv2.calcHist([image], [0, 1, 2], mask, [_COLOR_BINS] * 3, [0, 256] * 3).astype(np.float32)
         return cls(thing, mask > 0, colors / max(1, colors.sum()), mask.sum() / max(1, hull.sum()))
 
-    def similarity(self, other: "_View") -> float:
+    def similarity(self, other: _View) -> float:
         if self.thing["kind"] != other.thing["kind"]:
             return 0
-        overlap = (self.mask & other.mask).sum() / max(1, min(self.mask.sum(), other.mask.sum()))
+        overlap = (self.mask & other.mask).sum() / max(1, min(int(self.mask.sum()), int(other.mask.sum())))
         return float(np.minimum(self.colors, other.colors).sum() + overlap / 2)
 
 

@@ -6,11 +6,10 @@ from contextlib import closing
 from functools import lru_cache, partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Any, TypeVar
+from typing import Any, Unpack
 
 import numpy as np
 from PIL import Image
-from typing_extensions import Unpack
 
 from gsanet.results.clip_warnings import with_warnings
 from gsanet.results.render.edits import Changes, split_changes
@@ -38,8 +37,6 @@ from gsanet.video.readers.memory import to_frames
 from gsanet.video.readers.single_frame import as_photo
 from gsanet.video.trim import TimeRange
 from gsanet.video.writers.metadata import print_resolution
-
-Data = TypeVar("Data")
 
 
 def is_output_file(out: str | os.PathLike[str]) -> bool:
@@ -132,7 +129,7 @@ def segment_to_file(
     return written[0]
 
 
-def remove(
+def remove[Data](
     data: Data,
     *,
     segmenter: Segmenter | None = None,

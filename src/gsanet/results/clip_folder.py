@@ -11,10 +11,9 @@ from functools import partial
 from importlib import metadata
 from itertools import groupby
 from pathlib import Path
-from typing import Any
+from typing import Any, Unpack
 
 import cv2
-from typing_extensions import Unpack
 
 from gsanet.results.render.background import DEFAULT_BACKGROUND, check_background
 from gsanet.results.render.edits import Changes, split_changes
@@ -281,7 +280,7 @@ Work = Callable[[ClipJob], Summary]
 """Segments a clip, and returns its summary."""
 
 
-def segment_jobs(jobs: Iterable[ClipJob], work: Work, workers: int) -> Generator[Summary | GsanetError, None, None]:
+def segment_jobs(jobs: Iterable[ClipJob], work: Work, workers: int) -> Generator[Summary | GsanetError]:
     """Yields the summary or the error of each job, in order.
 
     Consecutive images are segmented in parallel, in at most *workers* and :data:`MAX_PARALLEL_IMAGES` threads. Other

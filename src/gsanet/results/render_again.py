@@ -5,8 +5,7 @@ import os
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from pathlib import Path
-
-from typing_extensions import Unpack
+from typing import Unpack
 
 from gsanet.results.clip_file import is_output_file
 from gsanet.results.render.edits import EditChanges, Edits

@@ -47,5 +47,5 @@ def _glibc(name: str) -> Callable[..., int] | None:
     """Function of glibc. None on systems with another library."""
     try:
         return getattr(ctypes.CDLL(None), name) if sys.platform.startswith("linux") else None
-    except (OSError, AttributeError):
+    except OSError, AttributeError:
         return None

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import AbstractContextManager, nullcontext
-from typing import Literal, NamedTuple, Protocol, TypeAlias
+from typing import Literal, NamedTuple, Protocol
 
 import numpy as np
 from numpy.typing import NDArray
@@ -13,10 +13,10 @@ from gsanet.weights.models import Model
 RuntimeName = Literal["auto", "torch", "onnx"]
 Precision = Literal["auto", "float32", "bfloat16", "int8"]
 
-Reference: TypeAlias = object
+type Reference = object
 """Features of one reference frame of one view. Each runtime has its own type, and only accepts its own."""
 
-Timer: TypeAlias = Callable[[str], AbstractContextManager[object]]
+type Timer = Callable[[str], AbstractContextManager[object]]
 """Measures a block as the stage with this name."""
 
 

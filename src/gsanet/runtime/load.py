@@ -192,7 +192,7 @@ def _exported_metadata(file: Path) -> dict[str, Any]:
     """The entry of gsanet in an ONNX file. Empty if it has none; opening the file then reports the cause."""
     try:
         return parse_json(read_metadata(file.read_bytes()).get(KEY, "{}"), str(file), dict[str, Any])
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return {}
 
 
@@ -287,7 +287,7 @@ def _find_module(name: str) -> ModuleSpec | None:
     """Finds a module without importing it, because that takes seconds."""
     try:
         return util.find_spec(name)
-    except (ImportError, ValueError):  # raised by import hooks and by partly loaded modules
+    except ImportError, ValueError:  # raised by import hooks and by partly loaded modules
         return None
 
 
@@ -327,6 +327,6 @@ def has_int8_dot_product() -> bool:
         return not {"avx512_vnni", "avx_vnni"}.isdisjoint(flags)
     try:
         features = import_module("numpy._core._multiarray_umath").__cpu_features__  # private: a missing table means no
-    except (ImportError, AttributeError):
+    except ImportError, AttributeError:
         return False
     return bool(features.get("AVX512VNNI", False))

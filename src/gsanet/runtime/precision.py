@@ -1,7 +1,6 @@
 """Precision of PyTorch networks."""
 
-from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import nullcontext
 
 import torch
 from torch import Tensor, nn
@@ -38,21 +37,6 @@ def choose_precision(name: str, device: torch.device) -> str:
         checks = ("_is_avx512_bf16_supported", "_is_amx_tile_supported")
         supported = device.type == "cpu" and any(getattr(torch.cpu, check, bool)() for check in checks)
     return "bfloat16" if supported else "float32"
-
-
-@contextmanager
-def without_autocast_cache() -> Iterator[None]:
-    """Context in which autocast converts a weight again for each use.
-
-    In PyTorch 2.10 and earlier, the cache keeps the conversions made under ``no_grad``. A layer that first runs without
-    gradient, as for reference frames, then gets none in the same forward pass (pytorch/pytorch#65766).
-    """
-    was_enabled = torch.is_autocast_cache_enabled()
-    torch.set_autocast_cache_enabled(False)
-    try:
-        yield
-    finally:
-        torch.set_autocast_cache_enabled(was_enabled)
 
 
 def compute_in_float32(layer: nn.Module) -> None:

@@ -1,7 +1,5 @@
 """The result for one frame."""
 
-from __future__ import annotations
-
 import os
 from copy import copy
 from dataclasses import dataclass

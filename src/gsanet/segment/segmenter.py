@@ -34,11 +34,11 @@ from gsanet.video.readers.memory import QueueClip, to_frames, to_rgb_array
 from gsanet.weights.models import DEFAULT_MODEL
 
 if TYPE_CHECKING:
-    from typing_extensions import Unpack
+    from typing import Unpack
 
     from gsanet.model.network import GSANet
 
-_open_streams: WeakSet[Generator[FrameResult, None, None]] = WeakSet()
+_open_streams: WeakSet[Generator[FrameResult]] = WeakSet()
 
 
 @atexit.register
@@ -153,7 +153,7 @@ class Segmenter:
         images: bool = True,
         resume: ResumePoint | None = None,
         **changes: Unpack[OptionChanges],
-    ) -> Generator[FrameResult, None, None]:
+    ) -> Generator[FrameResult]:
         """Segments a clip frame by frame. Memory does not grow with the length of the clip.
 
         Args:
@@ -272,7 +272,7 @@ class LiveSegmenter:
         self._networks = Networks.of(runtime, options)
         self._slots, self._fps, self._wait, self._private = slots, fps, wait, private
         self._clip: QueueClip | None = None
-        self._results: Generator[FrameResult, None, None] | None = None
+        self._results: Generator[FrameResult] | None = None
         self._closed = False
 
     def step(self, image: object, time: float | None = None) -> FrameResult:
@@ -324,14 +324,12 @@ def _can_continue(options: Options, resume: ResumePoint) -> bool:
     return options.refine is not None and is_decided(options.choice, resume)
 
 
-def _after(index: int, results: Generator[FrameResult, None, None]) -> Generator[FrameResult, None, None]:
+def _after(index: int, results: Generator[FrameResult]) -> Generator[FrameResult]:
     with closing(results):
         yield from (result for result in results if result.index > index)
 
 
-def _then_check_gpu(
-    results: Generator[FrameResult, None, None], networks: Networks
-) -> Generator[FrameResult, None, None]:
+def _then_check_gpu(results: Generator[FrameResult], networks: Networks) -> Generator[FrameResult]:
     """Yields the *results*. After them, an unchecked GPU is checked."""
     try:
         yield from results

@@ -95,7 +95,7 @@ def make_optimizer(model: nn.Module, config: StageConfig, kind: type[AdamW] = Ad
 
 def iterate_batches(
     stage: Stage, specs: Iterable[list[SampleSpec]], workers: int, *, pin: bool = False
-) -> Generator[Sample, None, None]:
+) -> Generator[Sample]:
     """Yield the micro-batches of *specs* in order. Closing the generator stops the worker processes.
 
     Args:
@@ -127,7 +127,7 @@ def iterate_batches(
             batches._shutdown_workers()
 
 
-def _collate_in_worker(samples: Sequence[Sample]) -> "Sample | _ByValue":
+def _collate_in_worker(samples: Sequence[Sample]) -> Sample | _ByValue:
     """Collate a batch. It goes through a pipe if shared memory is short, as in Docker by default.
 
     PyTorch would lose the batch, and the training would wait forever.

@@ -24,7 +24,7 @@ from gsanet.data.cache import digest
 from gsanet.data.sample import Sample
 from gsanet.model.network import GSANet
 from gsanet.runtime.allocator import keep_freed_memory
-from gsanet.runtime.precision import depthwise_in_float32, without_autocast_cache
+from gsanet.runtime.precision import depthwise_in_float32
 from gsanet.training.batches import iterate_batches, learning_rate, make_optimizer, micro_batch_specs, samples_of_step
 from gsanet.training.checkpoint import ModelEma, TrainState, load_state, save_state
 from gsanet.training.config import TrainingConfig, keep_normalization
@@ -323,5 +323,4 @@ class _LossWrapper(nn.Module):
         self._loss = stage.loss
 
     def forward(self, batch: Sample) -> tuple[Tensor, dict[str, Tensor]]:
-        with without_autocast_cache():
-            return self._loss(self.model, batch)
+        return self._loss(self.model, batch)

@@ -9,7 +9,6 @@ import os
 import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
-from typing import TypeVar
 
 import torch
 from lightning_fabric import Fabric
@@ -25,8 +24,6 @@ from gsanet.training.config import TrainingConfig
 from gsanet.training.run_folder import RunFolder
 from gsanet.utils.device import choose_device
 from gsanet.utils.errors import GsanetError, error_reason
-
-T = TypeVar("T")
 
 _FABRIC_PRECISION = {"float32": "32-true", "bfloat16": "bf16-mixed", "float16": "16-mixed"}
 
@@ -171,7 +168,7 @@ def lock_folder(fabric: Fabric, folder: RunFolder) -> Iterator[None]:
         yield
 
 
-def all_gather(fabric: Fabric, value: T) -> list[T]:
+def all_gather[T](fabric: Fabric, value: T) -> list[T]:
     """Gather *value* from all processes, in order of rank. Every process gets the same list."""
     values = [value] * fabric.world_size
     if fabric.world_size > 1:

@@ -7,12 +7,11 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import field
 from difflib import get_close_matches
-from typing import Annotated, Any, NamedTuple, TypeVar, get_args
+from typing import Annotated, Any, NamedTuple, dataclass_transform, get_args
 
 from pydantic import ConfigDict, Field, TypeAdapter, ValidationError
 from pydantic.dataclasses import dataclass
 from pydantic_core import ErrorDetails
-from typing_extensions import dataclass_transform
 
 from gsanet.utils.errors import GsanetError
 
@@ -31,8 +30,6 @@ _MAX_PROBLEMS = 3
 
 _ABOUT_INPUT = re.compile(r"^\w+ (?=should )|(, got |, unable to | after validation).*")
 """Parts of a message of pydantic that the name and the value of the setting replace."""
-
-T = TypeVar("T")
 
 
 class ConfigProblem(NamedTuple):
@@ -60,7 +57,7 @@ class ConfigError(GsanetError, ValueError):
 
 
 @dataclass_transform(frozen_default=True, field_specifiers=(field,))
-def config_dataclass(cls: type[T]) -> type[T]:
+def config_dataclass[T](cls: type[T]) -> type[T]:
     """Makes *cls* a frozen dataclass that checks types and ranges, also in ``dataclasses.replace``.
 
     Its ``__post_init__`` can check more. It raises a ``ValueError`` whose message begins with the name of a field.
@@ -86,7 +83,7 @@ def config_dataclass(cls: type[T]) -> type[T]:
     return config_class
 
 
-def parse_config(kind: type[T], values: Mapping[str, Any]) -> T:
+def parse_config[T](kind: type[T], values: Mapping[str, Any]) -> T:
     """Creates a config from plain JSON or TOML values, with lists for tuples and tables for nested configs.
 
     Args:

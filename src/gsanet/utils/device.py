@@ -8,7 +8,7 @@ import warnings
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
 from functools import cache, wraps
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from gsanet.utils.errors import GsanetError, error_reason
 
@@ -26,10 +26,7 @@ def device_lock(device: object) -> AbstractContextManager[object]:
     return nullcontext() if str(device).startswith(("cpu", "cuda")) else GPU_LOCK
 
 
-_Method = TypeVar("_Method", bound=Callable[..., Any])
-
-
-def locks_device(method: _Method) -> _Method:
+def locks_device[Method: Callable[..., Any]](method: Method) -> Method:
     """Decorator that runs a method inside the :func:`device_lock` of ``self.device``."""
 
     @wraps(method)
@@ -37,7 +34,7 @@ def locks_device(method: _Method) -> _Method:
         with device_lock(self.device):
             return method(self, *arguments, **options)
 
-    return cast("_Method", locked)
+    return cast(Method, locked)
 
 
 def choose_device(name: str) -> torch.device:
@@ -95,6 +92,6 @@ def autocast(device: torch.device, dtype: torch.dtype | None) -> AbstractContext
     """Context that computes in *dtype* on *device*. None disables autocast, also inside another such context."""
     import torch
 
-    if not torch.amp.is_autocast_available(device.type):  # the meta device, and Apple GPUs in PyTorch 2.4
+    if not torch.amp.is_autocast_available(device.type):  # the meta device
         return nullcontext()
     return torch.autocast(device.type, dtype, enabled=dtype is not None)

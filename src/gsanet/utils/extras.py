@@ -46,7 +46,7 @@ def package_hint(arguments: str) -> str:
     A plain ``pip`` belongs to another Python after pipx, uv or the installer for Windows. Environments of uv lack pip.
     """
     path = re.sub(r"pythonw\.exe$", "python.exe", sys.executable or "python")  # pythonw prints nothing
-    # With importlib.util.find_spec, setuptools would assume that pip is running, and break the import of PyTorch 2.4.
+    # With importlib.util.find_spec, setuptools would assume that pip is running, and change its import hooks.
     python, has_pip = quote_argument(path), PathFinder.find_spec("pip") is not None
     if not has_pip and _is_made_by_uv():
         return f"run `uv pip install {arguments} --python {python}`"

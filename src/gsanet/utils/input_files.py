@@ -6,11 +6,10 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from functools import cache, partial
 from pathlib import Path
-from typing import TypeAlias
 
 from gsanet.utils.errors import GsanetError
 
-FileId: TypeAlias = tuple[int, int]
+type FileId = tuple[int, int]
 """Device and inode. All names of a file share it: links, relative paths, and other letter case on some systems."""
 
 
@@ -73,6 +72,6 @@ def _file_id(path: Path) -> FileId | None:
     """ID of an existing file or folder, otherwise None."""
     try:
         status = path.stat()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
     return status.st_dev, status.st_ino

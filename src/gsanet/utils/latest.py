@@ -2,12 +2,9 @@
 
 import threading
 from collections.abc import Iterator
-from typing import Generic, TypeVar
-
-T = TypeVar("T")
 
 
-class LatestValue(Generic[T]):
+class LatestValue[T]:
     """Holds the newest value. Any number of threads may iterate over it, and a slow one skips values."""
 
     def __init__(self) -> None:

@@ -1,12 +1,10 @@
 """Fields of dataclasses that are computed at their first use."""
 
 from collections.abc import Callable
-from typing import Generic, TypeVar, cast
-
-Value = TypeVar("Value")
+from typing import cast
 
 
-class Lazy(Generic[Value]):
+class Lazy[Value]:
     """Dataclass field that also accepts a function, which computes the value when it is first read."""
 
     def __set_name__(self, owner: type[object], name: str) -> None:

@@ -5,22 +5,13 @@ All files from outside go through this module. It handles encodings, size, nesti
 
 import json
 import logging
-import sys
+import tomllib
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from typing_extensions import TypeVar
-
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.limits import MAX_NESTING, MAX_TEXT_BYTES
-
-if sys.version_info >= (3, 11):
-    import tomllib
-else:
-    import tomli as tomllib
-
-T = TypeVar("T", default=Any)
 
 log = logging.getLogger("gsanet")
 
@@ -72,7 +63,7 @@ def decode_text(data: bytes, name: str, *, legacy: bool = True) -> str:
     return text
 
 
-def read_json(path: Path, schema: type[T] | None = None) -> T:
+def read_json[T = Any](path: Path, schema: type[T] | None = None) -> T:
     """Content of a JSON file, as :func:`parse_json`.
 
     Raises:
@@ -81,7 +72,7 @@ def read_json(path: Path, schema: type[T] | None = None) -> T:
     return parse_json(read_text(path), str(path), schema)
 
 
-def parse_json(text: str | bytes, name: str, schema: type[T] | None = None) -> T:
+def parse_json[T = Any](text: str | bytes, name: str, schema: type[T] | None = None) -> T:
     """Parse JSON.
 
     Args:
@@ -108,7 +99,7 @@ def parse_toml(text: str, name: str) -> dict[str, Any]:
     return _parse(tomllib.loads, text, name, "TOML")
 
 
-def check_schema(value: Any, name: str, schema: type[T]) -> T:
+def check_schema[T](value: Any, name: str, schema: type[T]) -> T:
     """Check plain values against a type, and convert them to it.
 
     Args:
@@ -128,7 +119,7 @@ def check_schema(value: Any, name: str, schema: type[T]) -> T:
         raise FileFormatError(f"{name}: {ConfigError(find_problems(error))}") from None
 
 
-def _parse(parser: Callable[[str], T], text: str, name: str, format: str) -> T:
+def _parse[T](parser: Callable[[str], T], text: str, name: str, format: str) -> T:
     try:
         value = parser(text)
         if _depth(value) > MAX_NESTING:

@@ -9,9 +9,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import AbstractContextManager, closing, contextmanager, suppress
 from contextvars import ContextVar
 from itertools import islice
-from typing import Generic, NamedTuple, TypeVar
-
-Item = TypeVar("Item")
+from typing import NamedTuple
 
 HEARTBEAT = 0.25
 """Seconds between two calls of :func:`heartbeat`."""
@@ -64,7 +62,7 @@ class _End(NamedTuple):
     error: BaseException | None = None
 
 
-class DeferredErrors(Generic[Item]):
+class DeferredErrors[Item]:
     """Iterates over *items* and stores an exception until :meth:`raise_deferred`.
 
     Stages first yield the frames that they buffer. So a truncated clip keeps all its good frames.
@@ -87,7 +85,7 @@ class DeferredErrors(Generic[Item]):
             raise self.error
 
 
-def prefetch(items: Iterable[Item], depth: int, timeout: float | None = None) -> Generator[Item, None, None]:
+def prefetch[Item](items: Iterable[Item], depth: int, timeout: float | None = None) -> Generator[Item]:
     """Iterates over *items* in a background thread that is at most *depth* items ahead, and computes one more.
 
     Exceptions are raised here, after the items before them. Closing this generator stops the thread at its next item
@@ -109,7 +107,7 @@ def prefetch(items: Iterable[Item], depth: int, timeout: float | None = None) ->
         try:
             while free_slots.acquire() and not closed.is_set():
                 ready.put(next(iterator))
-        except (StopIteration, _Cancelled):
+        except StopIteration, _Cancelled:
             pass
         except BaseException as error:
             end = _End(error)
@@ -133,7 +131,7 @@ def prefetch(items: Iterable[Item], depth: int, timeout: float | None = None) ->
         thread.join(timeout)
 
 
-def _wait_for(ready: queue.SimpleQueue[Item]) -> Item:
+def _wait_for[Item](ready: queue.SimpleQueue[Item]) -> Item:
     """The next item of a queue. The wait has checkpoints."""
     while True:
         checkpoint()
@@ -141,9 +139,9 @@ def _wait_for(ready: queue.SimpleQueue[Item]) -> Item:
             return ready.get(timeout=_POLL)
 
 
-def parallel_map(
+def parallel_map[Item](
     tasks: Iterable[Callable[[], Item]], workers: int, initializer: Callable[[], None] = lambda: None, queued: int = 1
-) -> Generator[Item, None, None]:
+) -> Generator[Item]:
     """Runs *tasks* in several threads and yields their results in order.
 
     An exception of a task is raised in its place. An exception of the iterable *tasks* is raised after the results of
@@ -184,7 +182,7 @@ def parallel_map(
                 pool.shutdown(wait=False, cancel_futures=True)
 
 
-class BackgroundWriter(AbstractContextManager["BackgroundWriter[Item]"], Generic[Item]):
+class BackgroundWriter[Item](AbstractContextManager["BackgroundWriter[Item]"]):
     """Calls *write* with each item in a background thread that is at most *depth* items behind.
 
     With a depth of 0 there is no thread: :meth:`put` calls *write* directly.

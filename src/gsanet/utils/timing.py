@@ -18,9 +18,9 @@ class ThreadTimes:
     The time of a thread is known up to the end of its last :func:`timed` or :func:`parallel` block.
     """
 
-    running: ClassVar["ThreadTimes | None"] = None
+    running: ClassVar[ThreadTimes | None] = None
 
-    def __enter__(self) -> "ThreadTimes":
+    def __enter__(self) -> ThreadTimes:
         self._serial: dict[threading.Thread, float] = {}
         self._excluded = defaultdict(float, {threading.current_thread(): time.thread_time()})
         self._started, ThreadTimes.running = time.process_time(), self

@@ -86,7 +86,7 @@ class WorkerProcess:
                 self.close()
                 raise WorkerDiedError(f"the process sent no message for {seconds:g} seconds and was killed")
             message = self._pipe.recv()
-        except (OSError, EOFError):
+        except OSError, EOFError:
             raise self._ended() from None
         if isinstance(message, GsanetError):
             self.close()

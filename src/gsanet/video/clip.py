@@ -1,7 +1,5 @@
 """Base classes of all clips: ordered frames, with random access by index."""
 
-from __future__ import annotations
-
 import logging
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Iterator, Mapping, Sequence

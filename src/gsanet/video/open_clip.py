@@ -6,7 +6,7 @@ from contextlib import suppress
 from fractions import Fraction
 from io import BytesIO, IOBase
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 import av
 import numpy as np
@@ -27,14 +27,13 @@ from gsanet.video.inputs.file_kinds import VIDEOS, check_not_raw, files_in, fold
 from gsanet.video.inputs.image_sequence import RGB, shorten_list
 from gsanet.video.readers.animation import Animation
 from gsanet.video.readers.camera import capture_frames
-from gsanet.video.readers.decoder import open_input
 from gsanet.video.readers.image_folder import ImageFolder
 from gsanet.video.readers.memory import ArrayClip, ListClip, LiveClip, is_capture, is_tensor, to_numpy
 from gsanet.video.readers.stream import StreamClip
 from gsanet.video.readers.video_file import VideoFile
 from gsanet.video.trim import TimeRange, TrimmedClip
 
-Source: TypeAlias = "str | os.PathLike[str] | NDArray[np.uint8] | Iterable[ImageArray] | Clip | Any"
+type Source = "str | os.PathLike[str] | NDArray[np.uint8] | Iterable[ImageArray] | Clip | Any"
 """Path, array (T,H,W,3), iterable of frames (H,W,3), clip, or another source of :func:`open_clip`."""
 
 
@@ -198,7 +197,7 @@ def may_be_image(file: Path) -> bool:
 def is_whole_video(data: bytes) -> bool:
     """Whether *data* is a video file that needs no other file. A playlist would let FFmpeg open files and URLs."""
     try:
-        with open_input(BytesIO(data), options={"protocol_whitelist": "none"}) as container:
+        with av.open(BytesIO(data), options={"protocol_whitelist": "none"}) as container:
             return bool(container.streams.video)
-    except (av.FFmpegError, OSError, UnicodeError, ValueError):
+    except av.FFmpegError, OSError, UnicodeError, ValueError:
         return False

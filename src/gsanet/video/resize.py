@@ -1,16 +1,11 @@
 """Resizes images, probability maps and masks."""
 
-from typing import TypeVar
-
 import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-Array = TypeVar("Array", NDArray[np.uint8], NDArray[np.float32])
-Values = TypeVar("Values", NDArray[np.uint8], NDArray[np.bool_], NDArray[np.uint16])
 
-
-def resize(image: Array, size: tuple[int, int]) -> Array:
+def resize[Array: (NDArray[np.uint8], NDArray[np.float32])](image: Array, size: tuple[int, int]) -> Array:
     """Resizes (H,W) or (H,W,K) to *size* (h,w), with area averaging to shrink and bilinear interpolation to enlarge."""
     height, width = size
     if image.shape[:2] == size:
@@ -22,7 +17,9 @@ def resize(image: Array, size: tuple[int, int]) -> Array:
     return cv2.resize(image, (width, height), interpolation=cv2.INTER_AREA if shrinks else cv2.INTER_LINEAR)
 
 
-def resize_mask(mask: Values, size: tuple[int, int]) -> Values:
+def resize_mask[Values: (NDArray[np.uint8], NDArray[np.bool_], NDArray[np.uint16])](
+    mask: Values, size: tuple[int, int]
+) -> Values:
     """Resizes (H,W) or (H,W,K) to *size* (h,w) with nearest-neighbor interpolation, for masks, labels and flow colors.
 
     Samples are taken at pixel centers, so the result aligns with images from :func:`resize`.
@@ -34,7 +31,7 @@ def resize_mask(mask: Values, size: tuple[int, int]) -> Values:
     return cv2.resize(plain, (width, height), interpolation=cv2.INTER_NEAREST_EXACT).view(mask.dtype)
 
 
-def limit_size(image: Array, side: int) -> Array:
+def limit_size[Array: (NDArray[np.uint8], NDArray[np.float32])](image: Array, side: int) -> Array:
     """Shrinks an image so that its long side is at most *side*. Smaller images do not change."""
     return resize(image, limited_size((image.shape[0], image.shape[1]), side))
 

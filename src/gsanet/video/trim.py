@@ -42,7 +42,7 @@ class TimeRange:
         return self != TimeRange()
 
     @classmethod
-    def parse(cls, start: float | str, end: float | str | None, every: int) -> "TimeRange":
+    def parse(cls, start: float | str, end: float | str | None, every: int) -> TimeRange:
         """The range between two times as :func:`parse_time` takes them."""
         return cls(parse_time(start), None if end is None else parse_time(end), every)
 

@@ -8,7 +8,7 @@ whose tensors are not in the file.
 import json
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 import torch
 from safetensors.torch import save
@@ -23,7 +23,7 @@ from gsanet.weights.header import FORMAT, not_a_video_model, not_finite, read_he
 from gsanet.weights.published import import_published
 from gsanet.weights.state_dict import SUFFIXES, load_tensors, module_tensors, read_state_dict
 
-AnyModel: TypeAlias = GSANet | SaliencyNet | MaskRefiner
+type AnyModel = GSANet | SaliencyNet | MaskRefiner
 
 KINDS: dict[str, type[AnyModel]] = {"gsanet": GSANet, "saliency": SaliencyNet, "refiner": MaskRefiner}
 

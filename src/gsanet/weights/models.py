@@ -36,7 +36,7 @@ class Model:
     matting: Path
 
     @classmethod
-    def read(cls, folder: Path) -> "Model | None":
+    def read(cls, folder: Path) -> Model | None:
         """The model in a *folder*, with absolute paths. None if it has no :data:`MODEL_FILE`.
 
         Raises:
@@ -49,7 +49,7 @@ class Model:
         return replace(model, gsanet=gsanet, tracker=tracker, matting=matting)
 
     @property
-    def _packaged(self) -> "Model | None":
+    def _packaged(self) -> Model | None:
         """The packaged model with such a license, unless this installation lacks it."""
         return commercial_model() if self.commercial_use else packaged_models().get(DEFAULT_MODEL)
 

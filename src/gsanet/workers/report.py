@@ -4,7 +4,7 @@ import json
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass, field
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Literal
 
@@ -49,7 +49,7 @@ class BatchReport:
     outcomes: Sequence[ClipReport]
     workers: int = 1
     engine: str = "local"
-    begun: datetime = field(default_factory=lambda: datetime.now(timezone.utc))
+    begun: datetime = field(default_factory=lambda: datetime.now(UTC))
     seconds: float = 0.0
     """Wall-clock time from the start of the first clip to the end of the last."""
     missing: Sequence[str] = ()

@@ -119,7 +119,7 @@ class Scheduler:
         self._last_loss = ""
         self._stopping = threading.Event()
 
-    def run(self) -> Generator[Event, None, None]:
+    def run(self) -> Generator[Event]:
         """Runs all clips and yields events. Closing this generator stops the workers.
 
         Raises:

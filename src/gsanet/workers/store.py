@@ -9,7 +9,6 @@ import json
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from pathlib import Path, PurePath
-from typing import TypeVar
 
 from gsanet.migrations.upload_marker import migrate_marker
 from gsanet.results.store.output_paths import is_output_of
@@ -27,8 +26,6 @@ _NEW = ".gsanet-new"
 _TRIES = 4
 PAUSE = 0.5
 """Seconds before the first retry. Each further pause is twice as long."""
-
-Result = TypeVar("Result")
 
 
 class RemoteStore:
@@ -144,7 +141,7 @@ class RemoteStore:
                 raise text
         return [b"" if isinstance(text, Exception) else text for text in texts]
 
-    def _try(self, operation: Callable[..., Result], *arguments: object, **options: object) -> Result:
+    def _try[Result](self, operation: Callable[..., Result], *arguments: object, **options: object) -> Result:
         """Call *operation* and retry it after temporary errors of the remote storage."""
         from tenacity import Retrying, retry_if_exception, stop_after_attempt, wait_exponential
 

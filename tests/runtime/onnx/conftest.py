@@ -1,7 +1,5 @@
 """The tiny model's ONNX graph. Tracing it takes half a minute, so it is kept in pytest's cache folder."""
 
-from __future__ import annotations
-
 import hashlib
 from importlib import metadata
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The exported graph gives the results of the PyTorch model at any size."""
 
-from __future__ import annotations
-
 import json
 import logging
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Errors of exports and of ONNX models."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from importlib import util
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The packaged ONNX graph gives the results of the PyTorch model."""
 
-from __future__ import annotations
-
 import copy
 import json
 import subprocess

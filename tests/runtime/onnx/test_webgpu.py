@@ -8,7 +8,6 @@ from pathlib import Path
 
 import av
 import numpy as np
-import onnxruntime
 import pytest
 
 from gsanet import sample_clip, segment_to_file
@@ -23,7 +22,7 @@ pytestmark = pytest.mark.process
 
 DRIVER = Path("/usr/lib/chromium/vk_swiftshader_icd.json")
 
-HAS_PLUGIN = util.find_spec("onnxruntime_ep_webgpu") and hasattr(onnxruntime, "register_execution_provider_library")
+HAS_PLUGIN = util.find_spec("onnxruntime_ep_webgpu")
 
 needs_swiftshader = pytest.mark.skipif(
     not (DRIVER.is_file() and HAS_PLUGIN), reason=f"needs the WebGPU plug-in, an ONNX Runtime for it, and {DRIVER}"

@@ -1,7 +1,5 @@
 """Specks are removed, and small holes are filled."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

@@ -1,7 +1,5 @@
 """Memory does not grow with the length of the clip."""
 
-from __future__ import annotations
-
 import gc
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Threads of the pipeline: they change no mask, keep all frames and end with the stream."""
 
-from __future__ import annotations
-
 import threading
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Temporal smoothing."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 import pytest

@@ -1,7 +1,5 @@
 """Cutouts: transparent away from the object, with soft edges in the colors of the object."""
 
-from __future__ import annotations
-
 from importlib import resources
 
 import cv2

@@ -1,7 +1,5 @@
 """Clips with duplicate frames, such as screen recordings."""
 
-from __future__ import annotations
-
 from itertools import chain
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Dark frames are brightened for the networks."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from gsanet.segment.motion.frames import FrameInfo

@@ -1,7 +1,5 @@
 """Optical flow for the network."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

@@ -1,7 +1,5 @@
 """Masks between keyframes."""
 
-from __future__ import annotations
-
 import itertools
 import threading
 from types import SimpleNamespace

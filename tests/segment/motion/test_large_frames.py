@@ -1,7 +1,5 @@
 """Images of large frames are read twice instead of being kept."""
 
-from __future__ import annotations
-
 import gc
 from types import SimpleNamespace
 from typing import get_args

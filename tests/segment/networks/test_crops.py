@@ -1,7 +1,5 @@
 """Crops around the object for the tracker."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

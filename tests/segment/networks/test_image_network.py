@@ -1,7 +1,5 @@
 """Photos segmented by a network for single images. The network of these tests returns the brightness."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 from bright import Bright, red_square

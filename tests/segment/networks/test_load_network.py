@@ -1,7 +1,5 @@
 """Opening the tracker, and photos."""
 
-from __future__ import annotations
-
 import shutil
 from types import SimpleNamespace
 

@@ -1,7 +1,5 @@
 """Reference frames."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Following objects with SAM 2. Its model has few channels and random weights."""
 
-from __future__ import annotations
-
 import json
 import sys
 

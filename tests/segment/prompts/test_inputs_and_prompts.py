@@ -1,7 +1,5 @@
 """Every kind of input with every kind of prompt and output gives a result, or an error of one line."""
 
-from __future__ import annotations
-
 import os
 import sys
 from concurrent.futures import ThreadPoolExecutor

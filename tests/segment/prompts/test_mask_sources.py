@@ -1,7 +1,5 @@
 """Masks as other programs save them: names, stacks, videos, and one file for each object."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from pathlib import Path
 

@@ -86,7 +86,7 @@ def test_a_waving_hand_stays_and_leaves_no_trail(online, keyframes):
     assert oracle.asked == keyframes
     assert all(mask[hand] for mask, hand in zip(masks, hands, strict=True))
     assert not any(mask[hands[0]] for mask in masks[1:-1])
-    assert min(map(region_similarity, masks, truth[:, 0] > 0)) > 0.93
+    assert min(map(region_similarity, masks, truth[:, 0] > 0, strict=True)) > 0.93
 
 
 def test_a_false_hole_of_the_first_key_frame_closes_at_once():
@@ -119,13 +119,13 @@ def test_the_network_skips_only_frames_that_the_flow_explains(monkeypatch):
     figures = drift(truth[0, 0].astype(np.float32))[:, None] > 0.5
     masks = segment(drift(frames[0]), Oracle(figures))
     assert len(calls) == 3  # frames 1 and 5, and the key frame
-    assert min(map(region_similarity, masks[:, 0], figures[:, 0])) > 0.97
+    assert min(map(region_similarity, masks[:, 0], figures[:, 0], strict=True)) > 0.97
 
 
 def test_each_object_keeps_its_own_map():
     frames, truth, _ = waving()
     masks = segment(frames, Oracle(truth))
-    assert min(map(region_similarity, np.concatenate(masks), np.concatenate(truth) > 0)) > 0.9
+    assert min(map(region_similarity, np.concatenate(masks), np.concatenate(truth) > 0, strict=True)) > 0.9
 
 
 @pytest.mark.parametrize("objects", [[], [1], [0, 1]], ids=["hidden", "replaced", "joined"])

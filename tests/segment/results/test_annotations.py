@@ -1,7 +1,5 @@
 """Masks for annotation tools."""
 
-from __future__ import annotations
-
 import json
 
 import cv2

@@ -1,7 +1,5 @@
 """Backgrounds of composites."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import numpy as np

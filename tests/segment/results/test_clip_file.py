@@ -1,7 +1,5 @@
 """One clip saved to one file."""
 
-from __future__ import annotations
-
 import threading
 from fractions import Fraction
 from pathlib import Path

@@ -1,7 +1,5 @@
 """One clip saved to a folder, completely or not at all."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Names of result folders, and resumed runs."""
 
-from __future__ import annotations
-
 import itertools
 import json
 import os

@@ -1,7 +1,5 @@
 """Locked folders and leftovers of killed runs."""
 
-from __future__ import annotations
-
 import errno
 import json
 import os

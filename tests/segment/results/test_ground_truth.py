@@ -1,7 +1,5 @@
 """Ground truth in panels."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

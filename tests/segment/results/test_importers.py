@@ -4,8 +4,6 @@ These tools are not test dependencies, because they install hundreds of packages
     pip install "datumaro[cli]" fiftyone label-studio-sdk label-studio-converter
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

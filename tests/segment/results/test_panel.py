@@ -1,7 +1,5 @@
 """Overlays and panels."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

@@ -1,7 +1,5 @@
 """Measured times of all stages."""
 
-from __future__ import annotations
-
 import itertools
 import json
 

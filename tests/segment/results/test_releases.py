@@ -1,7 +1,5 @@
 """Settings stored by another release."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

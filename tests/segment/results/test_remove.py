@@ -1,7 +1,5 @@
 """Removing backgrounds from images, files and arrays."""
 
-from __future__ import annotations
-
 import io
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Many images in one call."""
 
-from __future__ import annotations
-
 import threading
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Further outputs of a finished clip are made from its masks."""
 
-from __future__ import annotations
-
 import json
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Shots and objects in the summary."""
 
-from __future__ import annotations
-
 import json
 
 import numpy as np

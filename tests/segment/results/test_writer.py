@@ -1,7 +1,5 @@
 """Saved videos and annotations."""
 
-from __future__ import annotations
-
 import json
 import os
 import struct

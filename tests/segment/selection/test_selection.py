@@ -1,7 +1,5 @@
 """The choice among tracked objects."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from fractions import Fraction
 from functools import cache

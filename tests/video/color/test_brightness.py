@@ -1,7 +1,5 @@
 """Images are brightened for the networks."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

@@ -2,7 +2,6 @@
 
 import struct
 
-import av
 import numpy as np
 import pytest
 from films import write_video
@@ -67,7 +66,6 @@ def test_crops_of_the_container_are_applied(tmp_path, suffix):
     assert all(frame.image.min() > 150 for frame in frames)
 
 
-@pytest.mark.skipif(av.__version__.startswith("15."), reason="FFmpeg 7 refuses the whole file")
 def test_an_empty_crop_is_ignored(tmp_path):
     path = write_video(tmp_path / "clip.mp4", bordered(), "libx264")
     insert_clean_aperture(path, 96, 1, 0, 1, 0, 1, 0, 1)

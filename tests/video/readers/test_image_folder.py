@@ -203,7 +203,7 @@ def test_file_names_in_another_encoding(tmp_path):
     save(tmp_path / "0.png", np.full((20, 30, 3), 65535, np.uint16))
     try:
         path = (tmp_path / "0.png").rename(tmp_path / os.fsdecode(b"\xe9t\xe9.png"))
-    except (OSError, UnicodeError):
+    except OSError, UnicodeError:
         pytest.skip("this system has no such names")
     assert next(iter(ImageFolder.of_image(path))).image.min() == 255
 

@@ -295,6 +295,4 @@ def test_tracks_keep_their_languages_and_titles(tmp_path, codec, name):
     out, _ = copy_clip(source, tmp_path)
     with av.open(str(out)) as container:
         assert [stream.metadata["language"] for stream in container.streams.audio] == ["deu", "fra"]
-        if av.__version__.startswith("15."):
-            return  # FFmpeg 7 does not read the titles of tracks in MP4
         assert [stream.metadata["name"] for stream in container.streams.audio] == ["deu 🎤", "fra 🎤"]

@@ -14,7 +14,6 @@ from gsanet.video.writers.output_file import OutputFile
 
 DATE = "2024-05-31T12:30:45.000000Z"
 PLACE = "+52.5200+013.4050/"
-HAS_CHAPTERS = hasattr(av.container.Container, "chapters")
 
 
 def write_tagged(path, tags, chapters=(), options=None):
@@ -44,7 +43,7 @@ def copy(clip, path, **options):
     with av.open(str(path)) as container:
         chapters = [
             (*(float(chapter[side] * chapter["time_base"]) for side in ("start", "end")), chapter["metadata"]["title"])
-            for chapter in (container.chapters() if HAS_CHAPTERS else ())
+            for chapter in container.chapters()
         ]
         return {name.lower(): text for name, text in container.metadata.items()}, chapters
 
@@ -97,7 +96,6 @@ def test_the_location_is_copied_on_request_only(tmp_path, target):
         ({"end": 0.8, "every": 2}, [(0, 0.8, "One")]),
     ],
 )
-@pytest.mark.skipif(not HAS_CHAPTERS, reason="PyAV 15 has no chapters")
 def test_chapters_of_a_time_range(tmp_path, target, part, expected):
     source = write_tagged(tmp_path / "film.mkv", {}, [(0, 1, "One"), (1, 2, "Two")])
     _, chapters = copy(open_clip(source, **part), tmp_path / target)

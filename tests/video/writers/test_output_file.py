@@ -1,7 +1,5 @@
 """Files made from the frames of a clip: times, sound and formats."""
 
-from __future__ import annotations
-
 import sys
 from fractions import Fraction
 from pathlib import Path

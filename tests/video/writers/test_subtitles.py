@@ -20,10 +20,6 @@ two
 lines
 """
 
-converts = pytest.mark.skipif(
-    not hasattr(av.CodecContext.create("subrip", "r"), "subtitle_header"), reason="this PyAV encodes no subtitles"
-)
-
 
 @pytest.fixture
 def source(tmp_path, request):
@@ -69,9 +65,7 @@ def cues(path):
         ]
 
 
-@pytest.mark.parametrize(
-    "suffix", [".mkv", *(pytest.param(name, marks=converts) for name in (".mp4", ".mov", ".webm"))]
-)
+@pytest.mark.parametrize("suffix", [".mkv", *(pytest.param(name) for name in (".mp4", ".mov", ".webm"))])
 def test_subtitles_keep_their_text_and_times(source, tmp_path, suffix):
     whole = copy(source, tmp_path / f"whole{suffix}")
     first = r"{\i1}Möwe,{\i0} eins" if suffix == ".mkv" else "Möwe, eins"  # a copy keeps its styles

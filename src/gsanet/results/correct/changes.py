@@ -46,7 +46,7 @@ class _Change:
     place: StoredMask
     """Where it was last."""
 
-    def find(self, differences: "_Differences") -> Mask:
+    def find(self, differences: _Differences) -> Mask:
         """The region (h,w) in the next frame."""
         # Thin differences along the outlines would connect all regions. Only a thin part, such as a cane, needs them.
         is_thin = 2 * np.count_nonzero(wide_parts(self.place, SETTINGS.rim)) < np.count_nonzero(self.place)
@@ -61,7 +61,7 @@ class _Change:
 
     def _nearest(self, labels: NDArray[np.int32], areas: NDArray[np.intp]) -> int:
         """Label of the region after fast motion, or 0. A whole object may also return anywhere."""
-        min_area = SETTINGS.large_component * max(areas[1:].max(initial=0), 0 if self.id else self.area)
+        min_area = SETTINGS.large_component * max(int(areas[1:].max(initial=0)), 0 if self.id else self.area)
         large = [label for label in (-areas).argsort(kind="stable").tolist() if label and areas[label] >= min_area]
         if not large:
             return 0
@@ -103,7 +103,7 @@ class ClickedChanges:
     """IDs of the objects between which a part has moved."""
 
     @classmethod
-    def between(cls, before: Ids, after: Ids) -> "ClickedChanges":
+    def between(cls, before: Ids, after: Ids) -> ClickedChanges:
         """The changes between the object IDs (h,w) *before* and *after* the clicks."""
         old_ids, new_ids = {*visible_ids(before)}, {*visible_ids(after)}
         added = [*(new_ids - old_ids)]

@@ -88,9 +88,7 @@ class Corrector:
         changes = None if step.replace or is_choice else marked_changes(step, before, after)
         return {sign: Direction(0, deepcopy(changes)) for sign in ((1, -1) if index > frames.start else (1,))}
 
-    def follow(
-        self, marked: int, step: Correction, frames: range, directions: Directions
-    ) -> Generator[Directions, None, None]:
+    def follow(self, marked: int, step: Correction, frames: range, directions: Directions) -> Generator[Directions]:
         """Corrects the *frames* near the *marked* one first. Yields the unfinished *directions* after each frame."""
         scope = _scope(directions)
         corrected = self._all_corrected(marked, step, frames) if scope == "all" else {marked: self.corrected[marked]}
@@ -172,7 +170,7 @@ def frames_left(marked: int, frames: range, directions: Directions) -> int:
 
 def _new_results(
     followed: Results, mends: Mends, limit: LocalCorrection | None, skipped: int | None
-) -> Generator[tuple[int, FrameResult | None], None, None]:
+) -> Generator[tuple[int, FrameResult | None]]:
     """Index and new result of each frame in one direction; None if it stays as it is.
 
     Args:

@@ -6,6 +6,7 @@ from contextlib import AbstractContextManager, closing, contextmanager
 from dataclasses import replace
 from itertools import filterfalse
 from pathlib import Path
+from typing import Any
 
 from gsanet.results.clip_warnings import is_about_masks, warn_of_doubts
 from gsanet.results.correct.folder_store import FolderStore
@@ -300,6 +301,6 @@ def _networks(stored: StoredResults) -> Networks:
     given = stored.summary.given
     quality = given.get("quality")  # a preset also has settings that no option shows
     following = {name: value for name, value in (given if quality else stored.options).items() if name in _FOLLOWING}
-    changes = following | {"refine": refine, "matting": stored.matting}
+    changes: dict[str, Any] = following | {"refine": refine, "matting": stored.matting}
     options = preset(quality, changes) if quality else Options(**changes)
     return Networks(options, stored.device, model=model)

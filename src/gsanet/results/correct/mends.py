@@ -126,7 +126,7 @@ class _MendPropagator:
         png = self._png_files.get(index)
         return self._nothing if png is None else np.asarray(cv2.imdecode(png, cv2.IMREAD_UNCHANGED))
 
-    def _carry_all(self) -> Generator[tuple[int, _Signs], None, None]:
+    def _carry_all(self) -> Generator[tuple[int, _Signs]]:
         """Each corrected frame adds its mend, and ends the arriving ones that disagree with its mask."""
         arrived = self._nothing
         for start, stop in pairwise([*sorted(self._corrected)[:: self._step], self._stop]):

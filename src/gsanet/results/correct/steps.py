@@ -53,7 +53,7 @@ def read_clicks(clip: Clip, keep: Sequence[str], remove: Sequence[str]) -> dict[
         for text in texts:
             try:
                 (point,) = parse_points(text)
-            except (GsanetError, ValueError):
+            except GsanetError, ValueError:
                 point = None
             if point is None or point.width:
                 raise GsanetError(f"--{option} takes x,y in pixels and a time, such as 320,180@1.5; got {text!r}")

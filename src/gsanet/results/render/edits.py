@@ -131,7 +131,7 @@ class Edits:
             raise ValueError(f"resolution {text} has another shape than the aspect {self.aspect}: leave out one")
 
     @classmethod
-    def from_python(cls, **edits: Any) -> "Edits":
+    def from_python(cls, **edits: Any) -> Edits:
         """Edits from the arguments of a function, which may have (red, green, blue) and (width, height)."""
         if isinstance(size := edits.get("resolution"), list | tuple):
             edits["resolution"] = "x".join(map(str, size))

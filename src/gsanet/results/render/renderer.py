@@ -64,7 +64,7 @@ class Renderer:
             self.crop = (0, 0, self.clip.width, self.clip.height)
         self.size = self.size or (crop_size(self.crop, self.edits) if self.crop else None)
 
-    def __call__(self, result: FrameResult) -> "RenderedFrame":
+    def __call__(self, result: FrameResult) -> RenderedFrame:
         """The images of the next frame."""
         if self.reuses_tiles and self.clip.length != 1 and result.shot not in self._tiles:
             self._tiles = {result.shot: TileCache()}  # so a correction leaves the images of other shots as they are

@@ -11,7 +11,7 @@ from gsanet.utils.errors import GsanetError
 from gsanet.utils.threads import heartbeat
 from gsanet.video.clip import Clip
 
-Results = Generator[FrameResult, None, None]
+Results = Generator[FrameResult]
 Progress = Callable[[int, int | None], None]
 
 MAX_OBJECTS = 32

@@ -13,7 +13,7 @@ from contextlib import ExitStack, closing, contextmanager, suppress
 from io import DEFAULT_BUFFER_SIZE
 from itertools import islice
 from pathlib import Path
-from typing import Any, BinaryIO, TypeVar, cast
+from typing import Any, BinaryIO, cast
 
 from pydantic import BaseModel, ConfigDict
 
@@ -30,7 +30,6 @@ from gsanet.video.clip import Clip, Frame
 
 log = logging.getLogger("gsanet")
 
-_Callback = TypeVar("_Callback", bound=Callable[..., None] | None)
 
 _SIGNATURE = b"gsanet journal\n"
 
@@ -78,7 +77,7 @@ class Journal:
             with suppress(OSError):
                 self._path.unlink()
 
-    def cancelling(self, callback: _Callback) -> _Callback:
+    def cancelling[Callback: Callable[..., None] | None](self, callback: Callback) -> Callback:
         """Wraps a *callback* of a program. Its exceptions cancel the run, but Ctrl-C only stops it."""
         if callback is None:
             return callback
@@ -90,7 +89,7 @@ class Journal:
                 self._is_cancelled = True
                 raise
 
-        return cast(_Callback, call)
+        return cast(Callback, call)
 
     def close(self) -> None:
         """Deletes the journal of a cancelled run. That of an earlier run stays."""

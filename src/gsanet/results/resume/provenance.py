@@ -36,7 +36,7 @@ class Provenance(NamedTuple):
     """:func:`hash_settings`. Empty for a file that was rendered from stored masks."""
 
     @classmethod
-    def read(cls, file: Path) -> "Provenance | None":
+    def read(cls, file: Path) -> Provenance | None:
         """That of a *file*; None for a file without this comment."""
         match = _COMMENT.fullmatch(read_comment(file))
         return cls(match[1], match[2]) if match else None
@@ -46,7 +46,7 @@ class Provenance(NamedTuple):
         """Text for the metadata of the file."""
         return f"gsanet source={self.source} settings={self.settings}"
 
-    def allows(self, wanted: "Provenance") -> bool:
+    def allows(self, wanted: Provenance) -> bool:
         """Whether its file may stand for the *wanted* one."""
         return bool(self.source) and self.source == wanted.source and self.settings in ("", wanted.settings)
 

@@ -29,7 +29,7 @@ class FileName:
     parts: tuple[str, ...]
 
     @classmethod
-    def parse(cls, path: str | os.PathLike[str], clip: str) -> "FileName":
+    def parse(cls, path: str | os.PathLike[str], clip: str) -> FileName:
         """Fills in the name of the *clip*. Doubled braces are single ones, and other braces are part of the name."""
         if isinstance(path, FileName):
             return path

@@ -80,7 +80,7 @@ def _check_claim(claim: Path, names: Sequence[str]) -> None:
     parent = claim.parent
     try:
         owner = json.loads(claim.read_text(encoding="utf-8"))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         owner = {}
     folders = [name for name in owner.get("folders", ()) if Path(name).name == name]
     if not _is_running(claim, owner):

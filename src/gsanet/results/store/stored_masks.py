@@ -49,7 +49,7 @@ def find_masks(folder: Path) -> dict[str, Path]:
     return {} if kind is None else list_masks(folder / kind)
 
 
-def read_results(frames: Iterable[Frame], folder: Path, threshold: float) -> Generator[FrameResult, None, None]:
+def read_results(frames: Iterable[Frame], folder: Path, threshold: float) -> Generator[FrameResult]:
     """The *frames* of a clip with the masks of the results in *folder*, also if they were corrected by hand.
 
     The probability comes from ``probability/`` if it was saved. Pixels that disagree with the mask are corrected.

@@ -66,7 +66,7 @@ class StoredResults:
         moved_clip: str | os.PathLike[str] | None,
         matting: str | os.PathLike[str] | None,
         device: str = "auto",
-    ) -> "StoredResults":
+    ) -> StoredResults:
         """Opens the results at *path* (:func:`find_results`).
 
         Raises:

@@ -2,10 +2,9 @@
 
 import json
 from pathlib import Path
-from typing import Any
+from typing import Any, NotRequired, Self, TypedDict
 
 from pydantic import BaseModel, ConfigDict
-from typing_extensions import NotRequired, Self, TypedDict
 
 from gsanet.migrations.summary import FORMAT, migrate_summary
 from gsanet.results.doubtful_frames import Run

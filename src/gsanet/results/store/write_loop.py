@@ -13,7 +13,7 @@ from gsanet.video.queues import queue_depth
 
 
 def write_results(
-    results: Generator[FrameResult, None, None],
+    results: Generator[FrameResult],
     clip: Clip,
     write: Callable[[FrameResult], None],
     progress: Callable[[int, int | None], None] | None = None,

@@ -1,7 +1,5 @@
 """Runs one ONNX graph on its device. Every network of gsanet does so through this module."""
 
-from __future__ import annotations
-
 import logging
 import os
 import time
@@ -10,7 +8,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import cache
 from pathlib import Path
-from typing import Any, ClassVar, NamedTuple, TypeAlias
+from typing import Any, ClassVar, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -23,7 +21,7 @@ from gsanet.utils.timing import parallel
 
 log = logging.getLogger("gsanet")
 
-Inputs: TypeAlias = Mapping[str, Any]
+type Inputs = Mapping[str, Any]
 """Arrays or :class:`DeviceArray` by name."""
 
 _KEEP_FEATURES = ("cuda", "webgpu")
@@ -197,14 +195,14 @@ class DeviceArray:
         return self._copy
 
     def __array__(self, dtype: Any = None, copy: bool | None = None) -> NDArray[np.float32]:
-        return (np.array if copy else np.asarray)(self.on("cpu")[0], dtype)
+        return np.asarray(self.on("cpu")[0], dtype, copy=copy or None)
 
     def __del__(self) -> None:
         with GPU_LOCK:  # its buffer returns to a pool that all sessions share
             del self._value
 
 
-Features: TypeAlias = NDArray[np.float32] | DeviceArray
+type Features = NDArray[np.float32] | DeviceArray
 
 
 def batched(inputs: Inputs) -> dict[str, Any]:

@@ -1,7 +1,5 @@
 """Metadata of exported models, and the models that come with the package."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field

@@ -5,14 +5,14 @@ from contextlib import redirect_stdout, suppress
 from functools import cache
 from importlib import import_module
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 from gsanet.runtime.onnx.gpu_rewrites import antialiased_nodes, rewrite_for_gpus
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.extras import package_hint
 from gsanet.weights.protobuf import parse_model
 
-Provider: TypeAlias = "str | tuple[str, dict[str, Any]]"
+type Provider = "str | tuple[str, dict[str, Any]]"
 """Name of an execution provider, with its options if there are any."""
 
 CPU = "CPUExecutionProvider"
@@ -70,9 +70,8 @@ def webgpu_devices() -> list[Any]:
 
 
 def provider_devices(device: str) -> list[Any]:
-    """The ``OrtEpDevice`` of each adapter that a *device* can use. ONNX Runtime before 1.22 lists none."""
-    devices: list[Any] = getattr(import_onnxruntime(), "get_ep_devices", list)()
-    return [own for own in devices if own.ep_name == ACCELERATORS[device]]
+    """The ``OrtEpDevice`` of each adapter that a *device* can use."""
+    return [own for own in import_onnxruntime().get_ep_devices() if own.ep_name == ACCELERATORS[device]]
 
 
 def find_gpu() -> str | None:
@@ -160,6 +159,6 @@ def _new_gpu_session(source: str | bytes, options: Any, device: str) -> Any:
         if device == "webgpu":
             options.add_provider_for_devices(webgpu_devices()[:1], {"forceCpuNodeNames": "\n".join(cpu_nodes)})
             return onnxruntime.InferenceSession(source, options, enable_fallback=False)
-        if device.startswith("cuda") and hasattr(onnxruntime, "preload_dlls"):  # since version 1.21
+        if device.startswith("cuda"):
             onnxruntime.preload_dlls()  # pip installs CUDA into folders that the system does not search
         return onnxruntime.InferenceSession(source, options, providers=session_providers(device))

@@ -1,20 +1,17 @@
 """Session of ONNX Runtime: images in, probability and slot maps out. It needs NumPy, but no PyTorch."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from functools import cached_property, partial
 from operator import itemgetter
 from pathlib import Path
-from typing import Any, NoReturn
+from typing import Any, NoReturn, Self
 from weakref import WeakSet
 
 import cv2
 import numpy as np
 from numpy.typing import NDArray
-from typing_extensions import Self
 
 from gsanet.model.config import GSANetConfig
 from gsanet.model.input_size import MULTIPLE, SMALLEST, TOKEN_STRIDE

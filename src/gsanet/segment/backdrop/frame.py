@@ -154,7 +154,7 @@ class BackdropFrame:
             return None
         color, stripes = median_color(image[samples]), fit_stripes(image, self._visible)
         plate = fit_surface(image, self._visible, color) if stripes is None else stripes
-        is_flat = stripes is not None or np.ptp(plate, axis=(0, 1)).max() <= TOLERANCE // 2
+        is_flat = stripes is not None or bool(np.ptp(plate, axis=(0, 1)).max() <= TOLERANCE // 2)
         return _Surface(color, plate, difference(image, plate), is_flat)
 
 

@@ -5,6 +5,7 @@ from functools import cached_property
 from typing import NamedTuple
 
 import numpy as np
+from numpy.typing import NDArray
 
 from gsanet.segment.backdrop.bars import scaled_place
 from gsanet.segment.backdrop.drawn import FAINT
@@ -16,7 +17,7 @@ from gsanet.utils.masks import dilated, object_mask, uncertain_pixels
 from gsanet.utils.types import ImageArray, Place, ProbMap
 from gsanet.video.color.yuv import Pixels, resized_rgb
 from gsanet.video.images.io import Mask
-from gsanet.video.resize import Array, limited_size, resize
+from gsanet.video.resize import limited_size, resize
 
 
 class KeyedFrame(NamedTuple):
@@ -74,7 +75,7 @@ class FrameView:
         """The same part of a plane (H,W)."""
         return np.ascontiguousarray(resize(alpha, self._whole)[self._area])
 
-    def pad(self, values: Array) -> Array:
+    def pad[Values: np.generic](self, values: NDArray[Values]) -> NDArray[Values]:
         """*values* (h,w) or (h,w,3) of this part, with black bars."""
         whole = np.zeros((*self._whole, *values.shape[2:]), values.dtype)
         whole[self._area] = values

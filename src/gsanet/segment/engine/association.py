@@ -1,7 +1,6 @@
 """Says which of the followed objects each detection of a key frame shows, and which detections are new objects."""
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import TypeAlias
 
 import numpy as np
 
@@ -13,7 +12,7 @@ from gsanet.utils.masks import distance_to, iou_at_least, large_components, obje
 from gsanet.utils.types import ProbMap
 from gsanet.video.images.io import Mask
 
-Masks: TypeAlias = Mapping[ClipObject, Mask]
+type Masks = Mapping[ClipObject, Mask]
 """A mask (h,w) for each object."""
 
 

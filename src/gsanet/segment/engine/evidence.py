@@ -45,7 +45,7 @@ class Evidence:
         self.features = subject_features(self.things, self.saliency, self.image, flow) if self.things else {}
         self.votes = np.zeros(len(self.things))
         for name, values in self.features.items():  # a feature without a weight has no vote
-            self.votes += np.multiply(network.subject_weights.get(name, 0), values)
+            self.votes += network.subject_weights.get(name, 0) * np.asarray(values)
         self._is_living = np.array([thing.kind != Kind.OTHER for thing in self.things], bool)
         self.strength = float(self.votes[self._is_living].clip(0).sum())
         chosen = self._is_living & (self.votes > 0)
@@ -64,16 +64,16 @@ class Evidence:
             self._appearances[number] = Appearance.of(self.image, mask, self._network)
         return self._appearances[number]
 
-    def votes_for(self, other: "Evidence", number: int, minimum: float) -> list[float]:
+    def votes_for(self, other: Evidence, number: int, minimum: float) -> list[float]:
         """Votes of the things that resemble thing *number* of an *other* frame most, with this *minimum* similarity."""
         return [vote for candidate, vote in enumerate(self.votes) if self._resembles(candidate, other, number, minimum)]
 
-    def may_vote_for(self, other: "Evidence", number: int, minimum: float) -> bool:
+    def may_vote_for(self, other: Evidence, number: int, minimum: float) -> bool:
         """Whether any of :meth:`votes_for` is positive. This needs fewer appearances."""
         positive = (candidate for candidate, vote in enumerate(self.votes) if vote > 0)
         return any(self._resembles(candidate, other, number, minimum) for candidate in positive)
 
-    def _resembles(self, candidate: int, other: "Evidence", number: int, minimum: float) -> bool:
+    def _resembles(self, candidate: int, other: Evidence, number: int, minimum: float) -> bool:
         def similarity(to: int) -> float:
             return self._appearance(candidate).similarity(other._appearance(to))
 
@@ -87,15 +87,15 @@ class Evidence:
         image = resize(other.image, (self.image.shape[0], self.image.shape[1]))
         return float(photometric_similarity(self.image, image, DISFlow()(self.image, image)).mean())
 
-    def unchanged(self, other: "Evidence") -> ProbMap:
+    def unchanged(self, other: Evidence) -> ProbMap:
         """How much each pixel (h,w) equals that of an *other* frame, from 0 to 1."""
         return color_similarity(self.image, other.image)
 
-    def difference(self, other: "Evidence") -> ProbMap:
+    def difference(self, other: Evidence) -> ProbMap:
         """How much each pixel (h,w) differs from that of an *other* frame after the camera's motion, from 0 to 1."""
         return 1 - color_similarity(self.image, self._align(other).image)
 
-    def background(self, others: Sequence["Evidence"]) -> ProbMap:
+    def background(self, others: Sequence[Evidence]) -> ProbMap:
         """The pixels (h,w) that look the same in another frame, in which a subject is found and they are not.
 
         The camera may have moved in between. Hands say nothing about a frame without a person or an animal,
@@ -106,7 +106,7 @@ class Evidence:
         maps = (color_similarity(self.image, image) * (1 - foreground) for image, foreground in aligned)
         return reduce(np.maximum, maps, np.zeros_like(self.saliency))
 
-    def _align(self, other: "Evidence") -> MaskedImage:
+    def _align(self, other: Evidence) -> MaskedImage:
         """An *other* frame with its foreground, as the camera of this one shows it."""
         seen, (height, width) = MaskedImage(other.image, other._foreground), self.saliency.shape
         return seen.align(other._camera.homography(self.image), np.s_[0:height, 0:width])

@@ -22,7 +22,6 @@ from gsanet.utils.masks import distance_to, label_components, object_mask
 from gsanet.utils.timing import timed
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import Mask
-from gsanet.video.resize import Array
 
 Points = NDArray[np.float32]
 """x and y from 0 to 1, (n,2)."""
@@ -43,7 +42,7 @@ class _Voter(NamedTuple):
     """The median of that flow, (2,)."""
 
     @classmethod
-    def of(cls, frame: FrameState) -> "_Voter":
+    def of(cls, frame: FrameState) -> _Voter:
         """Of a finished frame."""
         image = frame.get_reduced()
         levels = cv2.convertScaleAbs(cv2.resize(frame.get_probability(), image.shape[1::-1]), alpha=255)
@@ -106,7 +105,7 @@ def _small_components(mask: Mask, max_area: float, is_object: bool) -> Iterator[
     """The small pieces of a *mask* (h,w). A gap at the border is no hole."""
     labels, areas = label_components(mask, connectivity=8 if is_object else 4)
     areas = areas[1:]
-    for index in np.flatnonzero(areas < min(max_area, areas.max(initial=0))):
+    for index in np.flatnonzero(areas < min(max_area, int(areas.max(initial=0)))):
         piece = labels == index + 1
         if is_object or not (piece[[0, -1]].any() or piece[:, [0, -1]].any()):
             yield piece
@@ -158,7 +157,7 @@ def _trajectory(
         yield later, places
 
 
-def _sample(values: Array, points: Points) -> Array:
+def _sample[Array: (NDArray[np.uint8], NDArray[np.float32])](values: Array, points: Points) -> Array:
     """Of an array (h,w) or (h,w,K)."""
     pixels = points * np.array(values.shape[1::-1], np.float32) - np.float32(0.5)
     return cv2.remap(values, pixels[None], None, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)[0]

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from functools import reduce
-from typing import NamedTuple, Protocol, TypeAlias
+from typing import NamedTuple, Protocol
 
 import cv2
 import numpy as np
@@ -62,7 +62,7 @@ class Hint(NamedTuple):
     """The pixels (h,w) that the object may have. None: all."""
 
     @classmethod
-    def from_map(cls, item: ClipObject, expected: ProbMap) -> "Hint":
+    def from_map(cls, item: ClipObject, expected: ProbMap) -> Hint:
         """For an object whose *expected* map (h,w) is nearly right."""
         return cls(less_certain(expected), np.zeros_like(expected) if item.is_subject else None)
 
@@ -72,12 +72,12 @@ class Hint(NamedTuple):
         return bool(object_mask(self.mask).mean() < SETTINGS.lost)
 
 
-Hints: TypeAlias = Mapping[ClipObject, Hint]
+type Hints = Mapping[ClipObject, Hint]
 
-MapsByObject: TypeAlias = dict[ClipObject, ProbMap]
+type MapsByObject = dict[ClipObject, ProbMap]
 """A map (h,w) for each object."""
 
-Predictions: TypeAlias = dict[ClipObject, ScoredMap]
+type Predictions = dict[ClipObject, ScoredMap]
 """Maps of a crop, which may overlap. A hidden object has an empty one."""
 
 

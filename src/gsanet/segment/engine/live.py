@@ -8,7 +8,6 @@ from copy import deepcopy
 from dataclasses import replace
 from enum import Enum, auto
 from time import perf_counter
-from typing import TypeAlias
 
 import numpy as np
 
@@ -32,7 +31,7 @@ BUFFERED = 6
 _EARLY = 0.75
 """A frame is early if it comes within this share of its time after the one before. The rate of a camera varies."""
 
-Find: TypeAlias = Callable[[Iterable[FrameState]], Iterator[FrameState]]
+type Find = Callable[[Iterable[FrameState]], Iterator[FrameState]]
 """Says what the subjects of key frames are. It yields each one before it reads the next."""
 
 
@@ -79,7 +78,7 @@ def follow_camera(
     waiting: Waiting,
     *,
     hides_room: bool = False,
-) -> Generator[FrameState, None, None]:
+) -> Generator[FrameState]:
     """Like :func:`gsanet.segment.engine.shot.follow` online, but with one map for all objects.
 
     The other thread gets a frame if it is free, and if a key frame is due or the propagation is in doubt.

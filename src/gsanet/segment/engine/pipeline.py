@@ -7,7 +7,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Container, Generator, Iterable, Iterator
 from contextlib import closing, nullcontext
 from functools import cached_property
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from gsanet.runtime.allocator import give_back_freed_memory
 from gsanet.segment.engine.follower import Follower
@@ -39,7 +39,7 @@ CLOSE_TIMEOUT = 1.0
 _TRIM_INTERVAL = 8
 """Large frames leave gaps in the heap. These return to the system after this many frames."""
 
-FrameStream: TypeAlias = Generator[FrameState, None, None]
+type FrameStream = Generator[FrameState]
 
 
 class Pipeline(ABC):
@@ -140,7 +140,7 @@ class Pipeline(ABC):
     def _segment(self, frames: Iterable[FrameState]) -> FrameStream:
         """All *frames*, finished and clean."""
 
-    def run(self) -> Generator[FrameResult, None, None]:
+    def run(self) -> Generator[FrameResult]:
         """Yields the results in frame order. Closing this generator stops all threads and closes the clip."""
         linker = FlowLinker(lookahead=self.plan.smooths and not self.plan.online)
         linker.shot = self.resume.last.shot if self.resume else 0

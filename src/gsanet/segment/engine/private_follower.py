@@ -38,7 +38,7 @@ class _Keyframe(NamedTuple):
         """Their map (h,w)."""
         return _sum_maps([thing.probability for thing in self.living], self.image.shape[:2])
 
-    def changes_since(self, last: "_Keyframe", foreground: ProbMap) -> Mask:
+    def changes_since(self, last: _Keyframe, foreground: ProbMap) -> Mask:
         """The pixels (h,w) that have changed, unless the camera's motion explains it, or somebody has uncovered them.
 
         Args:

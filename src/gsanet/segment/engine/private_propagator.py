@@ -47,7 +47,7 @@ class Room:
         light = (largest_channel(room) / np.float32(SETTINGS.dark_room)).clip(0, 1) ** 2
         weight = np.maximum(SETTINGS.same_room * light, SETTINGS.unknown_room)
         penalty = np.where(self._is_known, weight * _similarity(image, room), np.float32(SETTINGS.unknown_room))
-        lowered = probability * cv2.exp(-resize(penalty, probability.shape[:2]))
+        lowered = probability * cv2.exp(-resize(np.asarray(penalty, np.float32), probability.shape[:2]))
         return np.asarray(lowered / (lowered + (1 - probability).clip(0)), np.float32)
 
 

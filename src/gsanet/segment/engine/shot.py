@@ -3,7 +3,7 @@
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator
 from itertools import chain, islice, pairwise
-from typing import Protocol, TypeAlias, TypeVar
+from typing import Protocol
 
 from gsanet.flow.warping import AccumulatedFlow
 from gsanet.segment.engine.cleaning import Cleaner, finish_frame
@@ -18,10 +18,8 @@ from gsanet.segment.motion.keyframes import continue_flow, window_length
 from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.utils.threads import DeferredErrors
 
-Interval: TypeAlias = Iterator[FrameState]
+type Interval = Iterator[FrameState]
 """Consecutive frames with their maps, which are computed while it is read."""
-
-Output = TypeVar("Output", covariant=True)
 
 
 class Shot:
@@ -145,16 +143,16 @@ class Shot:
         return self._cleaner.step(finish_frame(frame, self._plan), is_last=is_last) if self._cleaner else [frame]
 
 
-class ShotStage(Protocol[Output]):
+class ShotStage[Output](Protocol):
     """Has the state of one shot."""
 
     def step(self, frame: FrameState, *, is_last: bool) -> Iterable[Output]:
         """Takes the next frame."""
 
 
-def run_shots(
+def run_shots[Output](
     frames: Iterable[FrameState], new_shot: Callable[[], ShotStage[Output]], *, online: bool = False
-) -> Generator[Output, None, None]:
+) -> Generator[Output]:
     """Passes the *frames* through their shots. *online*, no frame waits, so no shot needs to know its end."""
     source = DeferredErrors(frames)
     shot: ShotStage[Output] | None = None

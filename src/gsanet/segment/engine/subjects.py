@@ -9,7 +9,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from itertools import takewhile
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 import numpy as np
 
@@ -31,7 +31,7 @@ from gsanet.video.resize import resize, resize_mask
 _MAX_WAITING = 48
 """Frames that wait with their images. Without a limit, slow motion would take gigabytes."""
 
-Sampler: TypeAlias = Callable[[FrameInfo, Sequence[float]], Iterable[FrameState]]
+type Sampler = Callable[[FrameInfo, Sequence[float]], Iterable[FrameState]]
 """Returns the frames that are these seconds after a frame, with what GSA-Net finds in them."""
 
 
@@ -57,7 +57,7 @@ class Votes:
     """Time at which it has left, if it is a passer-by."""
 
     @classmethod
-    def of_stored(cls, thing: Detection, mask: Mask) -> "Votes":
+    def of_stored(cls, thing: Detection, mask: Mask) -> Votes:
         """Stands for the votes of a stopped run, which has chosen the things in this *mask* (H,W)."""
         pixels = object_mask(thing.probability)
         vote = SETTINGS.nearly_sure * (1 if share_in(pixels, resize_mask(mask, pixels.shape[:2])) > THRESHOLD else -1)

@@ -8,7 +8,7 @@ or 1.
 import math
 from collections.abc import Iterable
 from functools import partial
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 import cv2
 import numpy as np
@@ -21,7 +21,7 @@ from gsanet.segment.matting.tiles import TILE, TileCache
 from gsanet.utils.masks import bounding_box, distance_to, object_mask
 from gsanet.utils.types import ImageArray, Place, ProbMap
 from gsanet.video.color.yuv import Pixels, YuvImage, as_rgb, colors_at, padded_crop, reduce_quickly, resized_rgb
-from gsanet.video.resize import Array, limit_size, resize
+from gsanet.video.resize import limit_size, resize
 
 LONG_SIDE = 1280
 """Long side of frames whose cells have :data:`CELL` pixels. Cells grow with the frame."""
@@ -90,7 +90,7 @@ class FilteredRegion(NamedTuple):
     """Share of each pixel's own color in the cut-out, from 0 to 255, of any size. Pure neighbors give the rest."""
 
 
-AnyRegion: TypeAlias = Region | KeyedRegion | FilteredRegion
+type AnyRegion = Region | KeyedRegion | FilteredRegion
 
 
 def paste(values: NDArray[Any], frame: NDArray[Any], place: Place) -> None:
@@ -105,8 +105,8 @@ def limit_alpha(region: AnyRegion, image: Pixels, source_alpha: ImageArray | Non
         lines[: max(0, inside.start - own.start)] = lines[max(0, inside.stop - own.start) :] = 0
     if source_alpha is None:
         return region
-    alpha = np.minimum(region.alpha, as_rgb(padded_crop(source_alpha, region.place)) / np.float32(255))
-    return _with_alpha(region, alpha)
+    limit = as_rgb(padded_crop(source_alpha, region.place)).astype(np.float32) / 255
+    return _with_alpha(region, np.minimum(region.alpha, limit))
 
 
 def hold_mask(region: AnyRegion, mask: NDArray[np.bool_], pixels: NDArray[np.bool_]) -> AnyRegion:
@@ -165,7 +165,7 @@ def estimate_alpha(
         alpha, slopes = run(pixels, probability, network)
         _limit_to_band(alpha, inside, max(2.0, BAND * long_side / (CELL * scale) - 1))
     else:  # the object is smaller than a cell
-        alpha = (probability >= min(0.5, probability.max())).astype(np.float32)
+        alpha = (probability >= min(0.5, float(probability.max()))).astype(np.float32)
         slopes = np.zeros((*inside.shape, 3), np.float32)
     if image.shape[0] < len(pixels):  # reducing alpha may split off specks, so it comes first
         alpha, probability = (resize(values, image.shape[:2]) for values in (alpha, probability))
@@ -185,7 +185,9 @@ def _tiles(start: float, end: float, side: int, scale: float) -> tuple[slice, in
     return slice(2 * round(first * tile / 2), 2 * round(last * tile / 2)), (last - first) * TILE
 
 
-def resample(values: Array, source: Place, target: Place, size: tuple[int, ...]) -> Array:
+def resample[Array: (NDArray[np.uint8], NDArray[np.float32])](
+    values: Array, source: Place, target: Place, size: tuple[int, ...]
+) -> Array:
     """Resamples *values* that cover the place *source* to those of the place *target*, with *size* (h,w)."""
     matrix = np.zeros((2, 3))
     for axis, (old, new) in enumerate(zip(source, target, strict=True)):

@@ -58,7 +58,7 @@ def _faded_colors(image: Pixels, region: FilteredRegion) -> list[ImageArray]:
     """Planes of the object, in the kind of an *image*."""
     share, size = region.purity, (len(region.cells) // 2, region.cells.shape[1] // 2)
     cells = resize(region.cells, size)
-    weight = np.square(np.square(reduce_quickly(share, size) / np.float32(255))) + np.float32(1e-6)
+    weight = np.square(np.square(reduce_quickly(share, size).astype(np.float32) / 255)) + 1e-6
     total = box_mean(weight, _NEIGHBORS)
     fills = [cv2.convertScaleAbs(box_mean(own * weight, _NEIGHBORS) / total) for own in cv2.split(cells)]
     if isinstance(image, YuvImage):

@@ -32,7 +32,7 @@ def remove_spill(colors: ImageArray, alpha: ProbMap, key: Color, long_side: int)
     chroma = largest_channel(small_colors) - ~largest_channel(~small_colors)
     has_key_hue = small * ((max(key) - min(key)) / 255) > 0.6 * chroma  # dark hair before the backdrop
     is_surface = (is_even(small_colors) & eroded(small_alpha >= 1, 1)) | (depth > _CELLS / 2)
-    is_surface &= ~has_key_hue | (depth >= min(_CELLS, depth.max() / 2))
+    is_surface &= ~has_key_hue | (depth >= min(_CELLS, float(depth.max()) / 2))
     allowed = np.minimum(_of_nearest_surface(small, is_surface, small_alpha > 0), _without_light(small, depth))
     spill = cv2.subtract(_excess(colors, key), resize(allowed.clip(0, 255).astype(np.uint8), size))
     tinted = np.flatnonzero(spill > _VISIBLE)
@@ -50,7 +50,7 @@ def _of_nearest_surface(excess: ImageArray, is_surface: Mask, visible: Mask) -> 
 
 def _without_light(excess: ImageArray, depth: ProbMap) -> ProbMap:
     """The excess (h,w) that the rim may keep: that of the inside. Light goes all around an object, a part does not."""
-    weight = (depth >= min(_CELLS, depth.max() / 2)).astype(np.float32)
+    weight = (depth >= min(_CELLS, float(depth.max()) / 2)).astype(np.float32)
     total, area = (cv2.blur(values, (4 * _CELLS + 1,) * 2) for values in (excess * weight, weight))
     inner = np.where(area > 1e-3, total / (area + 1e-6), 255)  # thin things have no inside
     rings = depth.clip(0, _CELLS).astype(np.intp)

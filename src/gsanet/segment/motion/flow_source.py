@@ -186,7 +186,7 @@ def compute_flow(
     lazy: bool = False,
     link_side: int | None = None,
     distinct: Container[int] = (),
-) -> Generator[FrameState, None, None]:
+) -> Generator[FrameState]:
     """First stage of the pipeline: each frame with its resized images, its flow and its link to the frame before.
 
     Args:

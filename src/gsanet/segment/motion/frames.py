@@ -1,10 +1,8 @@
 """The records that pass through the inference pipeline."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -19,13 +17,13 @@ from gsanet.video.clip import Frame
 from gsanet.video.color.yuv import Pixels, YuvImage, as_rgb, reduce_quickly, resized_rgb
 from gsanet.video.resize import limited_size, resize
 
-References: TypeAlias = Sequence[Sequence[Reference]]
+type References = Sequence[Sequence[Reference]]
 """The encoded reference frames, for each view."""
 
-ObjectMaps: TypeAlias = dict[int, ProbMap]
+type ObjectMaps = dict[int, ProbMap]
 """The map (h,w) of each object in a frame, by its ID. All have one size. An absent object may have none."""
 
-Remembered: TypeAlias = dict[int, dict[int, Any]]
+type Remembered = dict[int, dict[int, Any]]
 """Entries for the memory of the tracker, by the index of a key frame and by the ID of an object."""
 
 
@@ -53,7 +51,7 @@ class FrameInfo:
         return cls(frame.index, frame.time, frame.name, frame.size, None if image_side == 0 else image, frame.alpha)
 
 
-Reread: TypeAlias = Callable[[FrameInfo], Pixels]
+type Reread = Callable[[FrameInfo], Pixels]
 """Decodes the image of a frame again (:mod:`gsanet.segment.motion.large_frames`)."""
 
 

@@ -19,7 +19,7 @@ NETWORK_SIDE = 1920
 """Long side of the reduced images that wait for the tracker."""
 
 
-def frames_from(clip: Clip, start: int) -> Generator[Frame, None, None]:
+def frames_from(clip: Clip, start: int) -> Generator[Frame]:
     """The frames of a clip from the index *start* on."""
     yield from clip.frames_at(range(start, clip.length or 0)) if start else iter(clip)
 

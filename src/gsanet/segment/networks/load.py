@@ -58,7 +58,7 @@ class Networks:
     """Has the networks that the options do not name."""
 
     @classmethod
-    def of(cls, gsanet: Runtime, options: Options) -> "Networks":
+    def of(cls, gsanet: Runtime, options: Options) -> Networks:
         """The networks beside a GSA-Net, on its device. Their options name the files of its model.
 
         Raises:
@@ -74,7 +74,7 @@ class Networks:
         options = options.with_defaults(**{name: defaults[name] for name in defaults.keys() - options.given.keys()})
         return cls(options, getattr(gsanet, "chosen_device", gsanet.device), gsanet, model)
 
-    def with_options(self, **changes: Any) -> "Networks":
+    def with_options(self, **changes: Any) -> Networks:
         """The same model with other options."""
         return replace(self, options=self.options.change(changes))
 

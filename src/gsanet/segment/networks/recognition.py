@@ -20,7 +20,7 @@ class Appearance(NamedTuple):
     colors: Features
 
     @classmethod
-    def of(cls, image: ImageArray, mask: Mask, network: Tracker) -> "Appearance":
+    def of(cls, image: ImageArray, mask: Mask, network: Tracker) -> Appearance:
         """That of the *mask* (h,w) in an *image* (H,W,3). The network sees it on gray."""
         size = (image.shape[0], image.shape[1])
         mask = resize_mask(mask, size)
@@ -31,11 +31,11 @@ class Appearance(NamedTuple):
         colors = cv2.calcHist([image], [0, 1, 2], mask.view(np.uint8), [_BINS] * 3, [0, 256] * 3).ravel()
         return cls(np.tensordot(weights, features) * colors.sum() / (weights.sum() + 1e-6), colors)
 
-    def similarity(self, other: "Appearance") -> float:
+    def similarity(self, other: Appearance) -> float:
         """Cosine of the features, times the Bhattacharyya coefficient of the colors. 1 is the same."""
         pairs = (self.features, other.features), (np.sqrt(self.colors), np.sqrt(other.colors))
         return float(np.prod([a @ b / (np.linalg.norm(a) * np.linalg.norm(b) + 1e-6) for a, b in pairs]))
 
-    def plus(self, other: "Appearance") -> "Appearance":
+    def plus(self, other: Appearance) -> Appearance:
         """That of both views together."""
         return Appearance(self.features + other.features, self.colors + other.colors)

@@ -4,7 +4,6 @@ from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass
 from functools import partial
-from typing import TypeVar
 
 import numpy as np
 
@@ -16,8 +15,6 @@ from gsanet.utils.threads import DeferredErrors, parallel_map
 from gsanet.utils.timing import timed
 from gsanet.utils.types import ProbMap
 from gsanet.video.resize import resize
-
-Result = TypeVar("Result")
 
 StoredMaps = Callable[[int], ProbMap | None]
 """Returns the map (h,w) of the frame with an index in earlier results, if it has one."""
@@ -43,7 +40,7 @@ class SaliencyPredictor:
     features: Callable[[FrameState], Features] | None = None
     """Returns the detector's features of a frame. They replace those of GSA-Net's own DINOv2."""
 
-    def predict_frames(self, frames: Iterable[FrameState]) -> Generator[FrameState, None, None]:
+    def predict_frames(self, frames: Iterable[FrameState]) -> Generator[FrameState]:
         """Sets what the network finds in the frames that need it."""
         tasks = (partial(self._predict_batch, batch) for batch in self._batches(frames))
         # With key frames, a batch has several frames, so none should wait in addition to those in progress.
@@ -51,7 +48,7 @@ class SaliencyPredictor:
             for batch in batches:
                 yield from batch
 
-    def _parallel(self, tasks: Iterable[Callable[[], Result]], queued: int = 0) -> Generator[Result, None, None]:
+    def _parallel[Result](self, tasks: Iterable[Callable[[], Result]], queued: int = 0) -> Generator[Result]:
         return parallel_map(tasks, self.workers, partial(self.runtime.limit_threads, self.workers), queued)
 
     def _batches(self, frames: Iterable[FrameState]) -> Iterator[list[FrameState]]:
@@ -122,7 +119,7 @@ class StoredSaliency:
         probability = self.read(self.indices[frame.info.index])
         return np.zeros((1, 1), np.float32) if probability is None else probability
 
-    def predict_frames(self, frames: Iterable[FrameState]) -> Generator[FrameState, None, None]:
+    def predict_frames(self, frames: Iterable[FrameState]) -> Generator[FrameState]:
         """Sets the saliency of the key frames."""
         for frame in frames:
             if frame.is_keyframe and frame.saliency is None:

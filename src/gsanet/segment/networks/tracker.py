@@ -133,12 +133,12 @@ class ScoredMap(NamedTuple):
     """Probability that the crop shows the object."""
 
     @classmethod
-    def of(cls, probability: ProbMap) -> "ScoredMap":
+    def of(cls, probability: ProbMap) -> ScoredMap:
         """For networks without scores: both are the mean probability in the mask."""
         mean = cv2.mean(probability, object_mask(probability).view(np.uint8))[0]
         return cls(probability, mean, mean)
 
-    def hidden(self) -> "ScoredMap":
+    def hidden(self) -> ScoredMap:
         """The same for an object that does not show: an empty map, and an IoU of 0."""
         return self._replace(probability=np.zeros_like(self.probability), iou=0)
 
@@ -164,7 +164,7 @@ class Tracker(Protocol):
             expected: maps of the full frame, (K,h,w). The network may see less detail where they are certain.
         """
 
-    def unquantized(self) -> "Tracker":
+    def unquantized(self) -> Tracker:
         """The same network without products in 8 bits. Both can segment the crops of each other."""
         return self
 
@@ -197,7 +197,7 @@ class Tracker(Protocol):
         """Like :meth:`remember`, for the *mask* of a user. It may show a part of an object, such as a jacket."""
         return self.remember(crop, mask)
 
-    def detect(self, frame: "FrameFeatures") -> list[Detection]:
+    def detect(self, frame: FrameFeatures) -> list[Detection]:
         """The whole things in a *frame*. A network without this ability finds none."""
         return []
 
@@ -223,7 +223,7 @@ class FrameFeatures:
         self._detector_crop: EncodedCrop | None = None
 
     @classmethod
-    def of(cls, frame: FrameState, network: Tracker) -> "FrameFeatures":
+    def of(cls, frame: FrameState, network: Tracker) -> FrameFeatures:
         """Those of a *frame* of a clip. They stay with it until it is finished."""
         if not isinstance(frame.features, cls):
             frame.features = cls(network, frame.pixels)

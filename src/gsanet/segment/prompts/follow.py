@@ -30,7 +30,7 @@ def follow_objects(
     resume: ResumePoint | None = None,
     beyond: Sequence[MaskedFrame] = (),
     **arguments: Any,
-) -> Generator[FrameResult, None, None]:
+) -> Generator[FrameResult]:
     """Yields a result for each frame of *clip*, in order.
 
     Frames before the first mask are followed backwards, and their results wait on disk. In a live clip, they are empty.

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Generator, Sequence
 from contextlib import closing
 from itertools import islice, starmap
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -27,9 +27,9 @@ from gsanet.video.clip import Clip
 from gsanet.video.inputs.image_sequence import shorten_list
 from gsanet.video.trim import TimeRange, TrimmedClip
 
-Results: TypeAlias = Generator[FrameResult, None, None]
+type Results = Generator[FrameResult]
 
-Points: TypeAlias = dict[int, list[tuple[PointOrBox, bool]]]
+type Points = dict[int, list[tuple[PointOrBox, bool]]]
 """By index of the frame: each point or box, and whether it is on the object."""
 
 

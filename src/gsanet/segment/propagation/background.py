@@ -19,11 +19,11 @@ class MaskedImage(NamedTuple):
     probability: ProbMap
     """(H,W)"""
 
-    def resized(self, size: tuple[int, int]) -> "MaskedImage":
+    def resized(self, size: tuple[int, int]) -> MaskedImage:
         """Image and map with *size* (h,w)."""
         return MaskedImage(resize(self.image, size), resize(self.probability, size))
 
-    def align(self, homography: Homography, place: Place) -> "MaskedImage":
+    def align(self, homography: Homography, place: Place) -> MaskedImage:
         """This frame as a *place* of another one shows it. Beyond its border, the map is 1: no background is known.
 
         Args:

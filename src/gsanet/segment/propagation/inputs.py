@@ -50,7 +50,7 @@ class Alignment(NamedTuple):
     """That frame, warped along the flow, (h,w,3)."""
 
     @classmethod
-    def of(cls, crop: ImageArray, other: ImageArray) -> "Alignment":
+    def of(cls, crop: ImageArray, other: ImageArray) -> Alignment:
         """Of the same place in an *other* frame."""
         flow = crop_flow(crop, other)
         return cls(flow, warp(other, flow))

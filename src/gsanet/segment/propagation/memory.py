@@ -43,7 +43,9 @@ def remember(frame: MaskedImage, place: Place, features: Sequence[Features]) -> 
     in_cells = resize(probability, size)
     sides = (in_cells > 0.7, in_cells < 0.3)
     rows, columns = np.unravel_index(np.stack([_choose_cells(side) for side in sides]), size)
-    levels = [resize(np.ascontiguousarray(np.asarray(level).transpose(1, 2, 0)), size) for level in features]
+    levels = [
+        resize(np.ascontiguousarray(np.asarray(level, np.float32).transpose(1, 2, 0)), size) for level in features
+    ]
     levels.append(resize(image, size).astype(np.float32) / 127.5 - 1)
     pixels = STRIDE * (np.stack([columns, rows], -1) + 0.5) + (place[1].start, place[0].start)
     positions = (pixels - centroid(frame.probability)) / frame.probability.shape[::-1]

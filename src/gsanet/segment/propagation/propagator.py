@@ -154,7 +154,7 @@ class Propagator:
         self._plate, self._warps_left = update_plate(self._context.plate, self._last), self._max_warps
         return self._last.probability
 
-    def with_past_keyframe(self, frame: FrameState, probability: ProbMap, side: int) -> "Propagator":
+    def with_past_keyframe(self, frame: FrameState, probability: ProbMap, side: int) -> Propagator:
         """A copy with a new *side*, whose memory and plate have this key frame. Another thread may use the original."""
         renewed = copy(self)
         renewed._side_limits = side, side

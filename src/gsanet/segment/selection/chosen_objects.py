@@ -43,7 +43,7 @@ class PartAtHintError(NothingAtHintError):
 
 def select_objects(
     results: Iterable[FrameResult], choice: ObjectChoice, clip: Clip, *, online: bool, resume: ResumePoint | None = None
-) -> Generator[FrameResult, None, None]:
+) -> Generator[FrameResult]:
     """Removes the objects that were not chosen from the masks.
 
     Args:

@@ -32,7 +32,7 @@ class _PackedMap(NamedTuple):
     """The first bytes of these values, then the second ones, and so on, (4,n). They compress to a third."""
 
     @classmethod
-    def of(cls, probability: ProbMap) -> "_PackedMap":
+    def of(cls, probability: ProbMap) -> _PackedMap:
         ones = probability == 1
         soft = (probability != 0) & ~ones
         planes = probability[soft][:, None].view(np.uint8).T.copy()

@@ -3,7 +3,7 @@
 from dataclasses import replace
 from functools import partial
 from math import inf
-from typing import Any, TypeVar
+from typing import Any
 
 from gsanet.preview.correct.options import Corrections
 from gsanet.preview.correct.unfinished import TOLERANCE
@@ -20,8 +20,6 @@ from gsanet.serve.jobs.job import ServedJob
 from gsanet.serve.jobs.limits import RequestError
 from gsanet.serve.jobs.queue import JobQueue
 from gsanet.utils.config import parse_config
-
-_Options = TypeVar("_Options", ExportOptions, Correction, Corrections)
 
 
 def corrected_mask(queue: JobQueue, source: ServedJob, form: UploadForm) -> bytes:
@@ -62,7 +60,9 @@ def export_crops(source: ServedJob, form: UploadForm) -> list[Box]:
     return [placed(crop, options) for crop in crops]
 
 
-def with_kept_objects(options: _Options, source: ServedJob) -> _Options:
+def with_kept_objects[Options: (ExportOptions, Correction, Corrections)](
+    options: Options, source: ServedJob
+) -> Options:
     """The *options* with the IDs of all objects that they keep, and of their parts."""
     objects: tuple[int, ...] | None = source.preview.with_parts(options.objects)
     if isinstance(options, Correction) and options.removed:

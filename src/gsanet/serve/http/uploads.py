@@ -1,7 +1,5 @@
 """Reads request bodies and stores uploaded files."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import shutil
@@ -43,7 +41,7 @@ class UploadForm:
         """The part ``options``. Raises a RequestError if it is no JSON object."""
         try:
             values = json.loads(self.fields.get("options") or "{}")
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             values = None
         if not isinstance(values, dict):
             raise RequestError('options must be a JSON object, such as {"quality": "best"}', 422)
@@ -105,11 +103,11 @@ class RequestBody:
         self._receive, self._max_bytes, self._timeout = receive, max_bytes, timeout
         self._received, self._ended = 0, False
 
-    async def __aiter__(self) -> AsyncGenerator[bytes, None]:
+    async def __aiter__(self) -> AsyncGenerator[bytes]:
         while not self._ended:
             try:
                 message = await asyncio.wait_for(self._receive(), self._timeout)
-            except asyncio.TimeoutError:
+            except TimeoutError:
                 self._ended = True
                 raise RequestError(
                     f"the upload stopped: no data for {self._timeout:g} seconds. Send it again", 408

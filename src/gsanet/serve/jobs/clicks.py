@@ -43,7 +43,7 @@ class _UploadFrame:
     file_id: tuple[int, ...]
 
     @classmethod
-    def at(cls, clip: Path, time: float) -> "_UploadFrame":
+    def at(cls, clip: Path, time: float) -> _UploadFrame:
         status = clip.stat()
         return cls(clip, time, (status.st_dev, status.st_ino, status.st_size, status.st_mtime_ns))
 
@@ -112,5 +112,5 @@ def answer_clicks(pipe: Connection, device: str, free_weights: bool = False) -> 
             result.painted = painted_pixels([*earlier, *correction.all_marks], features.size)
             pipe.send(encode_mask(result.copy_with(from_user=True, **networks(is_free).matting_fields)))
             features.crop(box_around([(ids > 0).astype(np.float32)], [], features.size))  # for the next click
-        except (GsanetError, OSError):
+        except GsanetError, OSError:
             pipe.send("this frame cannot be read any more: open the file again")

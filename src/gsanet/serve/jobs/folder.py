@@ -124,5 +124,5 @@ def end_time(folder: Path) -> float:
     """End of a job (system clock). For an unfinished job or upload, the time of its last change."""
     try:
         return float(json.loads((folder / STATE).read_bytes())["ended"])
-    except (OSError, ValueError, TypeError, KeyError):
+    except OSError, ValueError, TypeError, KeyError:
         return folder.stat().st_mtime

@@ -87,7 +87,7 @@ class ServedJob:
     """Of :data:`STATE`."""
 
     @classmethod
-    def load(cls, folder: Path) -> "ServedJob":
+    def load(cls, folder: Path) -> ServedJob:
         """Reads the job in a *folder*.
 
         Raises:

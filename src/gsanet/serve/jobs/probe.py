@@ -134,17 +134,17 @@ def _probe_image(file: Path, allow_mjpeg: bool) -> MediaInfo | None:
 def _probe_video(file: Path) -> MediaInfo:
     import av
 
-    from gsanet.video.readers.decoder import best_stream, open_input, promised_seconds
+    from gsanet.video.readers.decoder import best_stream, promised_seconds
     from gsanet.video.readers.video_file import VideoFile
 
     options = {"format_whitelist": ",".join(_VIDEO_SUFFIXES), "protocol_whitelist": "file"}
     try:
-        with open_input(f"file:{file}", options=options) as container:
+        with av.open(f"file:{file}", options=options) as container:
             stream = best_stream(container, file)
             names = container.format.name.split(",")
             suffix = next((_VIDEO_SUFFIXES[name] for name in names if name in _VIDEO_SUFFIXES), "")
             seconds = promised_seconds(stream)
-    except (av.FFmpegError, OSError, UnicodeError, ValueError):
+    except av.FFmpegError, OSError, UnicodeError, ValueError:
         raise GsanetError("the upload is neither an image nor a video that can be read") from None
     clip = VideoFile(file)
     return MediaInfo(suffix, clip.width, clip.height, seconds or float(clip.length / clip.fps))

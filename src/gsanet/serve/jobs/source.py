@@ -59,7 +59,7 @@ def _serve(pipe: Connection) -> None:
         file, answer, *arguments = pipe.recv()
         try:
             pipe.send(answer(open_upload(file), *arguments))
-        except (GsanetError, OSError):
+        except GsanetError, OSError:
             pipe.send("this part of the clip cannot be read")
 
 

@@ -7,10 +7,9 @@ from fractions import Fraction
 from pathlib import Path
 from typing import BinaryIO, NamedTuple
 
+import numpy as np
 from av.video.stream import VideoStream
 from numpy.typing import NDArray
-
-from gsanet.video.color.orientation import Values
 
 _SEGMENT, _TRACKS, _TRACK, _VIDEO = 0x18538067, 0x1654AE6B, 0xAE, 0xE0
 _CROPS = {0x54CC: "left", 0x54BB: "top", 0x54DD: "right", 0x54AA: "bottom"}
@@ -30,7 +29,7 @@ class Crop(NamedTuple):
         size = height - self.top - self.bottom, width - self.left - self.right
         return size if min(size) > 0 and min(self) >= 0 else (height, width)
 
-    def apply(self, image: NDArray[Values]) -> NDArray[Values]:
+    def apply[Values: np.generic](self, image: NDArray[Values]) -> NDArray[Values]:
         """Crops an image (H,W,K)."""
         height, width = self.size(*image.shape[:2])
         if (height, width) == image.shape[:2]:
@@ -48,7 +47,7 @@ def container_crop(path: Path, stream: VideoStream) -> Crop:
                 return _mp4_crop(file, stream)
             if container.startswith("matroska"):
                 return _matroska_crop(file, end, stream.index)
-    except (OSError, struct.error, ValueError, ZeroDivisionError, LookupError, StopIteration):
+    except OSError, struct.error, ValueError, ZeroDivisionError, LookupError, StopIteration:
         pass
     return Crop()
 

@@ -1,7 +1,5 @@
 """Converts decoded video frames to RGB as a player displays them."""
 
-from __future__ import annotations
-
 import re
 import struct
 import sys
@@ -10,7 +8,7 @@ from typing import Any, NamedTuple, cast
 
 import numpy as np
 from av.video.frame import VideoFrame
-from av.video.reformatter import ColorRange, VideoReformatter
+from av.video.reformatter import ColorRange, Interpolation, VideoReformatter
 from av.video.stream import VideoStream
 from numpy.typing import NDArray
 
@@ -22,6 +20,7 @@ from gsanet.video.color.hdr import HLG, LINEAR, PQ, tone_map
 from gsanet.video.color.orientation import UPRIGHT, Orientation, of_angle, of_matrix
 from gsanet.video.color.tags import SWSCALE_MATRICES, default_matrix
 from gsanet.video.color.yuv import Pixels, YuvImage, is_plain_yuv, ten_bits_to_rgb, with_planes
+from gsanet.video.rational import as_fraction
 
 _KINDS = {LINEAR: "linear light", PQ: "high dynamic range (PQ)", HLG: "high dynamic range (HLG)"}
 """Display names of transfer functions."""
@@ -32,11 +31,10 @@ _MIN_PLANES = 1280 * 720
 _ORDER = "be" if sys.byteorder == "big" else "le"
 
 _SIXTEEN_BITS, _WITH_ALPHA = f"gbrp16{_ORDER}", f"gbrap16{_ORDER}"
-"""Planar 16-bit formats. They are faster than RGB48, in which PyAV 16 turns HDR blue."""
+"""Planar 16-bit formats. They are faster than RGB48."""
 
-_ACCURATE = 0x2 | 0x2000 | 0x40000
-"""Flags of swscale: BILINEAR, FULL_CHR_H_INT and ACCURATE_RND. Without the last two, 8-bit RGB is two levels too dark.
-Older PyAV has no names for them."""
+_ACCURATE = Interpolation.BILINEAR | Interpolation.FULL_CHR_H_INT | Interpolation.ACCURATE_RND
+"""Flags of swscale. Without the last two, 8-bit RGB is two levels too dark."""
 
 
 class DisplayInfo(NamedTuple):
@@ -80,7 +78,7 @@ class DisplayInfo(NamedTuple):
             display_matrix, light = _side_data(frame, "DISPLAYMATRIX"), _side_data(frame, "CONTENT_LIGHT_LEVEL")
             orientation = UPRIGHT if display_matrix is None else of_matrix(struct.unpack("=9i", display_matrix))
             peak = 0.0 if light is None else float(struct.unpack_from("=I", light)[0])
-        aspect = stream.sample_aspect_ratio or Fraction(1)
+        aspect = as_fraction(stream.sample_aspect_ratio) or Fraction(1)
         return DisplayInfo(
             matrix, transfer, primaries, orientation, 1 / aspect if orientation.transposed else aspect, self.crop, peak
         )
@@ -158,7 +156,7 @@ class RgbConverter:
         if self._tone is not None:
             name = _KINDS.get(self._info.transfer, "wide color")
             notes.append(f"{name} is converted for standard displays (BT.709)")
-        if _has_alpha(frame) and self._converted(frame, "rgba")[..., 3].min() < 255:
+        if _has_alpha(frame) and np.any(self._converted(frame, "rgba")[..., 3] != 255):
             notes.append(ON_WHITE)
         return notes
 
@@ -168,8 +166,7 @@ class RgbConverter:
 
     def _converted(self, frame: VideoFrame, pixels: str) -> NDArray[np.generic]:
         is_rgb = frame.format.is_rgb or frame.format.has_palette
-        # Gray always has full range. With another range, PyAV before 17 turns 16-bit gray black.
-        is_gray = len(frame.format.components) < 3
+        is_gray = len(frame.format.components) < 3  # it always has full range
         matrix = self._color_space(frame)
         if pixels == "rgb24" and is_plain_yuv(frame):
             return YuvImage.of(frame, matrix)()
@@ -178,7 +175,6 @@ class RgbConverter:
             format=pixels,
             interpolation=_ACCURATE if pixels in ("rgb24", "rgba") and not is_rgb else None,
             src_colorspace=None if is_rgb else matrix,
-            dst_colorspace=None if is_rgb else 0,  # none for RGB; older PyAV needs it to convert the range
             src_color_range=None if is_rgb else ColorRange.JPEG if is_gray else frame.color_range,
             dst_color_range=ColorRange.JPEG,
         ).to_ndarray()

@@ -4,10 +4,8 @@ Without it, HDR looks flat and gray, and linear light looks dark. Diffuse white 
 white. Brighter light is compressed into the top of the range.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
-from typing import Any, TypeVar
+from typing import Any
 
 import cv2
 import numpy as np
@@ -33,7 +31,6 @@ _KNEE = 0.7
 _GAMMA = 2.4
 """Gamma of SDR displays (ITU-R BT.1886)."""
 
-Number = TypeVar("Number", np.uint8, np.float32)
 
 _STEPS = 1 << 16
 
@@ -95,20 +92,12 @@ class ToneMap:
         rows = max(1, (1 << 17) // width)  # these pixels fit in the CPU cache, and no full float image is needed
         for top in range(0, height, rows):
             stripe = slice(top, top + rows)
-            light = cv2.transform(_look_up(image[stripe], self._light), self._matrix)
+            light = cv2.transform(cv2.LUT(image[stripe], self._light), self._matrix)
             np.maximum(light, 0, out=light)  # colors outside BT.709
             cv2.sqrt(light, light)
             np.minimum(light, _STEPS - 1, out=light)
-            result[stripe] = _look_up(light.astype(np.uint16), self._code)
+            result[stripe] = cv2.LUT(light.astype(np.uint16), self._code)
         return result
-
-
-def _look_up(image: NDArray[np.uint16], table: NDArray[Number]) -> NDArray[Number]:
-    """Applies a lookup table to every value."""
-    try:
-        return cv2.LUT(image, table)
-    except cv2.error:  # OpenCV before 5 supports only 8 bits; NumPy takes three times as long
-        return table.take(image, mode="clip")
 
 
 def _pq(signal: NDArray[np.float64]) -> NDArray[np.float64]:

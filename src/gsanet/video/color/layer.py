@@ -26,7 +26,7 @@ class Layer(NamedTuple):
         planes = zip(planes_of(self.colors), planes_of(background), self._for_each_plane(self.alpha), strict=True)
         return with_planes(background, (_blend(*own) for own in planes))
 
-    def over_layer(self, lower: "Layer") -> "Layer":
+    def over_layer(self, lower: Layer) -> Layer:
         """This layer on a *lower* one of the same kind and size."""
         alpha = cv2.add(self.alpha, cv2.multiply(~self.alpha, lower.alpha, scale=1 / 255))
         share = cv2.divide(self.alpha, alpha, scale=255)
@@ -36,7 +36,7 @@ class Layer(NamedTuple):
         """RGBA (H,W,4) or YUVA for a file. Transparent areas are black, because some players ignore alpha."""
         near = self._for_each_plane(dilated(self.alpha > 0, COLORED).view(np.uint8))
         black = filled_like(self.colors, (0, 0, 0))
-        colors = with_planes(black, map(cv2.copyTo, planes_of(self.colors), near, planes_of(black)))
+        colors = with_planes(black, map(cv2.copyTo, planes_of(self.colors), near, planes_of(black), strict=True))
         if isinstance(colors, YuvImage):
             return replace(colors, alpha=self.alpha)
         return cv2.insertChannel(self.alpha, cv2.cvtColor(colors, cv2.COLOR_RGB2RGBA), 3)

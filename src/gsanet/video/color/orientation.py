@@ -5,13 +5,11 @@ Cameras store the orientation beside the pixels. Video files have a display matr
 
 import math
 from collections.abc import Sequence
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 import cv2
 import numpy as np
 from numpy.typing import NDArray
-
-Values = TypeVar("Values", bound=np.generic)
 
 EXIF_TAG = 0x0112
 """Number of the EXIF tag "Orientation"."""
@@ -26,7 +24,7 @@ class Orientation(NamedTuple):
     flipped_y: bool = False
     """Whether top and bottom are swapped."""
 
-    def apply(self, image: NDArray[Values]) -> NDArray[Values]:
+    def apply[Values: np.generic](self, image: NDArray[Values]) -> NDArray[Values]:
         """Turns a stored image (H,W) or (H,W,K) upright. If transposed, the result is (W,H) or (W,H,K). It is
         contiguous."""
         if self == UPRIGHT:

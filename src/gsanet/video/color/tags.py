@@ -4,8 +4,6 @@ Some players ignore the tag, and use BT.709 for HD and BT.601 for smaller video.
 both kinds of players show correct colors.
 """
 
-from contextlib import suppress
-
 import numpy as np
 from av.video.codeccontext import VideoCodecContext
 from av.video.frame import VideoFrame
@@ -14,8 +12,7 @@ from av.video.reformatter import ColorRange, Interpolation, VideoReformatter
 from gsanet.utils.types import ImageArray
 
 SWSCALE_MATRICES = {1: 1, 4: 4, 5: 5, 6: 5, 7: 7, 9: 9, 10: 9}
-"""Matrix coefficients of ITU-T H.273 -> color spaces of swscale. Older PyAV has no names for them: 5 is BT.601, 9
-BT.2020."""
+"""Matrix coefficients of ITU-T H.273 -> color spaces of swscale: 5 is BT.601, and 9 is BT.2020."""
 
 _BT709 = 1
 """Code point of ITU-T H.273 for primaries and transfer function. BT.709 has the primaries of sRGB, in which clips store
@@ -62,7 +59,5 @@ def rgb_to_yuv(converter: VideoReformatter, image: ImageArray, pixels: str, matr
 def tag_frame(frame: VideoFrame, matrix: int) -> VideoFrame:
     """Gives a frame the tags of :func:`tag_stream`."""
     frame.colorspace, frame.color_range = matrix, ColorRange.MPEG
-    # ProRes takes these tags from the frame. Older PyAV cannot set them, and the file then says "unknown", as most do.
-    with suppress(AttributeError):
-        frame.color_primaries = frame.color_trc = _BT709
+    frame.color_primaries = frame.color_trc = _BT709  # ProRes takes these tags from the frame
     return frame

@@ -7,7 +7,7 @@ OpenCV.
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import cache
-from typing import Any, TypeAlias
+from typing import Any
 
 import cv2
 import numpy as np
@@ -16,7 +16,7 @@ from av.video.reformatter import ColorRange
 from numpy.typing import NDArray
 
 from gsanet.utils.types import ImageArray, Place
-from gsanet.video.resize import Array, resize
+from gsanet.video.resize import resize
 
 _FORMATS = {8: ("yuv420p", "yuvj420p"), 10: ("yuv420p10le",)}
 
@@ -57,7 +57,7 @@ class YuvImage:
     """(H,W)"""
 
     @classmethod
-    def of(cls, frame: VideoFrame, color_space: int) -> "YuvImage":
+    def of(cls, frame: VideoFrame, color_space: int) -> YuvImage:
         """The planes of a frame, without a copy. The decoder may still need them, so they must not be changed."""
         y, u, v = plane_arrays(frame)
         return cls(y, u, v, color_space, frame.color_range == ColorRange.JPEG or frame.format.name.startswith("yuvj"))
@@ -88,7 +88,7 @@ class YuvImage:
         """Converts colors (h,w,3) from 0 to 255 to the color space of this image."""
         return cv2.convertScaleAbs(cv2.transform(rgb, _inverse_matrix(self.color_space, self.full_range)))
 
-    def resized(self, size: tuple[int, int]) -> "YuvImage":
+    def resized(self, size: tuple[int, int]) -> YuvImage:
         """This image with *size* (h,w), rounded up to even sides."""
         rows, columns = ((side + 1) // 2 for side in size)
         u, v = (resize(plane, (rows, columns)) for plane in (self.u, self.v))
@@ -103,7 +103,7 @@ class YuvImage:
         return frame
 
 
-Pixels: TypeAlias = ImageArray | YuvImage
+type Pixels = ImageArray | YuvImage
 """An image: RGB (H,W,3), or planes."""
 
 
@@ -128,7 +128,7 @@ def filled_like(image: Pixels, color: Sequence[int]) -> Pixels:
     if not isinstance(image, YuvImage):
         return np.full_like(image[:1], color).repeat(len(image), 0)  # faster than broadcasting three values
     values = image.colors_to_yuv(np.array([[color]], np.uint8))[0, 0]
-    return with_planes(image, map(np.full_like, image.yuv, values))
+    return with_planes(image, map(np.full_like, image.yuv, values, strict=True))
 
 
 def resized_rgb(image: Pixels, size: tuple[int, int]) -> ImageArray:
@@ -144,7 +144,7 @@ def mean_level(image: Pixels) -> float:
     return float((image.colors_to_rgb(grid) if isinstance(image, YuvImage) else grid).mean())
 
 
-def reduce_quickly(image: Array, size: tuple[int, int]) -> Array:
+def reduce_quickly[Array: (NDArray[np.uint8], NDArray[np.float32])](image: Array, size: tuple[int, int]) -> Array:
     """Resizes to *size* (h,w). Bilinear interpolation is faster than area averaging, and as good down to half."""
     while len(image) > 2 * size[0] and image.shape[1] > 2 * size[1]:
         image = resize(image, (len(image) // 2, image.shape[1] // 2))

@@ -49,7 +49,7 @@ def read_exr_dpx(file: Path) -> Values:
         elif data.startswith(_OTHER_HDR):
             data = b"#?RADIANCE" + data[len(_OTHER_HDR) :]
         frame = [*context.decode(Packet(data)), *context.decode(None)][0]
-    except (av.FFmpegError, LookupError, ValueError, struct.error):
+    except av.FFmpegError, LookupError, ValueError, struct.error:
         reason = f"damaged or cut off{hint}"
         raise GsanetError(f"{file} cannot be read as an image ({reason}): restore it or remove it") from None
     # The transfer function of DPX files is ignored: programs such as FFmpeg write "linear" into all of them.

@@ -171,15 +171,13 @@ def decode_by_opencv(data: NDArray[np.uint8]) -> NDArray[Any] | None:
 
     OpenCV's own messages are left out. Given a file name that is not UTF-8, it would crash the process.
     """
-    logging: Any = getattr(cv2.utils, "logging", cv2)  # OpenCV 4.13 has moved these functions
-    level = logging.getLogLevel()
-    logging.setLogLevel(0)  # silent
+    level = cv2.utils.logging.setLogLevel(cv2.utils.logging.LOG_LEVEL_SILENT)
     try:
         return cv2.imdecode(data, cv2.IMREAD_UNCHANGED)
     except cv2.error:  # image above its size limit
         return None
     finally:
-        logging.setLogLevel(level)
+        cv2.utils.logging.setLogLevel(level)
 
 
 def _open(path: Path) -> Image.Image:

@@ -147,7 +147,7 @@ class TiffPage:
             tags[offsets_tag] = tuple(accumulate(lengths[:-1], initial=8))
             tags[_BYTE_COUNTS[offsets_tag]] = tuple(lengths)
             return self._written(tags, b"".join(contents))
-        except (OSError, OverflowError, struct.error):  # offsets or sizes out of range
+        except OSError, OverflowError, struct.error:  # offsets or sizes out of range
             raise self._unreadable() from None
 
     def _written(self, tags: dict[int, tuple[Any, ...]], pixels: bytes) -> bytes:

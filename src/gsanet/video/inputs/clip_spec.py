@@ -11,10 +11,8 @@ from dataclasses import dataclass
 from fractions import Fraction
 from glob import escape, glob
 from pathlib import Path, PurePosixPath
-from typing import Literal
+from typing import Literal, Self
 from urllib.parse import unquote, urlsplit
-
-from typing_extensions import Self
 
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.paths import find_path
@@ -178,7 +176,7 @@ def _exists(path: Path) -> bool:
         path.stat()
     except PermissionError:
         return True
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
     return True
 

@@ -2,7 +2,7 @@
 
 import hashlib
 from collections.abc import Mapping, Sequence
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
@@ -45,7 +45,7 @@ def source_fingerprint(clip: ClipSpec) -> dict[str, Any]:
         return {}
     if not files:
         return {}
-    latest = datetime.fromtimestamp(max(size.st_mtime for size in sizes), timezone.utc)
+    latest = datetime.fromtimestamp(max(size.st_mtime for size in sizes), UTC)
     return {
         "path": str(whole_path(clip.path)),
         **({"files": len(files)} if len(files) > 1 else {}),

@@ -70,7 +70,7 @@ class Animation(Clip):
                         pixels = in_srgb_with(image.info.get("icc_profile"), next(decoded))
                     else:
                         pixels = rgb_or_rgba(image)
-                except (OSError, SyntaxError, ValueError, EOFError, IndexError, RuntimeError, StopIteration):
+                except OSError, SyntaxError, ValueError, EOFError, IndexError, RuntimeError, StopIteration:
                     if index:
                         self.add_warning(f"cut off: {index} of {self._count} frames could be read, and these are used")
                     return

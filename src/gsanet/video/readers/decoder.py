@@ -1,13 +1,11 @@
 """Decodes a video stream with PyAV and skips damaged packets."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Container, Iterator
 from contextlib import AbstractContextManager, suppress
 from fractions import Fraction
 from pathlib import Path
-from typing import Any, cast
+from typing import cast
 
 import av
 from av.codec.context import CodecContext, Flags
@@ -20,6 +18,7 @@ from av.video.stream import VideoStream
 
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.shell import quote_argument
+from gsanet.video.rational import as_fraction
 
 FASTEST = 1000
 """Frames per second. A rate from this value on may be a time base."""
@@ -117,8 +116,7 @@ class VideoDecoder(AbstractContextManager["VideoDecoder"]):
             # is the assumed rate, also if the stream has its own.
             del rates[0]
         ticks = 1 / self.stream.time_base if self.stream.time_base else 0
-        # PyAV 19 and later has its own fraction type, with fewer operations.
-        return next((Fraction(rate) for rate in rates if rate and rate > 0 and (rate < FASTEST or rate != ticks)), None)
+        return next((rate for rate in map(as_fraction, rates) if rate > 0 and (rate < FASTEST or rate != ticks)), None)
 
     def rate_warning(self, fps: Fraction | None) -> str | None:
         """Warning about the frame rate that FFmpeg assumes for a raw stream; None if it has its own, or the user chose
@@ -181,19 +179,6 @@ class VideoDecoder(AbstractContextManager["VideoDecoder"]):
             yield None
 
 
-def open_input(source: Any, **arguments: Any) -> InputContainer:
-    """Opens a file for reading with ``av.open``, whatever the character encoding of its metadata.
-
-    Older programs wrote metadata in a local encoding. PyAV before 19 then refuses the whole file.
-
-    Raises:
-        av.FFmpegError, OSError, UnicodeError: it cannot be opened.
-    """
-    if int(av.__version__.split(".")[0]) < 19:
-        arguments["metadata_errors"] = "replace"  # later versions always do so, and have no such argument
-    return av.open(source, **arguments)
-
-
 def open_container(path: Path) -> InputContainer:
     """Opens a video file with PyAV.
 
@@ -201,7 +186,7 @@ def open_container(path: Path) -> InputContainer:
         GsanetError: it cannot be read as a video.
     """
     try:
-        return open_input(f"file:{path}")  # FFmpeg would take a relative path with a colon for a URL
+        return av.open(f"file:{path}")  # FFmpeg would take a relative path with a colon for a URL
     except (av.FFmpegError, OSError, UnicodeError) as error:
         reason, hint = error_text(error), "does it play elsewhere?"
         if isinstance(error, av.InvalidDataError):

@@ -1,7 +1,5 @@
 """Reads image folders, image sequences and single images as clips."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from fractions import Fraction
@@ -20,6 +18,7 @@ from gsanet.video.images.display import ImageRef, as_displayed, broken_images, d
 from gsanet.video.images.io import image_type, read_rgb, read_size
 from gsanet.video.inputs.frame_names import frame_positions
 from gsanet.video.inputs.image_sequence import RGB, list_frames, list_images, shorten_list
+from gsanet.video.rational import as_fraction
 from gsanet.video.readers.decoder import best_stream, open_container
 
 
@@ -99,7 +98,7 @@ class ImageFolder(Clip):
         if len(self.files) > 1 and not stored:
             # FFmpeg and editors store the aspect ratio of an anamorphic video with its extracted frames.
             with suppress(GsanetError), open_container(first.file) as container:
-                self.pixel_aspect = Fraction(best_stream(container, first.file).sample_aspect_ratio or 1)
+                self.pixel_aspect = as_fraction(best_stream(container, first.file).sample_aspect_ratio) or Fraction(1)
         for error in broken.values():
             self.add_warning(f"{error}; the other images are used")
         if missing:

@@ -21,7 +21,7 @@ class SourceColors:
         self._last: Frame | None = None  # the files of several objects ask for the same frame
 
     @classmethod
-    def of(cls, clip: Clip) -> "SourceColors | None":
+    def of(cls, clip: Clip) -> SourceColors | None:
         """The reader for a clip; None if its frames have all bits of the source, or are tone-mapped."""
         video = clip.whole
         return cls(video) if isinstance(video, VideoFile) and video.has_more_bits else None

@@ -1,7 +1,5 @@
 """Reads live sources: pipes, URLs and cameras. Each frame can be read once, and is segmented online."""
 
-from __future__ import annotations
-
 import math
 import os
 import select
@@ -27,7 +25,7 @@ from gsanet.video.images.display import orientation_of_image
 from gsanet.video.images.io import open_bytes
 from gsanet.video.inputs.clip_spec import STDIN, ClipSpec
 from gsanet.video.readers.camera import capture_frames, frame_rate, open_capture
-from gsanet.video.readers.decoder import FASTEST, VideoDecoder, error_text, open_input
+from gsanet.video.readers.decoder import FASTEST, VideoDecoder, error_text
 from gsanet.video.readers.deinterlace import deinterlace
 from gsanet.video.readers.timestamps import HELD, MonotonicTimestamps, has_decode_order_times
 
@@ -169,7 +167,7 @@ def _from_net(spec: ClipSpec, clip: StreamClip) -> tuple[Frames, Fraction]:
 def _decoded(source: Any, spec: ClipSpec, clip: StreamClip, **open_options: Any) -> tuple[Frames, Fraction]:
     """Opens any source that FFmpeg can read from its start."""
     try:
-        container = open_input(source, **open_options)
+        container = av.open(source, **open_options)
     except (av.FFmpegError, OSError, UnicodeError) as error:
         if hasattr(source, "close"):
             source.close()

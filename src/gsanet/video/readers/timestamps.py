@@ -1,14 +1,11 @@
 """Timestamps of video packets and frames."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from fractions import Fraction
 from itertools import islice, pairwise
 from statistics import median_low
-from typing import TypeVar
 
 import av
 from av.audio.stream import AudioStream
@@ -17,13 +14,13 @@ from av.packet import Packet
 from av.video.frame import VideoFrame
 from av.video.stream import VideoStream
 
-Kind = TypeVar("Kind", VideoStream, AudioStream)
+from gsanet.video.rational import as_fraction
 
 HELD = 1.5
 """Minimum duration of a held last frame, in average frame intervals. Shorter ones differ by rounding."""
 
 
-def demux(container: InputContainer, stream: Kind) -> Iterator[Packet[Kind]]:
+def demux[Kind: (VideoStream, AudioStream)](container: InputContainer, stream: Kind) -> Iterator[Packet[Kind]]:
     """Yields all packets of a stream that have data or a timestamp.
 
     The flush packet at the end of PyAV's demuxer is left out, and demuxing stops there. After it, PyAV fails if the
@@ -52,7 +49,7 @@ def measured_rate(container: InputContainer, stream: VideoStream) -> Fraction | 
     intervals = [b - a for a, b in pairwise(sorted(stamps))]
     if len(intervals) < 2 or not stream.time_base:
         return None
-    return 1 / (median_low(intervals) * Fraction(stream.time_base))
+    return 1 / (median_low(intervals) * as_fraction(stream.time_base))
 
 
 class FrameCounter:

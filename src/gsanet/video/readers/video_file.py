@@ -23,6 +23,7 @@ from gsanet.video.color.bit_depth import ALL_BITS, Levels, ValueRange, clip_leve
 from gsanet.video.color.container_crop import container_crop
 from gsanet.video.color.frame_to_rgb import DisplayInfo, RgbConverter, is_16_bit, is_float
 from gsanet.video.color.yuv import YuvImage
+from gsanet.video.rational import as_fraction
 from gsanet.video.readers.decoder import FASTEST, VideoDecoder, last_seconds, promised_seconds
 from gsanet.video.readers.deinterlace import MAX_HEIGHT, deinterlace, has_interlaced_frames
 from gsanet.video.readers.timestamps import (
@@ -97,14 +98,14 @@ class VideoFile(Clip):
             self._first = first.pts
             self._is_16_bit = is_16_bit(first)
             self._marked_interlaced = bool(first.interlaced_frame)
-            self._time_base = stream.time_base or Fraction(1)
+            self._time_base = as_fraction(stream.time_base) or Fraction(1)
             self._in_stored_order = has_decode_order_times(stream)
             self._period = field_period(stream, chain((first,), frames))
             if abs(fps * (self._period * self._time_base) - 2) < 0.25:
                 fps /= 2  # it was the field rate
             if decoder.container.format.name == "avi" and stream.average_rate:
                 # The rate of the header counts index entries, and in H.264 every second one may be empty.
-                self._header_frame_count = ceil(self._header_frame_count * fps / Fraction(stream.average_rate))
+                self._header_frame_count = ceil(self._header_frame_count * fps / as_fraction(stream.average_rate))
         super().__init__(path.stem, path, width, height, fps)
         self.pixel_aspect = self._display_info.pixel_aspect
         self.timecode = timecode
@@ -184,7 +185,7 @@ class VideoFile(Clip):
             with VideoDecoder(self._file) as decoder:
                 self._report(sum(1 for _ in decoder.frames()), decoder)
 
-    def with_16_bits(self) -> "VideoFile":
+    def with_16_bits(self) -> VideoFile:
         """The same clip with images of 16 bits (:meth:`RgbConverter.to_16_bits`). It needs :attr:`has_more_bits`."""
         clip = copy(self)
         clip._yields_16_bits = True

@@ -1,7 +1,5 @@
 """Copies or transcodes audio tracks into a video file."""
 
-from __future__ import annotations
-
 import logging
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Sequence
@@ -210,7 +208,7 @@ class TranscodedAudio(AudioTrack):
             except av.FFmpegError:
                 continue  # replaced by silence
             for frame in frames:
-                if frame.pts is None or frame.time_base is None:
+                if frame.pts is None or not frame.time_base:
                     time = max(self._audio_end, 0.0) + self._origin - self._shift
                 else:
                     time = float(frame.pts * frame.time_base)
@@ -261,7 +259,7 @@ def first_frame_time(path: Path) -> float:
     """Timestamp of the first frame that the clip reader yields, in seconds; 0 if there is none."""
     with suppress(GsanetError), VideoDecoder(path) as decoder:
         frame = next(decoder.frames(), None)
-        if frame is not None and frame.pts is not None and frame.time_base is not None:
+        if frame is not None and frame.pts is not None and frame.time_base:
             return float(frame.pts * frame.time_base)
     return 0.0
 

@@ -7,7 +7,7 @@ They keep its location only with :attr:`Clip.keep_location`, because they are of
 from __future__ import annotations
 
 from contextlib import suppress
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from fractions import Fraction
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
@@ -65,13 +65,13 @@ def video_metadata(clip: Clip, start: float, comment: str = "") -> VideoMetadata
         return VideoMetadata(own, [])  # an image
     with container:
         stored = {name.lower(): text.strip("\0 ") for name, text in container.metadata.items()}
-        chapters: list[Chapter] = getattr(container, "chapters", list)()  # PyAV 15 has none
+        chapters = container.chapters()
     tags = {name: stored.get(name, "") for name in ("creation_time", "date", "title", "artist", "copyright")}
     tags["creation_time"] = tags["creation_time"] or stored.get("modification_date", "")  # MXF has no other date
     if date := stored.get(f"{_APPLE}creationdate"):
         tags["date"] = date
         with suppress(ValueError):
-            tags["creation_time"] = datetime.strptime(date, "%Y-%m-%dT%H:%M:%S%z").astimezone(timezone.utc).isoformat()
+            tags["creation_time"] = datetime.strptime(date, "%Y-%m-%dT%H:%M:%S%z").astimezone(UTC).isoformat()
     if clip.keep_location:
         tags["location"] = stored.get("location") or stored.get(f"{_APPLE}location.iso6709", "")
     origin = first_frame_time(clip.path) + start if chapters else 0.0

@@ -1,7 +1,5 @@
 """Copies subtitle tracks into a video file, or converts their text to its format."""
 
-from __future__ import annotations
-
 import re
 import struct
 from collections.abc import Iterator, Sequence
@@ -49,8 +47,6 @@ class SubtitleTrack:
         is_copied = stream.codec_context.codec.canonical_name in codecs
         if not is_copied and not stream.codec_context.codec.text_sub:
             raise ValueError("they are images")
-        if not is_copied and not hasattr(stream.codec_context, "subtitle_header"):
-            raise ValueError("a newer PyAV can convert them")
         origin = first_frame_time(source.path) + source.after
         self._cues = [*_read_cues(stream, origin, None if is_copied else codecs[0])][::-1]
         if not source.keep_location and any(_LOCATION.search(cue.data) for cue in self._cues):
