@@ -61,10 +61,10 @@ INSIDE = {
     "segment.matting": {"segment.backdrop"},
     "segment.backdrop": {"segment.options"},
     "video.writers": {"video.readers", "video.inputs", "video.images", "video.color", "video.clip", "video.resize"},
-    "video.readers": {"video.inputs", "video.images", "video.color", "video.clip", "video.resize"},
+    "video.readers": {"video.inputs", "video.images", "video.color", "video.clip", "video.resize", "video.rational"},
     "video.inputs": {"video.images", "video.color", "video.clip", "video.resize"},
     "video.images": {"video.color", "video.clip", "video.resize"},
-    "video.color": {"video.clip", "video.resize"},
+    "video.color": {"video.clip", "video.resize", "video.rational"},
 }
 """What the folders inside `segment` and `video` may import of their parent folder."""
 

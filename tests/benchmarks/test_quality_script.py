@@ -63,6 +63,7 @@ def clone(tmp_path, monkeypatch, upstream):
     """A copy of the scripts without ``../shared``, and its modules. Each public set has one clip."""
     folder = tmp_path / "clone/benchmarks/quality"
     shutil.copytree(SCRIPTS.parent, folder.parent, ignore=shutil.ignore_patterns("*.safetensors", "*.json", "labels"))
+    (tmp_path / "clone/train_networks").symlink_to(SCRIPTS.parents[1] / "train_networks")
     label = np.zeros((64, 96), bool)
     label[20:44, 30:54] = True
     for name in ("subjects/small", "everyday/whole", "mends/marked", *(f"{name}/whole" for name in PART_SETS)):

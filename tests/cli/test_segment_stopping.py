@@ -103,7 +103,7 @@ def test_sigterm_keeps_the_finished_frames_of_a_pipe(tiny_frames, tmp_path):
     data = tmp_path / "long.ts"
     with av.open(str(data), "w") as container:
         stream = container.add_stream("libx264", rate=12, options={"g": "6", "bf": "0", "qp": "10"})
-        stream.height, stream.width, stream.pix_fmt = 64, 96, "yuv420p"
+        stream.codec_context.height, stream.codec_context.width, stream.codec_context.pix_fmt = 64, 96, "yuv420p"
         for i in range(120):
             container.mux(stream.encode(av.VideoFrame.from_ndarray(tiny_frames[i % 12], format="rgb24")))
         container.mux(stream.encode(None))

@@ -58,7 +58,7 @@ def test_rest_has_the_same_edits_and_refuses_large_sizes(client, clip):
     shop = {"resolution": "120x80", "margin": "10%", "shadow": True, "background": "white"}
     job = wait_for_job(client, post(client, clip, SMALL | shop | {"save": ["composite"]}).json()["id"])
     with av.open(BytesIO(client.get(f"/v1/jobs/{job['id']}/results/composite.mp4").content)) as video:
-        assert (video.streams.video[0].width, video.streams.video[0].height) == (120, 80)
+        assert (video.streams.video[0].codec_context.width, video.streams.video[0].codec_context.height) == (120, 80)
     assert post(client, clip, SMALL | {"save": ["alpha"], "resolution": "4000x4000"}).status_code == 413
     preview = wait_for_job(client, post(client, clip, SMALL, preview=(None, "true")).json()["id"])["id"]
 

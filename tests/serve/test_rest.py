@@ -143,7 +143,9 @@ def test_exports(client, previewed, options, name):
             assert image.size == (48, 32)
     if name == "composite.mp4":
         with av.open(io.BytesIO(content)) as video:
-            assert video.streams.video[0].width / video.streams.video[0].height == pytest.approx(9 / 16, abs=0.03)
+            assert video.streams.video[0].codec_context.width / video.streams.video[
+                0
+            ].codec_context.height == pytest.approx(9 / 16, abs=0.03)
     if name == "composite.gif":
         with Image.open(io.BytesIO(content)) as image:
             assert image.n_frames == 3
@@ -257,7 +259,9 @@ def test_files_for_social_media_keep_their_limits(client, tmp_path, fps, codec, 
         )
         for _ in range(fps // 4):
             file.mux(video.encode(av.VideoFrame.from_ndarray(np.zeros((32, 64, 3), np.uint8))))
-        samples = av.AudioFrame.from_ndarray(np.full((sound.channels, rate // 4), 0.1, np.float32), "fltp", layout)
+        samples = av.AudioFrame.from_ndarray(
+            np.full((sound.codec_context.channels, rate // 4), 0.1, np.float32), "fltp", layout
+        )
         samples.sample_rate, samples.pts = rate, 0
         file.mux([*sound.encode(samples), *sound.encode(None), *video.encode(None)])
     id = post(client, tmp_path / "a.mkv", {"size": 64, "flow": "none"}, preview=(None, "true")).json()["id"]
@@ -269,8 +273,12 @@ def test_files_for_social_media_keep_their_limits(client, tmp_path, fps, codec, 
     with av.open(io.BytesIO(content)) as file:
         video, sound = file.streams
         assert video.start_time == sound.start_time == 0 and video.duration * video.time_base == 3
-        assert (video.width, video.height, video.average_rate) == (720, 360, expected_fps)
-        assert (sound.codec.name, sound.channels, sound.rate) == ("aac", 2, 48_000)
+        assert (video.codec_context.width, video.codec_context.height, video.average_rate) == (720, 360, expected_fps)
+        assert (sound.codec_context.codec.name, sound.codec_context.channels, sound.codec_context.rate) == (
+            "aac",
+            2,
+            48_000,
+        )
         assert [float(item.duration * item.time_base) for item in file.streams] == pytest.approx([3, 1 / 6], abs=0.03)
 
 

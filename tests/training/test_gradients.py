@@ -1,4 +1,4 @@
-"""Every trained tensor gets a gradient. .ci/lowest runs this file with the oldest allowed PyTorch, too."""
+"""Every trained tensor gets a gradient."""
 
 from copy import deepcopy
 
@@ -9,7 +9,7 @@ from torch.optim.optimizer import register_optimizer_step_pre_hook
 from gsanet.model.network import GSANet
 from gsanet.training.parallel import prepare_norms
 from gsanet.training.pretrain import pretrain
-from gsanet.training.train_stage import TrainStage, train
+from gsanet.training.train_stage import train
 from tiny import TINY
 from worlds import load_recipe
 
@@ -49,16 +49,6 @@ def test_stage_two(world, tmp_path, gradients, precision, changes):
     recipe = load_recipe(world, f"precision={precision}", "train.steps=1", "train.validate_frames=1", *changes)
     train(recipe, tmp_path / "run", pretrained=None, quiet=True)
     assert len(gradients) > 50 and sum(gradient is None for gradient in gradients) == 0
-
-
-def test_the_loss_is_computed_without_the_cache_of_autocast(world, tmp_path, monkeypatch):
-    """The newest PyTorch passes the tests above with the cache, too."""
-    loss, is_cached = TrainStage.loss, []
-    monkeypatch.setattr(
-        TrainStage, "loss", lambda *args: is_cached.append(torch.is_autocast_cache_enabled()) or loss(*args)
-    )
-    train(load_recipe(world, "train.steps=1"), tmp_path / "run", pretrained=None, quiet=True)
-    assert is_cached == [False] and torch.is_autocast_cache_enabled()
 
 
 @torch.no_grad()

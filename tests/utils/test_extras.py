@@ -16,14 +16,14 @@ from gsanet.utils import extras, shell
 @pytest.mark.parametrize(
     ("python", "tool", "commands"),
     [
-        ("/pipx/bin/python", "pip", '`/pipx/bin/python -m pip install "pillow-heif>=0.16"`'),
-        ("/my tools/python", "uv", """`uv pip install "pillow-heif>=0.16" --python '/my tools/python'`"""),
-        ("/python", "none", '`/python -m ensurepip`, then `/python -m pip install "pillow-heif>=0.16"`'),
-        (r"C:\Fähre\pythonw.exe", "pip", r'`C:\Fähre\python.exe -m pip install "pillow-heif>=0.16"`'),
+        ("/pipx/bin/python", "pip", '`/pipx/bin/python -m pip install "pillow-heif>=1.10"`'),
+        ("/my tools/python", "uv", """`uv pip install "pillow-heif>=1.10" --python '/my tools/python'`"""),
+        ("/python", "none", '`/python -m ensurepip`, then `/python -m pip install "pillow-heif>=1.10"`'),
+        (r"C:\Fähre\pythonw.exe", "pip", r'`C:\Fähre\python.exe -m pip install "pillow-heif>=1.10"`'),
         (
             r"C:\A B\py.exe",
             "pip",
-            r'`"C:\A B\py.exe" -m pip install "pillow-heif>=0.16"` (PowerShell needs & before it)',
+            r'`"C:\A B\py.exe" -m pip install "pillow-heif>=1.10"` (PowerShell needs & before it)',
         ),
     ],
 )

@@ -11,8 +11,8 @@ def write_video(path, frames, codec, *, gop=4, rotation=0, times=None, pix_fmt="
     """Encode *frames* with PyAV. Key frames are *gop* apart, *times* are in milliseconds."""
     with av.open(str(path), "w") as container:
         stream = container.add_stream(codec, rate=25)
-        stream.width, stream.height = frames.shape[2], frames.shape[1]
-        stream.pix_fmt = {"gif": "rgb8", "mjpeg": "yuvj420p", "png": "rgb24"}.get(codec, pix_fmt)
+        stream.codec_context.width, stream.codec_context.height = frames.shape[2], frames.shape[1]
+        stream.codec_context.pix_fmt = {"gif": "rgb8", "mjpeg": "yuvj420p", "png": "rgb24"}.get(codec, pix_fmt)
         stream.codec_context.gop_size = gop
         if times is not None:
             stream.time_base = stream.codec_context.time_base = Fraction(1, 1000)

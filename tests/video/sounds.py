@@ -37,7 +37,7 @@ def flashing(
     """
     with av.open(str(path), "w", **({"options": options} if options else {})) as container:
         video = container.add_stream(video_codec, rate=FPS)
-        video.width, video.height, video.pix_fmt = 32, 32, "yuv420p"
+        video.codec_context.width, video.codec_context.height, video.codec_context.pix_fmt = 32, 32, "yuv420p"
         sound = container.add_stream(codec, rate=rate)
         # The MP3 encoder of PyAV 19.2 holds back 50 frames. At 128 kbit/s, they overflow FFmpeg's buffer at the end.
         bit_rate = 64_000 if codec == "libmp3lame" else 128_000

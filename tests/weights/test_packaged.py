@@ -56,6 +56,7 @@ class Hub(BaseHTTPRequestHandler):
 def local_hub(monkeypatch, tmp_path):
     monkeypatch.setenv("NO_PROXY", "127.0.0.1")
     monkeypatch.setattr("huggingface_hub.constants.HF_HUB_OFFLINE", False)
+    monkeypatch.setattr("huggingface_hub.constants.HF_HUB_ETAG_TIMEOUT", 10)  # whatever the environment says
     monkeypatch.setattr("time.sleep", lambda _: None)  # between retries
     with HTTPServer(("127.0.0.1", 0), Hub) as server:
         options = {"endpoint": f"http://127.0.0.1:{server.server_port}", "cache_dir": tmp_path, "token": False}

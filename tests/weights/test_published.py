@@ -248,8 +248,8 @@ def test_malicious_pickle_is_not_executed(tmp_path, state, file_format):
     assert not created_folder.exists()
     message = str(error.value)
     assert "\n" not in message
-    assert message.startswith(f"{path} was not opened: it is damaged or holds more than tensors")
-    assert "mkdir" in message or file_format == "pickle"
+    cause = r"holds more than tensors \(\w+\.mkdir\)" if file_format == "torch" else r"older than PyTorch 1\.6"
+    assert re.match(f"{re.escape(str(path))} was not opened: it is damaged or {cause}", message)
     # An unsafe load does create the folder.
     if file_format == "pickle":
         pickle.loads(path.read_bytes())

@@ -57,7 +57,7 @@ def fit_weights(examples: Examples) -> dict[str, float]:
     """The weight of each feature. An error counts by the side of its detection."""
     sides = np.sqrt(examples.areas)
     costs = sides / sides.mean() * np.where(examples.is_subject, 1, FALSE_COST)
-    model = LogisticRegression(C=1 / PENALTY, fit_intercept=False, max_iter=1000)
+    model = LogisticRegression(alpha=PENALTY, fit_intercept=False, max_iter=1000)
     model.fit(examples.features, examples.is_subject, costs)
     return dict(zip(examples.names.tolist(), model.coef_[0].astype(float).round(2).tolist(), strict=True))
 

@@ -57,7 +57,8 @@ def load_imagenet(backbone: Backbone, name: str, weights: Path | None = None, st
         (file,) = Path(str(spec.origin)).parent.rglob("*.pth")
         # The package has other names than timm, but the same order.
         names = timm.create_model(name, pretrained=False).state_dict()
-        state = dict(zip(names, read_state_dict(file).values(), strict=True))
+        # The file is older than the format that `weights_only` reads. It is trusted like the code of its package.
+        state = dict(zip(names, torch.load(file, map_location="cpu", weights_only=False).values(), strict=True))
         source = f"PyPI package {package} {metadata.version(package.replace('_', '-'))}"
     else:
         try:

@@ -4,6 +4,7 @@ import hashlib
 import json
 import re
 import warnings
+import zipfile
 from collections.abc import Mapping
 from pathlib import Path
 from pickle import UnpicklingError
@@ -47,6 +48,11 @@ def read_state_dict(path: Path) -> dict[str, Tensor]:
             warnings.simplefilter("ignore")
             content = torch.load(path, map_location="cpu", weights_only=True)
     except UnpicklingError as error:
+        if not zipfile.is_zipfile(path):
+            raise GsanetError(
+                f"{path} was not opened: it is damaged or older than PyTorch 1.6, and unpickling that could run code; "
+                f"ask its author for a .safetensors file"
+            ) from None
         reason = re.search(r"(?:GLOBAL|global|function|class) +(?:[a-z]+ )?`?([\w.]+\.[\w.]+)", str(error))
         raise GsanetError(
             f"{path} was not opened: it is damaged or holds more than tensors"

@@ -219,7 +219,7 @@ def write_video(file: Path, codec: str, pixels: str, fps=24, indices=ALL) -> Pat
     """A matte: white on black, or an object on transparency."""
     with av.open(str(file), "w") as container:
         stream = container.add_stream(codec, rate=Fraction(fps))
-        stream.height, stream.width, stream.pix_fmt = *SIZE, pixels
+        stream.codec_context.height, stream.codec_context.width, stream.codec_context.pix_fmt = *SIZE, pixels
         for index in indices:
             white = square_at(index).astype(np.uint8) * 255
             colors = [white] * 3 if pixels in ("yuv420p", "gray") else [np.full_like(white, 90)] * 3

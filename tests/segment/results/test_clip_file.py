@@ -36,8 +36,8 @@ def test_video_has_the_format_of_its_suffix(segmenter, short_clip, tmp_path, nam
     assert [path.name for path in file.parent.iterdir()] == [name] and seen[-1] == (4, 4)
     with av.open(str(file)) as video:
         stream = video.streams.video[0]
-        assert (stream.codec_context.name, stream.width, stream.height) == (codec, 96, 64)
-        assert stream.pix_fmt == pixels
+        assert (stream.codec_context.name, stream.codec_context.width, stream.codec_context.height) == (codec, 96, 64)
+        assert stream.codec_context.pix_fmt == pixels
         assert stream.metadata.get("alpha_mode", "1") == "1"
     assert open_clip(file).length == 4
 

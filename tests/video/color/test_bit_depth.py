@@ -60,7 +60,7 @@ def test_a_16_bit_video_with_a_narrow_band(tmp_path):
     path = tmp_path / "thermal.mkv"
     with av.open(str(path), "w") as container:
         stream = container.add_stream("ffv1", rate=25)
-        stream.width, stream.height, stream.pix_fmt = 96, 64, "gray16le"
+        stream.codec_context.width, stream.codec_context.height, stream.codec_context.pix_fmt = 96, 64, "gray16le"
         for _ in range(3):
             values = (29000 + GRADIENT * 2000).astype(np.uint16)
             container.mux(stream.encode(av.VideoFrame.from_ndarray(values, format="gray16le")))

@@ -46,8 +46,8 @@ def write_yuv(path, rgb, matrix, *, full=False, bits=8, frames=2, codec="ffv1", 
     pixels = "yuv444p" if bits == 8 else f"yuv444p{bits}le"
     with av.open(str(path), "w") as container:
         stream = container.add_stream(codec, rate=25, options=options)
-        stream.height, stream.width = rgb.shape[:2]
-        stream.pix_fmt = pixels
+        stream.codec_context.height, stream.codec_context.width = rgb.shape[:2]
+        stream.codec_context.pix_fmt = pixels
         for name, value in tags.items():
             setattr(stream.codec_context, name, value)
         for number in range(frames):
@@ -206,8 +206,8 @@ def test_shared_hdr_clips(shared):
 def write_rgba(path, codec, pixels, frames, **options):
     with av.open(str(path), "w") as container:
         stream = container.add_stream(codec, rate=25, options=options)
-        stream.height, stream.width = frames[0].shape[:2]
-        stream.pix_fmt = pixels
+        stream.codec_context.height, stream.codec_context.width = frames[0].shape[:2]
+        stream.codec_context.pix_fmt = pixels
         if pixels == "yuva420p":
             stream.metadata["alpha_mode"] = "1"
         for image in frames:
@@ -237,7 +237,7 @@ def test_pixel_aspect_is_read(tmp_path, rotated):
     path = tmp_path / "clip.mp4"
     with av.open(str(path), "w") as container:
         stream = container.add_stream("libx264", rate=25)
-        stream.width, stream.height, stream.pix_fmt = 96, 64, "yuv420p"
+        stream.codec_context.width, stream.codec_context.height, stream.codec_context.pix_fmt = 96, 64, "yuv420p"
         stream.codec_context.sample_aspect_ratio = Fraction(4, 3)
         if rotated:
             if not hasattr(stream, "set_display_rotation"):
@@ -252,8 +252,8 @@ def write_raw(path, frames, pixels):
     """Write lossless 16-bit video from gray (H,W) or RGB (H,W,3) frames."""
     with av.open(str(path), "w") as container:
         stream = container.add_stream("ffv1", rate=25)
-        stream.height, stream.width = frames[0].shape[:2]
-        stream.pix_fmt = pixels
+        stream.codec_context.height, stream.codec_context.width = frames[0].shape[:2]
+        stream.codec_context.pix_fmt = pixels
         for frame in frames:
             stored = av.VideoFrame.from_ndarray(frame, format="gray16le" if frame.ndim == 2 else "rgb48le")
             container.mux(stream.encode(stored.reformat(format=pixels)))

@@ -64,7 +64,7 @@ def test_a_truncated_avi_with_an_empty_chunk_after_each_frame(tmp_path):
     path = tmp_path / "cut.avi"
     with av.open(str(path), "w") as container:
         stream = container.add_stream("libx264", rate=50)
-        stream.width, stream.height = 96, 64
+        stream.codec_context.width, stream.codec_context.height = 96, 64
         for i, image in enumerate(np.random.default_rng(0).integers(0, 255, (40, 64, 96, 3), np.uint8)):
             frame = av.VideoFrame.from_ndarray(image)
             frame.pts, frame.time_base = 2 * i, Fraction(1, 50)
@@ -94,7 +94,11 @@ def test_a_duration_copied_from_another_file_is_ignored(tmp_path):
     path = tmp_path / "piece.nut"
     with av.open(str(path), "w") as container:
         stream = container.add_stream("mpeg4", rate=25)
-        stream.width, stream.height, stream.metadata["DURATION"] = 96, 64, "00:00:10.000000000"
+        stream.codec_context.width, stream.codec_context.height, stream.metadata["DURATION"] = (
+            96,
+            64,
+            "00:00:10.000000000",
+        )
         for image in gray_ramp(5):
             container.mux(stream.encode(av.VideoFrame.from_ndarray(image)))
         container.mux(stream.encode(None))
@@ -107,7 +111,7 @@ def test_the_end_of_a_fragmented_file_gives_no_warning(tmp_path):
     original, path = tmp_path / "whole.mp4", tmp_path / "piece.mp4"
     with av.open(str(original), "w", options={"movflags": "frag_keyframe+empty_moov+default_base_moof"}) as container:
         stream = container.add_stream("mpeg4", rate=25)
-        stream.width, stream.height = 96, 64
+        stream.codec_context.width, stream.codec_context.height = 96, 64
         for image in gray_ramp(40):
             container.mux(stream.encode(av.VideoFrame.from_ndarray(image)))
         container.mux(stream.encode(None))

@@ -36,11 +36,15 @@ def write(path, frames, *, flagged, pixels="yuv420p", **tags):
     with av.open(str(path), "w") as container:
         options = {"flags": "+ilme+ildct", "qmin": "1", "qmax": "2"} if flagged else {"crf": "12"}
         stream = container.add_stream("mpeg2video" if flagged else "libx264", rate=25, options=options)
-        stream.width, stream.height, stream.pix_fmt = frames.shape[2], frames.shape[1], pixels
+        stream.codec_context.width, stream.codec_context.height, stream.codec_context.pix_fmt = (
+            frames.shape[2],
+            frames.shape[1],
+            pixels,
+        )
         for name, value in tags.items():
             setattr(stream.codec_context, name, value)
         if flagged:
-            stream.bit_rate = 20_000_000
+            stream.codec_context.bit_rate = 20_000_000
         for image in frames:
             container.mux(stream.encode(av.VideoFrame.from_ndarray(image, format="rgb24")))
         container.mux(stream.encode(None))

@@ -41,8 +41,8 @@ def test_frames_are_in_natural_order_and_keep_their_names(tmp_path):
 def test_frames_extracted_by_ffmpeg_keep_their_pixel_aspect(tmp_path, suffix, codec):
     with av.open(str(tmp_path / f"%02d.{suffix}"), "w") as container:
         stream = container.add_stream(codec, rate=25)
-        stream.width, stream.height = 72, 58
-        stream.pix_fmt = "rgb24" if codec == "png" else "yuvj420p"
+        stream.codec_context.width, stream.codec_context.height = 72, 58
+        stream.codec_context.pix_fmt = "rgb24" if codec == "png" else "yuvj420p"
         stream.codec_context.sample_aspect_ratio = Fraction(16, 15)
         for _ in range(2):
             container.mux(stream.encode(av.VideoFrame.from_ndarray(gray_image(90, 58, 72), format="rgb24")))

@@ -19,7 +19,7 @@ def record_screen(path, codec, *, sound=None, timecode=None):
     """Write eight frames of 80 ms, the last of which lasts two seconds. Transport streams store no durations."""
     with av.open(str(path), "w") as container:
         video = container.add_stream(codec, rate=25, options={"bf": "0"} if codec == "libx264" else {})
-        video.width, video.height, video.pix_fmt = 96, 64, "yuv420p"
+        video.codec_context.width, video.codec_context.height, video.codec_context.pix_fmt = 96, 64, "yuv420p"
         video.time_base = video.codec_context.time_base = Fraction(1, 1000)
         if timecode:
             video.metadata["timecode"] = timecode
@@ -86,7 +86,7 @@ def test_a_pause_in_a_recording_of_a_browser(tmp_path):
     path = tmp_path / "screen.webm"
     with av.open(str(path), "w", options={"live": "1"}) as container:
         stream = container.add_stream("libvpx", rate=25)
-        stream.width, stream.height, stream.pix_fmt = 96, 64, "yuv420p"
+        stream.codec_context.width, stream.codec_context.height, stream.codec_context.pix_fmt = 96, 64, "yuv420p"
         stream.time_base = stream.codec_context.time_base = Fraction(1, 1000)
         for i, image in enumerate(gray_ramp(8)):
             frame = av.VideoFrame.from_ndarray(image, format="rgb24")

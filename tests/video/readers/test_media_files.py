@@ -163,12 +163,9 @@ def test_a_stack_with_a_damaged_page(tmp_path):
 
 
 def test_a_thumbnail_in_a_tiff_is_not_a_frame(tmp_path):
-    from PIL.TiffImagePlugin import AppendingTiffWriter  # before Pillow 11, save_all sets no tags of single pages
-
-    with AppendingTiffWriter(str(tmp_path / "scan.tif"), new=True) as file:
-        for image, tags in ((gray_images()[0], {}), (gray_images(32, 48)[0], {254: 1})):
-            image.save(file, format="TIFF", tiffinfo=tags)
-            file.newFrame()
+    thumbnail = gray_images(32, 48)[0]
+    thumbnail.encoderinfo = {"tiffinfo": {254: 1}}
+    gray_images()[0].save(tmp_path / "scan.tif", append_images=[thumbnail])
     with Image.open(tmp_path / "scan.tif") as image:
         assert image.n_frames == 2
     assert open_file(tmp_path / "scan.tif").length == 1

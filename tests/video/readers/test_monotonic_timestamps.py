@@ -42,7 +42,7 @@ def test_equal_times_become_different_ones():
 def write_ts(path, frames, start, **options):
     with av.open(str(path), "w", options={"mpegts_copyts": "1", **options}) as container:
         stream = container.add_stream("libx264", rate=25)
-        stream.width, stream.height, stream.pix_fmt = 96, 64, "yuv420p"
+        stream.codec_context.width, stream.codec_context.height, stream.codec_context.pix_fmt = 96, 64, "yuv420p"
         stream.codec_context.gop_size = 5
         for i in range(frames):
             frame = av.VideoFrame.from_ndarray(np.full((64, 96, 3), 10 * i, np.uint8), format="rgb24")
@@ -83,7 +83,7 @@ def test_skipped_frames_give_no_warning(tmp_path):
     path = tmp_path / "clip.avi"
     with av.open(str(path), "w") as container:
         stream = container.add_stream("mpeg4", rate=25)
-        stream.width, stream.height, stream.pix_fmt = 96, 64, "yuv420p"
+        stream.codec_context.width, stream.codec_context.height, stream.codec_context.pix_fmt = 96, 64, "yuv420p"
         for i in range(20):
             frame = av.VideoFrame.from_ndarray(np.full((64, 96, 3), 10 * i, np.uint8), format="rgb24")
             frame.pts, frame.time_base = 2 * i, Fraction(1, 25)
@@ -122,7 +122,7 @@ def test_frame_rate_of_h264_in_avi(tmp_path):
     path = tmp_path / "film.avi"
     with av.open(str(path), "w") as container:
         stream = container.add_stream("libx264", rate=25)
-        stream.width, stream.height, stream.pix_fmt = 96, 64, "yuv420p"
+        stream.codec_context.width, stream.codec_context.height, stream.codec_context.pix_fmt = 96, 64, "yuv420p"
         stream.time_base = stream.codec_context.time_base = Fraction(1, 50)
         for i in range(10):
             frame = av.VideoFrame.from_ndarray(np.full((64, 96, 3), 10 * i, np.uint8), format="rgb24")

@@ -28,8 +28,11 @@ def encode(frames, format, **options):
     file = io.BytesIO()
     with av.open(file, "w", format=format, options=options) as container:
         stream = container.add_stream("libx264rgb" if format == "matroska" else "libx264", rate=12)
-        stream.height, stream.width = frames.shape[1:3]
-        stream.pix_fmt, stream.options = ("rgb24" if format == "matroska" else "yuv444p"), {"qp": "0", "bf": "0"}
+        stream.codec_context.height, stream.codec_context.width = frames.shape[1:3]
+        stream.codec_context.pix_fmt, stream.codec_context.options = (
+            ("rgb24" if format == "matroska" else "yuv444p"),
+            {"qp": "0", "bf": "0"},
+        )
         for frame in frames:
             container.mux(stream.encode(av.VideoFrame.from_ndarray(frame, format="rgb24")))
         container.mux(stream.encode(None))
@@ -96,7 +99,7 @@ def test_a_truncated_pipe_gives_the_frames_that_arrived(pipe, tmp_path, codec):
     file = tmp_path / "same.mp4"
     with av.open(str(file), "w", options={"movflags": "faststart"}) as container:
         stream = container.add_stream(codec, rate=12)
-        stream.width, stream.height = 96, 64
+        stream.codec_context.width, stream.codec_context.height = 96, 64
         for noise in np.random.default_rng(0).integers(0, 255, (30, 64, 96, 3), np.uint8):
             container.mux(stream.encode(av.VideoFrame.from_ndarray(noise)))
         container.mux(stream.encode(None))
@@ -112,7 +115,7 @@ def test_an_empty_packet_does_not_end_the_stream(pipe, tmp_path):
     file = tmp_path / "still.nut"
     with av.open(str(file), "w") as container:
         stream = container.add_stream("mpeg4", rate=12)
-        stream.width, stream.height = 96, 64
+        stream.codec_context.width, stream.codec_context.height = 96, 64
         for i, image in enumerate(gray_ramp(8)):
             for packet in stream.encode(av.VideoFrame.from_ndarray(image)):
                 sent = av.Packet(0) if i in (3, 4) else packet

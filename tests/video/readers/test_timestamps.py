@@ -46,7 +46,7 @@ def test_a_sound_track_in_the_middle_of_a_stream(tmp_path):
     rng = np.random.default_rng(0)
     with av.open(str(plain), "w") as container:
         stream = container.add_stream("mpeg2video", rate=25)
-        stream.width, stream.height, stream.pix_fmt = 64, 64, "yuv420p"
+        stream.codec_context.width, stream.codec_context.height, stream.codec_context.pix_fmt = 64, 64, "yuv420p"
         stream.codec_context.bit_rate = 8_000_000
         for _ in range(200):  # more than FFmpeg probes at the start and at the end
             noise = rng.integers(0, 255, (64, 64, 3), np.uint8)
@@ -78,7 +78,7 @@ def test_packed_b_frames_of_divx(tmp_path):
     plain, path = tmp_path / "plain.avi", tmp_path / "clip.avi"
     with av.open(str(plain), "w") as container:
         stream = container.add_stream("mpeg4", rate=25)
-        stream.width, stream.height, stream.pix_fmt = 48, 32, "yuv420p"
+        stream.codec_context.width, stream.codec_context.height, stream.codec_context.pix_fmt = 48, 32, "yuv420p"
         stream.codec_context.max_b_frames, stream.codec_context.gop_size = 1, 25
         for gray in range(40, 170, 10):
             image = np.full((32, 48, 3), gray, np.uint8)
@@ -131,7 +131,7 @@ def test_hidden_frames_are_not_counted(tmp_path):
     original, path = tmp_path / "shown.webm", tmp_path / "clip.webm"
     with av.open(str(original), "w") as container:
         stream = container.add_stream("libvpx", rate=25, options={"deadline": "realtime", "cpu-used": "8"})
-        stream.width, stream.height, stream.pix_fmt = 48, 32, "yuv420p"
+        stream.codec_context.width, stream.codec_context.height, stream.codec_context.pix_fmt = 48, 32, "yuv420p"
         for gray in range(40, 160, 10):
             image = np.full((32, 48, 3), gray, np.uint8)
             container.mux(stream.encode(av.VideoFrame.from_ndarray(image, format="rgb24")))
@@ -156,7 +156,7 @@ def test_a_clip_cut_inside_an_open_gop(tmp_path):
     with av.open(str(original), "w") as container:
         options = {"x264-params": "open-gop=1:keyint=8:bframes=3:b-adapt=0:scenecut=0"}
         stream = container.add_stream("libx264", rate=25, options=options)
-        stream.width, stream.height, stream.pix_fmt = 96, 64, "yuv420p"
+        stream.codec_context.width, stream.codec_context.height, stream.codec_context.pix_fmt = 96, 64, "yuv420p"
         for image in gray_ramp(32):
             container.mux(stream.encode(av.VideoFrame.from_ndarray(image, format="rgb24")))
         container.mux(stream.encode(None))

@@ -54,7 +54,7 @@ def test_frames_at_keeps_the_palette(tmp_path):
     palette[:, 0] = 255
     with av.open(str(tmp_path / "clip.avi"), "w") as container:
         stream = container.add_stream("rawvideo", rate=25)
-        stream.width, stream.height, stream.pix_fmt = 96, 64, "pal8"
+        stream.codec_context.width, stream.codec_context.height, stream.codec_context.pix_fmt = 96, 64, "pal8"
         for image in gray_ramp(10)[..., 0]:
             container.mux(stream.encode(av.VideoFrame.from_ndarray((image, palette), format="pal8")))
     clip = VideoFile(tmp_path / "clip.avi")
@@ -150,7 +150,10 @@ def write_streams(path, *streams):
         outputs = []
         for frames in streams:
             stream = container.add_stream("mjpeg", rate=25)
-            stream.height, stream.width, stream.pix_fmt = *frames.shape[1:3], "yuvj420p"
+            stream.codec_context.height, stream.codec_context.width, stream.codec_context.pix_fmt = (
+                *frames.shape[1:3],
+                "yuvj420p",
+            )
             outputs.append(stream)
         for stream, frames in zip(outputs, streams, strict=True):
             for image in frames:
@@ -181,7 +184,7 @@ def test_the_second_lens_of_a_camera_has_a_warning(tmp_path, suffix):
     with av.open(str(path), "w") as container:
         streams = [container.add_stream("mpeg4", rate=25) for _ in range(2)]
         for stream in streams:
-            stream.width, stream.height, stream.pix_fmt = 96, 64, "yuv420p"
+            stream.codec_context.width, stream.codec_context.height, stream.codec_context.pix_fmt = 96, 64, "yuv420p"
         for image in gray_ramp(5):
             for stream in streams:
                 container.mux(stream.encode(av.VideoFrame.from_ndarray(image, format="rgb24")))
@@ -220,7 +223,7 @@ def test_titles_in_another_encoding(tmp_path, suffix, codec):
     with av.open(str(path), "w") as container:
         container.metadata["title"] = "Berge im Fruehling"
         stream = container.add_stream(codec, rate=25)
-        stream.width, stream.height, stream.pix_fmt = 96, 64, "yuv420p"
+        stream.codec_context.width, stream.codec_context.height, stream.codec_context.pix_fmt = 96, 64, "yuv420p"
         for image in gray_ramp(3):
             container.mux(stream.encode(av.VideoFrame.from_ndarray(image, format="rgb24")))
         container.mux(stream.encode(None))

@@ -81,7 +81,7 @@ def test_sample_rates_that_the_encoder_does_not_support(tmp_path, rate, expected
     out, notes = copy_clip(source, tmp_path)
     assert not notes and beeps(out) == pytest.approx([0, 1], abs=0.01)
     with av.open(str(out)) as container:
-        assert container.streams.audio[0].rate == expected
+        assert container.streams.audio[0].codec_context.rate == expected
 
 
 @pytest.mark.parametrize("codec", ["aac", "pcm_s16le"])
@@ -204,7 +204,7 @@ def test_sound_of_many_channels(tmp_path, codec, layout, expected):
     source = tmp_path / "in.mkv"
     with av.open(str(source), "w") as container:
         video = container.add_stream("mpeg4", rate=FPS)
-        video.width = video.height = 32
+        video.codec_context.width = video.codec_context.height = 32
         sound = container.add_stream(codec, rate=48_000)
         sound.codec_context.layout = layout
         samples = np.zeros((1, av.AudioLayout(layout).nb_channels * 48_000), np.int16)
@@ -227,7 +227,7 @@ def write_tracks(path, codec, tones, languages=None):
     """Write a second of video with a mono track for each tone. A tone is (frequency in Hz, amplitude)."""
     with av.open(str(path), "w") as container:
         video = container.add_stream("mpeg2video" if path.suffix == ".mxf" else "mpeg4", rate=FPS)
-        video.width, video.height, video.pix_fmt = 64, 64, "yuv420p"
+        video.codec_context.width, video.codec_context.height, video.codec_context.pix_fmt = 64, 64, "yuv420p"
         tracks = [container.add_stream(codec, rate=48_000) for _ in tones]
         for track, language in zip(tracks, languages or [], strict=False):
             track.metadata.update({"language": language, "title": f"{language} 🎤"})
@@ -256,7 +256,7 @@ def frequencies(path):
             frames = [
                 frame.to_ndarray().reshape(-1)[:: len(frame.layout.channels)] for frame in container.decode(audio=i)
             ]
-            rate = container.streams.audio[i].rate
+            rate = container.streams.audio[i].codec_context.rate
         samples = np.concatenate(frames)[:rate]
         found.append(round(np.abs(np.fft.rfft(samples)).argmax() * rate / len(samples), -2))
     return found

@@ -20,7 +20,7 @@ def write_tagged(path, tags, chapters=(), options=None):
     """Write two seconds of video with 25 frames per second. A chapter is (start, end, title)."""
     with av.open(str(path), "w", container_options=options or {}) as container:
         stream = container.add_stream("mpeg2video" if path.suffix == ".mxf" else "mpeg4", rate=25)
-        stream.width, stream.height = 96, 64
+        stream.codec_context.width, stream.codec_context.height = 96, 64
         container.metadata.update(tags)
         if chapters:
             container.set_chapters(

@@ -115,4 +115,7 @@ def test_the_chroma_of_a_matte_follows_its_own_size(tmp_path, width, pixels):
     with OutputFile(tmp_path / "a.mp4", ArrayClip(np.zeros((2, 47, 65, 3), np.uint8)), is_matte=True) as file:
         file.write(np.zeros((24, width, 3), np.uint8), 0)
     with av.open(str(tmp_path / "a.mp4")) as video:
-        assert (video.streams.video[0].width, video.streams.video[0].pix_fmt) == (width, pixels)
+        assert (video.streams.video[0].codec_context.width, video.streams.video[0].codec_context.pix_fmt) == (
+            width,
+            pixels,
+        )

@@ -81,7 +81,9 @@ def test_pixel_aspect_is_written(tmp_path):
             writer.write(image)
         with av.open(str(path)) as container:
             stream = container.streams.video[0]
-            assert stream.width * (stream.sample_aspect_ratio or 1) / stream.height == Fraction(16, 9)
+            assert stream.codec_context.width * (
+                stream.sample_aspect_ratio or 1
+            ) / stream.codec_context.height == Fraction(16, 9)
 
 
 def read_alpha(path):
