@@ -13,6 +13,7 @@ from gsanet.evaluation import region_similarity
 from gsanet.model.config import VARIANTS
 from gsanet.runtime.onnx.export import export_weights
 from gsanet.runtime.onnx.weights import read_arrays
+from gsanet.segment.options import measured_quality
 from gsanet.weights import shared_tensors
 from gsanet.weights.models import packaged_model
 
@@ -81,7 +82,24 @@ def test_pytorch_gives_the_same_maps_and_the_vote_changes_them(segmenter, frames
 def test_the_exported_file_gives_the_same_maps(segmenter, frames, tmp_path):
     exported = Segmenter.from_pretrained(export_weights(FILE, tmp_path / "base.onnx"), **SMALL)
     assert np.array_equal(maps(exported, frames), maps(segmenter, frames))
-    assert exported.runtime.chooses_object
+    assert not exported.runtime.chooses_object
+
+
+def test_it_keeps_its_encoder_and_its_vote_beside_the_detector(segmenter):
+    base, free = Segmenter(segmenter.runtime).networks, Segmenter.from_pretrained("free", runtime="onnx").networks
+    assert (base.shares_encoder, base.votes) == (False, True)
+    assert (free.shares_encoder, free.votes) == (True, False)
+
+
+def test_it_is_scored_alone():
+    assert [measured_quality(VARIANTS["base"], name) for name in ("base", "free")] == ["plain", "balanced"]
+
+
+def test_a_close_up_keeps_its_shoulders(segmenter, shared):
+    """GSA-Net alone finds 15,900 of these pixels."""
+    talker = next(iter(open_clip(shared / "cases" / "171_base_cuts_shoulders" / "talker.mp4")))
+    (mask,) = Segmenter(segmenter.runtime).segment([talker.image])
+    assert mask[-60:].sum() == pytest.approx(27_700, rel=0.02)
 
 
 def test_its_flow_size_holds_unless_the_user_gives_one(segmenter):

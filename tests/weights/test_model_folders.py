@@ -35,7 +35,7 @@ def test_each_packaged_model_has_its_files(name):
     parts = (part_file(model.tracker, "things"), part_file(model.tracker, "propagation"))
     assert all(file.is_file() for file in (model.tracker, model.matting, subject_weights_file(model.tracker), *parts))
     assert model.commercial_use == (model.license == "MIT") == (name == "free")
-    assert file_chooses_object(model.gsanet) == model.chooses_object == (name == "base")
+    assert not file_chooses_object(model.gsanet) and not model.chooses_object
 
 
 def test_an_unknown_name_lists_the_models():

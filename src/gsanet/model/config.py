@@ -145,6 +145,11 @@ class GSANetConfig:
         """K: width of the tokens that the vote compares. They join two blocks of DINOv2."""
         return 2 * (768 if self.frozen_encoders[:1] == ("dinov2-base",) else 384)
 
+    @property
+    def fits_detector(self) -> bool:
+        """Whether the detector's features can replace those of its encoder. They are too coarse for a large input."""
+        return self.frozen_encoders == (PACKAGED_DINOV2,) and self.size <= _LITE.size
+
     def to_dict(self) -> dict[str, Any]:
         """Dictionary of plain types, for JSON."""
         return asdict(self)

@@ -391,7 +391,8 @@ def measured_quality(config: GSANetConfig, model: str = DEFAULT_MODEL) -> Qualit
     The tracker of the other presets has seen videos of DAVIS train. It would hide what *model* learned.
     """
     packaged = packaged_models().get(model)
-    return "plain" if config.square or packaged is None or packaged.chooses_object else DEFAULT_QUALITY
+    has_own_tracker = packaged is not None and packaged.tracker_option == model
+    return DEFAULT_QUALITY if has_own_tracker and not config.square else "plain"
 
 
 def preset(quality: Quality | None, changes: Mapping[str, Any]) -> Options:

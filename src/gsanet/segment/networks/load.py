@@ -11,7 +11,7 @@ import numpy as np
 
 from gsanet.flow.methods import METHODS
 from gsanet.migrations.tracker import migrate_decoder, migrate_encoder
-from gsanet.model.config import PACKAGED_DINOV2, VARIANTS, GSANetConfig
+from gsanet.model.config import VARIANTS, GSANetConfig
 from gsanet.runtime.allocator import give_back_freed_memory
 from gsanet.runtime.interface import Runtime
 from gsanet.runtime.load import graph_device, has_torch
@@ -101,8 +101,13 @@ class Networks:
     @property
     def shares_encoder(self) -> bool:
         """Whether GSA-Net can take the detector's features. The detector runs only if GSA-Net does not choose."""
-        has_dinov2 = self.config.frozen_encoders == (PACKAGED_DINOV2,) and not self.gsanet_chooses
-        return has_dinov2 and self.options.refine is not None and isinstance(self.tracker, QuantizedDinoTracker)
+        fits = self.config.fits_detector and not self.gsanet_chooses
+        return fits and self.options.refine is not None and isinstance(self.tracker, QuantizedDinoTracker)
+
+    @property
+    def votes(self) -> bool:
+        """Whether other frames vote beside the tracker. Not for a GSA-Net that is meant to share the encoder."""
+        return self.config.vote and (self.gsanet_chooses or not self.config.fits_detector)
 
     def detector_features(self, frame: FrameState) -> Features:
         """Of the patches of a *frame*, (h,w,K)."""
