@@ -87,8 +87,8 @@ def test_the_exported_file_gives_the_same_maps(segmenter, frames, tmp_path):
 
 def test_it_keeps_its_encoder_and_its_vote_beside_the_detector(segmenter):
     base, free = Segmenter(segmenter.runtime).networks, Segmenter.from_pretrained("free", runtime="onnx").networks
-    assert (base.shares_encoder, base.votes) == (False, True)
-    assert (free.shares_encoder, free.votes) == (True, False)
+    assert (base.shares_encoder, base.uses_references) == (False, True)
+    assert (free.shares_encoder, free.uses_references) == (True, False)
 
 
 def test_it_is_scored_alone():

@@ -146,7 +146,7 @@ class GSANetConfig:
         return 2 * (768 if self.frozen_encoders[:1] == ("dinov2-base",) else 384)
 
     @property
-    def fits_detector(self) -> bool:
+    def can_share_encoder(self) -> bool:
         """Whether the detector's features can replace those of its encoder. They are too coarse for a large input."""
         return self.frozen_encoders == (PACKAGED_DINOV2,) and self.size <= _LITE.size
 

@@ -149,7 +149,7 @@ class OnnxSession(Runtime):
                 raise GsanetError(f"{file} computes in {actual}, not in {precision}: use precision {actual}")
             return exported
         # A GSA-Net that does not choose the object runs beside the detector, which has the same encoder.
-        shares_encoder = read_config(file).fits_detector and not file_chooses_object(file)
+        shares_encoder = read_config(file).can_share_encoder and not file_chooses_object(file)
         read = partial(read_arrays, file, with_dinov2=not shares_encoder)
         config, tensors = read()
         if precision == "int8":

@@ -87,7 +87,7 @@ class TrackingPipeline(Pipeline):
     def _follow_subjects(self, frames: Iterable[FrameState], reread: Reread) -> FrameStream:
         """The shots schedule, choose and track in another thread. They revise, propagate and clean in this one."""
         plan = self.plan
-        if self.networks.votes and plan.kind is None and not plan.online:
+        if self.networks.uses_references and plan.kind is None and not plan.online:
             frames = assign_references(frames, self._references)
         with ExitStack() as stack:
             if plan.schedule is None or self._has_all_slots:  # otherwise, the scheduler runs GSA-Net

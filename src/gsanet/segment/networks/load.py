@@ -99,15 +99,21 @@ class Networks:
         return getattr(self.gsanet, "chooses_object", False)
 
     @property
-    def shares_encoder(self) -> bool:
-        """Whether GSA-Net can take the detector's features. The detector runs only if GSA-Net does not choose."""
-        fits = self.config.fits_detector and not self.gsanet_chooses
-        return fits and self.options.refine is not None and isinstance(self.tracker, QuantizedDinoTracker)
+    def _needs_own_encoder(self) -> bool:
+        """Whether GSA-Net cannot take the detector's features. The detector runs only if GSA-Net does not choose."""
+        return self.gsanet_chooses or not self.config.can_share_encoder
 
     @property
-    def votes(self) -> bool:
-        """Whether other frames vote beside the tracker. Not for a GSA-Net that is meant to share the encoder."""
-        return self.config.vote and (self.gsanet_chooses or not self.config.fits_detector)
+    def shares_encoder(self) -> bool:
+        """Whether GSA-Net takes the detector's features."""
+        if self._needs_own_encoder or self.options.refine is None:
+            return False
+        return isinstance(self.tracker, QuantizedDinoTracker)
+
+    @property
+    def uses_references(self) -> bool:
+        """Whether GSA-Net gets reference frames for its vote when it runs beside the tracker."""
+        return self.config.vote and self._needs_own_encoder
 
     def detector_features(self, frame: FrameState) -> Features:
         """Of the patches of a *frame*, (h,w,K)."""
