@@ -4,6 +4,7 @@ import io
 import json
 import multiprocessing
 import os
+import pickle
 import shutil
 import signal
 import sys
@@ -231,7 +232,7 @@ class MockWorker:
         return True
 
     def send(self, task):
-        self.task = task
+        self.task = pickle.loads(pickle.dumps(task))
 
     def receive(self, seconds):
         if self.killed.is_set():
@@ -261,7 +262,7 @@ def test_a_job_cancelled_at_its_end_does_not_affect_the_next(mock_worker, tmp_pa
         if worker.task is None:
             return "ready"
         assert added.wait(60)
-        if worker.task is jobs[0]:
+        if worker.task.id == jobs[0].id:
             queue.remove(jobs[0])  # before its last message is handled
         return ("done", [], [], {})
 
@@ -272,6 +273,36 @@ def test_a_job_cancelled_at_its_end_does_not_affect_the_next(mock_worker, tmp_pa
     wait_until(lambda: jobs[1].over)
     queue.close()
     assert [(job.state, job.error) for job in jobs] == [("cancelled", None), ("done", None)]
+
+
+def test_a_request_may_read_a_job_while_it_is_sent(mock_worker, tmp_path):
+    class Note(str):
+        def __reduce__(self):  # pickle calls it, and another thread may run then
+            queue.status(job)
+            return str, (str(self),)
+
+    mock_worker.work = lambda worker: "ready" if worker.task is None else ("done", [], [], {})
+    with closing(JobQueue(tmp_path)) as queue, queue.reserve() as job:
+        job.notes = [Note("a note")]
+        queue.submit(job)
+        wait_until(lambda: job.over)
+    assert (job.state, job.error) == ("done", None)
+
+
+def test_an_unexpected_error_fails_only_its_job(mock_worker, tmp_path, tiny_clip, caplog):
+    def work(worker):
+        if worker.task is None:
+            return "ready"
+        if worker.task.upload.name == "first.mp4":
+            raise KeyError(tmp_path)
+        return ("done", [], [], {})
+
+    mock_worker.work = work
+    with closing(JobQueue(tmp_path)) as queue:
+        first, second = (add_job(queue, tiny_clip, name) for name in ("first.mp4", "second.mp4"))
+        wait_until(lambda: second.over)
+    assert (first.state, first.error) == ("failed", "the job crashed: the server raised KeyError")
+    assert second.state == "done" and isinstance(caplog.records[0].exc_info[1], KeyError)
 
 
 def test_the_next_queue_continues_with_the_jobs(mock_worker, tmp_path, tiny_clip):

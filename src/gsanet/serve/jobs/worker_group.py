@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from dataclasses import replace
 from typing import Any
 
 from gsanet.serve.jobs.folder import remove_job_folder
@@ -85,7 +86,7 @@ class WorkerGroup:
         has_reported_end = False
         try:
             self.start(worker)
-            worker.send(job)
+            worker.send(replace(job))  # a copy: pickle fails if a request caches the settings of the job meanwhile
             # Objects that are followed backwards give no result for a long time: a second for each frame is added.
             timeout = self._timeout + len(job.preview.corrections) * (job.progress.total or 0)
             while not job.over:
@@ -95,11 +96,9 @@ class WorkerGroup:
                         job.update(kind, *payload)
                         has_reported_end = job.over
         except GsanetError as error:
-            message = f"the job crashed: {error}" if isinstance(error, WorkerDiedError) else str(error)
-            with self._lock:
-                if not job.over and not self._closed.is_set():
-                    log.warning("job %s: %s", job.id, message)
-                job.end("failed", message)
+            self._fail(job, f"the job crashed: {error}" if isinstance(error, WorkerDiedError) else str(error))
+        except Exception as error:  # the thread pool would hide it, and the job would never end
+            self._fail(job, f"the job crashed: the server raised {type(error).__name__}", error)
         if not has_reported_end:
             worker.close()  # a killed process may still count as alive for a moment
         elif job.state == "done":
@@ -108,6 +107,13 @@ class WorkerGroup:
             shutil.rmtree(job.folder / RESULTS, ignore_errors=True)
         if job.state == "cancelled":
             remove_job_folder(job.folder)  # the process may have written another file
+
+    def _fail(self, job: ServedJob, message: str, cause: Exception | None = None) -> None:
+        """End a job with a *message* for its client. Only the log gets the *cause*, which may name server paths."""
+        with self._lock:
+            if not job.over and not self._closed.is_set():
+                log.warning("job %s: %s", job.id, message, exc_info=cause)
+            job.end("failed", message)
 
     def start(self, worker: WorkerProcess | None = None) -> None:
         """Start a process, by default that of the next job, if it does not run. Wait until it is ready.
