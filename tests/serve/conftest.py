@@ -4,6 +4,7 @@ import os
 import subprocess
 from contextlib import ExitStack
 from fractions import Fraction
+from unittest.mock import patch
 
 import httpx
 import pytest
@@ -14,6 +15,13 @@ from gsanet import sample_clip
 from gsanet.video import VideoWriter
 from gsanet.video.open_clip import open_clip
 from gsanet.video.resize import limit_size
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _keep_priority():
+    """Some tests run the code of a worker in their own process. Each run would lower its priority for good."""
+    with patch("gsanet.serve.jobs.worker._NICENESS", 0):
+        yield
 
 
 @pytest.fixture(scope="package")
