@@ -2,9 +2,7 @@
 
 from contextlib import closing
 from itertools import islice
-from typing import Annotated, NamedTuple
-
-from pydantic import PlainSerializer, TypeAdapter
+from typing import NamedTuple
 
 from gsanet.results.correct.changes import ClickedChanges
 from gsanet.results.correct.mends import CorrectedFrames
@@ -32,11 +30,7 @@ class Direction(NamedTuple):
     """Its regions in the last of them. None if it replaces all masks."""
 
 
-_FIELDS: TypeAdapter[tuple[int, ClickedChanges | None]] = TypeAdapter(tuple[int, ClickedChanges | None])
-_StoredDirection = Annotated[Direction, PlainSerializer(lambda direction: _FIELDS.dump_python(direction, mode="json"))]
-"""Older versions of pydantic ignore the field types of a named tuple, and then fail at its masks."""
-
-Directions = dict[int, _StoredDirection]
+Directions = dict[int, Direction]
 """The unfinished directions of a correction: 1 is forwards, and -1 backwards."""
 
 
