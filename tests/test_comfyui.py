@@ -11,7 +11,7 @@ import pytest
 import torch
 
 import gsanet
-from gsanet.segment.options import QUALITY
+from gsanet.segment.presets import QUALITY
 from gsanet.utils.text_files import parse_toml
 
 pytestmark = pytest.mark.fake_networks

@@ -198,7 +198,7 @@ def test_choices_equal_those_of_the_library():
     from gsanet.results.store.folder_writer import KINDS
     from gsanet.runtime.interface import Precision
     from gsanet.runtime.load import RUNTIMES
-    from gsanet.segment.options import QUALITY
+    from gsanet.segment.presets import QUALITY
 
     for cli_choices, library_choices in (
         (choices.QUALITIES, QUALITY),
@@ -216,7 +216,7 @@ def test_choices_equal_those_of_the_library():
 
 
 def test_defaults_of_the_quality_presets_are_shown():
-    from gsanet.segment.options import QUALITY, preset
+    from gsanet.segment.presets import QUALITY, preset
 
     def format_value(quality, field):
         value = getattr(preset(quality, {}), field)

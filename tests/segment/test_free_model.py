@@ -24,7 +24,7 @@ from gsanet.segment.engine.open_pipeline import open_pipeline
 from gsanet.segment.gpu_check import sample_calls
 from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.networks.tracker import FrameFeatures
-from gsanet.segment.options import preset
+from gsanet.segment.presets import preset
 from gsanet.serve.jobs.sample import sample_results
 from gsanet.weights.models import packaged_model
 from tiny_transformers import save_sam2

@@ -2,7 +2,8 @@
 
 import pytest
 
-from gsanet.segment.options import Options, preset, warn_no_effect
+from gsanet.segment.options import Options, warn_no_effect
+from gsanet.segment.presets import preset
 from gsanet.segment.segmenter import Segmenter
 
 

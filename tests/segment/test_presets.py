@@ -14,7 +14,7 @@ from gsanet.cli.app import app
 from gsanet.evaluation import region_similarity
 from gsanet.segment.networks.load import load_tracker
 from gsanet.segment.networks.tracker import Click, FrameFeatures
-from gsanet.segment.options import preset
+from gsanet.segment.presets import preset
 from gsanet.segment.prompts.clicks import apply_clicks
 from gsanet.video import VideoWriter
 

@@ -14,7 +14,8 @@ from gsanet.segment.engine.open_pipeline import open_pipeline
 from gsanet.segment.networks.dino_tracker import DinoTracker
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.tracker import Tracker
-from gsanet.segment.options import QUALITY, Options, measured_quality
+from gsanet.segment.options import Options
+from gsanet.segment.presets import QUALITY, measured_quality
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import write_rgb

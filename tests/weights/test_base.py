@@ -13,7 +13,7 @@ from gsanet.evaluation import region_similarity
 from gsanet.model.config import VARIANTS
 from gsanet.runtime.onnx.export import export_weights
 from gsanet.runtime.onnx.weights import read_arrays
-from gsanet.segment.options import measured_quality
+from gsanet.segment.presets import measured_quality
 from gsanet.weights import shared_tensors
 from gsanet.weights.models import packaged_model
 

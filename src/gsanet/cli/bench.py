@@ -11,7 +11,7 @@ from gsanet.cli.app import add_options, app, command, parameters_of
 from gsanet.cli.choices import SAVES, STAGES, choice
 from gsanet.cli.help import Group, examples
 from gsanet.cli.train import loading_progress, read_recipe
-from gsanet.segment.options import DEFAULT_QUALITY
+from gsanet.segment.presets import DEFAULT_QUALITY
 from gsanet.utils.files import write_text
 from gsanet.weights.models import DEFAULT_MODEL, model_for
 

@@ -61,7 +61,8 @@ def live(
     from gsanet.results.render.background import BLUR, TRANSPARENT, open_background
     from gsanet.results.render.edits import Edits
     from gsanet.segment.engine.private_pipeline import check_private
-    from gsanet.segment.options import NO_BACKDROP, preset
+    from gsanet.segment.options import NO_BACKDROP
+    from gsanet.segment.presets import preset
     from gsanet.segment.segmenter import Segmenter
     from gsanet.utils.latest import LatestValue
     from gsanet.video.open_clip import open_camera, open_clip

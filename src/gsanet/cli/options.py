@@ -16,8 +16,9 @@ from gsanet.cli import choices
 from gsanet.cli.app import add_options, parameters_of
 from gsanet.cli.help import CUTOUT, MACHINE, MOTION, QUALITY, RESULTS
 from gsanet.results.render.edits import Edits
-from gsanet.segment.options import DEFAULT_QUALITY, Options
-from gsanet.segment.options import QUALITY as PRESETS
+from gsanet.segment.options import Options
+from gsanet.segment.presets import DEFAULT_QUALITY
+from gsanet.segment.presets import QUALITY as PRESETS
 from gsanet.utils.errors import GsanetError
 
 _WEIGHTS = "Weights: lite or base (inside the package), a file"

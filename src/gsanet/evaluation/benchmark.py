@@ -39,7 +39,7 @@ log = logging.getLogger("gsanet")
 def open_segmenter(model: str, data: Path, *, quality: Quality | None = None, **arguments: Any) -> Segmenter:
     """Opens a segmenter to measure a model on *data*.
 
-    The default preset is that of :func:`~gsanet.segment.options.measured_quality`, and the default flow is that of the
+    The default preset is that of :func:`~gsanet.segment.presets.measured_quality`, and the default flow is that of the
     model's training. If that flow is a network such as RAFT, it gets the frames at their own size, as in training.
 
     Args:
@@ -48,7 +48,8 @@ def open_segmenter(model: str, data: Path, *, quality: Quality | None = None, **
     Raises:
         GsanetError: as :meth:`gsanet.Segmenter.from_pretrained`.
     """
-    from gsanet.segment.options import Options, measured_quality, preset
+    from gsanet.segment.options import Options
+    from gsanet.segment.presets import measured_quality, preset
     from gsanet.segment.segmenter import Segmenter
 
     trained = _flow_of_training(model)

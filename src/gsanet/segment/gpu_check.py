@@ -24,7 +24,7 @@ from gsanet.runtime.onnx.verdicts import GRAPHS, Verdict, graphs_of, read_verdic
 from gsanet.segment.engine.open_pipeline import open_pipeline
 from gsanet.segment.matting.network import matting_name
 from gsanet.segment.networks.load import Networks
-from gsanet.segment.options import preset
+from gsanet.segment.presets import preset
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import make_folder
 from gsanet.utils.locks import hold_lock

@@ -1,4 +1,4 @@
-"""Options and presets that affect masks and their edges. ``summary.json`` stores them."""
+"""Options that affect masks and their edges. ``summary.json`` stores them."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ from gsanet.segment.object_choice import ALL, ObjectChoice, parse_object_choice,
 from gsanet.utils.config import config_dataclass
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.limits import MAX_FLOW_SIDE, MAX_INPUT_SIDE, MAX_REFINE_SIDE, MAX_SCALE, THRESHOLD
-from gsanet.weights.models import DEFAULT_MODEL, packaged_models
-from gsanet.weights.packaged import MATTING_VARIABLE, find_refiner, find_sam2, is_tracker_file
+from gsanet.weights.models import DEFAULT_MODEL
+from gsanet.weights.packaged import MATTING_VARIABLE, find_refiner, is_tracker_file
 
 if TYPE_CHECKING:
     from gsanet.flow.sequence import Direction
@@ -95,7 +95,7 @@ Scale = Annotated[float, Field(gt=0, le=MAX_SCALE)]
 
 @config_dataclass
 class Options:
-    """Options for segmenting a clip. The defaults run GSA-Net alone, and :func:`preset` adds the other networks.
+    """Options for segmenting a clip. The defaults run GSA-Net alone, and :mod:`.presets` add the other networks.
 
     The first paragraph below each option is also its help on the command line and in the REST service.
     """
@@ -257,9 +257,16 @@ class Options:
 
         forward_only = changes.get("online") or ("flow" in changes and not parse_methods(os.fspath(changes["flow"])))
         implied = {"flow_directions": "forward"} if forward_only else {}
-        changed = replace(self, **{**implied, **changes})
         quality, given = self._given
-        vars(changed)["_given"] = quality, tuple(dict.fromkeys((*given, *changes)))
+        return self._copy({**implied, **changes}, quality, tuple(dict.fromkeys((*given, *changes))))
+
+    def as_preset(self, quality: Quality) -> Options:
+        """A copy whose values count as those of a preset, and not as choices of the user."""
+        return self._copy({}, quality, ())
+
+    def _copy(self, values: Mapping[str, Any], quality: Quality | None, given: tuple[str, ...]) -> Options:
+        changed = replace(self, **values)
+        vars(changed)["_given"] = quality, given
         return changed
 
     @cached_property
@@ -301,9 +308,7 @@ class Options:
 
     def with_defaults(self, **values: Any) -> Options:
         """A copy with *values* that a model sets. They do not count as a choice of the user."""
-        changed = replace(self, **values)
-        vars(changed)["_given"] = self._given
-        return changed
+        return self._copy(values, *self._given)
 
     @property
     def is_fast(self) -> bool:
@@ -363,52 +368,3 @@ class OptionChanges(TypedDict, total=False):
     masks: Sequence[str | os.PathLike[str]] | Mapping[int, Any]
     mask_start: int | None
     matting: str | os.PathLike[str] | None
-
-
-_SUBJECTS: OptionChanges = {"scales": (6 / 7,), "keyframe_interval": 8, "refine": DEFAULT_MODEL}
-"""What the choice of subjects depends on. All presets with a tracker share it. Each model puts in its own tracker."""
-
-QUALITY: dict[Quality, OptionChanges] = {
-    "fast": {**_SUBJECTS, "keyframe_overlap": 0.75, "refine_size": 280},
-    "balanced": {**_SUBJECTS, "keyframe_overlap": 0.75},
-    "best": {**_SUBJECTS, "keyframe_overlap": 0.87, "refine_size": 476},
-    "plain": {"keyframes": False, "smooth": False, "clean": False, "backdrop": NO_BACKDROP},
-}
-"""Options of each preset.
-
-From ``fast`` to ``best``, the tracker and the propagation network see more pixels. ``best`` has more key frames.
-``fast`` has fewer, and no matting network.
-Other sizes of GSA-Net's input, mirrored frames and flow in both directions gain nothing.
-
-``plain``: the protocol of the paper, with one forward pass per frame at the model's size and no post-processing."""
-
-DEFAULT_QUALITY: Quality = "balanced"
-
-
-def measured_quality(config: GSANetConfig, model: str = DEFAULT_MODEL) -> Quality:
-    """The preset with which a model is measured unless the user chooses one.
-
-    The tracker of the other presets has seen videos of DAVIS train. It would hide what *model* learned.
-    """
-    packaged = packaged_models().get(model)
-    has_own_tracker = packaged is not None and packaged.tracker_option == model
-    return DEFAULT_QUALITY if has_own_tracker and not config.square else "plain"
-
-
-def preset(quality: Quality | None, changes: Mapping[str, Any]) -> Options:
-    """The options of a preset (:data:`DEFAULT_QUALITY` if None), with some fields changed (:meth:`Options.change`).
-
-    Raises:
-        GsanetError: the preset or a field does not exist.
-    """
-    quality = quality or DEFAULT_QUALITY
-    if quality not in QUALITY:
-        raise GsanetError(f"unknown quality {quality!r}: choose one of {', '.join(QUALITY)}")
-    options: dict[str, Any] = {**QUALITY[quality]}
-    if changes.get("size") is not None:  # the scale of a preset does not change an explicit size
-        options.pop("scales", None)
-    if find_sam2(changes.get("refine") or DEFAULT_MODEL):
-        options["refine_size"] = None  # the sizes are those of the packaged network
-    chosen = Options().change(options).change(changes)
-    vars(chosen)["_given"] = quality, tuple(changes)
-    return chosen

@@ -22,7 +22,8 @@ from gsanet.segment.engine.pipeline import Pipeline
 from gsanet.segment.engine.private_pipeline import PrivatePipeline, check_private
 from gsanet.segment.gpu_check import start_check, uses_verdicts
 from gsanet.segment.networks.load import Networks
-from gsanet.segment.options import OptionChanges, Options, Quality, preset
+from gsanet.segment.options import OptionChanges, Options, Quality
+from gsanet.segment.presets import preset
 from gsanet.segment.prompts.guidance import follow_prompts, run_pipeline
 from gsanet.segment.result import FrameResult
 from gsanet.segment.resume_point import ResumePoint
@@ -59,7 +60,7 @@ class Segmenter:
         model: a PyTorch network, which is set to eval mode and moved to the device in place, or a
             :class:`~gsanet.runtime.interface.Runtime`.
         options: if None, those of the preset with *changes*.
-        quality: the preset: ``fast``, ``balanced`` (the default) or ``best`` (:data:`gsanet.segment.options.QUALITY`).
+        quality: the preset: ``fast``, ``balanced`` (the default) or ``best`` (:data:`gsanet.segment.presets.QUALITY`).
         device: ``auto``, ``cpu``, ``webgpu``, ``cuda``, ``cuda:1`` ...
         precision: for PyTorch: ``auto`` (bfloat16 where the device computes in it), ``float32`` or ``bfloat16``.
         runtime: ``torch``, ``onnx`` (exports the network once, into the cache folder) or ``auto``: ``torch``.

@@ -13,7 +13,7 @@ from gsanet.results.correct.folder import correct_results
 from gsanet.segment.networks import load as refinement
 from gsanet.segment.networks.hub_models import REVISIONS
 from gsanet.segment.networks.tracker import FULL_FRAME, Click, FrameFeatures
-from gsanet.segment.options import preset
+from gsanet.segment.presets import preset
 from gsanet.segment.prompts.clicks import correct_mask
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError

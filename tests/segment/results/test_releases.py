@@ -7,7 +7,8 @@ import pytest
 from gsanet.migrations.options import migrate_options
 from gsanet.results.resume.settings import as_json, other_settings
 from gsanet.results.store.summary import ResultSettings
-from gsanet.segment.options import QUALITY, Options, preset
+from gsanet.segment.options import Options
+from gsanet.segment.presets import QUALITY, preset
 from summaries import summary_with
 
 

@@ -24,7 +24,8 @@ from gsanet.results.store.stored_masks import FROM_OBJECTS, find_masks
 from gsanet.results.store.stored_results import StoredResults
 from gsanet.results.store.summary import MaskStatistics, Summary
 from gsanet.segment.networks.load import Networks
-from gsanet.segment.options import Options, preset
+from gsanet.segment.options import Options
+from gsanet.segment.presets import preset
 from gsanet.segment.result import FrameResult
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.threads import heartbeat

@@ -22,7 +22,8 @@ from gsanet.results.store.summary import MaskSettings, ResultSettings, Summary
 from gsanet.runtime.onnx.metadata import part_file, subject_weights_file
 from gsanet.segment.matting.network import NONE
 from gsanet.segment.motion.flow_source import flow_files
-from gsanet.segment.options import DEFAULT_QUALITY, QUALITY, Options, preset
+from gsanet.segment.options import Options
+from gsanet.segment.presets import DEFAULT_QUALITY, QUALITY, preset
 from gsanet.segment.prompts.mask_sources import hash_masks
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.config import diff_settings

@@ -13,7 +13,8 @@ from typing import Any, Literal
 from pydantic import BaseModel, Field
 
 from gsanet.migrations.project import migrate_project
-from gsanet.segment.options import DEFAULT_QUALITY, Quality
+from gsanet.segment.options import Quality
+from gsanet.segment.presets import DEFAULT_QUALITY
 from gsanet.utils.files import write_text
 
 PROJECT, BACKGROUND = "project.json", "project-background"

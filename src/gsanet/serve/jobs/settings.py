@@ -15,7 +15,8 @@ from gsanet.results.correct.options import ObjectIds
 from gsanet.results.render.background import BLUR, GRAYSCALE, TRANSPARENT
 from gsanet.results.render.edits import ORIGINAL, THE_CLIP, Edits
 from gsanet.results.store.folder_writer import DEFAULT, KINDS, parse_outputs
-from gsanet.segment.options import DEFAULT_QUALITY, Options, Quality, preset
+from gsanet.segment.options import Options, Quality
+from gsanet.segment.presets import DEFAULT_QUALITY, preset
 from gsanet.utils.config import NonNegativeFloat, PositiveFloat, config_dataclass, parse_config
 from gsanet.video.trim import TimeRange
 
