@@ -15,7 +15,7 @@ from gsanet.segment.networks.dino_tracker import DinoTracker
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.tracker import Tracker
 from gsanet.segment.options import Options
-from gsanet.segment.presets import QUALITY, measured_quality
+from gsanet.segment.presets import QUALITY, evaluation_preset
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import write_rgb
@@ -205,9 +205,9 @@ def test_quality_plain_gives_the_output_of_the_network(tiny_model, tiny_frames, 
     for result, output in zip(results, outputs, strict=True):
         np.testing.assert_array_equal(result.mask, output > 0.5)
     assert not getattr(segmenter.options, "clean", False)
-    assert measured_quality(variant("mit_b2")) == "plain"
-    assert measured_quality(variant("lite"), "mine.safetensors") == "plain"
-    assert measured_quality(variant("lite")) == "balanced"
+    assert evaluation_preset(variant("mit_b2")) == "plain"
+    assert evaluation_preset(variant("lite"), "mine.safetensors") == "plain"
+    assert evaluation_preset(variant("lite")) == "balanced"
 
 
 @pytest.mark.fake_networks(False)

@@ -13,7 +13,7 @@ from gsanet.evaluation import region_similarity
 from gsanet.model.config import VARIANTS
 from gsanet.runtime.onnx.export import export_weights
 from gsanet.runtime.onnx.weights import read_arrays
-from gsanet.segment.presets import measured_quality
+from gsanet.segment.presets import evaluation_preset
 from gsanet.weights import shared_tensors
 from gsanet.weights.models import packaged_model
 
@@ -92,7 +92,7 @@ def test_it_keeps_its_encoder_and_its_vote_beside_the_detector(segmenter):
 
 
 def test_it_is_scored_alone():
-    assert [measured_quality(VARIANTS["base"], name) for name in ("base", "free")] == ["plain", "balanced"]
+    assert [evaluation_preset(VARIANTS["base"], name) for name in ("base", "free")] == ["plain", "balanced"]
 
 
 def test_a_close_up_keeps_its_shoulders(segmenter, shared):

@@ -39,7 +39,7 @@ log = logging.getLogger("gsanet")
 def open_segmenter(model: str, data: Path, *, quality: Quality | None = None, **arguments: Any) -> Segmenter:
     """Opens a segmenter to measure a model on *data*.
 
-    The default preset is that of :func:`~gsanet.segment.presets.measured_quality`, and the default flow is that of the
+    The default preset is that of :func:`~gsanet.segment.presets.evaluation_preset`, and the default flow is that of the
     model's training. If that flow is a network such as RAFT, it gets the frames at their own size, as in training.
 
     Args:
@@ -49,7 +49,7 @@ def open_segmenter(model: str, data: Path, *, quality: Quality | None = None, **
         GsanetError: as :meth:`gsanet.Segmenter.from_pretrained`.
     """
     from gsanet.segment.options import Options
-    from gsanet.segment.presets import measured_quality, preset
+    from gsanet.segment.presets import evaluation_preset, preset
     from gsanet.segment.segmenter import Segmenter
 
     trained = _flow_of_training(model)
@@ -61,7 +61,7 @@ def open_segmenter(model: str, data: Path, *, quality: Quality | None = None, **
     if quality is None:
         names = {field.name for field in fields(Options)}
         changes = {name: value for name, value in arguments.items() if name in names}
-        segmenter.options = preset(measured_quality(segmenter.runtime.config, model), changes)
+        segmenter.options = preset(evaluation_preset(segmenter.runtime.config, model), changes)
     return segmenter
 
 

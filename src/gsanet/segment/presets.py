@@ -29,7 +29,7 @@ Other sizes of GSA-Net's input, mirrored frames and flow in both directions gain
 DEFAULT_QUALITY: Quality = "balanced"
 
 
-def measured_quality(config: GSANetConfig, model: str = DEFAULT_MODEL) -> Quality:
+def evaluation_preset(config: GSANetConfig, model: str = DEFAULT_MODEL) -> Quality:
     """The preset with which a model is measured unless the user chooses one.
 
     The tracker of the other presets has seen videos of DAVIS train. It would hide what *model* learned.
