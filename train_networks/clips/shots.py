@@ -12,6 +12,7 @@ from gsanet.segment.networks.detector import Kind
 from gsanet.utils.types import ImageArray, ProbMap
 from train_networks.clips import backdrops
 from train_networks.clips.cutouts import NATURAL, PLAIN, as_drawing, mirrored, with_prop
+from train_networks.clips.gaps import has_torso, with_gaps
 from train_networks.clips.graphics import COVER, as_cover, name_bar
 from train_networks.clips.layers import Clip, Frame, Layer, Size, Sprite
 from train_networks.clips.lettering import render_lettering
@@ -63,6 +64,8 @@ class Style:
     """Share of the clips in which a lamp flashes or a shadow passes."""
     camouflage: float = 0
     """Share of the cut-out subjects with limbs in the color of the backdrop."""
+    has_gaps: bool = False
+    """Whether the subject of each composite is a person with gaps between the arms and the body."""
 
 
 def draw_clip(rng: Generator, library: Library, size: Size, style: Style) -> Clip:
@@ -130,7 +133,10 @@ class _Shot:
         """Cut-outs before a backdrop. All alphas are exact."""
         rng, scene = self._rng, self._scene
         edge = pick(rng, self._style.edges)
-        photograph, id = self._subject_with_natural_edge() if edge == NATURAL else self._library.subject(rng)
+        if self._style.has_gaps:
+            photograph, id = self._person_with_gaps()
+        else:
+            photograph, id = self._subject_with_natural_edge() if edge == NATURAL else self._library.subject(rng)
         backdrop = self._add_backdrop(photograph.rgb[photograph.ids == id].mean(0))
         if is_cover := edge == PLAIN and self._chance(0.06):
             photograph, id = as_cover(rng, photograph, id), COVER
@@ -232,6 +238,14 @@ class _Shot:
         if self._chance(0.2):
             photograph = with_prop(rng, photograph, id, self._library.photograph(rng).rgb)
         return as_drawing(rng, photograph) if self._chance(0.04) else photograph, id
+
+    def _person_with_gaps(self) -> tuple[Photograph, int]:
+        """After many draws without a torso, any subject will do. It gets no gaps."""
+        for _ in range(30):
+            photograph, id = self._library.subject(self._rng, Kind.PERSON)
+            if has_torso(photograph.ids == id):
+                return with_gaps(self._rng, photograph, id), id
+        return photograph, id
 
     def _subject_with_natural_edge(self) -> tuple[Photograph, int]:
         """Closed-form matting needs a plain background. After many draws, any subject will do."""
