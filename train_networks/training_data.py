@@ -2,6 +2,7 @@
 
 from abc import ABC, abstractmethod
 from collections import Counter
+from dataclasses import replace
 from functools import cached_property, partial
 from pathlib import Path
 
@@ -17,6 +18,7 @@ from train_networks.clips.free_library import open_free_library
 from train_networks.clips.library import Library, Reader, davis_videos
 from train_networks.labels.clip_records import COMMITTED_CLIPS, read_clips
 from train_networks.labels.free_images import CREDITS, read_credits
+from train_networks.labels.free_videos import FRAMES, VIDEO_NAMES, read_video_frame, read_video_names
 from train_networks.labels.photographs import read_labelled
 from train_networks.labels.records import COMMITTED, Record, read_records
 from train_networks.labels.sources import DAVIS, DUTS
@@ -61,6 +63,10 @@ class TrainingData(ABC):
     @abstractmethod
     def for_choice(self) -> tuple[list[ClipWithBoxes | ClipWithMasks], Library]:
         """The real clips for the choice of subjects, and the images of its rendered ones."""
+
+    def for_views(self) -> Library:
+        """The images and videos of the detector and the tracker."""
+        return self.library
 
     def for_propagation(self) -> tuple[Library, list[Path]]:
         """The images and videos of the propagation network, and the files with their labels."""
@@ -119,7 +125,8 @@ class FreeData(TrainingData):
     """That of the model ``free``. All of it allows commercial use."""
 
     labels = COMMITTED.with_name("free_labels.jsonl.xz")
-    files = (CREDITS, *packaged_files("free*.safetensors"))  # the tracker and the choice learn from its GSA-Net
+    # The tracker and the choice learn from its GSA-Net.
+    files = (CREDITS, VIDEO_NAMES, *packaged_files("free*.safetensors"))
 
     @cached_property
     def records(self) -> list[Record]:
@@ -136,6 +143,12 @@ class FreeData(TrainingData):
     def for_choice(self) -> tuple[list[ClipWithBoxes | ClipWithMasks], Library]:
         return [], self.library
 
+    def for_views(self) -> Library:
+        """The frames of the videos are as far apart as key frames. The later stages need consecutive ones."""
+        read = partial(read_video_frame, self.folder)
+        videos = [[partial(read, name, number) for number in range(FRAMES)] for name in read_video_names()]
+        return replace(self.library, videos=videos)
+
     def propagation_backbone(self) -> Backbone:
         backbone = build_backbone(BACKBONE)
         load_imagenet(backbone, BACKBONE)
@@ -146,7 +159,7 @@ class FreeData(TrainingData):
         counts = Counter(by_name[record.name] for record in self.records)
         photographs = {f"photographs ({name}): {count}": name for name, count in counts.items()}
         labellers = dict.fromkeys(("facebook/sam2.1-hiera-base-plus", "google/owlvit-base-patch32"), "Apache-2.0")
-        return _SHARED_LICENSES | labellers | photographs
+        return _SHARED_LICENSES | labellers | photographs | {"videos and masks of SA-V": "CC BY 4.0"}
 
 
 TRAINING_DATA: dict[str, type[TrainingData]] = {"lite": ResearchData, "free": FreeData}

@@ -1,14 +1,17 @@
 """A tiny data folder for the recipe of the bundled weights."""
 
 import shutil
+from fractions import Fraction
 
 import cv2
 import numpy as np
 import pytest
 from scipy.io import savemat
 
+from gsanet.video import VideoWriter
 from train_networks.clips.library import Library
 from train_networks.labels.free_images import read_credits
+from train_networks.labels.free_videos import FRAMES
 from train_networks.labels.records import Label, Record, encode_mask, read_records, write_records
 from train_networks.labels.sources import COCO, COCO_VALIDATION, FOLDERS, ROOMS, STREETS
 from train_networks.training_data import FreeData
@@ -60,3 +63,19 @@ def free_data(data, tmp_path):
     shutil.copy(data / FOLDERS[ROOMS] / "1_kitchen.jpg", folder / f"{second}.jpg")
     write_records(tmp_path / "free.jsonl", [person._replace(name=first), person._replace(name=second, things=[])])
     return FreeData(tmp_path, tmp_path / "free.jsonl")
+
+
+@pytest.fixture
+def free_video(free_data, monkeypatch):
+    """Gives the *free_data* one video of SA-V, in which a red square moves to the right. Returns its masks."""
+    masks = np.zeros((FRAMES, *SIZE), bool)
+    for number, mask in enumerate(masks):
+        mask[40:80, 8 * number : 8 * number + 40] = True
+    folder = free_data.folder / "real_clips/VideoMaMa/mav_sav"
+    folder.mkdir(parents=True)
+    for part, color in {"rgb": (230, 20, 20), "mask": (255, 255, 255)}.items():
+        with VideoWriter(folder / f"square_{part}.mp4", Fraction(4)) as writer:
+            for mask in masks:
+                writer.write(mask[..., None] * np.uint8(color))
+    monkeypatch.setattr("train_networks.training_data.read_video_names", lambda: ["square"])
+    return masks

@@ -50,3 +50,10 @@ def test_a_photograph_of_one_subject_is_never_a_backdrop(free_data):
     library, rng = FreeData(free_data.folder, free_data.labels).library, np.random.default_rng(0)
     assert not all(library.photograph(rng).rgb.any() for _ in range(40))
     assert all(draw(rng).rgb.any() for draw in (library.backdrop, library.room) for _ in range(40))
+
+
+def test_the_views_have_the_videos_with_their_own_masks(free_data, free_video):
+    (video,) = free_data.for_views().videos
+    frames = [read() for read in video]
+    np.testing.assert_array_equal([frame.ids for frame in frames], free_video)
+    np.testing.assert_array_equal([frame.rgb[..., 0] > 127 for frame in frames], free_video)

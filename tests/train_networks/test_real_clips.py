@@ -74,7 +74,7 @@ def test_a_missing_clone_is_named(tmp_path):
         clip_file(tmp_path, "owner/name", "clip.mp4")
 
 
-def test_the_model_free_learns_from_no_real_clip(free_data):
+def test_the_propagation_network_of_free_learns_from_no_real_clip(free_data):
     library, labels = free_data.for_propagation()
     assert not library.videos and COMMITTED_CLIPS not in labels
 

@@ -99,6 +99,7 @@ def test_a_stage_learns_from_the_files_before_it(make_run, tmp_path, monkeypatch
     assert stage != "tracker" or "val/segment" in (tmp_path / stage / "metrics.csv").read_text()
 
 
+@pytest.mark.usefixtures("free_video")
 def test_the_model_free_learns_only_from_its_own_gsanet_and_data(make_run, free_data, tmp_path, monkeypatch):
     monkeypatch.setattr(views, "find_moving", find_moving := Mock(return_value=np.ones((2, 2), np.float32)))
     recipe = Recipe(RECIPE.with_name("free.toml"), [*SHORT, f"views.clips={len(views.STYLES)}"])

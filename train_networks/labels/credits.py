@@ -1,4 +1,4 @@
-"""Writes the credits of the photographs that the model ``free`` has learned from. They ship beside its weights.
+"""Writes the credits of the images that the model ``free`` has learned from. They ship beside its weights.
 
 python -m train_networks.labels.credits
 """
@@ -6,13 +6,14 @@ python -m train_networks.labels.credits
 from gsanet.utils.files import write_text
 from gsanet.weights.models import packaged_model
 from train_networks.labels.free_images import Credit, read_credits
+from train_networks.labels.free_videos import REPOSITORY, read_video_names
 
 CREDITS_PAGE = packaged_model("free").tracker.with_name("CREDITS.md")
 
 _COCO_HEADER = """\
 # Credits of the model `free`
 
-The model's training clips are rendered from these photographs. The package contains none of them.
+The model's training clips are rendered from these photographs and videos. The package contains none of them.
 
 ## COCO 2017
 
@@ -34,6 +35,15 @@ The portraits of members of the US Congress are works of the US government. Thei
 |---|---|---|---|
 """
 
+_VIDEOS_HEADER = f"""
+## Videos
+
+These clips and their masks are from [SA-V](https://ai.meta.com/datasets/segment-anything-video/) by Meta
+(Ravi et al., 2024), under [CC BY 4.0](https://creativecommons.org/licenses/by/4.0/).
+The copies are those of {REPOSITORY} on GitHub.
+
+"""
+
 
 def photo_page(credit: Credit) -> str:
     """The address of the page on Flickr. COCO has only that of the image file, whose name starts with the ID."""
@@ -46,7 +56,8 @@ def format_credits() -> str:
     credits = read_credits()
     coco = (f"| {own.split}/{own.name} | {own.license} | <{photo_page(own)}> |\n" for own in credits if own.split)
     others = (f"| {own.name} | {own.license} | {own.author} | <{own.url}> |\n" for own in credits if not own.split)
-    return "".join([_COCO_HEADER, *coco, _OTHER_HEADER, *others])
+    videos = (f"- {name}\n" for name in read_video_names())
+    return "".join([_COCO_HEADER, *coco, _OTHER_HEADER, *others, _VIDEOS_HEADER, *videos])
 
 
 if __name__ == "__main__":
