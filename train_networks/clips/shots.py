@@ -1,6 +1,6 @@
 """Draws random clips: a photograph that bends, a composite, a pan, a real video, a title or a video call."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from typing import Literal
 
@@ -10,9 +10,10 @@ from numpy.random import Generator
 
 from gsanet.segment.networks.detector import Kind
 from gsanet.utils.types import ImageArray, ProbMap
+from gsanet.video.images.io import Mask
 from train_networks.clips import backdrops
 from train_networks.clips.cutouts import NATURAL, PLAIN, as_drawing, mirrored, with_prop
-from train_networks.clips.gaps import has_torso, with_gaps
+from train_networks.clips.gaps import has_torso, with_creases, with_gaps
 from train_networks.clips.graphics import COVER, as_cover, name_bar
 from train_networks.clips.layers import Clip, Frame, Layer, Size, Sprite
 from train_networks.clips.lettering import render_lettering
@@ -65,7 +66,7 @@ class Style:
     camouflage: float = 0
     """Share of the cut-out subjects with limbs in the color of the backdrop."""
     has_gaps: bool = False
-    """Whether the subject of each composite is a person with gaps between the arms and the body."""
+    """Whether the subject of each composite is a person with gaps or creases between the arms and the body."""
 
 
 def draw_clip(rng: Generator, library: Library, size: Size, style: Style) -> Clip:
@@ -135,8 +136,10 @@ class _Shot:
         edge = pick(rng, self._style.edges)
         if self._style.has_gaps:
             photograph, id = self._person_with_gaps()
+        elif edge == NATURAL:  # closed-form matting needs a plain background
+            photograph, id = self._subject_that(has_plain_background, is_exact=True)
         else:
-            photograph, id = self._subject_with_natural_edge() if edge == NATURAL else self._library.subject(rng)
+            photograph, id = self._library.subject(rng)
         backdrop = self._add_backdrop(photograph.rgb[photograph.ids == id].mean(0))
         if is_cover := edge == PLAIN and self._chance(0.06):
             photograph, id = as_cover(rng, photograph, id), COVER
@@ -240,18 +243,19 @@ class _Shot:
         return as_drawing(rng, photograph) if self._chance(0.04) else photograph, id
 
     def _person_with_gaps(self) -> tuple[Photograph, int]:
-        """After many draws without a torso, any subject will do. It gets no gaps."""
-        for _ in range(30):
-            photograph, id = self._library.subject(self._rng, Kind.PERSON)
-            if has_torso(photograph.ids == id):
-                return with_gaps(self._rng, photograph, id), id
+        """Half of the people have creases instead. One without a torso has neither."""
+        photograph, id = self._subject_that(lambda _, mask: has_torso(mask), Kind.PERSON)
+        if has_torso(photograph.ids == id):
+            photograph = pick(self._rng, (with_gaps, with_creases))(self._rng, photograph, id)
         return photograph, id
 
-    def _subject_with_natural_edge(self) -> tuple[Photograph, int]:
-        """Closed-form matting needs a plain background. After many draws, any subject will do."""
+    def _subject_that(
+        self, fits: Callable[[ImageArray, Mask], bool], kind: Kind | None = None, *, is_exact: bool = False
+    ) -> tuple[Photograph, int]:
+        """A subject whose image and mask are accepted by *fits*. After many draws, any subject will do."""
         for _ in range(30):
-            photograph, id = self._library.subject(self._rng, is_exact=True)
-            if has_plain_background(photograph.rgb, photograph.ids == id):
+            photograph, id = self._library.subject(self._rng, kind, is_exact=is_exact)
+            if fits(photograph.rgb, photograph.ids == id):
                 break
         return photograph, id
 
