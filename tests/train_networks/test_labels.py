@@ -12,6 +12,7 @@ from train_networks.labels.detr import mask_box
 from train_networks.labels.labeller import as_one_dish, assign_owners, ignore_lost_people
 from train_networks.labels.photographs import Instance, Photograph, read_street, with_drawn_outline
 from train_networks.labels.records import COMMITTED, Record, decode_mask, encode_mask, read_records, write_records
+from train_networks.labels.sam import _without_specks
 from train_networks.labels.subjects import with_subject
 
 SIZE = (60, 100)
@@ -101,3 +102,9 @@ def test_the_committed_labels_have_no_scored_image():
 def test_a_missing_image_is_named(data):
     with pytest.raises(GsanetError, match="val2017 lacks the image 3"):
         sources.image_file(data, sources.COCO, "3")
+
+
+def test_a_label_keeps_a_gap_that_is_as_small_as_a_false_island():
+    body = rectangle(0, 60, 0, 80) & ~rectangle(20, 28, 10, 12)
+    island, pinhole = rectangle(20, 28, 90, 92), rectangle(40, 41, 40, 41)
+    np.testing.assert_array_equal(_without_specks(body & ~pinhole | island), body)

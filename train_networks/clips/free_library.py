@@ -18,10 +18,11 @@ SCENE_SHARES = {"close-ups": 0.28, "people": 0.17, "animals": 0.05, "objects": 0
 SUBJECT_SHARES = {
     "person": 0.06,
     "portrait": 0.04,
-    "animal": 0.12,
+    "animal": 0.10,
     "product": 0.10,
-    "food": 0.05,
-    "vehicle": 0.05,
+    "food": 0.04,
+    "plant": 0.04,
+    "vehicle": 0.04,
     "garment": 0.03,
 }
 """Of the draws, for COCO and for the other photographs. Most videos show people, so these get more than half."""

@@ -25,6 +25,9 @@ MIN_SCORE, MIN_STABILITY = 0.7, 0.8
 MIN_AREA, MAX_AREA = 0.004, 0.25
 """Of a mask from a point, relative to the image."""
 
+MIN_ISLAND, MIN_HOLE = 0.005, 0.0005
+"""Areas relative to that of their mask. The gap between an arm and the body may be smaller than a false island."""
+
 GRID = 5
 """Points along each side."""
 
@@ -102,9 +105,8 @@ def _is_thing(mask: Mask) -> bool:
 
 
 def _without_specks(mask: Mask) -> Mask:
-    """Fills small holes, and removes small islands."""
-    min_area = 0.005 * np.count_nonzero(mask)
-    for _ in range(2):
+    """Removes small islands, and then fills small holes."""
+    for min_area in np.count_nonzero(mask) * np.array([MIN_ISLAND, MIN_HOLE]):
         _, labels, stats, _ = cv2.connectedComponentsWithStats(mask.view(np.uint8))
         mask = ~(mask & (stats[:, cv2.CC_STAT_AREA] >= min_area)[labels])
     return mask

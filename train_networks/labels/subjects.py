@@ -15,6 +15,7 @@ NAMES = {
     "vehicle": ("a vehicle", "a car", "a boat", "an aircraft", "a train", "a bicycle"),
     FOOD: ("food", "a plate of food", "a bowl of food", "a cake", "a sandwich", "a fruit", "a drink"),
     "garment": ("a garment", "a shirt", "trousers", "a dress", "a hat", "a shoe"),
+    "plant": ("a plant", "a bouquet", "a vase with flowers", "a flower"),
     "product": ("a product", "a package", "a toy", "a tool", "a device", "a musical instrument", "furniture"),
 }
 """The other subjects, with the names by which OWL-ViT finds them. The subject becomes the category of the label."""
