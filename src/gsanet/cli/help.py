@@ -3,7 +3,6 @@
 Typer's own tables have only 20 characters per line for the text in a window of 80.
 """
 
-import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from itertools import pairwise
@@ -160,7 +159,7 @@ def _protected_inputs(command: Any, ctx: Any) -> Iterator[None]:
             if isinstance(item, Path):
                 paths.append(item)
             elif isinstance(item, str):  # only files: `--save masks` is not the folder "masks"
-                paths += [Path(text) for text in (item, item.partition("=")[2]) if os.path.isfile(text)]  # noqa: PTH113
+                paths += filter(Path.is_file, map(Path, (item, item.partition("=")[2])))
     with protect_inputs(inputs):
         for output in filter(Path.is_file, outputs):
             check_not_input(output)

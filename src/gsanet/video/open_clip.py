@@ -22,7 +22,7 @@ from gsanet.video.images.display import MOVING
 from gsanet.video.images.exr_dpx import FILM
 from gsanet.video.images.io import SUFFIXES, image_type, open_image
 from gsanet.video.images.tiff import list_pages
-from gsanet.video.inputs.clip_spec import ClipSpec, camera, is_folder, parse_clip
+from gsanet.video.inputs.clip_spec import ClipSpec, camera, parse_clip
 from gsanet.video.inputs.file_kinds import VIDEOS, check_not_raw, files_in, folders_in
 from gsanet.video.inputs.image_sequence import RGB, shorten_list
 from gsanet.video.readers.animation import Animation
@@ -136,12 +136,12 @@ def _open_named(spec: ClipSpec, fps: Fraction | None) -> Clip:
         return ImageFolder.of_files(spec.name, {file.stem: file for file in spec.images}, fps)
     path = spec.path or Path()
     try:
-        if is_folder(path):
-            has_images = is_folder(path / RGB) or files_in(path, SUFFIXES)
+        if path.is_dir():
+            has_images = (path / RGB).is_dir() or files_in(path, SUFFIXES)
             children = [] if has_images else files_in(path, VIDEOS) or folders_in(path)
             if children:
                 names = shorten_list([child.name for child in children], 3)
-                kind = "folders" if is_folder(children[0]) else "videos"
+                kind = "folders" if children[0].is_dir() else "videos"
                 raise GsanetError(
                     f"{path} contains {kind} ({names}) instead of images: open them one by one, or all with "
                     f"`gsanet segment {quote_argument(path / '*')}`"

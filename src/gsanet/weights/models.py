@@ -42,7 +42,7 @@ class Model:
         Raises:
             GsanetError: that file is damaged.
         """
-        if not os.path.isfile(folder / MODEL_FILE):  # noqa: PTH113 - Path.is_file() raises an error for a long name
+        if not (folder / MODEL_FILE).is_file():
             return None
         model = read_json(folder / MODEL_FILE, cls)
         gsanet, tracker, matting = (_absolute(folder / file) for file in (model.gsanet, model.tracker, model.matting))
@@ -106,7 +106,7 @@ def model_for(free_weights: bool) -> Model:
 def find_model(name_or_path: str | os.PathLike[str]) -> Model | None:
     """The packaged model with this name, or the model in this folder. None for anything else, such as a file."""
     name = os.fspath(name_or_path)
-    if os.path.isfile(name):  # noqa: PTH113
+    if Path(name).is_file():
         return None
     return packaged_model(name) if is_model_name(name) else Model.read(Path(name))
 

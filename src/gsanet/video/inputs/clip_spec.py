@@ -74,7 +74,7 @@ class ClipSpec:
     def of_path(cls, path: Path) -> Self:
         """Clip for a file or folder, which need not exist."""
         absolute_path = whole_path(path)
-        if is_folder(path):
+        if path.is_dir():
             absolute_path = path.resolve()
             return cls(str(path), absolute_path.name or "clip", "file", path, parent_names=absolute_path.parts[:-1])
         name = path.stem.rstrip(" .") or "clip"  # Windows and OneDrive refuse folders with such an end
@@ -127,11 +127,6 @@ def camera(number: int) -> ClipSpec:
 def whole_path(path: Path) -> Path:
     """Absolute path without ``..``. Symbolic links are not resolved, because their targets may have other names."""
     return Path(os.path.abspath(path))  # noqa: PTH100 - resolve() follows symbolic links
-
-
-def is_folder(path: Path) -> bool:
-    """Whether a folder exists. Names that the file system rejects, such as too long ones, give False."""
-    return os.path.isdir(path)  # noqa: PTH112 - Path.is_dir() raises an error for them
 
 
 def is_pattern(text: str) -> bool:

@@ -8,7 +8,6 @@ from pathlib import Path
 
 from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import SUFFIXES, image_type
-from gsanet.video.inputs.clip_spec import is_folder
 from gsanet.video.inputs.frame_names import natural_key
 from gsanet.video.inputs.image_sequence import RGB
 
@@ -43,7 +42,7 @@ SUMMARY = "summary.json"
 def may_be_clip(path: Path) -> bool:
     """Whether a path is a folder or has images or video. Files with an unknown extension are opened."""
     suffix = path.suffix.lower()
-    if suffix in VIDEOS | SUFFIXES | RAW_SUFFIXES | _PROXIES or not os.access(path, os.R_OK) or is_folder(path):
+    if suffix in VIDEOS | SUFFIXES | RAW_SUFFIXES | _PROXIES or not os.access(path, os.R_OK) or path.is_dir():
         return True  # opening a file without access reports it
     source = re.match(r"(.+\.[^\W_]+)[\W_]", path.name)  # clip.mp4_original, clip.mp4:Zone.Identifier
     if suffix[1:] in _NOT_CLIPS.split() or (source and path.with_name(source[1]).exists()):
@@ -96,7 +95,7 @@ def folders_below(folder: Path) -> Iterator[Path]:
 
 def has_summary(folder: Path) -> bool:
     """Whether a folder has results of gsanet."""
-    return os.path.isfile(folder / SUMMARY)  # noqa: PTH113 - Path.is_file() raises an error without access
+    return (folder / SUMMARY).is_file()
 
 
 def why_no_clips(folder: Path) -> str | None:

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import SUFFIXES, open_image
-from gsanet.video.inputs.clip_spec import ClipSpec, is_folder, is_pattern, matches, parse_clip, whole_path
+from gsanet.video.inputs.clip_spec import ClipSpec, is_pattern, matches, parse_clip, whole_path
 from gsanet.video.inputs.file_kinds import (
     RAW_SUFFIXES,
     SYSTEM_FOLDERS,
@@ -72,11 +72,11 @@ class ClipSearch:
         With ``each``, image sequences and folders expand to single images. Other clips stay as they are.
         """
         folder = clip.path
-        if clip.kind == "file" and folder is not None and not is_folder(folder) and not self._skip_results([folder]):
+        if clip.kind == "file" and folder is not None and not folder.is_dir() and not self._skip_results([folder]):
             return []
         if self.each and clip.images:
             return [ClipSpec.of_path(image) for image in self._skip_results(clip.images)]
-        if clip.kind != "file" or folder is None or not is_folder(folder):
+        if clip.kind != "file" or folder is None or not folder.is_dir():
             return [clip]
         if folder.name in SYSTEM_FOLDERS or has_summary(folder):
             return [clip]
@@ -89,7 +89,7 @@ class ClipSearch:
         self._skip_raw(folder, (*images, *videos))
         if self.each and (frames := images or files_in(folder / RGB, SUFFIXES)):
             return [ClipSpec.of_path(file) for file in (*frames, *videos)]
-        if not images and not is_folder(folder / RGB):
+        if not images and not (folder / RGB).is_dir():
             return [*map(ClipSpec.of_path, videos)] or self._expand_tree(folder) or [clip]
         has_cutouts = self.each is None and not all(map(_is_animated, _with_suffix([*{*found} - {*files}], SUFFIXES)))
         if reason := _OWN_RESULTS if has_cutouts else self._why_separate(clip.name, _most_alike(images), videos):
@@ -113,7 +113,7 @@ class ClipSearch:
             inner = (path for path in (inside, *inside.parents) if folder in path.parents)
             masks = [path for path in inner if MASK_FOLDER.search(path.name)]
             images = files_in(inside, SUFFIXES)
-            if files_in(inside, VIDEOS) or is_folder(inside / RGB) or (images and not masks):
+            if files_in(inside, VIDEOS) or (inside / RGB).is_dir() or (images and not masks):
                 clips += self._expand_clip(ClipSpec.of_path(inside))
             elif images:
                 skipped.append(f"skipped {masks[-1]}: it may have masks, by its name")

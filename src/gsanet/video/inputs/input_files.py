@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from gsanet.video.images.io import SUFFIXES
-from gsanet.video.inputs.clip_spec import STDIN, ClipSpec, is_folder, parse_clip
+from gsanet.video.inputs.clip_spec import STDIN, ClipSpec, parse_clip
 from gsanet.video.inputs.image_sequence import RGB, image_files
 
 
@@ -27,9 +27,9 @@ def input_files(clips: Iterable[Any], *others: str | os.PathLike[str] | None) ->
             yield clip.path
             yield from clip.images
             for folder in (clip.path, clip.path / RGB):
-                if is_folder(folder):
+                if folder.is_dir():
                     yield from image_files(folder)
     for path in (Path(other) for other in others if other is not None):
         yield path
-        if is_folder(path):
+        if path.is_dir():
             yield from (file for file in path.rglob("*") if file.suffix.lower() in SUFFIXES)
