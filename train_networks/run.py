@@ -79,13 +79,13 @@ class Run:
 
     def views(self) -> None:
         """Renders and encodes the key frames for the detector and the tracker."""
-        library = self.data.for_views()
+        library, sources = self.data.for_views()
 
         def draw(number: int) -> StoredViews:
             rng = np.random.default_rng((*self._seed("views"), number))
             return draw_views(rng, library, number, self.recipe.model)
 
-        self._views.write(draw, [self.data.labels])
+        self._views.write(draw, sources)
 
     def detector(self) -> None:
         """Trains the detector."""

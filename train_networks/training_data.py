@@ -64,9 +64,9 @@ class TrainingData(ABC):
     def for_choice(self) -> tuple[list[ClipWithBoxes | ClipWithMasks], Library]:
         """The real clips for the choice of subjects, and the images of its rendered ones."""
 
-    def for_views(self) -> Library:
-        """The images and videos of the detector and the tracker."""
-        return self.library
+    def for_views(self) -> tuple[Library, list[Path]]:
+        """The images and videos of the detector and the tracker, and the files that list them."""
+        return self.library, [self.labels]
 
     def for_propagation(self) -> tuple[Library, list[Path]]:
         """The images and videos of the propagation network, and the files with their labels."""
@@ -143,11 +143,11 @@ class FreeData(TrainingData):
     def for_choice(self) -> tuple[list[ClipWithBoxes | ClipWithMasks], Library]:
         return [], self.library
 
-    def for_views(self) -> Library:
+    def for_views(self) -> tuple[Library, list[Path]]:
         """The frames of the videos are as far apart as key frames. The later stages need consecutive ones."""
         read = partial(read_video_frame, self.folder)
         videos = [[partial(read, name, number) for number in range(FRAMES)] for name in read_video_names()]
-        return replace(self.library, videos=videos)
+        return replace(self.library, videos=videos), [self.labels, VIDEO_NAMES]
 
     def propagation_backbone(self) -> Backbone:
         backbone = build_backbone(BACKBONE)

@@ -53,7 +53,8 @@ def test_a_photograph_of_one_subject_is_never_a_backdrop(free_data):
 
 
 def test_the_views_have_the_videos_with_their_own_masks(free_data, free_video):
-    (video,) = free_data.for_views().videos
+    library, _ = free_data.for_views()
+    (video,) = library.videos
     frames = [read() for read in video]
     np.testing.assert_array_equal([frame.ids for frame in frames], free_video)
     np.testing.assert_array_equal([frame.rgb[..., 0] > 127 for frame in frames], free_video)

@@ -111,6 +111,17 @@ def test_the_model_free_learns_only_from_its_own_gsanet_and_data(make_run, free_
         replace(run, pretrained=packaged_model("lite").matting.parent)
 
 
+@pytest.mark.usefixtures("free_video")
+def test_views_from_another_list_of_videos_are_refused(free_data, tmp_path, monkeypatch):
+    monkeypatch.setattr("train_networks.training_data.VIDEO_NAMES", names := tmp_path / "videos.txt")
+    run = Run(free_data, tmp_path / "run", Recipe(RECIPE.with_name("free.toml"), ["views.clips=0"]))
+    names.write_text("square")
+    run.views()
+    names.write_text("square circle")
+    with pytest.raises(GsanetError, match="from other labels or weights"):
+        run.views()
+
+
 @pytest.mark.slow
 def test_the_files_of_a_whole_run_work_in_the_engine(make_run, tmp_path, tiny_frames, tiny_clip, monkeypatch):
     monkeypatch.setattr("train_networks.tracker.prompts.TASKS", {Task.SUBJECT: 1})  # four samples may lack this task
