@@ -1,9 +1,11 @@
 """The labels of whole things."""
 
 from pathlib import Path
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
+import torch
 
 from gsanet.segment.networks.detector import Kind
 from gsanet.utils.errors import GsanetError
@@ -12,7 +14,7 @@ from train_networks.labels.detr import mask_box
 from train_networks.labels.labeller import as_one_dish, assign_owners, ignore_lost_people
 from train_networks.labels.photographs import Instance, Photograph, read_street, with_drawn_outline
 from train_networks.labels.records import COMMITTED, Record, decode_mask, encode_mask, read_records, write_records
-from train_networks.labels.sam import _without_specks
+from train_networks.labels.sam import Sam, _without_specks
 from train_networks.labels.subjects import with_subject
 
 SIZE = (60, 100)
@@ -108,3 +110,15 @@ def test_a_label_keeps_a_gap_that_is_as_small_as_a_false_island():
     body = rectangle(0, 60, 0, 80) & ~rectangle(20, 28, 10, 12)
     island, pinhole = rectangle(20, 28, 90, 92), rectangle(40, 41, 40, 41)
     np.testing.assert_array_equal(_without_specks(body & ~pinhole | island), body)
+
+
+@pytest.mark.parametrize("order", [[0, 1, 2], [2, 1, 0]])
+def test_a_box_gives_the_stable_mask_rather_than_one_with_scraps(order):
+    legs = rectangle(10, 50, 20, 35) | rectangle(10, 50, 65, 80) | rectangle(10, 20, 20, 80)
+    stable, empty = np.where(legs, 8.0, -8.0), np.full(SIZE, -8.0)
+    with_floor = np.where(rectangle(20, 50, 35, 65), 0.5, stable)
+    logits = torch.from_numpy(np.stack([with_floor, stable, empty])[order])
+    output = SimpleNamespace(pred_masks=logits[None, None], iou_scores=torch.full((1, 1, 3), 0.9))
+    sam = Sam.__new__(Sam)  # without the download
+    sam._model, sam._features, sam._size, sam._scale = lambda **_: output, None, SIZE, torch.ones(2)
+    np.testing.assert_array_equal(sam.outline(mask_box(legs)), legs)

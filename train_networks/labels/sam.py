@@ -20,7 +20,7 @@ MIN_FIT = 0.6
 """IoU of a box with the box of its mask."""
 
 MIN_SCORE, MIN_STABILITY = 0.7, 0.8
-"""Of a mask from a point: the IoU that SAM predicts, and the IoU of its masks at the logits -1 and 1."""
+"""Of a mask from a point: the IoU that SAM predicts, and its stability."""
 
 MIN_AREA, MAX_AREA = 0.004, 0.25
 """Of a mask from a point, relative to the image."""
@@ -54,14 +54,16 @@ class Sam:
 
     @torch.inference_mode()
     def outline(self, box: Box) -> Mask | None:
-        """The mask (H,W) of the whole thing in a *box*. None if no mask fits the box."""
+        """The mask (H,W) of the thing in a *box*. None if no mask fits the box.
+
+        A mask with scraps of the background fits the box well, too. Only its stability is lower.
+        """
         corners = torch.from_numpy(box) * self._scale.repeat(2)
         output = self._model(image_embeddings=self._features, input_boxes=corners[None, None])
-        masks = [self._to_mask(logits) for logits in output.pred_masks[0, 0]]
+        logits = output.pred_masks[0, 0]
+        masks = [*map(self._to_mask, logits)]
         fits = np.array([box_iou(box, mask_box(mask)) for mask in masks])
-        areas = np.array([np.count_nonzero(mask) for mask in masks])
-        wholeness = 0.3 * areas / max(1, areas.max())
-        best = int(np.argmax(fits + output.iou_scores[0, 0].float().numpy() + wholeness))
+        best = int(np.argmax(fits + (output.iou_scores[0, 0] + _stability(logits)).numpy()))
         return masks[best] if fits[best] >= MIN_FIT else None
 
     @torch.inference_mode()
@@ -90,12 +92,16 @@ class Sam:
             input_labels=torch.ones(1, 1, 1, dtype=torch.long),
         )
         logits = output.pred_masks[0, 0]
-        stability = (logits > 1).sum((1, 2)) / (logits > -1).sum((1, 2))
-        is_certain = (output.iou_scores[0, 0] >= MIN_SCORE) & (stability >= MIN_STABILITY)
+        is_certain = (output.iou_scores[0, 0] >= MIN_SCORE) & (_stability(logits) >= MIN_STABILITY)
         return [mask for mask in map(self._to_mask, logits[is_certain]) if mask.any()]
 
     def _to_mask(self, logits: torch.Tensor) -> Mask:
         return _without_specks(resize(logits.float().numpy(), self._size) > 0)
+
+
+def _stability(logits: torch.Tensor) -> torch.Tensor:
+    """For each map of *logits* (K,h,w), the IoU of its masks at the thresholds -1 and 1. It is 0 for an empty one."""
+    return (logits > 1).sum((1, 2)) / (logits > -1).sum((1, 2)).clamp(min=1)
 
 
 def _is_thing(mask: Mask) -> bool:
