@@ -14,16 +14,16 @@ from train_networks.labels.prominence import with_prominence
 from train_networks.labels.records import Record
 from train_networks.labels.sources import COCO_VALIDATION, PHOTOGRAPHS
 
-SCENE_SHARES = {"close-ups": 0.22, "people": 0.13, "animals": 0.03, "objects": 0.04}
+SCENE_SHARES = {"close-ups": 0.28, "people": 0.17, "animals": 0.05, "objects": 0.05}
 SUBJECT_SHARES = {
-    "person": 0.14,
-    "portrait": 0.05,
-    "animal": 0.11,
+    "person": 0.06,
+    "portrait": 0.04,
+    "animal": 0.10,
     "product": 0.10,
     "food": 0.04,
     "plant": 0.04,
-    "vehicle": 0.06,
-    "garment": 0.04,
+    "vehicle": 0.04,
+    "garment": 0.03,
 }
 """Of the draws, for COCO and for the other photographs. Most videos show people, so these get more than half."""
 
