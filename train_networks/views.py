@@ -41,10 +41,8 @@ MISLEADING = (
 SMALL = Style(photographs=0.3, videos=0.12, sides=(0.07, 0.25))
 """Distant subjects. Their crops are enlarged, and thus blurred."""
 
-WITH_GAPS = Style(photographs=0, videos=0, sides=(0.7, 2.0), arms=0.2, still=0.4, has_passers=False, has_gaps=True)
-"""Presenters and dancers. Without them, the tracker learns to fill the gap between an arm and the body.
-
-The frame cuts the larger ones at the hips, so that a strip of trousers at its border belongs to them."""
+WITH_GAPS = Style(photographs=0, videos=0, sides=(0.7, 1.3), arms=0.2, still=0.4, has_passers=False, has_gaps=True)
+"""Presenters and dancers. Without them, the tracker learns to fill the gap between an arm and the body."""
 
 STYLES = (*[STYLE] * 14, *MISLEADING, *[SMALL] * 2, *[WITH_GAPS] * 8)
 """Of consecutive clips."""

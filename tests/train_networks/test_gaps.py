@@ -6,8 +6,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from gsanet.segment.networks.detector import Kind
-from gsanet.utils.masks import distance_to, fill_holes
-from train_networks.clips.gaps import has_torso, with_creases, with_gaps
+from gsanet.utils.masks import fill_holes
+from train_networks.clips.gaps import has_torso, with_gaps
 from train_networks.clips.library import Library
 from train_networks.clips.shots import Style, draw_clip
 from train_networks.labels.photographs import Instance, Photograph
@@ -40,7 +40,7 @@ def test_gaps_lie_within_the_body_and_spare_the_head_and_held_things(seed, width
     np.testing.assert_array_equal(fill_holes(after.ids > 0), before.ids > 0)
 
 
-def test_about_half_of_the_cut_outs_have_gaps():
+def test_the_cut_out_of_a_clip_has_the_gaps():
     photograph = standing(90, 300)
     room = Photograph.without_things(np.zeros((90, 90, 3), np.uint8))
     library = Library([(1, [lambda: photograph])], [[lambda: room]], [])
@@ -54,15 +54,5 @@ def test_about_half_of_the_cut_outs_have_gaps():
         mask = cut_out.rgba[..., 3] > 127
         return np.count_nonzero(fill_holes(mask) & ~mask) > 100
 
-    with_them, without = (sum(has_hole(seed, has_gaps=own) for seed in range(24)) for own in (True, False))
-    assert 18 >= with_them >= 8 > 4 >= without
-
-
-@given(st.integers(0, 1000))
-def test_creases_darken_the_places_of_the_gaps_and_keep_the_label(seed):
-    before = standing(90, 300)
-    gaps = with_gaps(np.random.default_rng(seed), before, PERSON).ids != before.ids
-    after = with_creases(np.random.default_rng(seed), before, PERSON)
-    np.testing.assert_array_equal(after.ids, before.ids)
-    assert after.rgb[gaps, 0].mean() < 250
-    np.testing.assert_array_equal(after.rgb[distance_to(gaps) > 15], before.rgb[distance_to(gaps) > 15])
+    with_them, without = (sum(has_hole(seed, has_gaps=own) for seed in range(8)) for own in (True, False))
+    assert with_them >= 6 > 2 >= without

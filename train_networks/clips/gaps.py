@@ -1,4 +1,4 @@
-"""Gaps between the arms and the body of a person, and shadows of the same shape. Most labels lack small gaps."""
+"""Gaps between the arms and the body of a person. Most labels lack the small ones."""
 
 import cv2
 import numpy as np
@@ -14,9 +14,6 @@ _ARM, _GAP = (0.3, 0.55), (0.1, 0.38)
 _HEAD = 0.25
 """Upper share of the body that gets no gap."""
 
-_DARKNESS = (0.1, 0.8)
-"""Range of the share of the light that a crease lacks."""
-
 _MIN_HEIGHT, _MIN_SLENDERNESS = 220, 2.6
 """Of a person with a torso: in pixels, and relative to the width of the body. A portrait is wider."""
 
@@ -29,19 +26,9 @@ def has_torso(person: Mask) -> bool:
 
 def with_gaps(rng: Generator, photograph: Photograph, id: int) -> Photograph:
     """Removes a gap at each side from the label of the person *id*. The backdrop of a cut-out shows through them."""
-    return photograph._replace(ids=np.where(_gaps(rng, photograph.ids == id), np.uint8(0), photograph.ids))
-
-
-def with_creases(rng: Generator, photograph: Photograph, id: int) -> Photograph:
-    """Darkens the person *id* where :func:`with_gaps` would cut. Otherwise, the tracker takes a shadow for a gap."""
-    creases = cv2.GaussianBlur(_gaps(rng, photograph.ids == id).astype(np.float32), (0, 0), rng.uniform(0.7, 3))
-    light = 1 - rng.uniform(*_DARKNESS) * creases[..., None]
-    return photograph._replace(rgb=np.rint(photograph.rgb * light).astype(np.uint8))
-
-
-def _gaps(rng: Generator, body: Mask) -> Mask:
-    """A spindle at each side of a *body* (H,W)."""
-    return body & (_left_gap(rng, body) | _left_gap(rng, body[:, ::-1])[:, ::-1])
+    body = photograph.ids == id
+    gaps = _left_gap(rng, body) | _left_gap(rng, body[:, ::-1])[:, ::-1]
+    return photograph._replace(ids=np.where(body & gaps, np.uint8(0), photograph.ids))
 
 
 def _left_gap(rng: Generator, body: Mask) -> Mask:

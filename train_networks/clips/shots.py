@@ -13,7 +13,7 @@ from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import Mask
 from train_networks.clips import backdrops
 from train_networks.clips.cutouts import NATURAL, PLAIN, as_drawing, mirrored, with_prop
-from train_networks.clips.gaps import has_torso, with_creases, with_gaps
+from train_networks.clips.gaps import has_torso, with_gaps
 from train_networks.clips.graphics import COVER, as_cover, name_bar
 from train_networks.clips.layers import Clip, Frame, Layer, Size, Sprite
 from train_networks.clips.lettering import render_lettering
@@ -66,7 +66,7 @@ class Style:
     camouflage: float = 0
     """Share of the cut-out subjects with limbs in the color of the backdrop."""
     has_gaps: bool = False
-    """Whether the subject of each composite is a person with gaps or creases between the arms and the body."""
+    """Whether the subject of each composite is a person with gaps between the arms and the body."""
 
 
 def draw_clip(rng: Generator, library: Library, size: Size, style: Style) -> Clip:
@@ -243,10 +243,10 @@ class _Shot:
         return as_drawing(rng, photograph) if self._chance(0.04) else photograph, id
 
     def _person_with_gaps(self) -> tuple[Photograph, int]:
-        """Half of the people have creases instead. One without a torso has neither."""
+        """A person without a torso gets no gaps."""
         photograph, id = self._subject_that(lambda _, mask: has_torso(mask), Kind.PERSON)
         if has_torso(photograph.ids == id):
-            photograph = pick(self._rng, (with_gaps, with_creases))(self._rng, photograph, id)
+            photograph = with_gaps(self._rng, photograph, id)
         return photograph, id
 
     def _subject_that(
