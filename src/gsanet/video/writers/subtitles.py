@@ -1,10 +1,11 @@
 """Copies subtitle tracks into a video file, or converts their text to its format."""
 
-import re
-import struct
+import html
+from collections import deque
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from fractions import Fraction
+from itertools import pairwise
 from typing import Any, NamedTuple
 
 import av
@@ -15,22 +16,22 @@ from gsanet.utils.errors import GsanetError
 from gsanet.video.readers.decoder import open_container
 from gsanet.video.readers.timestamps import demux
 from gsanet.video.writers.audio import WRONG_SOUND, AudioSource, first_frame_time
+from gsanet.video.writers.subtitle_text import are_subtitles, read_text
 
 _MILLISECOND = Fraction(1, 1000)
 
 _ASS_HEADER = b"[Script Info]\nScriptType: v4.00+\n"
 """The encoders of FFmpeg need a header of this format. Without a style in it, players use their own."""
 
-_LOCATION = re.compile(rb"GPS\W+\d|\$G[NP](RMC|GGA)|\d\.\d{4,}\D{1,20}\d+\.\d{4}")
-"""Matches coordinates. Drones and dash cameras record them as subtitles."""
-
 
 class Cue(NamedTuple):
-    """One subtitle, with its times in seconds."""
+    """One subtitle, with its times in milliseconds of the written video."""
 
-    start: float
-    end: float
+    start: int
+    end: int
     data: bytes
+    text: str | None
+    """None for images and other binary data."""
 
 
 class SubtitleTrack:
@@ -40,17 +41,19 @@ class SubtitleTrack:
         codecs: that the container takes. Other subtitles are converted to plain text in the first one.
 
     Raises:
-        ValueError: the subtitles cannot be converted, or show a location that must be removed.
+        ValueError: the subtitles cannot be converted, or may hold a location that must be removed.
     """
 
     def __init__(self, source: AudioSource, stream: Any, output: OutputContainer, codecs: Sequence[str]) -> None:
-        is_copied = stream.codec_context.codec.canonical_name in codecs
-        if not is_copied and not stream.codec_context.codec.text_sub:
+        is_copied, is_text = stream.codec_context.codec.canonical_name in codecs, stream.codec_context.codec.text_sub
+        if not is_copied and not is_text:
             raise ValueError("they are images")
-        origin = first_frame_time(source.path) + source.after
-        self._cues = [*_read_cues(stream, origin, None if is_copied else codecs[0])][::-1]
-        if not source.keep_location and any(_LOCATION.search(cue.data) for cue in self._cues):
-            raise ValueError("they have coordinates, which only --keep-location keeps")
+        cues = sorted(_read_cues(stream, first_frame_time(source.path) + source.after), key=lambda cue: cue.start)
+        if is_text and not source.keep_location and not are_subtitles([cue.text for cue in cues]):
+            raise ValueError("they have coordinates or other data that may hold a location: --keep-location keeps them")
+        if not is_copied:
+            cues = _convert(cues, codecs[0])
+        self._cues = deque(cue._replace(start=max(0, cue.start)) for cue in cues if cue.start >= 0 or cue.end > 0)
         self._output = output
         self._stream: Any
         if is_copied:
@@ -67,19 +70,20 @@ class SubtitleTrack:
 
     def fill(self, until: float) -> None:
         """Muxes the subtitles that end before *until*, in seconds of the written video."""
-        while self._cues and self._cues[-1].end <= until:
-            self._mux(self._cues.pop())
+        while self._cues and self._cues[0].end <= 1000 * until:
+            self._mux(self._cues.popleft())
 
     def finish(self, end: float) -> None:
         """Muxes the remaining subtitles, and cuts them at the *end* of the video."""
-        while self._cues and (cue := self._cues.pop()).start < end:
-            self._mux(cue._replace(end=min(cue.end, end)))
+        last = round(1000 * end)
+        while self._cues and (cue := self._cues.popleft()).start < last:
+            self._mux(cue._replace(end=min(cue.end, last)))
 
     def _mux(self, cue: Cue) -> None:
         packet: Packet[Any] = Packet(cue.data)
         packet.stream, packet.time_base = self._stream, _MILLISECOND
-        packet.pts = packet.dts = self._last = max(round(1000 * cue.start), self._last + 1)
-        packet.duration = max(0, round(1000 * cue.end) - self._last)
+        packet.pts = packet.dts = self._last = max(cue.start, self._last + 1)
+        packet.duration = max(0, cue.end - self._last)
         self._output.mux_one(packet)
 
 
@@ -107,23 +111,42 @@ def _open_tracks(source: AudioSource) -> Iterator[tuple[InputContainer, int]]:
             yield container, index
 
 
-def _read_cues(stream: Any, origin: float, codec: str | None) -> Iterator[Cue]:
-    """Yields the subtitles from the time *origin* on, converted to a *codec* unless it is None."""
+def _read_cues(stream: Any, origin: float) -> Iterator[Cue]:
+    """Yields all subtitles of a *stream*. Their times count from the *origin*, which is in seconds."""
     with suppress(av.FFmpegError):  # ends at the first damaged packet
         for packet in demux(stream.container, stream):
             if packet.pts is None or not packet.size:
                 continue
-            start = float(packet.pts * packet.time_base) - origin
-            end = start + float((packet.duration or 0) * packet.time_base)
-            if (start >= 0 or end > 0) and (data := bytes(packet) if codec is None else _convert(packet, codec)):
-                yield Cue(max(0.0, start), end, data)
+            times = packet.pts, packet.pts + (packet.duration or 0)
+            start, end = (round(1000 * (float(time * packet.time_base) - origin)) for time in times)
+            yield Cue(start, end, bytes(packet), read_text(packet) if stream.codec_context.codec.text_sub else None)
 
 
-def _convert(packet: Any, codec: str) -> bytes:
-    """The text of a *packet* without its styles, in a *codec*. Empty for a pause."""
-    # FFmpeg decodes all text to events of the format ASS, whose ninth field is the text.
-    events = b"\n".join(event.ass.split(b",", 8)[-1] for event in packet.decode())
-    text = re.sub(rb"\\[Nn]", b"\n", re.sub(rb"{\\[^}]*}", b"", events)).replace(rb"\h", b" ").strip()
-    if codec == "webvtt":
-        return text.replace(b"&", b"&amp;").replace(b"<", b"&lt;")
-    return struct.pack(">H", len(text)) + text if text and codec == "mov_text" else text
+def _convert(cues: Sequence[Cue], codec: str) -> list[Cue]:
+    """The *cues* as plain text in a *codec*, without pauses.
+
+    Raises:
+        ValueError: they have binary data, and no text.
+    """
+    shown = [cue for cue in cues if cue.text]
+    if not shown and any(cue.text is None for cue in cues):
+        raise ValueError("they are not readable text")
+    if codec == "mov_text":
+        shown = [*_without_overlaps(shown)]
+    return [cue._replace(data=_encode(cue.text or "", codec)) for cue in shown]
+
+
+def _without_overlaps(cues: Sequence[Cue]) -> Iterator[Cue]:
+    """Cuts sorted *cues* at each start and end, and joins simultaneous texts. MP4 shows one packet at a time."""
+    waiting, shown = deque(cues), list[Cue]()
+    for start, end in pairwise(sorted({time for cue in cues for time in (cue.start, cue.end)})):
+        while waiting and waiting[0].start <= start:
+            shown.append(waiting.popleft())
+        if shown := [cue for cue in shown if cue.end > start]:
+            texts = dict.fromkeys(cue.text or "" for cue in shown)  # ASS repeats a text for each of its layers
+            yield Cue(start, end, b"", "\n".join(texts))
+
+
+def _encode(text: str, codec: str) -> bytes:
+    data = (html.escape(text, quote=False) if codec == "webvtt" else text).encode()
+    return len(data).to_bytes(2) + data if codec == "mov_text" else data
