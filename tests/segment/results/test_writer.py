@@ -54,7 +54,7 @@ def test_videos_keep_sound_frame_rate_and_length(tmp_path):
     source = flashing(tmp_path / "in.mp4", 4, 2)
     kinds = ("overlay", "alpha", "prores", "composite")
     save(open_clip(source), tmp_path / "out", kinds, background="black")
-    codecs = {"overlay.mp4": "aac", "alpha.webm": "opus", "prores.mov": "pcm_s16le", "composite.mp4": "aac"}
+    codecs = {"overlay.mp4": "aac", "alpha.webm": "opus", "prores.mov": "pcm_f32le", "composite.mp4": "aac"}
     for name, codec in codecs.items():
         path = tmp_path / "out" / name
         streams = ends(path)

@@ -56,8 +56,8 @@ def test_a_long_clip_stays_in_sync(tmp_path, count):
         ("in.wmv", "wmav2", H264, "aac"),
         ("in.mp4", "aac", VP9_ALPHA, "opus"),
         ("in.mkv", "libopus", VP9_ALPHA, "opus"),
-        ("in.mp4", "aac", PRORES_4444, "pcm_s16le"),
-        ("in.mkv", "libopus", PRORES_4444, "pcm_s16le"),
+        ("in.mp4", "aac", PRORES_4444, "pcm_f32le"),
+        ("in.mkv", "libopus", PRORES_4444, "pcm_f32le"),
         ("in.avi", "pcm_s16le", PRORES_4444, "pcm_s16le"),
     ],
 )
@@ -296,3 +296,44 @@ def test_tracks_keep_their_languages_and_titles(tmp_path, codec, name):
     with av.open(str(out)) as container:
         assert [stream.metadata["language"] for stream in container.streams.audio] == ["deu", "fra"]
         assert [stream.metadata["name"] for stream in container.streams.audio] == ["deu 🎤", "fra 🎤"]
+
+
+def with_tone(path, codec, peak, format):
+    """Writes a clip of 0.4 s with a tone of this *peak*, encoded from samples of this *format*."""
+    with av.open(str(path), "w") as container:
+        video = container.add_stream("mpeg4", rate=FPS, width=32, height=32)
+        sound = container.add_stream(codec, rate=48_000, layout="mono", format=format)
+        for _ in range(10):
+            container.mux(video.encode(VideoFrame.from_ndarray(np.zeros((32, 32, 3), np.uint8))))
+        tone = peak * np.sin(np.arange(19_200, dtype=np.float32) / 20)
+        frame = AudioFrame.from_ndarray(tone[None], format="flt", layout="mono")
+        frame.sample_rate, frame.pts = 48_000, 0
+        container.mux([*video.encode(None), *sound.encode(frame), *sound.encode(None)])
+    return path
+
+
+def samples_of(path):
+    with av.open(str(path)) as container:
+        return np.hstack([frame.to_ndarray()[0] for frame in container.decode(audio=0)])
+
+
+@pytest.mark.parametrize(
+    ("name", "codec", "peak", "format"),
+    [
+        ("in.mov", "pcm_f32le", 3, "flt"),
+        ("in.mov", "pcm_f64le", 3, "dbl"),
+        ("in.mkv", "flac", 0.0002, "s32"),
+        ("in.mov", "alac", 0.0002, "s32p"),
+        ("in.mkv", "flac", 0.5, "s16"),
+    ],
+)
+def test_prores_keeps_every_sample(tmp_path, name, codec, peak, format):
+    source = with_tone(tmp_path / name, codec, peak, format)
+    np.testing.assert_array_equal(samples_of(copy_clip(source, tmp_path, PRORES_4444)[0]), samples_of(source))
+
+
+@pytest.mark.parametrize("format", [H264, VP9_ALPHA, PRORES_4444], ids=lambda format: format.container)
+@pytest.mark.parametrize(("codec", "samples"), [("pcm_f32le", "flt"), ("aac", "fltp")])
+def test_sound_above_full_scale_is_not_clipped(tmp_path, codec, samples, format):
+    out, _ = copy_clip(with_tone(tmp_path / "in.mov", codec, 3, samples), tmp_path, format)
+    assert samples_of(out)[5000:15000].max() == pytest.approx(3, abs=0.3)

@@ -49,7 +49,7 @@ class AudioSource:
     stereo: bool = False
     """Whether only the main track is written, transcoded to two channels."""
     keep_location: bool = False
-    """Whether subtitles with coordinates are written."""
+    """Whether text tracks that may hold a location are written."""
 
 
 class AudioTrack(ABC):
@@ -148,10 +148,14 @@ class TranscodedAudio(AudioTrack):
     ) -> None:
         super().__init__(source, stream, output)
         rate = stream.codec_context.sample_rate
-        rates = av.Codec(format.encoder, "w").audio_rates or [rate]  # encoders do not support every rate
+        stored = stream.codec_context.format
+        encoder = av.Codec(format.precise_encoders.get(stored.packed.name if stored else "", format.encoder), "w")
+        rates = encoder.audio_rates or [rate]  # encoders do not support every rate
         self._rate = format.rate or min((other for other in rates if other >= rate), default=max(rates))
-        written = output.add_stream(format.encoder, rate=self._rate)
+        written = output.add_stream(encoder.name, rate=self._rate)
         assert isinstance(written, AudioStream)
+        if any(samples.name == "flt" for samples in encoder.audio_formats or ()):
+            written.codec_context.format = "flt"  # the default of Opus has 16 bits, which clip loud sound
         channels = stream.codec_context.layout.nb_channels
         self._layout = "stereo" if source.stereo or (stereo and channels > 2) else _LAYOUTS.get(channels, "stereo")
         written.codec_context.layout = self._layout

@@ -21,6 +21,8 @@ class AudioFormat:
     """Codecs whose packets are copied. The container and its usual players support them."""
     encoder: str
     """Encoder for all other codecs."""
+    precise_encoders: Mapping[str, str] = field(default_factory=dict)
+    """Sample format of the decoder -> encoder that replaces the usual one, which would round or clip these samples."""
     rate: int | None = None
     """Sample rate in Hz, if the encoder supports only some."""
     bits_per_channel: int | None = None
@@ -135,8 +137,9 @@ PRORES_4444 = VideoFormat(
     pixels="yuva444p10le",
     sound=AudioFormat(
         # Some video editors do not read compressed audio in ProRes files.
-        frozenset({"pcm_s16le", "pcm_s16be", "pcm_s24le", "pcm_s24be", "pcm_s32le"}),
+        frozenset({"pcm_s16le", "pcm_s16be", "pcm_s24le", "pcm_s24be", "pcm_s32le", "pcm_f32le", "pcm_f32be"}),
         encoder="pcm_s16le",
+        precise_encoders={"s32": "pcm_s24le", "flt": "pcm_f32le", "dbl": "pcm_f32le"},
     ),
     # The finest quantizer, in units of 118. The search for one takes four fifths of the time, and finds the same.
     options={"profile": "4444", "alpha_bits": "8", "vendor": "apl0", "flags": "+qscale", "global_quality": "118"},
