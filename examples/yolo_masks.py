@@ -22,7 +22,7 @@ for file in sorted(labels.rglob("*.txt")):
     with Image.open(images[name]) as image:
         size = image.size
     outlines = []
-    for line in file.read_text().splitlines():
+    for line in filter(str.strip, file.read_text(encoding="utf-8-sig").splitlines()):
         _, *numbers = map(float, line.split())
         if len(numbers) < 6:
             sys.exit(f"{file} has boxes, not outlines")

@@ -147,7 +147,8 @@ def test_masks_of_yolo_labels(run):
         Path("yolo", folder, "train").mkdir(parents=True)
     for name in ("0", "1"):
         Image.new("RGB", (20, 10)).save(f"yolo/images/train/{name}.jpg")
-    Path("yolo/labels/train/0.txt").write_text("0 0.1 0.2 0.5 0.2 0.5 0.8 0.1 0.8\n1 0.8 0 1 0 1 1 0.8 1\n")
+    edited = "0 0.1 0.2 0.5 0.2 0.5 0.8 0.1 0.8\n \t\n1 0.8 0 1 0 1 1 0.8 1\n\n"  # as a text editor leaves it
+    Path("yolo/labels/train/0.txt").write_text(edited, encoding="utf-8-sig")
     Path("yolo/labels/train/1.txt").touch()
     run("yolo_masks.py", "yolo", "masks")
     expected = np.zeros((10, 20), bool)
