@@ -124,6 +124,11 @@ def test_save_writes_the_format_of_the_suffix(tracked, tmp_path, name, image, mo
     assert [path.name for path in tmp_path.iterdir()] == [name]
 
 
+def test_a_jpeg_shows_the_cutout_on_white(tracked, tmp_path):
+    pixels = np.asarray(Image.open(tracked.save(tmp_path / "a.jpg")))
+    assert pixels[10, 10] == pytest.approx([255] * 3, abs=3) and pixels[40, 55] == pytest.approx([90] * 3, abs=3)
+
+
 @pytest.mark.parametrize(
     ("name", "image", "message"),
     [

@@ -245,6 +245,7 @@ def test_invalid_export_options():
         {"format": "png", "tint": "clip.mp4"},
         {"format": "png", "outline": "clip.mp4"},
         {"format": "png", "blur": 20, "background": "red"},
+        {"format": "mp4", "background": "transparent"},
         {"format": "exe"},
         {"format": "gif", "social": True},
         {"format": "masks", "grow": 2},
@@ -258,6 +259,7 @@ def test_invalid_export_options():
 
 
 def test_export_options_that_imply_or_need_nothing():
+    assert {export_options({"format": format}).background for format in ("mp4", "jpg")} == {"#ffffff"}
     assert export_options({"format": "mp4", "blur": 30}).background == "blur"
     assert export_options({"format": "masks", "outline": "white", "aspect": "1:1"}).format == "masks"
 

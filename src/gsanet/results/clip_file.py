@@ -26,6 +26,7 @@ from gsanet.segment.result import FrameResult
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.input_files import protect_inputs
+from gsanet.utils.paths import find_path
 from gsanet.video.clip import Clip
 from gsanet.video.images.display import orientation_of_image, rgb_or_rgba
 from gsanet.video.images.io import SUFFIXES, encode_image, open_bytes
@@ -70,7 +71,7 @@ def segment_to_file(
         file: ``{name}`` in it is the name of the clip. With ``{id}``, each object gets a file with all frames.
         segmenter: the default one if None.
         save: what the file shows: ``cutout``, ``overlay``, ``composite``, ``masks`` or ``matte``. If None, the
-            composite if there is a *background*, else the cut-out, or the overlay in MP4, which has no transparency.
+            composite if there is a *background*, else the cut-out. MP4 and JPEG show it on white.
         background: of the composite (:func:`gsanet.results.render.background.open_background`).
         overwrite: whether to replace an existing file. Without it, a stopped run with the same source and options
             continues.
@@ -167,7 +168,7 @@ def remove[Data](
     arguments = {"segmenter": segmenter, **callbacks, **edits.given()}
     result: Any
     if isinstance(data, str | os.PathLike):
-        source = Path(data)
+        source = Path(find_path(os.fspath(data)))
         suffix = ".png" if open_clip(source).length == 1 else ".webm"
         file = FileName((str(source.with_name(f"{source.stem}-cutout{suffix}")),))  # braces in it are no placeholders
         result = segment_to_file(source, file, save="cutout", overwrite=overwrite, **arguments)

@@ -30,8 +30,10 @@ from gsanet.utils.extras import package_hint
 from gsanet.utils.files import atomic_write
 from gsanet.utils.lazy import Lazy
 from gsanet.utils.masks import THRESHOLD, object_mask
+from gsanet.utils.paths import find_path
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.clip import Frame
+from gsanet.video.color.alpha import composite_on_white
 from gsanet.video.color.yuv import Pixels, YuvImage, as_rgb
 from gsanet.video.resize import resize
 
@@ -252,22 +254,24 @@ class FrameResult:
         """Writes one image of this frame, in the format that the suffix of *path* names.
 
         Args:
-            image: what to write. If None, the cut-out, or the overlay in a format without transparency (JPEG).
+            image: what to write. If None, the cut-out. A format without transparency (JPEG) shows it on white.
 
         Raises:
             GsanetError: PIL cannot write this format, the format has no transparency, or the file cannot be written.
         """
-        file = Path(path)
+        file = Path(find_path(os.fspath(path)))
         format = Image.registered_extensions().get(file.suffix.lower())
         if format not in Image.SAVE:
             raise GsanetError(f"cannot write {file}: end its name with an image format, such as .png or .jpg")
         transparent = format in _TRANSPARENT_FORMATS
-        kind = image or ("cutout" if transparent else "overlay")
+        kind = image or "cutout"
         if kind not in ("cutout", "overlay", "mask"):
             raise GsanetError(f"cannot save {kind!r}: choose cutout, overlay or mask")
-        if kind == "cutout" and not transparent:
+        if image == "cutout" and not transparent:
             raise GsanetError(f"cannot write {file}: {format} has no transparency, choose .png")
         pixels = self.mask.view(np.uint8) * np.uint8(255) if kind == "mask" else getattr(self, kind)
+        if kind == "cutout" and not transparent:
+            pixels = composite_on_white(pixels)
         with atomic_write(file) as temporary:
             Image.fromarray(pixels).save(temporary, format=format)
         return file

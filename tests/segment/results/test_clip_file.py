@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from gsanet import GsanetError, open_clip, segment_to_file, segment_to_folder
+from gsanet import GsanetError, open_clip, remove, render, segment_to_file, segment_to_folder
 from gsanet.results.clip_file import is_output_file
 from gsanet.results.store.file_writer import choose_content
 from gsanet.utils.threads import checkpoint
@@ -82,6 +82,40 @@ def test_a_photo_keeps_its_print_resolution(segmenter, tiny_frames, tmp_path, na
             assert image.info["dpi"] == pytest.approx((300, 150), abs=0.1), file
 
 
+@pytest.mark.parametrize("suffix", [".mp4", ".m4v", ".jpg"])
+def test_a_format_without_transparency_hides_the_room(segmenter, short_clip, tmp_path, monkeypatch, suffix):
+    monkeypatch.chdir(tmp_path)
+    part = {"segmenter": segmenter, "end": 0.01 if suffix == ".jpg" else None}
+
+    def first_frame(file):
+        return next(iter(open_clip(file))).image
+
+    on_white = first_frame(segment_to_file(short_clip, f"a{suffix}", background="white", **part))
+    Path("white").mkdir()  # it would be a background of this name
+    np.testing.assert_array_equal(first_frame(segment_to_file(short_clip, f"b{suffix}", **part)), on_white)
+    result = next(segmenter.stream(open_clip(short_clip, end=part["end"])))
+    room = result.cutout[..., 3] == 0
+    rendered = first_frame(render(segment_to_folder(short_clip, "out", **part), f"c{suffix}"))
+    overlay = first_frame(segment_to_file(short_clip, f"d{suffix}", save="overlay", **part))
+    assert np.median(on_white[room]) == np.median(rendered[room]) == 255 > np.median(overlay[room])
+    assert np.median(np.abs(overlay - result.overlay.astype(int))) < 10
+
+
+def test_a_tilde_is_the_home_folder(segmenter, tiny_frames, tmp_path, monkeypatch):
+    (home := tmp_path / "home").mkdir()
+    monkeypatch.chdir(tmp_path)
+    for name in ("HOME", "USERPROFILE"):
+        monkeypatch.setenv(name, str(home))
+    Image.fromarray(tiny_frames[0]).save(home / "cat.png")
+    written = [
+        segment_to_file("~/cat.png", "~/cut/{name}.png", segmenter=segmenter),
+        remove(Path("~/cat.png"), segmenter=segmenter),
+        next(segmenter.stream("~/cat.png")).save("~/frame.png"),
+    ]
+    assert written == [home / "cut" / "cat.png", home / "cat-cutout.png", home / "frame.png"]
+    assert all(file.is_file() for file in written) and [*tmp_path.iterdir()] == [home]
+
+
 def test_existing_file_is_replaced_only_on_request(segmenter, short_clip, tmp_path):
     file = tmp_path / "a.mp4"
     file.write_text("my film")
@@ -135,7 +169,8 @@ def test_interrupted_run_leaves_only_its_journal(segmenter, short_clip, tmp_path
     ("name", "save", "background", "content"),
     [
         ("a.webm", None, None, "cutout"),
-        ("a.mp4", None, None, "overlay"),
+        ("a.mp4", None, None, "composite"),
+        ("a.mp4", "overlay", None, "overlay"),
         ("a.mp4", None, "green", "composite"),
         ("a.webm", None, "blur", "composite"),
         ("a.mov", "prores", None, "cutout"),

@@ -20,6 +20,9 @@ ONE_FRAME = ("png", "jpg", "maps")
 NO_CUTOUT = ("masks", "coco", "maps")
 """Formats that show no cut-out."""
 
+_OPAQUE = ("jpg", "mp4")
+"""Formats without transparency."""
+
 
 @config_dataclass
 class _Format:
@@ -35,7 +38,7 @@ class ExportOptions(Edits, _Format):
 
     background: str = "transparent"
     """`transparent`, `original`, `blur`, `grayscale` or a color. An uploaded `background` replaces it.
-    With an uploaded `behind`, the default is `original`."""
+    The default is white in `mp4` and `jpg`, and `original` with an uploaded `behind`."""
     threshold: Annotated[float, Field(gt=0, lt=1)] = 0.5
     """A pixel belongs to the object if its probability is higher."""
     objects: ObjectIds | None = None
@@ -69,7 +72,9 @@ def export_options(
         GsanetError: an option is unknown or has a wrong value.
     """
     values = with_behind(values, behind)
-    implied = {"background": ORIGINAL} if behind else {}
+    implied = {"background": "#ffffff"} if values.get("format") in _OPAQUE else {}
+    if behind:
+        implied = {"background": ORIGINAL}
     if values.get("blur") is not None:
         implied = {"background": BLUR}
     options = parse_config(ExportOptions, {**implied, **values, **({"background": "file"} if background_file else {})})
@@ -88,7 +93,7 @@ def export_options(
         raise GsanetError(f"at needs the format png or jpg, got {options.format}")
     if options.social and options.format != "mp4":
         raise GsanetError(f"social needs the format mp4, got {options.format}")
-    if options.format in ("jpg", "mp4") and options.background == "transparent":
+    if options.format in _OPAQUE and options.background == "transparent":
         others = "png" if options.format == "jpg" else "webm or prores"
         raise GsanetError(f"{options.format} cannot be transparent: choose {others}, or another background")
     return options

@@ -30,7 +30,8 @@ class FileName:
 
     @classmethod
     def parse(cls, path: str | os.PathLike[str], clip: str) -> FileName:
-        """Fills in the name of the *clip*. Doubled braces are single ones, and other braces are part of the name."""
+        """Fills in the name of the *clip*, and the home folder for ``~``. Doubled braces are single ones, and other
+        braces are part of the name."""
         if isinstance(path, FileName):
             return path
         folder, texts = _split(path)
@@ -91,9 +92,10 @@ def warn_of_typos(path: str | os.PathLike[str]) -> None:
 
 def _split(path: str | os.PathLike[str]) -> tuple[str, list[str]]:
     """The existing folder at the start of *path*, which keeps its name, and the rest, split at its braces."""
-    folders = (str(folder) for folder in Path(path).parents if folder.name and os.access(folder, os.F_OK))
+    whole = Path(os.path.expanduser(path))  # noqa: PTH111 - Path.expanduser() raises an error for a file called ~1.mp4
+    folders = (str(folder) for folder in whole.parents if folder.name and os.access(folder, os.F_OK))
     start = next((folder for folder in folders if NAME not in folder and ID not in folder), "")
-    return start, _BRACES.split(str(Path(path)).removeprefix(start))
+    return start, _BRACES.split(str(whole).removeprefix(start))
 
 
 def _folded(name: str) -> str:

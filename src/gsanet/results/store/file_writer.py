@@ -38,6 +38,9 @@ CONTENTS = ("cutout", "overlay", "composite", "masks", "matte")
 
 _MATTES = ("masks", "matte")
 
+_WHITE = "#ffffff"
+"""Background in formats without transparency. A file or folder named ``white`` would replace the name of the color."""
+
 
 class Target(NamedTuple):
     """An open file, with its object (None for all)."""
@@ -71,6 +74,8 @@ class FileWriter:
         path, background = Path(file), edits.choose_background(background)
         self._clip, self._edits, self._fps = clip, edits, fps
         self.content = content = choose_content(path, save, background, edits)
+        if save is None and background is None and content == "composite":
+            background = _WHITE
         self.name = FileName.parse(file, clip.name)
         warn_of_typos(file)
         self._existing = existing = self.name.existing()
@@ -182,10 +187,8 @@ def choose_content(file: Path, save: str | None, background: str | None = None, 
     transparent, background = is_transparent(suffix), edits.choose_background(background)
     if save is not None:
         content = VIDEOS[save].content if save in VIDEOS else save
-    elif background is not None:
-        content = "composite"
     else:
-        content = "cutout" if transparent else "overlay"
+        content = "cutout" if transparent and background is None else "composite"
     if content not in CONTENTS:
         raise GsanetError(f"{file} can show one of {', '.join(CONTENTS)}, not {save}: save the rest into a folder")
     if not transparent and (content == "cutout" or (content == "composite" and background == "transparent")):
