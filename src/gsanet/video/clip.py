@@ -105,6 +105,7 @@ class Clip(ABC):
         timecode: SMPTE timecode of the first frame, such as ``10:20:30:00``; None if the source has none. It counts
             frames at the rate of the source, ``whole.fps``.
         end_time: end of a time range in seconds; None for the end of the source.
+        plays: how often an animation is shown; 0 for forever, and for other clips.
         keep_location: whether written files keep the place of the recording.
         levels: black and white level for images with more than 8 bits, set by the user before the first frame is read.
             None: the values of the clip decide.
@@ -133,6 +134,7 @@ class Clip(ABC):
         self.notes: list[str] = []
         self.timecode: str | None = None
         self.end_time: float | None = None
+        self.plays = 0
         self.keep_location = False
         self.levels: Levels | None = None
         self._fitted: set[tuple[int, int]] = set()

@@ -1,7 +1,7 @@
 """Converts images with more than 8 bits to 8 bits, with the same black and white level in all frames of a clip.
 
-Cameras often store 12 bits in 16, and floating-point values may have white at 1 or 255. Files do not store the white
-level, so the values of the whole clip decide. Levels per frame would brighten a fade.
+Cameras often store 12 bits in 16, and floating-point values may have white at 1 or 255. Only files with a color space
+state their white level. For the others, the values of the whole clip decide. Levels per frame would brighten a fade.
 
 Thermal cameras and microscopes use a narrow band of values. Both levels are then percentiles of the clip.
 """
@@ -40,12 +40,10 @@ class Levels(NamedTuple):
     def describe(self, ranges: Sequence[ValueRange]) -> str:
         """Note for the summary of a clip whose frames have these ranges."""
         if self.from_percentiles:
-            return (
-                f"its values have more than eight bits: {self.black:g} is black and {self.white:g} is white in all "
-                "frames (--levels LOW,HIGH changes that)"
-            )
-        largest = max((frame.max for frame in ranges), default=0)
-        return f"its values have more than eight bits and reach {largest:g}: {self.white:g} is white in all frames"
+            levels = f": {self.black:g} is black and {self.white:g} is white"
+        else:
+            levels = f" and reach {max((frame.max for frame in ranges), default=0):g}: {self.white:g} is white"
+        return f"its values have more than eight bits{levels} in all frames (--levels LOW,HIGH changes that)"
 
 
 def user_levels(low: float, high: float) -> Levels:

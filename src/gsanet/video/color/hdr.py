@@ -12,6 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.utils.types import ImageArray
+from gsanet.video.color.primaries import BT709, Chromaticities
 
 LINEAR, PQ, HLG = 8, 16, 18
 """Transfer functions as code points of ITU-T H.273."""
@@ -51,16 +52,28 @@ def tone_map(transfer: int, primaries: int, peak: float = 0) -> ToneMap | None:
     return ToneMap(transfer, peak, primaries)
 
 
+@lru_cache(maxsize=4)
+def gamma_map(gamma: float, chromaticities: Chromaticities) -> ToneMap | None:
+    """Tone map for values that are linear light to the power of *gamma*, as in PNG; None if they are about sRGB."""
+    chromaticities = chromaticities if chromaticities.needs_conversion() else BT709
+    if not gamma > 0 or (abs(2.2 * gamma - 1) < 0.05 and chromaticities == BT709):  # the tolerance of libpng
+        return None
+    return ToneMap(LINEAR, primaries=chromaticities, gamma=gamma)
+
+
 class ToneMap:
     """Converts images with one color encoding to BT.709.
 
     Args:
         transfer: :data:`LINEAR`, :data:`PQ`, :data:`HLG`, or another value for SDR.
         peak: peak luminance of the clip in cd/m2, for PQ; 0 if unknown.
-        primaries: color primaries as a code point of ITU-T H.273.
+        primaries: color primaries as a code point of ITU-T H.273, or their chromaticities.
+        gamma: with :data:`LINEAR`, the power to which the light was raised.
     """
 
-    def __init__(self, transfer: int, peak: float = 0, primaries: int = _BT2020) -> None:
+    def __init__(
+        self, transfer: int, peak: float = 0, primaries: int | Chromaticities = _BT2020, gamma: float = 1
+    ) -> None:
         signal = np.arange(_STEPS) / (_STEPS - 1)
         if transfer == PQ:
             brightest = max(peak or 1000.0, _PAPER) / _PAPER  # most HDR video is mastered for 1000 cd/m2
@@ -70,10 +83,10 @@ class ToneMap:
             light = _hlg(signal)
         else:
             brightest = 1.0
-            light = signal if transfer == LINEAR else signal**_GAMMA
+            light = signal ** (1 / gamma) if transfer == LINEAR else signal**_GAMMA
         self._light = np.minimum(light, brightest).astype(np.float32)
         # The output table is indexed by the square root of light, which gives dark colors finer steps.
-        matrix = np.array(_TO_709.get(primaries, np.eye(3)))
+        matrix = np.array(_TO_709.get(primaries, np.eye(3))) if isinstance(primaries, int) else primaries.to_bt709()
         self._matrix = (matrix * ((_STEPS - 1) ** 2 / brightest)).astype(np.float32)
         display_light = _shoulder(signal**2 * brightest, brightest)
         self._code = np.round(

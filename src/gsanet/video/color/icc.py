@@ -45,7 +45,7 @@ def in_srgb_with(profile: bytes | None, pixels: NDArray[np.uint8]) -> NDArray[np
         return pixels
     image = Image.fromarray(pixels)
     image.info["icc_profile"] = profile
-    return np.asarray(in_srgb(image))
+    return np.array(in_srgb(image))
 
 
 @lru_cache(maxsize=8)

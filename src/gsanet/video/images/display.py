@@ -16,10 +16,11 @@ from gsanet.utils.errors import GsanetError
 from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip
 from gsanet.video.color.alpha import ON_WHITE
-from gsanet.video.color.bit_depth import Values
-from gsanet.video.color.hdr import ToneMap, tone_map
-from gsanet.video.color.icc import in_srgb
+from gsanet.video.color.bit_depth import ALL_BITS, Levels, Values, to_uint8
+from gsanet.video.color.hdr import ToneMap, gamma_map, tone_map
+from gsanet.video.color.icc import in_srgb, in_srgb_with
 from gsanet.video.color.orientation import EXIF_TAG, UPRIGHT, Orientation, of_exif
+from gsanet.video.color.primaries import BT709, Chromaticities
 from gsanet.video.images.exr_dpx import FILM, read_exr_dpx
 from gsanet.video.images.io import decode_by_opencv, image_type, open_bytes, open_image
 from gsanet.video.images.tiff import TiffPage, list_pages
@@ -45,6 +46,34 @@ class DecodedImage(NamedTuple):
     """Whether the file has more frames, pages or photographs."""
     profile: bytes | None = None
     """ICC profile of an image with more than 8 bits; None for sRGB."""
+    tone: ToneMap | None = None
+    """Of an image with more than 8 bits, instead of a profile."""
+    is_tagged: bool = False
+    """Whether the file names its color space without a profile."""
+
+    @classmethod
+    def of_deep(cls, image: Image.Image, values: Values) -> DecodedImage:
+        """The *values* of an *image* with more than 8 bits, with its color space. They are upright and not animated."""
+        tone = _tone_map_for(image) if values.dtype.name == "uint16" else None
+        # ImageMagick adds the usual gamma to every PNG, also to gray ones of thermal cameras.
+        has_chunk = "srgb" in image.info or ("gamma" in image.info and values.ndim == 3)
+        is_tagged = has_chunk or tone is not None or _code_points(image) is not None
+        return cls(values, UPRIGHT, profile=image.info.get("icc_profile"), tone=tone, is_tagged=is_tagged)
+
+    @property
+    def states_white(self) -> bool:
+        """Whether the largest value of its type is white. Raw data of cameras has no color space, and may use fewer
+        bits."""
+        kind = self.values.dtype.name
+        return kind == "uint8" or (kind == "uint16" and (self.is_tagged or self.profile is not None))
+
+    def to_srgb(self, levels: Levels | None) -> ImageArray:
+        """RGB (H,W,3) or RGBA (H,W,4) with 8 bits. Without *levels*, the image must state its white."""
+        if self.values.dtype == np.uint8:
+            return self.values
+        if levels is None and self.tone is not None:
+            return self.tone(np.dstack([self.values] * 3) if self.values.ndim == 2 else self.values)
+        return in_srgb_with(self.profile, to_uint8(self.values, levels or Levels(0, ALL_BITS)))
 
 
 class ImageRef(NamedTuple):
@@ -76,14 +105,9 @@ class ImageRef(NamedTuple):
             is_animated = image.format in (*MOVING, "HEIF") and bool(getattr(image, "is_animated", False))
             if not is_deep:
                 return DecodedImage(rgb_or_rgba(image), orientation, is_animated)
-            if image.mode.startswith(("I", "F")):
-                values = np.array(image)
-            else:
-                # PIL keeps only the upper 8 bits, which may all be zero.
-                values = _by_opencv(self.file)
-                if (tone := _tone_map_for(image)) is not None:
-                    return DecodedImage(tone(values), orientation, is_animated)
-            return DecodedImage(values, orientation, is_animated, image.info.get("icc_profile"))
+            # Of colors, PIL keeps only the upper 8 bits, which may all be zero.
+            values = np.array(image) if image.mode.startswith(("I", "F")) else _by_opencv(self.file)
+            return DecodedImage.of_deep(image, values)._replace(orientation=orientation, animated=is_animated)
 
 
 def as_displayed(pixels: Values, orientation: Orientation, clip: Clip) -> ImageArray:
@@ -134,27 +158,42 @@ def rgb_or_rgba(image: Image.Image) -> Values:
     """Converts an image to sRGB: uint8 (H,W,3), or (H,W,4) if it may have transparent pixels."""
     transparent = image.mode in ("LA", "La", "PA", "RGBA", "RGBa") or "transparency" in image.info
     mode = "RGBA" if transparent else "RGB"
-    if (tone := _tone_map_for(image)) is not None:
-        return tone(np.asarray(image.convert(mode)))
     if image.mode == "CMYK":
-        image = in_srgb(image)
-    return np.array(in_srgb(image.convert(mode)))
+        return np.array(in_srgb(image).convert(mode))
+    return in_srgb_like(image, np.array(image.convert(mode)))
+
+
+def in_srgb_like(image: Image.Image, pixels: ImageArray) -> ImageArray:
+    """Converts RGB or RGBA *pixels* from the color space of an *image* to sRGB."""
+    tone = _tone_map_for(image)
+    return in_srgb_with(image.info.get("icc_profile"), pixels) if tone is None else tone(pixels)
 
 
 def _tone_map_for(image: Image.Image) -> ToneMap | None:
-    """Tone map for images with HDR or wide color, such as video frames and photographs of some cameras."""
+    """Tone map for images with HDR, wide color or their own gamma. None if they need no conversion, or a profile."""
+    if (codes := _code_points(image)) is not None:
+        return tone_map(*codes)
+    if "gamma" not in image.info or image.info.keys() & {"icc_profile", "srgb"}:
+        return None
+    stored = image.info.get("chromaticity", ())  # PNG has the white point first
+    chromaticities = Chromaticities.of((*stored[2:], *stored[:2])) if len(stored) == 8 else BT709
+    return gamma_map(image.info["gamma"], chromaticities)
+
+
+def _code_points(image: Image.Image) -> tuple[int, int] | None:
+    """Transfer function and primaries (ITU-T H.273), as in video frames and photographs of some cameras."""
     if "icc_profile" in image.info and image.format != "PNG":
         return None  # PNG alone prefers its color code points to the profile
     nclx = image.info.get("nclx_profile")  # from HEIF
     if nclx is not None:
-        return tone_map(nclx["transfer_characteristics"], nclx["color_primaries"])
+        return nclx["transfer_characteristics"], nclx["color_primaries"]
     if image.format not in ("PNG", "AVIF"):
         return None
     match = _CODING.search(_head(getattr(image, "filename", "")).partition(b"IDAT")[0])  # skips the pixels of a PNG
     if match is None:
         return None
     primaries, transfer = (code[0] for code in match.groups() if code)
-    return tone_map(transfer, primaries)
+    return transfer, primaries
 
 
 def _head(path: str | Path) -> bytes:

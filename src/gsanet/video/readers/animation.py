@@ -14,8 +14,7 @@ from PIL import Image
 
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip, Frame
-from gsanet.video.color.icc import in_srgb_with
-from gsanet.video.images.display import as_displayed, orientation_of_image, rgb_or_rgba
+from gsanet.video.images.display import as_displayed, in_srgb_like, orientation_of_image, rgb_or_rgba
 from gsanet.video.images.io import open_image
 from gsanet.video.readers.decoder import VideoDecoder
 
@@ -32,12 +31,14 @@ class Animation(Clip):
     def __init__(self, file: Path) -> None:
         self._file = file
         with open_image(file) as image:
+            plays = _plays(image)
             # The first image of an animated PNG may be a fallback for viewers without animation support.
             self._skipped = int(getattr(image, "default_image", False) is True)
             self._count = int(getattr(image, "n_frames", 1)) - self._skipped
             self._orientation = orientation_of_image(image)
             size = self._orientation.size(image.height, image.width)
         super().__init__(file.stem, file, size[1], size[0], Fraction(10))
+        self.plays = plays
         times = [frame.time for frame in islice(self, 8)]
         if not times:
             raise GsanetError(f"{file}: no frame could be decoded; is the file complete?")
@@ -67,7 +68,7 @@ class Animation(Clip):
                 try:
                     image.seek(index + self._skipped)
                     if image.format in ("GIF", "PNG"):
-                        pixels = in_srgb_with(image.info.get("icc_profile"), next(decoded))
+                        pixels = in_srgb_like(image, next(decoded))
                     else:
                         pixels = rgb_or_rgba(image)
                 except OSError, SyntaxError, ValueError, EOFError, IndexError, RuntimeError, StopIteration:
@@ -85,6 +86,14 @@ def _decode(file: Path) -> Generator[NDArray[np.uint8]]:
     with VideoDecoder(file) as decoder:
         for frame in decoder.frames():
             yield cast(NDArray[np.uint8], frame.to_ndarray(format="rgba"))
+
+
+def _plays(image: Image.Image) -> int:
+    """As :attr:`Clip.plays`. A GIF stores the number of repetitions after the first play."""
+    if image.format != "GIF":
+        return int(image.info.get("loop", 0))
+    repetitions: int | None = image.info.get("loop")
+    return 1 if repetitions is None else repetitions and repetitions + 1
 
 
 def _seconds(image: Image.Image) -> float:

@@ -6,15 +6,19 @@ from fractions import Fraction
 from functools import cached_property
 from pathlib import Path
 
-import numpy as np
-
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.shell import quote_argument
 from gsanet.utils.types import ImageArray
 from gsanet.video.clip import DEFAULT_FPS, Clip, Frame
-from gsanet.video.color.bit_depth import Levels, ValueRange, Values, clip_levels, sampled_frames, to_uint8, value_range
-from gsanet.video.color.icc import in_srgb_with
-from gsanet.video.images.display import ImageRef, as_displayed, broken_images, display_size, video_in_photo
+from gsanet.video.color.bit_depth import Levels, ValueRange, clip_levels, sampled_frames, value_range
+from gsanet.video.images.display import (
+    DecodedImage,
+    ImageRef,
+    as_displayed,
+    broken_images,
+    display_size,
+    video_in_photo,
+)
 from gsanet.video.images.io import image_type, read_rgb, read_size
 from gsanet.video.inputs.frame_names import frame_positions
 from gsanet.video.inputs.image_sequence import RGB, list_frames, list_images, shorten_list
@@ -124,29 +128,27 @@ class ImageFolder(Clip):
                 yield self.make_frame(index, time, name, image)
 
     def _read(self, page: ImageRef) -> ImageArray:
-        values, orientation, animated, profile = page.decode()
-        if animated:
+        decoded = page.decode()
+        if decoded.animated:
             kind = image_type(page.file) or ""
             contents = {"tiff": "has several pages", "heif": "holds several photographs"}.get(kind, "is animated")
             hint = "save each as a file of its own" if kind == "heif" else "open the file alone to use all"
             self.add_warning(f"{page.file.name} {contents}: only its first image is used; {hint}")
-        image = values if values.dtype == np.uint8 else in_srgb_with(profile, self._to_uint8(values))
-        return as_displayed(image, orientation, self)
+        return as_displayed(decoded.to_srgb(self.levels or self._guessed_levels(decoded)), decoded.orientation, self)
 
-    def _to_uint8(self, values: Values) -> ImageArray:
-        kind = values.dtype.name
-        levels = self.levels or self._levels_by_kind.get(kind) or clip_levels((), kind)
-        return to_uint8(values, levels)
+    def _guessed_levels(self, decoded: DecodedImage) -> Levels | None:
+        kind = decoded.values.dtype.name
+        return None if decoded.states_white else self._levels_by_kind.get(kind) or clip_levels((), kind)
 
     @cached_property
     def _levels_by_kind(self) -> dict[str, Levels]:
-        """Black and white level for each data type with more than 8 bits."""
+        """Black and white level for each data type of the images that do not state their white."""
         ranges: dict[str, list[ValueRange]] = {}
         for index in sampled_frames(len(self._pages)):
             with suppress(GsanetError):  # reported when the frame is read
-                values = self._pages[index][1].decode().values
-                if values.dtype != np.uint8:
-                    ranges.setdefault(values.dtype.name, []).append(value_range(values))
+                decoded = self._pages[index][1].decode()
+                if not decoded.states_white:
+                    ranges.setdefault(decoded.values.dtype.name, []).append(value_range(decoded.values))
         levels = {kind: clip_levels(frames, kind) for kind, frames in ranges.items()}
         for kind, kind_levels in levels.items():
             self.add_note(kind_levels.describe(ranges[kind]))
