@@ -21,7 +21,7 @@ _PALETTE_SIDE = 256
 
 
 class AnimationWriter(FrameWriter):
-    """Base class of writers for animated images, which repeat forever.
+    """Base class of writers for animated images.
 
     Frames less than 20 ms after the previous one are dropped, because browsers slow them down. Each frame is cropped to
     its visible pixels. It replaces the previous frame, and is not blended with it: Safari leaves traces of blended
@@ -29,7 +29,11 @@ class AnimationWriter(FrameWriter):
 
     Args:
         comment: at most 255 characters of ASCII for the metadata.
+        plays: how often it is shown; 0 for forever.
     """
+
+    largest = 16_383
+    """Maximum width and height in pixels. Larger frames are scaled down."""
 
     alpha = True
     """Whether the format has transparency."""
@@ -41,15 +45,17 @@ class AnimationWriter(FrameWriter):
     _shown: ImageArray | None = None
     _shown_at = 0
 
-    def __init__(self, path: Path, fps: Fraction, stretch: Fraction = Fraction(1), comment: str = "") -> None:
+    def __init__(
+        self, path: Path, fps: Fraction, stretch: Fraction = Fraction(1), comment: str = "", plays: int = 0
+    ) -> None:
         super().__init__(path, fps, stretch)
-        self._comment = comment
+        self._comment, self._plays = comment, min(plays, 65_535)
 
     def _write(self, image: ImageArray, time: float) -> None:
         tick = round(time * self.ticks)
         if self._shown is not None and tick - self._shown_at < 0.02 * self.ticks:
             return
-        image = limit_size(image, 16_383)
+        image = limit_size(image, self.largest)
         if self._shown is None:
             self._file = self._open_files.enter_context(self._create_file().open("wb"))
             self._file.write(self._header(image.shape[1], image.shape[0]))
@@ -84,9 +90,10 @@ class GifWriter(AnimationWriter):
     ticks = 100
 
     def _header(self, width: int, height: int) -> bytes:
-        repeat_forever = b"!\xff\x0bNETSCAPE2.0\x03\x01\0\0\0"
+        repetitions = struct.pack("<H", max(0, self._plays - 1))  # after the first play; 0 is forever
+        loop = b"" if self._plays == 1 else b"!\xff\x0bNETSCAPE2.0\x03\x01%b\0" % repetitions
         comment = b"!\xfe%c%b\0" % (len(self._comment), self._comment.encode()) if self._comment else b""
-        return b"GIF89a" + struct.pack("<HHBBB", width, height, 0, 0, 0) + repeat_forever + comment
+        return b"GIF89a" + struct.pack("<HHBBB", width, height, 0, 0, 0) + loop + comment
 
     def _frame(self, image: ImageArray, left: int, top: int, duration: int) -> bytes:
         rgb = Image.fromarray(image).convert("RGB")
@@ -116,7 +123,7 @@ class WebpWriter(AnimationWriter):
     def _header(self, width: int, height: int) -> bytes:
         has_alpha_and_animation, has_exif = 0x12, 0x08 if self._comment else 0
         canvas = struct.pack("<I", has_alpha_and_animation | has_exif) + _uint24(width - 1) + _uint24(height - 1)
-        background_and_loops = bytes(6)
+        background_and_loops = struct.pack("<4xH", self._plays)
         return b"RIFF\0\0\0\0WEBP" + _chunk(b"VP8X", canvas) + _chunk(b"ANIM", background_and_loops)
 
     def _frame(self, image: ImageArray, left: int, top: int, duration: int) -> bytes:

@@ -2,6 +2,8 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
+from fractions import Fraction
+from math import ceil
 
 from gsanet.video.color.tags import SWSCALE_MATRICES, default_matrix
 from gsanet.video.color.yuv import YuvImage
@@ -99,7 +101,14 @@ H264 = VideoFormat(
     smallest=16,  # a macroblock
     largest=16_384,
 )
-"""H.264 in MP4. All common players support it."""
+"""H.264 in MP4. All common players support it up to level 5.1."""
+
+
+def exceeds_level_5_1(width: int, height: int, fps: Fraction) -> bool:
+    """Whether H.264 needs a higher level for such frames (ITU-T H.264, table A-1). Windows promises only 5.1."""
+    columns, rows = ceil(width / 16), ceil(height / 16)  # macroblocks
+    return columns * rows > 36_864 or columns * rows * fps > 983_040 or max(columns, rows) > 543
+
 
 VP9_ALPHA = VideoFormat(
     container="webm",

@@ -21,6 +21,7 @@ from gsanet.video.images.display import orientation_of_image
 from gsanet.video.images.io import SUFFIXES, open_image
 from gsanet.video.readers.decoder import open_container
 from gsanet.video.writers.audio import first_frame_time
+from gsanet.video.writers.credits import credits_as_xmp, is_panorama
 
 if TYPE_CHECKING:
     from av.container.core import Chapter
@@ -39,6 +40,9 @@ _UNITS_PER_INCH = {_INCH: 1, 3: 2.54}
 _MAX_DPI = 65_535
 """The limit of JPEG."""
 
+_FLAT = "the result lacks its 360° mark, so viewers show it flat: add the mark again, for example with ExifTool"
+"""PyAV cannot write the mark. It would also be wrong after a crop."""
+
 
 class VideoMetadata(NamedTuple):
     """Metadata of a written video, in the form of PyAV."""
@@ -52,6 +56,7 @@ class PhotoMetadata(NamedTuple):
 
     exif: bytes = b""
     dpi: tuple[float, float] | None = None
+    xmp: bytes = b""
 
 
 def video_metadata(clip: Clip, start: float, comment: str = "") -> VideoMetadata:
@@ -66,6 +71,9 @@ def video_metadata(clip: Clip, start: float, comment: str = "") -> VideoMetadata
     with container:
         stored = {name.lower(): text.strip("\0 ") for name, text in container.metadata.items()}
         chapters = container.chapters()
+        contexts = filter(None, (stream.codec_context for stream in container.streams.video))
+        if any("spherical" in context.coded_side_data for context in contexts):
+            clip.add_warning(_FLAT)
     tags = {name: stored.get(name, "") for name in ("creation_time", "date", "title", "artist", "copyright")}
     tags["creation_time"] = tags["creation_time"] or stored.get("modification_date", "")  # MXF has no other date
     if date := stored.get(f"{_APPLE}creationdate"):
@@ -97,10 +105,13 @@ def timecode_at(clip: Clip, fps: Fraction) -> str | None:
 
 
 def photo_metadata(clip: Clip, comment: str = "") -> PhotoMetadata:
-    """Metadata for an image of the photograph *clip*: its dates, description, author and resolution."""
-    copied, dpi = comment_as_exif(comment), None
+    """Metadata for an image of the photograph *clip*: its dates, description, credits and resolution."""
+    copied, dpi, xmp = comment_as_exif(comment), None, b""
     if clip.path is not None and clip.path.is_file():
         with suppress(GsanetError, SyntaxError), open_image(clip.path) as image:  # damaged EXIF data
+            xmp = credits_as_xmp(image)
+            if is_panorama(image):
+                clip.add_warning(_FLAT)
             if dpi := print_resolution(image):  # WebP has no other place for it
                 copied.update({Base.XResolution: dpi[0], Base.YResolution: dpi[1], Base.ResolutionUnit: _INCH})
             stored = image.getexif()
@@ -109,7 +120,7 @@ def photo_metadata(clip: Clip, comment: str = "") -> PhotoMetadata:
             for ifd, tags in ((IFD.Exif, _EXIF_DATES), (IFD.GPSInfo, range(32) if clip.keep_location else ())):
                 if values := {tag: value for tag, value in stored.get_ifd(ifd).items() if tag in tags}:
                     copied[ifd] = values
-    return PhotoMetadata(copied.tobytes() if copied else b"", dpi)
+    return PhotoMetadata(copied.tobytes() if copied else b"", dpi, xmp)
 
 
 def print_resolution(image: Image.Image) -> tuple[float, float] | None:

@@ -10,10 +10,10 @@ from gsanet.video.clip import Clip
 from gsanet.video.color.yuv import Pixels, YuvImage
 from gsanet.video.writers.animation import AnimationWriter, GifWriter, WebpWriter
 from gsanet.video.writers.audio import AudioSource
-from gsanet.video.writers.formats import H264, MATROSKA_ALPHA, PRORES_4444, VP9_ALPHA, VideoFormat
+from gsanet.video.writers.formats import H264, MATROSKA_ALPHA, PRORES_4444, VP9_ALPHA, VideoFormat, exceeds_level_5_1
 from gsanet.video.writers.frame_writer import FrameWriter
 from gsanet.video.writers.metadata import photo_metadata, timecode_at, video_metadata
-from gsanet.video.writers.photo import IMAGE_FORMATS, ImageWriter
+from gsanet.video.writers.photo import IMAGE_FORMATS, LARGEST, ImageWriter
 from gsanet.video.writers.video_writer import VideoWriter
 
 CLIP_FORMATS: dict[str, VideoFormat | type[AnimationWriter]] = {
@@ -110,10 +110,15 @@ class OutputFile(AbstractContextManager["OutputFile"]):
         suffix, clip = self.path.suffix.lower(), self._clip
         fps = self._fps or clip.fps
         if suffix in IMAGE_FORMATS and (clip.length == 1 or suffix not in CLIP_FORMATS):
+            self._warn_if_scaled(width, height, LARGEST[IMAGE_FORMATS[suffix]])
             return ImageWriter(self.path, fps, self._pixel_aspect, photo_metadata(clip, self._comment))
         format = self._format or CLIP_FORMATS[suffix]
+        self._warn_if_scaled(width, height, format.largest)
         if not isinstance(format, VideoFormat):
-            return format(self.path, fps, self._pixel_aspect, self._comment)
+            return format(self.path, fps, self._pixel_aspect, self._comment, clip.plays)
+        if format.encoders == H264.encoders and exceeds_level_5_1(width, height, fps):
+            video = f"{width}x{height} pixels at {float(fps):.4g} fps"
+            clip.add_note(f"{self.path.name} has {video}, above level 5.1 of H.264: some players refuse it")
         if format.even and self._is_matte and format.encoded_size(width, height) != (width, height):
             format = replace(format, pixels="yuv444p", even=False, smallest=1)
         sound = None
@@ -128,6 +133,10 @@ class OutputFile(AbstractContextManager["OutputFile"]):
             timecode=timecode_at(clip, fps),
             metadata=video_metadata(clip, self._start, self._comment),
         )
+
+    def _warn_if_scaled(self, width: int, height: int, largest: int) -> None:
+        if max(width, height) > largest:
+            self._clip.add_warning(f"{self.path.name} is scaled down to {largest} pixels, the limit of its format")
 
     def __exit__(self, kind: object, *details: object) -> None:
         if self._writer is None:
