@@ -1,18 +1,19 @@
 """Segments one clip into a single file, such as ``holiday.webm``, or an image in memory."""
 
 import os
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import closing
 from functools import lru_cache, partial
+from io import BytesIO
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Any, Unpack
+from typing import Any, Unpack, cast
 
 import numpy as np
 from PIL import Image
 
 from gsanet.results.clip_warnings import with_warnings
-from gsanet.results.render.edits import Changes, split_changes
+from gsanet.results.render.edits import Changes, Edits, split_changes
 from gsanet.results.render.framing import choose_crop
 from gsanet.results.render.renderer import Renderer
 from gsanet.results.render.two_passes import Results
@@ -27,14 +28,16 @@ from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.input_files import protect_inputs
 from gsanet.utils.paths import find_path
+from gsanet.utils.types import ImageArray
 from gsanet.video.clip import Clip
-from gsanet.video.images.display import orientation_of_image, rgb_or_rgba
-from gsanet.video.images.io import SUFFIXES, encode_image, open_bytes
+from gsanet.video.images.display import orientation_of_image
+from gsanet.video.images.io import SUFFIXES
+from gsanet.video.images.pil_images import original_file
 from gsanet.video.inputs.clip_spec import ClipSpec, parse_clip
 from gsanet.video.inputs.file_kinds import VIDEOS as VIDEO_SUFFIXES
 from gsanet.video.inputs.input_files import input_files
-from gsanet.video.open_clip import is_whole_video, open_clip
-from gsanet.video.readers.memory import to_frames
+from gsanet.video.open_clip import open_clip, save_bytes
+from gsanet.video.readers.memory import image_clip, to_image
 from gsanet.video.readers.single_frame import as_photo
 from gsanet.video.trim import TimeRange
 from gsanet.video.writers.metadata import print_resolution
@@ -142,13 +145,14 @@ def remove[Data](
 ) -> Data:
     """Cuts out the most prominent object. The result has the type of *data*.
 
-    ====================  ============================================================================================
-    array, PIL image      RGBA, of the same size unless it is cropped. The EXIF orientation is applied
-    bytes of an image     bytes of a PNG
-    bytes of a video      bytes of a WebM file. Playlists are refused, because they name other files
-    path of an image      path of a new file beside it: ``dog.jpg`` gives ``dog-cutout.png``
-    path of a video       the same, ``dog-cutout.webm``
-    ====================  ============================================================================================
+    =====================  ===========================================================================================
+    array, PIL image       RGBA, of the same size unless it is cropped. The EXIF orientation is applied
+    animated PIL image     an animated WebP image
+    bytes of an image      bytes of a PNG
+    bytes of a video       bytes of a WebM file, also for an animation. Playlists are refused: they name other files
+    path of an image       path of a new file beside it: ``dog.jpg`` gives ``dog-cutout.png``
+    path of a video        the same, ``dog-cutout.webm``
+    =====================  ===========================================================================================
 
     Args:
         segmenter: the default one if None. It is loaded once per process.
@@ -168,44 +172,60 @@ def remove[Data](
     arguments = {"segmenter": segmenter, **callbacks, **edits.given()}
     result: Any
     if isinstance(data, str | os.PathLike):
-        source = Path(find_path(os.fspath(data)))
-        suffix = ".png" if open_clip(source).length == 1 else ".webm"
-        file = FileName((str(source.with_name(f"{source.stem}-cutout{suffix}")),))  # braces in it are no placeholders
-        result = segment_to_file(source, file, save="cutout", overwrite=overwrite, **arguments)
+        result = _remove_from_file(Path(find_path(os.fspath(data))), ".webm", overwrite=overwrite, **arguments)
         return type(data)(result)  # type: ignore[call-arg]
     if isinstance(data, bytes):
-        result = _remove_from_bytes(data, arguments)
+        result = _remove_from_bytes(data, ".webm", **arguments)
     elif isinstance(data, Image.Image):
-        upright = _upright(data)
-        result = Image.fromarray(remove(np.array(upright), **arguments))
-        result.info = upright.info
-    elif isinstance(data, np.ndarray) and data.ndim == 3:
-        clip = open_clip(to_frames(data) if data.shape[-1] == 3 else [Image.fromarray(data)])
-        results = _watched(partial(segmenter.stream, clip), watch)(True)
-        (frame,) = with_warnings(results, clip, segmenter)
-        box = choose_crop([[item.box for item, _ in frame.selected_objects()]], [frame.shot], clip, edits)
-        result = Renderer(clip, edits, crop=box)(frame).cutout
-        if progress is not None:
-            progress(1, 1)
-        _report_warnings(clip, on_warning)
+        if (content := original_file(data)) is not None:
+            result = Image.open(BytesIO(_remove_from_bytes(content, ".webp", **arguments)))
+        else:
+            clip = image_clip(data, orientation=orientation_of_image(data))
+            result = Image.fromarray(_remove_from_frame(clip, segmenter, edits, **callbacks))
+        if dpi := print_resolution(data):
+            result.info["dpi"] = dpi
+    elif isinstance(data, np.ndarray):
+        result = _remove_from_frame(image_clip(to_image(data)), segmenter, edits, **callbacks)
     else:
         raise GsanetError(f"remove() takes a path, bytes, a PIL image or an array (H,W,3), not {type(data).__name__}")
-    return result
+    return cast("Data", result)
 
 
-def _remove_from_bytes(data: bytes, arguments: Mapping[str, Any]) -> bytes:
-    """:func:`remove` for the bytes of an image or a video. A video needs a file, because it is read several times."""
-    try:
-        with open_bytes(data, "the data") as image:
-            upright = _upright(image)
-    except GsanetError as error:
-        if not is_whole_video(data):
-            raise GsanetError(f"{error}, or as a video") from None
-        with TemporaryDirectory(prefix="gsanet-") as folder:
-            (file := Path(folder, "video")).write_bytes(data)
-            return remove(file, **arguments).read_bytes()
-    cutout = remove(upright, **arguments)
-    return encode_image(cutout, "PNG", dpi=cutout.info.get("dpi"))
+def _remove_from_file(source: Path, clip_suffix: str, **arguments: Any) -> Path:
+    """Writes the cut-out beside its *source*: as PNG, or with the *clip_suffix* if it has several frames."""
+    suffix = ".png" if open_clip(source).length == 1 else clip_suffix
+    file = FileName((str(source.with_name(f"{source.stem}-cutout{suffix}")),))  # braces in it are no placeholders
+    return segment_to_file(source, file, save="cutout", **arguments)
+
+
+def _remove_from_bytes(data: bytes, clip_suffix: str, **arguments: Any) -> bytes:
+    """:func:`_remove_from_file` for the content of a file. So bytes and paths have the same reader."""
+    with TemporaryDirectory(prefix="gsanet-") as folder:
+        file = save_bytes(data, Path(folder))
+        try:
+            return _remove_from_file(file, clip_suffix, **arguments).read_bytes()
+        except GsanetError as error:
+            error.args = (str(error).replace(str(file), "the data"),)
+            raise
+
+
+def _remove_from_frame(
+    clip: Clip,
+    segmenter: Segmenter,
+    edits: Edits,
+    progress: Callable[[int, int | None], None] | None,
+    watch: Callable[[FrameResult], None] | None,
+    on_warning: Callable[[str], object] | None,
+) -> ImageArray:
+    """The cut-out of a *clip* of one frame, RGBA."""
+    results = _watched(partial(segmenter.stream, clip), watch)(True)
+    (frame,) = with_warnings(results, clip, segmenter)
+    box = choose_crop([[item.box for item, _ in frame.selected_objects()]], [frame.shot], clip, edits)
+    cutout = Renderer(clip, edits, crop=box)(frame).cutout
+    if progress is not None:
+        progress(1, 1)
+    _report_warnings(clip, on_warning)
+    return cutout
 
 
 def _watched(stream: Callable[..., Results], watch: Callable[[FrameResult], None] | None) -> Callable[[bool], Results]:
@@ -227,14 +247,6 @@ def _report_warnings(clip: Clip, on_warning: Callable[[str], object] | None) -> 
     if on_warning is not None:
         for warning in clip.warnings:
             on_warning(warning.removeprefix(f"{clip.path or clip.name}: "))
-
-
-def _upright(image: Image.Image) -> Image.Image:
-    """An *image* as a viewer shows it, in sRGB. Of its metadata, only the print resolution stays."""
-    upright = Image.fromarray(orientation_of_image(image).apply(rgb_or_rgba(image)))
-    if dpi := print_resolution(image):
-        upright.info["dpi"] = dpi
-    return upright
 
 
 @lru_cache(maxsize=1)

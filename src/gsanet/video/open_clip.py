@@ -1,11 +1,13 @@
 """Opens a clip from a file, folder, stream, array or iterable."""
 
 import os
+import weakref
 from collections.abc import Iterable
 from contextlib import suppress
 from fractions import Fraction
 from io import BytesIO, IOBase
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
 
 import av
@@ -21,6 +23,7 @@ from gsanet.video.color.bit_depth import user_levels
 from gsanet.video.images.display import MOVING
 from gsanet.video.images.exr_dpx import FILM
 from gsanet.video.images.io import SUFFIXES, image_type, open_image
+from gsanet.video.images.pil_images import is_animation, original_file
 from gsanet.video.images.tiff import list_pages
 from gsanet.video.inputs.clip_spec import ClipSpec, camera, parse_clip
 from gsanet.video.inputs.file_kinds import VIDEOS, check_not_raw, files_in, folders_in
@@ -28,7 +31,7 @@ from gsanet.video.inputs.image_sequence import RGB, shorten_list
 from gsanet.video.readers.animation import Animation
 from gsanet.video.readers.camera import capture_frames
 from gsanet.video.readers.image_folder import ImageFolder
-from gsanet.video.readers.memory import ArrayClip, ListClip, LiveClip, is_capture, is_tensor, to_numpy
+from gsanet.video.readers.memory import ArrayClip, ListClip, LiveClip, image_clip, is_capture, is_tensor, to_numpy
 from gsanet.video.readers.stream import StreamClip
 from gsanet.video.readers.video_file import VideoFile
 from gsanet.video.trim import TimeRange, TrimmedClip
@@ -56,7 +59,7 @@ def open_clip(
     ``/dev/video0``, ``0`` or 0           camera; live
     array or torch tensor, uint8 RGB      (T,H,W,3), or a tensor (T,3,H,W)
     list or tuple of frames               each an array (H,W,3), a PIL image or a tensor
-    one PIL image                         a clip of one frame
+    one PIL image                         a clip of one frame, or all frames of an animation
     ``cv2.VideoCapture``                  its remaining frames; live
     any other iterable of frames          live
     ====================================  ======================================================================
@@ -114,11 +117,16 @@ def _open(source: Source, fps: Fraction | None) -> Clip:
         source = parse_clip(source)
     if isinstance(source, ClipSpec):
         return _open_named(source, fps)
+    if isinstance(source, pil.Image) and is_animation(source) and (data := original_file(source)):
+        folder = TemporaryDirectory(prefix="gsanet-")
+        clip = open_file(save_bytes(data, Path(folder.name)), fps)
+        weakref.finalize(clip, folder.cleanup)
+        return clip
     fps = fps or DEFAULT_FPS
     if isinstance(source, np.ndarray) or is_tensor(source):
         return ArrayClip(to_numpy(source), fps=fps)
     if isinstance(source, pil.Image):
-        return ListClip([source], fps=fps)
+        return image_clip(source, fps)
     if isinstance(source, list | tuple):
         return ListClip(source, fps=fps)
     if is_capture(source):
@@ -194,7 +202,25 @@ def may_be_image(file: Path) -> bool:
     return file.suffix.lower() in SUFFIXES or image_type(file) is not None
 
 
-def is_whole_video(data: bytes) -> bool:
+def save_bytes(data: bytes, folder: Path) -> Path:
+    """Writes the content of an image or video file into a *folder*, so that :func:`open_file` can read it.
+
+    Raises:
+        GsanetError: it is neither, or it is a playlist.
+    """
+    (file := folder / "data").write_bytes(data)
+    try:
+        with open_image(file) as image:
+            is_image = image.format != "MPEG"  # PIL recognizes this video, but cannot decode it
+    except GsanetError:
+        if image_type(file) not in (*FILM, "heif") and not _is_whole_video(data):
+            raise GsanetError("the data cannot be read as an image or as a video: pass the content of a file") from None
+        return file
+    # Any suffix of an image chooses the image readers, and these take the format from the content.
+    return file.rename(file.with_suffix(".png")) if is_image else file
+
+
+def _is_whole_video(data: bytes) -> bool:
     """Whether *data* is a video file that needs no other file. A playlist would let FFmpeg open files and URLs."""
     try:
         with av.open(BytesIO(data), options={"protocol_whitelist": "none"}) as container:

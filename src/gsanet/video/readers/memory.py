@@ -16,7 +16,9 @@ from gsanet.utils.types import ImageArray
 from gsanet.video.clip import DEFAULT_FPS, Clip, Frame, StreamedClip
 from gsanet.video.color.alpha import composite_on_white
 from gsanet.video.color.bit_depth import Levels, clip_levels, to_uint8, value_range
+from gsanet.video.color.orientation import UPRIGHT, Orientation
 from gsanet.video.images.display import rgb_or_rgba
+from gsanet.video.images.pil_images import is_animation, pixels_of
 
 
 class ListClip(Clip):
@@ -128,6 +130,28 @@ class QueueClip(StreamedClip):
             yield self._queue.popleft()
 
 
+def image_clip(image: pil.Image, fps: Fraction = DEFAULT_FPS, orientation: Orientation = UPRIGHT) -> ListClip:
+    """Clip of the current frame of a PIL *image*, after an *orientation*."""
+    clip = ListClip([pil.fromarray(orientation.apply(pixels_of(image)))], "image", fps)
+    if is_animation(image):
+        clip.add_warning("only its first frame is used, because it was changed or its file is closed: pass the file")
+    return clip
+
+
+def to_image(array: NDArray[Any]) -> pil.Image:
+    """An RGB or RGBA *array* as a PIL image. Its values are scaled as by :func:`to_frames`.
+
+    Raises:
+        GsanetError: it has another shape or type.
+    """
+    if array.ndim == 3 and array.shape[2] in (3, 4) and array.size:
+        (pixels,) = _with_8_bits(array[None])
+        if pixels.dtype == np.uint8:
+            return pil.fromarray(pixels)
+    expected = "uint8, uint16 or float of shape (H,W,3) or (H,W,4)"
+    raise GsanetError(f"an image must be {expected}, got {array.dtype} {array.shape}")
+
+
 def to_frames(source: Any) -> Any:
     """An array or a tensor as uint8 RGB frames (T,H,W,3). Anything else is returned as it is.
 
@@ -142,8 +166,11 @@ def to_frames(source: Any) -> Any:
     frames: NDArray[Any] = to_numpy(source)
     if frames.ndim == 3 and frames.shape[-1] == 3:
         frames = frames[None]
-    if frames.ndim != 4 or frames.shape[-1] != 3 or not frames.size:
-        return frames
+    return _with_8_bits(frames) if frames.ndim == 4 and frames.shape[-1] == 3 and frames.size else frames
+
+
+def _with_8_bits(frames: NDArray[Any]) -> NDArray[Any]:
+    """Scales float or uint16 *frames* (T,H,W,K) to uint8. Other types stay."""
     if frames.dtype.kind == "f":
         if frames.min() < 0 or frames.max() > 1:
             raise GsanetError(f"float frames must be from 0 to 1, got {frames.min():g} to {frames.max():g}")

@@ -1,0 +1,51 @@
+"""PIL images that a program has opened. PIL hides their other frames, and drops the lower bits of their colors."""
+
+from contextlib import suppress
+from pathlib import Path
+
+import numpy as np
+from PIL import Image
+
+from gsanet.utils.errors import GsanetError
+from gsanet.utils.types import ImageArray
+from gsanet.video.color.bit_depth import clip_levels, value_range
+from gsanet.video.images.display import MOVING, DecodedImage, rgb_or_rgba
+from gsanet.video.images.io import open_bytes
+
+
+def is_animation(image: Image.Image) -> bool:
+    """Whether an *image* stands for several frames. After ``seek``, it stands for the chosen one."""
+    return image.format in (*MOVING, "TIFF") and getattr(image, "is_animated", False) and image.tell() == 0
+
+
+def original_file(image: Image.Image) -> bytes | None:
+    """Content of the file that an *image* was opened from. None if it has none, or if the program has changed it."""
+    with suppress(GsanetError, OSError, ValueError):  # the file is closed, deleted or replaced
+        if image.tell() == 0 and (data := _file_content(image)):
+            with open_bytes(data, "the image") as stored:
+                if getattr(image, "tile", None):  # not decoded yet; decoding would close its file
+                    is_same = (stored.size, stored.mode, stored.info) == (image.size, image.mode, image.info)
+                else:
+                    stored.load()
+                    image.load()
+                    is_same = stored == image
+            return data if is_same else None
+    return None
+
+
+def pixels_of(image: Image.Image) -> ImageArray:
+    """The current frame of an *image* in sRGB, as RGB or RGBA. Values of more than 8 bits are scaled as in a file."""
+    if not image.mode.startswith(("I", "F")):
+        return rgb_or_rgba(image)
+    decoded = DecodedImage.of_deep(image, values := np.array(image))
+    return decoded.to_srgb(None if decoded.states_white else clip_levels([value_range(values)], values.dtype.name))
+
+
+def _file_content(image: Image.Image) -> bytes:
+    if (file := getattr(image, "fp", None)) is not None and not file.closed:
+        position = file.tell()
+        file.seek(0)
+        data: bytes = file.read()
+        file.seek(position)
+        return data
+    return Path(name).read_bytes() if (name := getattr(image, "filename", None)) else b""
