@@ -1,10 +1,12 @@
 """Removing backgrounds from images, files and arrays."""
 
 import io
+import zlib
 
+import cv2
 import numpy as np
 import pytest
-from PIL import Image, ImageOps
+from PIL import Image, ImageOps, ImageSequence
 
 import gsanet
 from gsanet import GsanetError
@@ -107,3 +109,93 @@ def test_bytes_and_pil_images_keep_their_resolution(segmenter, tiny_frames, tmp_
         assert gsanet.remove(photo, segmenter=segmenter).info["dpi"] == (300, 300)
     with Image.open(io.BytesIO(gsanet.remove(file.read_bytes(), segmenter=segmenter))) as cutout:
         assert cutout.info["dpi"] == pytest.approx((300, 300), abs=0.1)
+
+
+def write_photo(path, frame):
+    """Writes a *frame* in the variant that the name of the file gives."""
+    deep = frame[..., ::-1] * np.uint16(16 if "12" in path.stem else 257)
+    if path.suffix == ".hdr":
+        deep = deep / np.float32(65535)
+    values = frame if path.stem == "plain" else deep[..., 0] if "gray" in path.stem else deep
+    data = cv2.imencode(path.suffix, values)[1].tobytes()
+    if path.stem == "hdr":
+        chunk = b"cICP" + bytes([9, 16, 0, 1])
+        data = data[:33] + (4).to_bytes(4) + chunk + zlib.crc32(chunk).to_bytes(4) + data[33:]
+    path.write_bytes(data)
+    return path
+
+
+@pytest.mark.parametrize("name", ["gray16.png", "gray12.tif", "rgb12.png", "rgb16.tif", "hdr.png", "plain.bmp"])
+def test_bytes_and_pil_images_give_the_result_of_the_path(segmenter, tiny_frames, tmp_path, name):
+    file = write_photo(tmp_path / name, tiny_frames[0])
+    expected = gsanet.remove(file, segmenter=segmenter).read_bytes()
+    assert gsanet.remove(file.read_bytes(), segmenter=segmenter) == expected
+    with Image.open(file) as decoded, Image.open(io.BytesIO(file.read_bytes())) as upload:
+        decoded.load()
+        for image in (decoded, upload, upload, *([decoded.copy()] if "gray" in name else [])):
+            np.testing.assert_array_equal(gsanet.remove(image, segmenter=segmenter), Image.open(io.BytesIO(expected)))
+
+
+def test_bytes_of_a_format_that_pil_lacks(segmenter, tiny_frames, tmp_path):
+    file = write_photo(tmp_path / "light.hdr", tiny_frames[0])
+    assert gsanet.remove(file.read_bytes(), segmenter=segmenter) == gsanet.remove(file, segmenter=segmenter).read_bytes()
+
+
+def test_errors_do_not_name_the_temporary_file(segmenter, tiny_frames, tmp_path):
+    data = write_photo(tmp_path / "plain.png", tiny_frames[0]).read_bytes()
+    with pytest.raises(GsanetError, match=r"^the data cannot be read as an image"):
+        gsanet.remove(data[: len(data) // 2], segmenter=segmenter)
+
+
+def test_a_changed_pil_image_is_not_read_from_its_file(segmenter, tiny_frames, tmp_path):
+    with Image.open(write_photo(tmp_path / "plain.png", tiny_frames[0])) as image:
+        image.paste("red", (0, 0, 48, 64))
+        cutout = gsanet.remove(image, segmenter=segmenter)
+        np.testing.assert_array_equal(cutout, gsanet.remove(np.array(image), segmenter=segmenter))
+
+
+@pytest.fixture(params=[".gif", ".webp", ".png", ".tif"])
+def animation(tiny_frames, tmp_path, request):
+    first, *others = map(Image.fromarray, tiny_frames[:3])
+    first.save(file := tmp_path / f"moving{request.param}", save_all=True, append_images=others, duration=100)
+    return file
+
+
+def test_an_animation_keeps_all_frames(segmenter, animation, tmp_path):
+    (tmp_path / "of_bytes.webm").write_bytes(gsanet.remove(animation.read_bytes(), segmenter=segmenter))
+    clips = map(gsanet.open_clip, (tmp_path / "of_bytes.webm", gsanet.remove(animation, segmenter=segmenter)))
+    np.testing.assert_array_equal(*([frame.image for frame in clip] for clip in clips))
+    with Image.open(io.BytesIO(animation.read_bytes())) as image:
+        assert gsanet.remove(image, segmenter=segmenter).n_frames == 3
+        np.testing.assert_array_equal(segmenter.segment(image), segmenter.segment(animation))
+
+
+def test_a_chosen_frame_of_an_animation_stands_for_itself(segmenter, animation):
+    warnings = []
+    with Image.open(animation) as image:
+        frame = ImageSequence.Iterator(image)[1]
+        cutout = gsanet.remove(frame, segmenter=segmenter, on_warning=warnings.append)
+        np.testing.assert_array_equal(cutout, gsanet.remove(frame.copy(), segmenter=segmenter))
+    assert not any("first frame" in warning for warning in warnings)
+
+
+def test_a_changed_animation_gives_one_frame_and_a_warning(segmenter, animation):
+    warnings = []
+    with Image.open(animation) as image:
+        image.thumbnail((48, 32))
+        assert gsanet.remove(image, segmenter=segmenter, on_warning=warnings.append).size == (48, 32)
+    assert warnings[0].startswith("only its first frame is used")
+
+
+def test_rgba_arrays_of_all_types_give_the_same_cutout(segmenter, tiny_frames):
+    rgba = np.dstack([tiny_frames[0], np.tile(np.linspace(0, 255, 96).astype(np.uint8), (64, 1))])
+    for array in (rgba / 255, rgba * np.uint16(257)):
+        np.testing.assert_array_equal(*(gsanet.remove(own, segmenter=segmenter) for own in (array, rgba)))
+
+
+@pytest.mark.parametrize(
+    ("shape", "dtype"), [((3, 64, 96), np.uint8), ((64, 96), np.uint8), ((64, 96, 1), float), ((64, 96, 4), int)]
+)
+def test_other_arrays_are_refused_with_the_right_shape(segmenter, shape, dtype):
+    with pytest.raises(GsanetError, match=r"of shape \(H,W,3\)"):
+        gsanet.remove(np.zeros(shape, dtype), segmenter=segmenter)

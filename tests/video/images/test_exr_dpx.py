@@ -25,7 +25,7 @@ def columns(values):
     return np.tile(np.repeat(values, 12), (40, 1)).astype(np.float32)
 
 
-def write_exr(path, **channels):
+def write_exr(path, chromaticities=(), **channels):
     """Write *channels* (H,W) as uncompressed OpenEXR."""
     names = sorted(channels)
     height, width = channels[names[0]].shape
@@ -37,6 +37,8 @@ def write_exr(path, **channels):
         ("pixelAspectRatio", "float", struct.pack("<f", 1)), ("screenWindowCenter", "v2f", bytes(8)),
         ("screenWindowWidth", "float", struct.pack("<f", 1)),
     ]  # fmt: skip
+    if chromaticities:
+        attributes.append(("chromaticities", "chromaticities", struct.pack("<8f", *chromaticities)))
     header = b"v/1\x01\x02\0\0\0" + b"".join(
         f"{name}\0{type_name}\0".encode() + struct.pack("<i", len(value)) + value
         for name, type_name, value in attributes
@@ -135,3 +137,33 @@ def test_exr_layers_without_an_image(tmp_path):
     write_exr(tmp_path / "a.exr", **{"diffuse.R": columns(LIGHT)})
     with pytest.raises(GsanetError, match="or without channels R, G and B outside of layers"):
         open_clip(tmp_path / "a.exr")
+
+
+SPACES = {
+    "ACES2065-1": (
+        (0.7347, 0.2653, 0, 1, 0.0001, -0.077, 0.32168, 0.33767),
+        [[0.4397, 0.3830, 0.1773], [0.0898, 0.8134, 0.0968], [0.0175, 0.1115, 0.8709]],
+    ),
+    "ACEScg": (
+        (0.713, 0.293, 0.165, 0.83, 0.128, 0.044, 0.32168, 0.33767),
+        [[0.6131, 0.3395, 0.0474], [0.0702, 0.9164, 0.0135], [0.0206, 0.1096, 0.8698]],
+    ),
+    "XYZ": (
+        (1, 0, 0, 1, 0, 0, 1 / 3, 1 / 3),
+        [[0.4124, 0.3576, 0.1805], [0.2126, 0.7152, 0.0722], [0.0193, 0.1192, 0.9505]],
+    ),
+    "BT.709": ((0.64, 0.33, 0.3, 0.6, 0.15, 0.06, 0.3127, 0.329), np.eye(3)),
+    "unknown": ((0,) * 8, np.eye(3)),
+}
+"""Chromaticities, and the published matrix from linear sRGB."""
+
+
+@pytest.mark.parametrize("space", SPACES)
+@pytest.mark.parametrize("alpha", [1, 0.5])
+def test_the_primaries_of_openexr_are_converted(tmp_path, space, alpha):
+    chromaticities, matrix = SPACES[space]
+    indices = np.array([[4, 4, 4], [3, 1, 1], [1, 2, 1], [2, 1, 4], [3, 2, 1]])  # white has Z above 1
+    red, green, blue = (columns(values) for values in matrix @ LIGHT[indices].T * alpha)
+    write_exr(tmp_path / "a.exr", chromaticities, R=red, G=green, B=blue, A=np.full_like(red, alpha))
+    (frame,) = open_clip(tmp_path / "a.exr")
+    assert frame.image[0, ::12] == pytest.approx(GRAY[indices] * alpha + 255 * (1 - alpha), abs=1.5)

@@ -2,11 +2,12 @@
 
 from dataclasses import replace
 from fractions import Fraction
+from xml.etree import ElementTree
 
 import av
 import pytest
 from films import gray_ramp
-from PIL import Image
+from PIL import Image, PngImagePlugin
 
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.open_clip import open_clip
@@ -150,3 +151,91 @@ def test_a_timecode_counts_the_frames_of_the_written_video(tmp_path, part, fps, 
 def test_the_name_of_a_clip_carries_the_choice_of_the_user(tmp_path):
     spec = parse_clip(write_tagged(tmp_path / "phone.mp4", {"location": PLACE}))
     assert open_clip(replace(spec, keep_location=True)).keep_location and not open_clip(spec).keep_location
+
+
+TITLE, AUTHOR, RIGHTS = "Tom & <Jerry>", "Jürgen 🐰", "© Studio"
+XMP = f"""<?xpacket begin="\ufeff"?><x:xmpmeta xmlns:x="adobe:ns:meta/">
+<rdf:RDF xmlns:rdf="http://www.w3.org/1999/02/22-rdf-syntax-ns#">
+<rdf:Description xmlns:dc="http://purl.org/dc/elements/1.1/" xmlns:exif="http://ns.adobe.com/exif/1.0/"
+    exif:GPSLatitude="52,31.2N" exif:DateTimeOriginal="2024-05-31T12:30:45">
+  <dc:title><rdf:Alt><rdf:li xml:lang="x-default">Tom &amp; &lt;Jerry></rdf:li></rdf:Alt></dc:title>
+  <dc:creator><rdf:Seq> <rdf:li>{AUTHOR}</rdf:li> <rdf:li>Erika</rdf:li> </rdf:Seq></dc:creator>
+  <dc:rights><rdf:Alt><rdf:li xml:lang="x-default">{RIGHTS}</rdf:li></rdf:Alt></dc:rights>
+</rdf:Description></rdf:RDF></x:xmpmeta><?xpacket end="w"?>""".encode()
+
+
+def png_texts(texts):
+    chunks = PngImagePlugin.PngInfo()
+    for name, text in texts.items():
+        chunks.add_text(name, text)
+    return chunks
+
+
+def written_credits(source, target):
+    """Copies a photo. Returns the texts in the XMP of the copy, and the warnings."""
+    clip = open_clip(source)
+    with OutputFile(target, clip) as file:
+        file.write(next(iter(clip)).image, 0)
+    with Image.open(target) as image:
+        xmp = image.info.get("xmp")
+    return [*ElementTree.fromstring(xmp).itertext()] if xmp else [], clip.warnings
+
+
+@pytest.mark.parametrize("source", ["photo.jpg", "photo.png", "photo.webp", "photo.tif"])
+@pytest.mark.parametrize("target", ["out.png", "out.jpg", "out.webp"])
+def test_photographs_keep_their_credits_in_xmp_but_not_the_location(tmp_path, source, target):
+    chunks = png_texts({"XML:com.adobe.xmp": XMP.decode()})
+    Image.new("RGB", (64, 48)).save(tmp_path / source, xmp=XMP, pnginfo=chunks, tiffinfo={700: XMP})
+    texts, _ = written_credits(tmp_path / source, tmp_path / target)
+    assert texts == [TITLE, AUTHOR, "Erika", RIGHTS, "2024-05-31T12:30:45"]
+    assert b"52,31" not in (tmp_path / target).read_bytes()
+
+
+def test_credits_in_the_texts_of_a_png(tmp_path):
+    chunks = png_texts({"Title": TITLE, "Author": AUTHOR, "Copyright": RIGHTS, "Comment": "private"})
+    Image.new("RGB", (64, 48)).save(tmp_path / "a.png", pnginfo=chunks)
+    assert written_credits(tmp_path / "a.png", tmp_path / "b.jpg") == ([TITLE, AUTHOR, RIGHTS], [])
+
+
+def test_credits_of_windows_beside_damaged_xmp(tmp_path):
+    exif = Image.Exif()
+    exif[0x9C9B], exif[0x9C9D] = (f"{text}\0".encode("utf-16-le") for text in (TITLE, AUTHOR))
+    Image.new("RGB", (64, 48)).save(tmp_path / "a.jpg", exif=exif, xmp=XMP[:300])
+    assert written_credits(tmp_path / "a.jpg", tmp_path / "b.png") == ([TITLE, AUTHOR], [])
+
+
+def test_credits_in_iptc(tmp_path):
+    fields = {5: TITLE.encode(), 80: AUTHOR.encode(), 116: RIGHTS.encode("latin-1"), 90: b"Berlin"}
+    records = b"".join(bytes([0x1C, 2, tag]) + len(text).to_bytes(2) + text for tag, text in fields.items())
+    segment = b"Photoshop 3.0\08BIM\4\4\0\0" + len(records).to_bytes(4) + records
+    Image.new("RGB", (64, 48)).save(tmp_path / "a.jpg", extra=b"\xff\xed" + (len(segment) + 2).to_bytes(2) + segment)
+    assert written_credits(tmp_path / "a.jpg", tmp_path / "b.png") == ([TITLE, AUTHOR, RIGHTS], [])
+
+
+def test_a_long_text_fits_into_a_jpeg(tmp_path):
+    chunks = png_texts(dict.fromkeys(("Title", "Author", "Copyright"), "&" * 70_000))
+    Image.new("RGB", (64, 48)).save(tmp_path / "a.png", pnginfo=chunks)
+    assert written_credits(tmp_path / "a.png", tmp_path / "b.jpg")[0] == ["&" * 2000] * 3
+
+
+def test_a_warning_names_the_lost_mark_of_a_360_photo(tmp_path):
+    mark = b'xmlns:GPano="http://ns.google.com/photos/1.0/panorama/" GPano:ProjectionType="equirectangular" exif:GPS'
+    Image.new("RGB", (64, 32)).save(tmp_path / "a.jpg", xmp=XMP.replace(b"exif:GPS", mark))
+    assert "360°" in written_credits(tmp_path / "a.jpg", tmp_path / "b.jpg")[1][0]
+
+
+def test_a_warning_names_the_lost_mark_of_a_360_video(tmp_path):
+    flat = open_clip(write_tagged(tmp_path / "flat.mp4", {}))
+    tags = {"Spherical": "true", "Stitched": "true", "StitchingSoftware": "none", "ProjectionType": "equirectangular"}
+    xml = "".join(f"<GSpherical:{name}>{text}</GSpherical:{name}>" for name, text in tags.items())
+    box = b"uuid" + bytes.fromhex("ffcc8263f8554a938814587a02521fdd") + xml.encode()
+    data = bytearray(flat.path.read_bytes())
+    for parent in (b"moov", b"trak"):  # both grow by the new box, which follows the others in the track
+        start = data.rindex(parent) - 4
+        end = start + int.from_bytes(data[start : start + 4])
+        data[start : start + 4] = (end - start + len(box) + 4).to_bytes(4)
+    (tmp_path / "round.mp4").write_bytes(data[:end] + (len(box) + 4).to_bytes(4) + box + data[end:])
+    marked = open_clip(tmp_path / "round.mp4")
+    for clip in (flat, marked):
+        copy(clip, tmp_path / "out.mp4")
+    assert not flat.warnings and "lacks its 360° mark" in marked.warnings[0]

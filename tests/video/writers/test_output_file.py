@@ -119,3 +119,38 @@ def test_the_chroma_of_a_matte_follows_its_own_size(tmp_path, width, pixels):
             width,
             pixels,
         )
+
+
+@pytest.mark.parametrize(
+    ("name", "loop", "in_gif", "in_webp"),
+    [
+        ("in.gif", None, None, 1),
+        ("in.gif", 0, 0, 0),
+        ("in.gif", 2, 2, 3),
+        ("in.webp", 1, None, 1),
+        ("in.webp", 0, 0, 0),
+        ("in.png", 3, 2, 3),
+    ],
+)
+def test_an_animation_plays_as_often_as_its_source(tmp_path, name, loop, in_gif, in_webp):
+    """GIF counts the repetitions, and the other formats count the plays."""
+    first, *others = (Image.new("RGB", (16, 16), color) for color in ("red", "green", "blue"))
+    first.save(tmp_path / name, save_all=True, append_images=others, duration=100, loop=loop)
+    for suffix, expected in ((".gif", in_gif), (".webp", in_webp)):
+        with Image.open(copy(open_clip(tmp_path / name, start=0.1), tmp_path / f"out{suffix}")) as image:
+            assert (image.info.get("loop"), image.n_frames) == (expected, 2)
+
+
+@pytest.mark.parametrize(("name", "largest"), [("a.webp", 16_383), ("a.jpg", 65_500)])
+def test_an_image_above_the_limit_of_its_format_is_scaled_down(tmp_path, name, largest):
+    for width in (largest, largest + 1):
+        clip = ArrayClip(np.zeros((1, 2, width, 3), np.uint8))
+        with Image.open(copy(clip, tmp_path / name)) as image:
+            assert image.width == largest and len(clip.warnings) == width - largest
+
+
+@pytest.mark.parametrize(("width", "fps"), [(8688, 25), (8704, 25), (8192, 900), (8192, 1000)])
+def test_a_note_names_h264_above_level_5_1(tmp_path, width, fps):
+    clip = ArrayClip(np.zeros((2, 32, width, 3), np.uint8), fps=Fraction(fps))
+    with av.open(str(copy(clip, tmp_path / "a.mp4"))) as video:
+        assert ("level 5.1" in "".join(clip.notes)) == (video.streams.video[0].codec_context.level > 51)
