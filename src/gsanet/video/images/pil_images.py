@@ -1,5 +1,6 @@
 """PIL images that a program has opened. PIL hides their other frames, and drops the lower bits of their colors."""
 
+import os
 from contextlib import suppress
 from pathlib import Path
 
@@ -23,12 +24,11 @@ def original_file(image: Image.Image) -> bytes | None:
     with suppress(GsanetError, OSError, ValueError):  # the file is closed, deleted or replaced
         if image.tell() == 0 and (data := _file_content(image)):
             with open_bytes(data, "the image") as stored:
-                if getattr(image, "tile", None):  # not decoded yet; decoding would close its file
-                    is_same = (stored.size, stored.mode, stored.info) == (image.size, image.mode, image.info)
-                else:
+                if _is_decoded(image):
                     stored.load()
-                    image.load()
                     is_same = stored == image
+                else:  # decoding would close its file
+                    is_same = (stored.size, stored.mode, stored.info) == (image.size, image.mode, image.info)
             return data if is_same else None
     return None
 
@@ -41,11 +41,21 @@ def pixels_of(image: Image.Image) -> ImageArray:
     return decoded.to_srgb(None if decoded.states_white else clip_levels([value_range(values)], values.dtype.name))
 
 
+def _is_decoded(image: Image.Image) -> bool:
+    """Whether PIL has read the pixels of an opened *image*. Only then can a program have changed them."""
+    if image.format in ("WEBP", "AVIF"):  # they have no tiles
+        return getattr(image, "fp", None) is None
+    return not getattr(image, "tile", None)
+
+
 def _file_content(image: Image.Image) -> bytes:
-    if (file := getattr(image, "fp", None)) is not None and not file.closed:
-        position = file.tell()
-        file.seek(0)
-        data: bytes = file.read()
-        file.seek(position)
-        return data
-    return Path(name).read_bytes() if (name := getattr(image, "filename", None)) else b""
+    file = getattr(image, "fp", None)
+    if file is None and (name := getattr(image, "filename", None)):
+        return Path(os.fsdecode(name)).read_bytes()
+    if (file := file or getattr(image, "_fp", None)) is None:  # GIF, PNG and TIFF keep it for their other frames
+        return b""
+    position = file.tell()
+    file.seek(0)
+    data: bytes = file.read()
+    file.seek(position)
+    return data
