@@ -172,7 +172,7 @@ def remove[Data](
     arguments = {"segmenter": segmenter, **callbacks, **edits.given()}
     result: Any
     if isinstance(data, str | os.PathLike):
-        result = _remove_from_file(Path(find_path(os.fspath(data))), ".webm", overwrite=overwrite, **arguments)
+        result = _remove_from_file(Path(find_path(os.fsdecode(data))), ".webm", overwrite=overwrite, **arguments)
         return type(data)(result)  # type: ignore[call-arg]
     if isinstance(data, bytes):
         result = _remove_from_bytes(data, ".webm", **arguments)

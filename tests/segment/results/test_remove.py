@@ -138,7 +138,9 @@ def test_bytes_and_pil_images_give_the_result_of_the_path(segmenter, tiny_frames
 
 def test_bytes_of_a_format_that_pil_lacks(segmenter, tiny_frames, tmp_path):
     file = write_photo(tmp_path / "light.hdr", tiny_frames[0])
-    assert gsanet.remove(file.read_bytes(), segmenter=segmenter) == gsanet.remove(file, segmenter=segmenter).read_bytes()
+    assert (
+        gsanet.remove(file.read_bytes(), segmenter=segmenter) == gsanet.remove(file, segmenter=segmenter).read_bytes()
+    )
 
 
 def test_errors_do_not_name_the_temporary_file(segmenter, tiny_frames, tmp_path):

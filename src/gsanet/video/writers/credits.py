@@ -6,12 +6,13 @@ images get a new XMP packet with only these, because the source's packet may hol
 
 from collections.abc import Iterator
 from contextlib import suppress
-from typing import NamedTuple
+from typing import NamedTuple, cast
 from xml.etree import ElementTree
 from xml.sax.saxutils import escape
 
 from PIL import Image, IptcImagePlugin
 from PIL.ExifTags import Base
+from PIL.ImageFile import ImageFile
 
 _NAMESPACES = {
     "rdf": "http://www.w3.org/1999/02/22-rdf-syntax-ns#",
@@ -74,7 +75,7 @@ def _stored_texts(image: Image.Image, field: _Field) -> Iterator[list[str]]:
     yield _xmp_texts(image, field.xmp)
     yield [chunks.get(field.png, "")]
     with suppress(SyntaxError, OSError, TypeError, ValueError):  # damaged
-        stored = (IptcImagePlugin.getiptcinfo(image) or {}).get((2, field.iptc)) or []
+        stored = (IptcImagePlugin.getiptcinfo(cast("ImageFile", image)) or {}).get((2, field.iptc)) or []
         yield [_decoded(text) for text in (stored if isinstance(stored, list) else [stored]) if text]
     with suppress(SyntaxError, TypeError, ValueError):
         yield [bytes(image.getexif().get(field.windows or 0, b"")).decode("utf-16-le")]
