@@ -121,7 +121,8 @@ def segment_to_file(
                 stream = partial(segmenter.stream, clip)
                 written = writer.write(_watched(stream, watch), provenance, progress, segmenter)
             else:
-                stream = partial(journal.stream, segmenter, clip, resumes=resume or not overwrite)
+                resumes = not overwrite or (resume and journal.matches())
+                stream = partial(journal.stream, segmenter, clip, resumes=resumes)
                 if not resume:
                     progress, watch = journal.cancelling(progress), journal.cancelling(watch)
                 written = writer.write(_watched(stream, watch), provenance, progress, segmenter)

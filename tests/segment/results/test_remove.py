@@ -172,6 +172,14 @@ def test_an_animation_keeps_all_frames(segmenter, animation, tmp_path):
         np.testing.assert_array_equal(segmenter.segment(image), segmenter.segment(animation))
 
 
+def test_an_animation_that_was_played_keeps_all_frames(animation):
+    with Image.open(animation) as image:
+        for frame in ImageSequence.Iterator(image):
+            frame.load()
+        image.seek(0)
+        assert gsanet.open_clip(image).length == 3
+
+
 def test_a_chosen_frame_of_an_animation_stands_for_itself(segmenter, animation):
     warnings = []
     with Image.open(animation) as image:

@@ -26,6 +26,7 @@ def original_file(image: Image.Image) -> bytes | None:
             with open_bytes(data, "the image") as stored:
                 if _is_decoded(image):
                     stored.load()
+                    image.load()  # after seek(0), WebP still has the pixels of another frame
                     is_same = stored == image
                 else:  # decoding would close its file
                     is_same = (stored.size, stored.mode, stored.info) == (image.size, image.mode, image.info)
