@@ -83,7 +83,8 @@ def all_rows() -> Iterator[Row]:
         yield Row("segment", ".webm", prompt)
     yield Row("correct")
     suffixes = {id(format): suffix for suffix, format in reversed(CLIP_FORMATS.items())}  # one for each format
-    yield from (Row("render", suffix) for suffix in reversed(suffixes.values()))
+    for suffix in reversed(suffixes.values()):  # MP4 on white follows with the backgrounds
+        yield Row("render", suffix, {"save": "overlay"} if suffix == ".mp4" else {})
     yield Row("render", ".png", {"at": 0})
     for kind in KINDS:
         if kind in FROM_NETWORK:

@@ -120,10 +120,10 @@ def app(inputs: Inputs) -> Iterator[Run]:
     def run(row: Row, scratch: Path) -> CpuTime | None:
         options = inputs.options(row)
         format = options.pop("save", "prores" if row.suffix == ".mov" else row.suffix[1:])
+        if format == "overlay":  # the app shows it as a tint
+            format, options = "mp4", options | {"background": "original", "tint": "red"}
         if row.command != "render" or format not in get_args(Format):
             return None
-        if format == "mp4" and "background" not in options:  # the app shows the overlay as a tint
-            options |= {"background": "original", "tint": "red"}
         files = {name: options.pop(name).read_bytes() for name in [*options] if isinstance(options[name], Path)}
         files["options"], started = (None, json.dumps({"format": format, **options})), cpu_seconds_of(server)
         job = finish(f"{preview}/exports", files=files)

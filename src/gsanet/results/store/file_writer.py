@@ -195,7 +195,7 @@ def choose_content(file: Path, save: str | None, background: str | None = None, 
         raise GsanetError(f"{file.suffix} has no transparency: choose .webm, .webp or .mov, or a background")
     if edits.behind is not None and content != "composite":
         raise GsanetError(f"behind changes only a composite: leave out --save {save}")
-    edits.require_cutout(content in CUTOUTS, f"{file} shows the {content}; give a --background, or --save matte")
+    edits.require_cutout(content in CUTOUTS, f"{file} shows the {content}; leave out --save {save}")
     return content
 
 
