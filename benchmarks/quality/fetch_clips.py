@@ -43,7 +43,7 @@ _GIT_ENVIRONMENT = {"GIT_TERMINAL_PROMPT": "0", "GIT_HTTP_LOW_SPEED_LIMIT": "1",
 
 
 class Reduction(NamedTuple):
-    """A copy with *frames* frames. It takes every *step*-th frame of a video, beginning with the first."""
+    """A copy with *frames* frames. It takes every *step*-th frame of a video."""
 
     frames: int
     step: int
@@ -103,6 +103,12 @@ def fetch_clips(sources: Iterable[Source]) -> dict[Path, str]:
     return failures
 
 
+def download_file(repository: str, commit: str, path: str) -> bytes:
+    """The content of one file of a *repository*."""
+    with _partial_clone(repository, commit) as clone:
+        return _git(clone, repository, "cat-file", "blob", f"{commit}:{path}")
+
+
 @contextmanager
 def _partial_clone(repository: str, commit: str) -> Iterator[Path]:
     """A temporary clone with only the file names of one commit. Git downloads a file when it is read."""
@@ -124,7 +130,7 @@ def _git(clone: Path, repository: str, *arguments: str) -> bytes:
     if process.returncode:
         lines = process.stderr.decode(errors="replace").splitlines() or [f"exit status {process.returncode}"]
         reason = next((line.removeprefix("fatal: ") for line in lines if line.startswith("fatal: ")), lines[-1])
-        raise GsanetError(f"cannot download from {repository} ({reason}): check the network and {SOURCES.name}")
+        raise GsanetError(f"cannot download from {repository} ({reason}): check the network and the list of clips")
     return process.stdout
 
 
@@ -138,7 +144,7 @@ def _write_clip(source: Source, video: bytes) -> None:
             raise GsanetError(f"cannot reduce {source.path} ({error}): check {SOURCES.name}") from None
 
 
-def reduce_video(video: bytes, reduction: Reduction) -> bytes:
+def reduce_video(video: bytes, reduction: Reduction, first_frame: int = 0) -> bytes:
     """The reduced copy as MP4. It uses PyAV directly, so that changes of gsanet's reader and writer cannot alter it.
 
     Raises:
@@ -148,7 +154,7 @@ def reduce_video(video: bytes, reduction: Reduction) -> bytes:
     reduced, count = io.BytesIO(), 0
     with av.open(io.BytesIO(video)) as reader, av.open(reduced, "w", format="mp4") as writer:
         stream = writer.add_stream("libx264", fps, options=_X264, width=width, height=height, pix_fmt="yuv420p")
-        for frame in islice(reader.decode(video=0), 0, frames * step, step):
+        for frame in islice(reader.decode(video=0), first_frame, first_frame + frames * step, step):
             image = frame.to_ndarray(format="rgb24", width=width, height=height, interpolation="AREA")
             writer.mux(stream.encode(av.VideoFrame.from_ndarray(image, format="rgb24")))
             count += 1
