@@ -83,10 +83,10 @@ def reduction_of(video: bytes) -> Reduction:
 
 
 def weights_hash(name: str) -> str:
-    """Hash of all networks of a model."""
+    """Hash of a model's GSA-Net, its matting network, and its tracker with the networks beside it."""
     if (model := find_model(name)) is None:
         raise GsanetError(f"{name} is no model: pass the name of a packaged model, or the folder of a model")
-    files = [model.gsanet, model.tracker, model.matting, *sorted(model.tracker.parent.glob("*.onnx"))]
+    files = [model.gsanet, model.matting, *sorted(model.tracker.parent.glob(f"{model.tracker.stem}.*"))]
     return hashlib.sha256(b"".join(file.read_bytes() for file in files)).hexdigest()
 
 
