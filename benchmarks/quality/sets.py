@@ -15,6 +15,8 @@ README.md says where the data comes from. The scores of scores.py are:
 - every_frame: clips with true alpha in all frames. The score is the share of the cut-outs without a visible fault.
 - talkers: the same for presenters before real rooms.
 - plain: the same for things on plain backdrops.
+- captions: the presenters of `talkers` under captions and name bars (captions.py). A caption stays where it covers
+  the subject, so the score is the share of the covered pixels that the cut-out keeps.
 - fur: photographs with true alpha, set in motion (fur.py). The score is 100 minus the error of their edges in percent.
 - cases: J in the labelled boxes of clips that once went wrong (cases.py).
 - live: the same in private live sessions (private_sessions.py).
@@ -39,6 +41,7 @@ from typing import NamedTuple
 
 from benchmarks.quality import objects, scores
 from benchmarks.quality.belongings import find_owners
+from benchmarks.quality.captions import STYLES, score_caption
 from benchmarks.quality.cases import CASES
 from benchmarks.quality.even_photos import even_photos
 from benchmarks.quality.fetch_clips import read_sources
@@ -156,6 +159,13 @@ def alpha_clips(folder: str) -> Clips:
         yield Clip(alphas.stem, partial(scores.score_alpha, file, alphas), (file,))
 
 
+def caption_clips() -> Clips:
+    """Each presenter of `talkers` under each style of caption."""
+    for alphas, style in product(require(SHARED / "talkers/alpha", "*.npz"), STYLES):
+        file = SHARED / "talkers/clips" / f"{alphas.stem}.mp4"
+        yield Clip(f"{alphas.stem}-{style}", partial(score_caption, file, alphas, style), (file,))
+
+
 def fur_clips() -> Clips:
     """Toys with fur and hair, plants and nets."""
     for image in require(SHARED / "alpha/images"):
@@ -211,6 +221,7 @@ SETS: dict[str, Callable[[], Clips]] = {
     "every_frame": partial(alpha_clips, "every_frame"),
     "talkers": partial(alpha_clips, "talkers"),
     "plain": partial(alpha_clips, "plain"),
+    "captions": caption_clips,
     "fur": fur_clips,
     "cases": case_clips,
     "live": live_clips,
