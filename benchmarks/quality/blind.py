@@ -78,7 +78,7 @@ def reduction_of(video: bytes) -> Reduction:
     """The reduction that keeps the frame rate of a *video*. x264 needs even sides."""
     with av.open(io.BytesIO(video), "r") as reader:
         stream = reader.streams.video[0]
-        height, width = (side - side % 2 for side in limited_size((stream.height, stream.width), LONG_SIDE))
+        height, width = (side - side % 2 for side in limited_size((stream.cctx.height, stream.cctx.width), LONG_SIDE))
         return Reduction(FRAMES, 1, width, height, stream.guessed_rate or DEFAULT_FPS)
 
 
