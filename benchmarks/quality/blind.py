@@ -27,6 +27,7 @@ from benchmarks.quality.fetch_clips import Reduction, download_file, reduce_vide
 from benchmarks.quality.folders import HERE, RUNS
 from benchmarks.quality.sheets import cutout_sheet, shared_region, source_sheet
 from gsanet import Segmenter, open_clip
+from gsanet.results.render.renderer import Renderer
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import atomic_write, make_folder, write_text
 from gsanet.utils.text_files import read_text
@@ -104,8 +105,9 @@ def cut(model: str, label: str, folder: Path) -> None:
     segmenter = Segmenter.from_pretrained(model)
     for clip in read_clips():
         if not (file := cutout_file(clip, label, folder)).is_file():
-            results = segmenter.stream(reduced_clip(clip, folder))
-            write_image(file, np.concatenate([result.cutout for result in results]))
+            video = reduced_clip(clip, folder)
+            render = Renderer(open_clip(video))  # as for a saved video: the cut-out of a single result differs
+            write_image(file, np.concatenate([render(result).cutout for result in segmenter.stream(video)]))
             print(file, flush=True)
 
 

@@ -62,10 +62,10 @@ def add_caption(frame: np.ndarray, style: str, index: int) -> tuple[np.ndarray, 
 
 
 def score_caption(clip: Path, alphas: Path, style: str, segmenter: Segmenter) -> Score:
-    """Share of the presenter's pixels under the caption that the cut-out keeps. Other pixels do not count."""
+    """Share of the presenter's pixels under the caption that the mask keeps. Other pixels do not count."""
     originals = islice(open_clip(clip), FRAMES)
     frames, captions = zip(*(add_caption(frame.image, style, frame.index) for frame in originals), strict=True)
     covered = np.stack(captions) & (np.load(alphas)["alpha"][:FRAMES] > 127)
-    kept = covered & np.stack([result.matte > 65535 // 2 for result in stream(segmenter, [*frames])])
+    kept = covered & np.stack([result.mask for result in stream(segmenter, [*frames])])
     shares = [own.sum() / truth.sum() for own, truth in zip(kept, covered, strict=True) if truth.any()]
     return Score(100 * float(kept.sum() / covered.sum()), 100 * float(min(shares)))

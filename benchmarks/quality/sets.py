@@ -16,7 +16,7 @@ README.md says where the data comes from. The scores of scores.py are:
 - talkers: the same for presenters before real rooms.
 - plain: the same for things on plain backdrops.
 - captions: the presenters of `talkers` under captions and name bars (captions.py). A caption stays where it covers
-  the subject, so the score is the share of the covered pixels that the cut-out keeps.
+  the subject, so the score is the share of the covered pixels that the mask keeps.
 - fur: photographs with true alpha, set in motion (fur.py). The score is 100 minus the error of their edges in percent.
 - cases: J in the labelled boxes of clips that once went wrong (cases.py).
 - live: the same in private live sessions (private_sessions.py).

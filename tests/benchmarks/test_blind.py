@@ -39,6 +39,7 @@ def run(tmp_path, monkeypatch):
     monkeypatch.setattr(sheets, "WIDTH", 200)
     monkeypatch.setattr(blind, "download_file", lambda *_: (tmp_path / "video.mp4").read_bytes())
     monkeypatch.setattr(blind.Segmenter, "from_pretrained", fake_segmenter)
+    monkeypatch.setattr(blind, "Renderer", lambda _: lambda result: result)
 
     def run(*words):
         monkeypatch.setattr(sys, "argv", ["blind.py", "--folder", str(tmp_path), *map(str, words)])

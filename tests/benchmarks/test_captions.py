@@ -28,7 +28,7 @@ def talker(tmp_path_factory):
 @pytest.mark.parametrize("style", captions.STYLES)
 def test_only_covered_pixels_of_the_presenter_count(style, talker, monkeypatch):
     def score(masks):
-        results = [SimpleNamespace(matte=mask * np.uint16(65535)) for mask in masks]
+        results = [SimpleNamespace(mask=mask) for mask in masks]
         monkeypatch.setattr(captions, "stream", lambda *_: results)
         return captions.score_caption(*talker, style, None)
 
