@@ -1,7 +1,7 @@
 """Contact sheets for the judges of a blind comparison."""
 
 from collections.abc import Iterable
-from math import ceil, log
+from math import log
 
 import cv2
 import numpy as np
@@ -51,10 +51,11 @@ def source_sheet(frames: np.ndarray, title: str) -> np.ndarray:
 def draw_grid(tiles: dict[int, np.ndarray], title: str) -> np.ndarray:
     """An RGB sheet with *tiles* (H,W,3) of one size. Each shows its key, the index of its frame."""
     count, (height, width, _) = len(tiles), next(iter(tiles.values())).shape
-    columns = min(range(1, count + 1), key=lambda own: abs(log(own * width / (ceil(count / own) * height) / ASPECT)))
+    grids = ((count // columns, columns) for columns in range(1, count + 1) if count % columns == 0)
+    rows, columns = min(grids, key=lambda grid: abs(log(grid[1] * width / (grid[0] * height) / ASPECT)))
     cell_width = WIDTH // columns
     cell_height = round(height * (cell_width - GAP) / width) + GAP
-    sheet = Image.new("RGB", (WIDTH, TITLE_HEIGHT + ceil(count / columns) * cell_height))
+    sheet = Image.new("RGB", (WIDTH, TITLE_HEIGHT + rows * cell_height))
     pen, font = ImageDraw.Draw(sheet), ImageFont.load_default(18)
     pen.text((GAP, GAP), title, "white", ImageFont.load_default(28))
     for number, (index, tile) in enumerate(tiles.items()):
