@@ -5,14 +5,13 @@ import struct
 import subprocess
 import sys
 import threading
-from pathlib import Path
 
 import numpy as np
 import pytest
 
 from gsanet.utils import files
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import ENDING, atomic_write, check_writable, remove_leftovers, write_text
+from gsanet.utils.files import ENDING, atomic_write, remove_leftovers, write_text
 from gsanet.utils.user_data import read_secret, write_secret
 
 
@@ -75,24 +74,6 @@ def test_a_folder_instead_of_the_file_is_an_error(tmp_path):
         write_text(tmp_path / "a.txt", "new")
     assert "\n" not in str(caught.value)
     assert names(tmp_path) == ["a.txt"]
-
-
-@pytest.mark.parametrize(
-    ("path", "reason"),
-    [
-        ("file/deep/r.json", "file is not a folder"),
-        ("folder", "it is a folder"),
-        ("s3://bucket/r.json", "it must be a file on this machine"),
-    ],
-)
-def test_check_writable(tmp_path, monkeypatch, path, reason):
-    monkeypatch.chdir(tmp_path)
-    Path("file").touch()
-    Path("folder").mkdir()
-    with pytest.raises(GsanetError, match=f"cannot write .*: .*{reason}"):
-        check_writable(None, Path(path))
-    check_writable(Path("file"), Path("new/deep/r.json"), Path("/dev/null"))
-    assert names(tmp_path) == ["file", "folder"]
 
 
 def test_threads_do_not_collide(tmp_path):

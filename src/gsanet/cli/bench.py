@@ -11,8 +11,8 @@ from gsanet.cli.app import add_options, app, command, parameters_of
 from gsanet.cli.choices import SAVES, STAGES, choice
 from gsanet.cli.help import Group, examples
 from gsanet.cli.train import loading_progress, read_recipe
+from gsanet.results.report_files import write_report_file
 from gsanet.segment.presets import DEFAULT_QUALITY
-from gsanet.utils.files import write_text
 from gsanet.weights.models import DEFAULT_MODEL, model_for
 
 bench = typer.Typer(rich_markup_mode=None)
@@ -80,7 +80,7 @@ def segmenting(
     machine, networks = describe_machine(segmenter), profile_networks(segmenter, source)
     if out is not None:
         values = {"arguments": arguments, "machine": machine, "runs": runs, "stages": stages, "networks": networks}
-        write_text(out, json.dumps(values, indent=1) + "\n")
+        write_report_file(out, json.dumps(values, indent=1) + "\n")
 
     typer.echo(f"{source}, model {model}, {arguments['quality']}")
     for name, text in machine.items():
@@ -139,7 +139,7 @@ def loader(
 
     profile = profile_loader(recipe, stage, cache, seconds=seconds, progress=loading_progress(False))
     if out is not None:
-        write_text(out, json.dumps(asdict(profile), indent=1) + "\n")
+        write_report_file(out, json.dumps(asdict(profile), indent=1) + "\n")
     typer.echo("part               ms per image")
     for name, value in sorted(profile.parts.items(), key=lambda item: -item[1]):
         typer.echo(f"{name:18} {value:14.2f}")

@@ -13,8 +13,8 @@ from typer.core import TyperArgument, TyperCommand, TyperGroup
 
 from gsanet.cli.commands import GROUPS
 from gsanet.cli.short_help import SHORT_HELP
+from gsanet.results.report_files import check_report_path
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import check_writable
 from gsanet.utils.input_files import check_not_input, protect_inputs
 
 RESULTS, FRAMES, QUALITY, MOTION, MACHINE = ("Results", "Which frames", "Quality", "Motion (optical flow)", "Machine")
@@ -164,7 +164,8 @@ def _protected_inputs(command: Any, ctx: Any) -> Iterator[None]:
         for output in filter(Path.is_file, outputs):
             check_not_input(output)
         reports = (ctx.params.get(param.name) for param in command.params if _REPORTS.intersection(param.opts))
-        check_writable(*map(Path, filter(None, reports)))
+        for report in filter(None, reports):
+            check_report_path(Path(report))
         yield
 
 

@@ -14,9 +14,11 @@ from gsanet.utils.startup import stop_signal
 def main() -> None:
     """Runs the command line. The exit code is 1 after an error of the user, 130 after Ctrl-C, 143 after SIGTERM.
 
+    It is 3 if a clip has no object.
     If the reader of stdout has exited (``head``), the command does its work silently, and the exit code is 141.
     """
     protect_standard_streams()
+    stop_signal.is_done = False
     try:
         code = _run() or _print_code()
     except (KeyboardInterrupt, Exception) as error:
@@ -38,7 +40,8 @@ def _run() -> int | str | None:
     # Imported here: these imports take most of the start, and a missing package is reported below.
     from gsanet.cli.app import app
     from gsanet.cli.commands import register
-    from gsanet.utils.errors import GsanetError, Interrupted
+    from gsanet.utils.errors import GsanetError
+    from gsanet.utils.files import DISK_ERRORS
     from gsanet.utils.processes import thread_count
 
     # The stages of a clip run side by side already, and idle threads of OpenCV spin.
@@ -51,7 +54,7 @@ def _run() -> int | str | None:
         app(windows_expand_args=False)  # take[1].jpg is a name. The commands expand patterns that name no file
     except GsanetError as error:
         _print_error(str(error))
-        return error.code if isinstance(error, Interrupted) else 1
+        return error.code
     except ModuleNotFoundError as error:
         message = missing_package(error, sys.argv[1:])
         if message is None:
@@ -64,12 +67,17 @@ def _run() -> int | str | None:
         _print_error("stopped")  # Typer has caught the interrupt and prints nothing
         return stop_signal.code or 130
     except OSError as error:
-        if error.filename is None:
+        if error.filename is not None:
+            _print_error(f"cannot open {os.fsdecode(error.filename)}: {error.strerror}")
+        elif error.errno in DISK_ERRORS:
+            _print_error(f"cannot write to the disk: {error.strerror}")
+        else:
             raise
-        _print_error(f"cannot open {os.fsdecode(error.filename)}: {error.strerror}")
         return 1
     except MemoryError:
-        _print_error("out of memory: use smaller frames, a smaller --size or fewer --jobs")
+        has_resolution = any(word.partition("=")[0] == "--resolution" for word in sys.argv)
+        advice = "a smaller --resolution" if has_resolution else "smaller frames, a smaller --size or fewer --jobs"
+        _print_error(f"out of memory: use {advice}")
         return 1
     except RuntimeError as error:
         if "start new thread" not in str(error):
@@ -115,7 +123,6 @@ EXTRAS = {
     "train": ("lightning_fabric", "lightning_utilities", "tensorboard", "tomli_w"),
     "mit": ("segmentation_models_pytorch",),
     "export": ("onnx", "onnx_ir", "onnxscript"),
-    "eval": ("py_sod_metrics",),
     "heif": ("pillow_heif",),
     "sam2": ("transformers",),
     "ray": ("fsspec", "ray"),

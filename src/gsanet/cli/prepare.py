@@ -60,7 +60,7 @@ def prepare(
 
     from gsanet.prepare import PrepareOptions
     from gsanet.prepare import prepare_dataset as run
-    from gsanet.utils.files import write_text
+    from gsanet.results.report_files import write_report_file
     from gsanet.video.inputs.clip_spec import expand_patterns
 
     source = [Path(name) for name in expand_patterns(source)]
@@ -68,7 +68,7 @@ def prepare(
     with frame_progress(name) as progress:
         report = run(name, source, root, choices=options, dry_run=dry_run, jobs=jobs, progress=progress)
     if json:
-        write_text(json, dumps(report.to_dict(), indent=1) + "\n", parents=True)
+        write_report_file(json, dumps(report.to_dict(), indent=1) + "\n")
     _print(report)
     if json:
         typer.echo(f"wrote {json}")

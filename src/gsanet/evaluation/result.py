@@ -9,8 +9,8 @@ from typing import Annotated, Any
 import numpy as np
 from pydantic import BeforeValidator
 
+from gsanet.results.report_files import EVALUATION_FORMAT, write_report_file
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import write_text
 from gsanet.utils.text_files import check_schema, read_json
 
 DIGITS = 6
@@ -74,14 +74,14 @@ class Result:
         """Writes the result as JSON, atomically. Values are rounded to six decimals, and NaN becomes null.
 
         Raises:
-            GsanetError: the file cannot be written.
+            GsanetError: the file cannot be written, or it exists and is no report.
         """
         content = json.loads(
-            json.dumps({"format": "gsanet-evaluation-1", **asdict(self)}),
+            json.dumps({"format": EVALUATION_FORMAT, **asdict(self)}),
             parse_float=lambda text: round(float(text), DIGITS),
             parse_constant=lambda name: None,
         )
-        write_text(path, json.dumps(content, indent=1) + "\n", parents=True)
+        write_report_file(path, json.dumps(content, indent=1) + "\n")
 
     @classmethod
     def load(cls, path: Path) -> Result:
@@ -91,7 +91,7 @@ class Result:
             GsanetError: the file is missing or incomplete, or has another format.
         """
         data = read_json(path)
-        if not isinstance(data, dict) or data.pop("format", None) != "gsanet-evaluation-1":
+        if not isinstance(data, dict) or data.pop("format", None) != EVALUATION_FORMAT:
             raise GsanetError(f"{path} was not written by `gsanet evaluate --json`")
         result = check_schema(data, str(path), cls)
         if not result.sequences:

@@ -58,6 +58,11 @@ def warn_of_doubts(clip: Clip, frames: DoubtfulFrames) -> None:
         clip.add_warning(f"check {_name_frames(frames.empty)}: {_EMPTY}")
 
 
+def says_nothing_found(warning: str) -> bool:
+    """Whether a *warning* says that all masks of its clip are empty."""
+    return warning.endswith(NOTHING_FOUND)
+
+
 def is_about_masks(warning: str) -> bool:
     """Whether a stored *warning* describes masks. A correction makes it outdated."""
     return warning.endswith((NOTHING_FOUND, _UNSURE_PHOTO, _UNSURE, _EMPTY))

@@ -1,5 +1,6 @@
 """Writes files atomically, and removes the temporary files of killed processes."""
 
+import errno
 import os
 import re
 import secrets
@@ -13,8 +14,10 @@ from pathlib import Path
 from gsanet.utils.errors import GsanetError, RetryableError
 from gsanet.utils.input_files import check_not_input
 from gsanet.utils.locks import FOREVER, hold_lock
-from gsanet.utils.paths import is_url
 from gsanet.utils.sync import sync
+
+DISK_ERRORS = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG, errno.EIO, errno.ESTALE)
+"""Errors of a write to an open file. They name no file."""
 
 ENDING = ".part"
 """Suffix of temporary files."""
@@ -47,7 +50,7 @@ def atomic_write(path: Path, *, parents: bool = False, durable: bool = False, mo
         GsanetError: for any ``OSError``, also in the block itself: a full disk, a missing or read-only folder. Or
             *path* is an input (:mod:`gsanet.utils.input_files`).
     """
-    copy_at_end = _is_pipe_or_device(path)
+    copy_at_end = is_pipe_or_device(path)
     target = Path(tempfile.gettempdir(), path.name) if copy_at_end else path
     check_not_input(target)
     # File systems limit names to 255 bytes, and a character may take four. The path is absolute, because FFmpeg reads a
@@ -126,44 +129,7 @@ def remove_leftovers(folder: Path) -> None:
                     (folder / f"{stem}{ENDING}").unlink()
 
 
-def check_writable(*paths: Path | None) -> None:
-    """Checks before a long run that :func:`atomic_write` with *parents* can write all *paths*. Writes nothing.
-
-    Args:
-        paths: reports to write, as JSON or HTML. None is skipped.
-
-    Raises:
-        GsanetError: a file cannot be written.
-    """
-    for path in paths:
-        if path is None or _is_pipe_or_device(path):
-            continue
-        folder = next(folder for folder in path.absolute().parents if os.access(folder, os.F_OK))
-        if is_url(path.as_posix().replace(":/", "://", 1)):  # Path merges the two slashes
-            reason = "it must be a file on this machine"
-        elif not folder.is_dir():
-            reason = f"{folder} is not a folder"
-        elif not os.access(folder, os.W_OK | os.X_OK):
-            reason = f"{folder} is not writable"
-        elif path.is_dir():
-            reason = "it is a folder"
-        elif not _may_be_report(path):
-            reason = "it exists and is no report (JSON or HTML), so it is not replaced"
-        else:
-            check_not_input(path)
-            continue
-        raise GsanetError(f"cannot write {path}: {reason}")
-
-
-def _may_be_report(path: Path) -> bool:
-    """Whether a file is missing, empty, or begins like JSON or HTML. Others, such as images, may be inputs."""
-    if not path.is_file():
-        return True
-    with path.open("rb") as file:
-        return file.read(100).removeprefix(b"\xef\xbb\xbf").lstrip()[:1] in (b"", b"{", b"[", b"<")
-
-
-def _is_pipe_or_device(path: Path) -> bool:
+def is_pipe_or_device(path: Path) -> bool:
     """Whether *path* is a pipe or device.
 
     An atomic write would replace it. ``/dev/null``, for example, would then be gone for all programs.

@@ -8,7 +8,8 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Literal
 
-from gsanet.utils.files import write_text
+from gsanet.results.clip_warnings import says_nothing_found
+from gsanet.results.report_files import write_report_file
 from gsanet.utils.version import __version__
 
 State = Literal["done", "kept", "failed", "stopped"]
@@ -40,6 +41,11 @@ class ClipReport:
     pieces: int = 0
     """Always 0: one worker segments each clip."""
     warnings: list[str] = field(default_factory=list)
+
+    @property
+    def empty(self) -> bool:
+        """Whether this run has found no object in any frame."""
+        return any(map(says_nothing_found, self.warnings))
 
 
 @dataclass
@@ -79,7 +85,7 @@ class BatchReport:
         """Write the report as JSON. The write is atomic.
 
         Raises:
-            GsanetError: the file cannot be written.
+            GsanetError: the file cannot be written, or it exists and is no report.
         """
         report = {
             "gsanet": __version__,
@@ -91,6 +97,9 @@ class BatchReport:
             "frames": self.frames,
             "frames_per_second": round(self.frames_per_second, 2),
             "missing": list(self.missing),
-            "clips": [{**asdict(outcome), "seconds": round(outcome.seconds, 3)} for outcome in self.outcomes],
+            "clips": [
+                {**asdict(outcome), "seconds": round(outcome.seconds, 3), "empty": outcome.empty}
+                for outcome in self.outcomes
+            ],
         }
-        write_text(file, json.dumps(report, indent=1) + "\n", parents=True)
+        write_report_file(file, json.dumps(report, indent=1) + "\n")

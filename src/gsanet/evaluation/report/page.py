@@ -17,7 +17,7 @@ from gsanet.evaluation.protocols import PROTOCOLS
 from gsanet.evaluation.report.overlays import frame_values, most_different, overlay, rank
 from gsanet.evaluation.result import Result, SequenceResult
 from gsanet.evaluation.table import Column, columns, describe, rows
-from gsanet.utils.files import write_text
+from gsanet.results.report_files import write_report_file
 
 WORST, BEST, DIFFERENT = 8, 4, 6
 """Number of frames in each group."""
@@ -42,9 +42,9 @@ def write_report(runs: Sequence[Evaluation | Result], path: Path) -> None:
     A ``Result``, such as one loaded from JSON, has no frames to show.
 
     Raises:
-        GsanetError: the runs have different protocols, or *path* cannot be written.
+        GsanetError: the runs have different protocols, or *path* cannot be written, or it exists and is no report.
     """
-    write_text(path, render(runs), parents=True)
+    write_report_file(path, render(runs))
 
 
 def render(runs: Sequence[Evaluation | Result]) -> str:
