@@ -32,6 +32,11 @@ class PointOrBox:
         text = ",".join(f"{number:g}" for number in numbers)
         return text if self.time is None else f"{text}@{self.time:g}"
 
+    def outside(self, width: int, height: int) -> str | None:
+        """An error message if it begins outside a frame of this size, whose pixels count from 0."""
+        is_inside = self.x < width and self.y < height
+        return None if is_inside else f"{self} is outside the frame, which has {width}x{height} pixels"
+
 
 @dataclass(frozen=True)
 class ObjectChoice:

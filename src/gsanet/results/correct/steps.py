@@ -57,8 +57,8 @@ def read_clicks(clip: Clip, keep: Sequence[str], remove: Sequence[str]) -> dict[
                 point = None
             if point is None or point.width:
                 raise GsanetError(f"--{option} takes x,y in pixels and a time, such as 320,180@1.5; got {text!r}")
-            if point.x > clip.width or point.y > clip.height:
-                raise GsanetError(f"{point} is outside the frame, which has {clip.width}x{clip.height} pixels")
+            if problem := point.outside(clip.width, clip.height):
+                raise GsanetError(problem)
             mark = Mark(((point.x, point.y),), keep=option == "keep")
             marks.setdefault(frame_index(clip, point.time), []).append(mark)
     return {index: Correction(marks=tuple(own), object=0) for index, own in marks.items()}

@@ -50,6 +50,9 @@ _SIDES = 16, isqrt(MAX_IMAGE_PIXELS)
 
 _MAX_MARGIN = 0.4
 
+_OF_SEGMENTER = frozenset({"model", "quality", "device", "precision", "runtime", "batch"})
+"""Options of the command line that only :meth:`gsanet.Segmenter.from_pretrained` takes."""
+
 _SHADOW_MARGIN = 0.06
 """Margin of a steady crop that has a shadow and no ``margin``. The shadow fades out within it."""
 
@@ -111,7 +114,9 @@ class Edits:
         if self.resolution is not None:
             self._check_resolution(self.resolution)
         if self.margin is not None and not 0 <= self.margin <= _MAX_MARGIN:
-            raise ValueError(f"margin must be like 10% or 0.1, from 0% to {_MAX_MARGIN:.0%}, got {self.margin:.0%}")
+            lacks_sign = 1 <= self.margin <= 100 * _MAX_MARGIN
+            given = f"{self.margin:g}: did you mean {self.margin:g}%?" if lacks_sign else f"{100 * self.margin:g}%"
+            raise ValueError(f"margin must be like 10% or 0.1, from 0% to {_MAX_MARGIN:.0%}, got {given}")
         if self.outline is not None:
             try:
                 parse_color(self.outline)
@@ -259,6 +264,9 @@ def split_changes(changes: Mapping[str, Any]) -> tuple[Edits, OptionChanges]:
     Raises:
         GsanetError: a name is neither of them, or an edit has a wrong value.
     """
+    if name := min(changes.keys() & _OF_SEGMENTER, default=None):
+        argument = f"{changes[name]!r}" if name == "model" else f"{name}={changes[name]!r}"
+        raise GsanetError(f"{name} belongs to the segmenter: pass segmenter=Segmenter.from_pretrained({argument})")
     if unknown := sorted(changes.keys() - Changes.__optional_keys__):
         similar = get_close_matches(unknown[0], Changes.__optional_keys__, 1)
         advice = f"did you mean {similar[0]}?" if similar else "leave it out"

@@ -155,8 +155,8 @@ def _points_by_frame(clip: Clip, options: Options) -> Points:
     excluded = parse_points(options.exclude) if options.exclude else ()
     points: Points = {}
     for place in (*hints, *excluded):
-        if place.x > clip.width or place.y > clip.height:
-            raise GsanetError(f"{place} is outside the frame, which has {clip.width}x{clip.height} pixels")
+        if problem := place.outside(clip.width, clip.height):
+            raise GsanetError(problem)
         points.setdefault(frame_index(clip, place.time), []).append((place, place in hints))
     return points
 

@@ -17,6 +17,9 @@ from gsanet.video.inputs.name_patterns import CLOUD_COPY, FROM_ONE, FROM_ZERO, L
 from gsanet.video.open_clip import may_be_image, open_clip
 from gsanet.video.trim import index_at, parse_time
 
+_ROUNDING = 0.001
+"""Seconds by which a container may round the time of a frame."""
+
 
 class MaskFiles(tuple[str, ...]):
     """The option ``masks`` as ``FILE`` or ``FILE@TIME``, with the option ``mask_start`` for their names."""
@@ -41,15 +44,20 @@ def split_time(text: str) -> tuple[Path, float | None]:
 def frame_index(clip: Clip, time: float | None) -> int:
     """Index of the first frame at or after *time*; 0 without a time. For a live clip, the frame rate decides.
 
+    The last frame counts for as long as it is shown.
+
     Raises:
         GsanetError: the clip ends before.
     """
     if time is None or clip.live:
         return round((time or 0) * clip.fps)
     index = index_at(clip, clip.length or 0, time)
-    if index == clip.length:
+    if index != clip.length:
+        return index
+    last = next(clip.frames_at([index - 1]), None)
+    if last is None or time > last.time + 1 / clip.fps + _ROUNDING:
         raise GsanetError(f"{clip.path or clip.name} ends before {time:g} s")
-    return index
+    return last.index
 
 
 def frames_of_masks(clip: Clip, masks: Sequence[str]) -> list[tuple[Path, list[int | None]]]:

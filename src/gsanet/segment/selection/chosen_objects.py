@@ -94,8 +94,8 @@ class _ObjectSelector:
         self._open_hints = []
         for hint in choice.hints:
             # The coordinates may come from an image of another size. The nearest object is then the wrong one.
-            if hint.x > clip.width or hint.y > clip.height:
-                self._report(f"the hint {hint} is outside the frame, which has {clip.width}x{clip.height} pixels")
+            if problem := hint.outside(clip.width, clip.height):
+                self._report(f"the hint {problem}")
             else:
                 self._open_hints.append(hint)
         self._misses: dict[PointOrBox, str] = {}
