@@ -32,12 +32,12 @@ BACKDROPS = st.fixed_dictionaries(
 
 @given(HEADERS)
 def test_an_old_header_is_valid_and_keeps_its_settings(stored):
-    converted = migrate_header(stored, "4567")
+    converted = migrate_header(stored)
     header = RunHeader.model_validate(converted)
     assert (header.format, header.source, header.has_ids) == (FORMAT, stored["source"], stored["has_ids"])
     assert header.options == {"threshold": stored["options"]["threshold"]}
-    assert header.weights == ("4567" if stored["weights"] == "free" else stored["weights"])
-    assert migrate_header(converted, "89ab") == converted
+    assert header.weights == stored["weights"]
+    assert migrate_header(converted) == converted
 
 
 @given(st.fixed_dictionaries({"index": st.integers(0)}, optional={"backdrop": BACKDROPS}))

@@ -9,7 +9,7 @@ from gsanet.cli import options as opt
 from gsanet.cli.app import command
 from gsanet.cli.choices import split_commas
 from gsanet.cli.progress import frame_progress
-from gsanet.cli.stopping import handle_stop
+from gsanet.cli.stopping import finish_command, handle_stop
 from gsanet.utils.errors import GsanetError
 
 
@@ -45,7 +45,7 @@ def correct(
         background: The background of `--save composite`, if it has moved, or a new one.
         behind: Its image or video behind the subject, if it has moved, or a new one.
         frames: Frames whose masks you edited, separated by commas. Only changed IDs need it, and results
-            whose summary has no hashes of the masks.
+            whose summary has no hashes of the masks. Other painted masks wait for the next correction.
     """
     from gsanet.results.clip_warnings import printed_notes
     from gsanet.results.correct.folder import correct_results, undo_correction
@@ -55,7 +55,7 @@ def correct(
     if undo and (keep or remove or frames):
         raise GsanetError("--undo takes no --keep, --remove or --frames: give these to the next command")
     keep_freed_memory()  # each frame allocates the same large arrays
-    arguments |= {"clip": clip, "background": background, "behind": behind}
+    arguments |= {"clip": clip, "background": background, "behind": behind, "on_commit": finish_command}
     stopped = f"stopped; {folder} is as it was, and the same command continues"
     with handle_stop(stopped), printed_notes(), frame_progress(Path(folder).resolve().name) as progress:
         if undo:

@@ -10,7 +10,7 @@ from gsanet.cli.app import command
 from gsanet.cli.choices import SAVES, choice
 from gsanet.cli.help import CUTOUT, RESULTS
 from gsanet.cli.progress import frame_progress, print_viewers
-from gsanet.cli.stopping import handle_stop
+from gsanet.cli.stopping import finish_command, handle_stop
 from gsanet.results.render.edits import Edits
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.paths import is_url
@@ -61,6 +61,7 @@ def render(
         clip: The clip, if it has moved.
     """
     from gsanet.results import render_again
+    from gsanet.results.clip_file import is_output_file
     from gsanet.results.clip_warnings import printed_notes
     from gsanet.results.store.file_writer import choose_content
     from gsanet.runtime.allocator import keep_freed_memory
@@ -72,8 +73,11 @@ def render(
     options: dict[str, Any] = {"save": save, "background": background, "at": at, "clip": clip, "overwrite": overwrite}
     options |= edits.given()
     label = Path(out or folder).resolve().name
-    with handle_stop("stopped; nothing was written"), printed_notes(), frame_progress(label) as progress:
-        render_again.render(folder, out, progress=progress, on_file=written.append, **options, **arguments)
+    options |= {"on_file": written.append, "on_commit": finish_command}
+    is_file = out is not None and is_output_file(out)  # it may get its name just before the signal
+    stopped = "stopped; no file is half written" if is_file else "stopped; nothing was written"
+    with handle_stop(stopped), printed_notes(), frame_progress(label) as progress:
+        render_again.render(folder, out, progress=progress, **options, **arguments)
     typer.echo("\n".join(map(str, written)))
     if written[0].is_file():
         print_viewers(written[0], choose_content(written[0], save, background, edits), background)

@@ -39,6 +39,11 @@ def handle_stop(message: str) -> Iterator[None]:
             raise Interrupted(message, stop_signal.code or 130) from None
 
 
+def finish_command() -> None:
+    """Lets a command that has made its change end in spite of signals. A user would repeat a "stopped" one."""
+    stop_signal.is_done = True
+
+
 def _stop_streams() -> bool:
     # No stream is open if its module was never imported.
     streams = sys.modules.get("gsanet.video.readers.stream")

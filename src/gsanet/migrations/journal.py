@@ -9,12 +9,8 @@ FORMAT = 2
 """gsanet 0.5 stored its version instead of the format 1. The options of that format have ``fovea``."""
 
 
-def migrate_header(stored: Mapping[str, Any], weights: str | None) -> dict[str, Any]:
-    """The header of a journal in the current format.
-
-    Args:
-        weights: hash of the GSA-Net that continues the run. Up to 0388be68, the model ``free`` had none to store.
-    """
+def migrate_header(stored: Mapping[str, Any]) -> dict[str, Any]:
+    """The header of a journal in the current format."""
     if stored.get("format", 1) != 1:
         return dict(stored)
     header = {name: value for name, value in stored.items() if name != "version"}
@@ -23,8 +19,6 @@ def migrate_header(stored: Mapping[str, Any], weights: str | None) -> dict[str, 
         header.pop("masks", None)
     if "options" in header:
         header["options"] = migrate_options(header["options"])
-    if header.get("weights") == "free":
-        header["weights"] = weights
     return header
 
 

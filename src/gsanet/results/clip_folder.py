@@ -1,6 +1,5 @@
 """Segments a clip into an output folder, which is written atomically."""
 
-import logging
 import os
 import platform
 import time
@@ -21,7 +20,8 @@ from gsanet.results.render.two_passes import Progress, find_crop
 from gsanet.results.resume.clip_jobs import ClipJob, Existing, open_journal, plan_clips, skip_finished
 from gsanet.results.resume.settings import as_json, result_settings
 from gsanet.results.store.folder_locks import lock_folders
-from gsanet.results.store.folder_replacement import atomic_folder, copy_tree
+from gsanet.results.store.folder_state import read_state
+from gsanet.results.store.folder_transaction import folder_transaction
 from gsanet.results.store.folder_writer import DEFAULT, NEED_SLOTS, NO_IMAGE, NOT_RESUMABLE, ClipWriter, parse_outputs
 from gsanet.results.store.output_paths import is_output_of
 from gsanet.results.store.stored_results import StoredResults
@@ -37,6 +37,7 @@ from gsanet.segment.result import FrameResult
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.input_files import protect_inputs
+from gsanet.utils.paths import find_path
 from gsanet.utils.shell import quote_argument
 from gsanet.utils.threads import parallel_map
 from gsanet.utils.version import __version__
@@ -46,8 +47,6 @@ from gsanet.video.inputs.fingerprint import source_fingerprint
 from gsanet.video.inputs.input_files import input_files
 from gsanet.video.open_clip import open_clip
 from gsanet.video.trim import TimeRange
-
-log = logging.getLogger("gsanet")
 
 
 def segment_clip(
@@ -83,7 +82,8 @@ def segment_clip(
         callbacks_cancel: whether an exception of *progress* or *watch* deletes the journal.
 
     Raises:
-        GsanetError: the clip cannot be read, the results cannot be written, or another run is writing them.
+        GsanetError: the clip cannot be read, the results cannot be written, or another run is writing them. The
+            job would replace results or a stopped run that it may not.
     """
     if job.error:
         raise GsanetError(job.error)
@@ -93,11 +93,13 @@ def segment_clip(
     clip = open_clip(job.source, **job.time_range.to_dict())
     inputs = input_files([job.source], background, job.edits.behind, truth, options.flow, *mask_files(options.masks))
     with protect_inputs(inputs), nullcontext() if already_locked else lock_folders([job.folder]):
+        state = read_state(job.folder)
+        job.require_planned_results(state)
         if progress is not None:
             progress(0, clip.length)
         if job.added_outputs and job.previous_summary:
             stored = StoredResults(
-                job.folder, job.previous_summary, job.source, clip, options.matting, segmenter.networks.device
+                job.folder, state, job.previous_summary, job.source, clip, options.matting, segmenter.networks.device
             )
             summary = _add_outputs(stored, job, background, progress, watch)
             return summary.replace(seconds=round(time.perf_counter() - started, 3))  # the file keeps the first run's
@@ -109,15 +111,21 @@ def segment_clip(
         journal = open_journal(segmenter, job, save, journal_file)
         if callbacks_cancel:
             progress, watch = journal.cancelling(progress), journal.cancelling(watch)
+        if not job.overwrites:
+            journal.require_match()
         if kinds := ",".join(sorted(NOT_RESUMABLE.intersection(save))):
-            if job.resumes and journal.exists():
-                log.info("%s: starts at frame 0, because --save %s cannot continue a clip", clip.name, kinds)
+            if not job.overwrites and journal.has_frames():
+                raise GsanetError(
+                    f"--save {kinds} cannot continue the stopped run of {job.folder}: leave it out, or start again "
+                    "with --overwrite"
+                )
             results = segmenter.stream(clip, **arguments)
         else:
-            results = journal.stream(segmenter, clip, resumes=job.resumes, **arguments)
+            results = journal.stream(segmenter, clip, resumes=job.resumes and journal.matches(), **arguments)
+        is_outdated = partial(is_output_of, summary=replaced)
         with (
             closing(journal),
-            atomic_folder(job.folder) as folder,
+            folder_transaction(job.folder, state, is_outdated, on_commit=journal.remove) as folder,
             closing(results),
             find_crop(results, clip, job.edits, progress) as (results, box, progress),
         ):
@@ -133,14 +141,12 @@ def segment_clip(
                 keyframe_panels=keyframe_panels,
             ) as writer:
                 write_results(results, clip, writer.add, progress, watch, segmenter)
-            copy_tree(job.folder, folder, ignore=partial(is_output_of, summary=replaced))
             summary = _summary(
                 segmenter, clip, job, save, settings, writer.summary.statistics(), time.perf_counter() - started
             )
             plan = make_plan(segmenter.networks.with_options(**tracked), clip, has_prompts=options.has_prompts)
             summary = summary.replace(source_facts=fingerprint, crop_box=box and list(box), plan=as_json(asdict(plan)))
             write_summary(folder, summary)
-        journal.remove()
     return summary
 
 
@@ -153,7 +159,7 @@ def _add_outputs(
 ) -> Summary:
     """Makes the missing outputs of a *job* from its stored masks. Returns the new summary."""
     results = stored.read(stored.clip)
-    with stored.rewrite(results, job.added_outputs, background, job.edits, progress, watch) as (summary, written):
+    with stored.rewrite(results, job.added_outputs, background, job.edits, progress, watch) as (_, summary, written):
         from_masks = stored.saved - {"masks", "frames", "flow", "slots"}
         if from_masks and summary.mask_hashes not in (None, written.mask_hashes):
             advice = f"`gsanet correct {quote_argument(job.folder)}` updates its other outputs, too"
@@ -185,7 +191,7 @@ def segment_to_folder(
         background: of a ``composite`` (:func:`gsanet.results.render.background.open_background`). It adds this output.
         existing: how to handle existing results: ``error``, ``overwrite``, or ``resume``, which keeps them if source
             and settings are the same. A stopped run continues, except with ``overwrite``, or with *watch*, which needs
-            slot maps.
+            slot maps. Only ``overwrite`` replaces one with other settings.
         start, end: time range to segment, in seconds or as ``1:02.5``.
         every: segments only every N-th frame.
         progress: called with the number of finished frames and the number of all frames, if it is known. Its exceptions
@@ -211,8 +217,8 @@ def segment_to_folder(
     clip = parse_clip(source)
     if message := clip.missing_message:
         raise GsanetError(message)
-    time_range = TimeRange.parse(start, end, every)
-    jobs = [replace(job, edits=edits) for job in plan_clips([clip], Path(out), existing, time_range)]
+    time_range, out = TimeRange.parse(start, end, every), Path(find_path(os.fspath(out)))
+    jobs = [replace(job, edits=edits) for job in plan_clips([clip], out, existing, time_range)]
     segmenter = (segmenter or Segmenter.from_pretrained()).with_options(**options)
     (job,) = skip_finished(jobs, segmenter, kinds, background)
     if not job.finished:

@@ -15,15 +15,18 @@ from gsanet.results.resume.provenance import Provenance, hash_source
 from gsanet.results.store.file_names import ID
 from gsanet.results.store.file_writer import FileWriter, is_image_file
 from gsanet.results.store.folder_locks import lock_folders
+from gsanet.results.store.folder_state import MASK_FOLDERS, read_state
+from gsanet.results.store.folder_transaction import OnCommit
 from gsanet.results.store.folder_writer import CUTOUTS, parse_outputs
 from gsanet.results.store.stored_masks import find_masks, missing_sources
-from gsanet.results.store.stored_results import StoredResults
+from gsanet.results.store.stored_results import StoredResults, find_results
 from gsanet.results.store.summary import Summary, read_summary, source_mismatch
 from gsanet.segment.matting.network import NONE
 from gsanet.segment.object_choice import prompt_text
 from gsanet.segment.prompts.mask_frames import frame_index
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.input_files import protect_inputs
+from gsanet.utils.paths import find_path
 from gsanet.video.clip import Clip, Frame
 from gsanet.video.inputs.input_files import input_files
 from gsanet.video.trim import TimeRange, TrimmedClip, parse_time
@@ -31,9 +34,6 @@ from gsanet.video.writers.photo import IMAGE_FORMATS
 from gsanet.weights.packaged import MATTING_VARIABLE
 
 log = logging.getLogger("gsanet")
-
-_MASKS = ("masks", "ids", "probability")
-"""Outputs from which all others are made."""
 
 _OF_CUTOUTS = ("background", "background_hash", "behind_hash", "matting", "matting_file", "edits", "crop_box")
 """Fields of a summary that describe its cut-outs."""
@@ -52,6 +52,7 @@ def render(
     overwrite: bool = False,
     progress: Callable[[int, int | None], None] | None = None,
     on_file: Callable[[Path], object] | None = None,
+    on_commit: OnCommit | None = None,
     **edits: Unpack[EditChanges],
 ) -> Path:
     """Writes finished results again from their masks, without segmenting the clip.
@@ -71,6 +72,7 @@ def render(
         overwrite: whether to replace existing files. Other files in a folder always stay.
         progress: called with the number of finished frames and the number of all frames.
         on_file: called with the path of each finished file or folder.
+        on_commit: called as soon as a folder has its new files, also if Ctrl-C arrives at that moment.
         edits: fields of :class:`Edits`, such as ``feather=3``. They replace all earlier edits.
 
     Returns:
@@ -78,12 +80,15 @@ def render(
 
     Raises:
         GsanetError: the results have no masks, their clip is missing, an output needs the network, or it exists.
+            A mask has changed during the call.
     """
-    chosen, stored = Edits.from_python(**edits), StoredResults.open(Path(folder), clip, matting, device)
+    chosen, source = Edits.from_python(**edits), find_results(Path(find_path(os.fspath(folder))))
+    out = None if out is None else find_path(os.fspath(out))
     text = None if background is None else str(prompt_text(background))
     if at is not None and (out is None or Path(out).suffix.lower() not in IMAGE_FORMATS or not is_output_file(out)):
         raise GsanetError(f"--at writes one image: give an --out that ends with {', '.join(IMAGE_FORMATS)}")
     if out is not None and is_output_file(out):
+        stored = StoredResults.open(source, clip, matting, device)  # without a lock, so files may render in parallel
         content = save if save is None or isinstance(save, str) else ",".join(save)
         frame = _chosen_frame(stored.clip, out, at)
         shown = stored.clip if frame is None else TrimmedClip(stored.clip, TimeRange(frame.time, frame.time + 0.001))
@@ -102,9 +107,10 @@ def render(
     elif ID in str(out):
         raise GsanetError(f"{ID} needs a file as --out, such as 'person{ID}.mov', and {out} is not one")
     else:
-        target = stored.folder if out is None else Path(out, stored.folder.resolve().name)
+        target = source if out is None else Path(out, source.resolve().name)
         with lock_folders([target]):
-            _write_folder(stored, target, save, text, chosen, overwrite, progress)
+            stored = StoredResults.open(source, clip, matting, device)
+            _write_folder(stored, target, save, text, chosen, overwrite, progress, on_commit)
         written = [target]
     if on_file is not None:
         for path in written:
@@ -156,6 +162,7 @@ def _write_folder(
     edits: Edits,
     overwrite: bool,
     progress: Progress | None,
+    on_commit: OnCommit | None,
 ) -> None:
     in_place = folder.is_dir() and folder.samefile(stored.folder)
     existing = stored.summary if in_place else read_summary(folder)
@@ -164,7 +171,7 @@ def _write_folder(
         raise GsanetError(f"{folder} exists already: {advice}")
     is_other_clip = not in_place and existing is not None and not _is_same_clip(stored, folder, existing)
     if existing is None or is_other_clip:  # the outputs of another clip stay like files of the user
-        others = [*_MASKS] if is_other_clip else []
+        others = [*MASK_FOLDERS] if is_other_clip else []
         existing = stored.summary.replace(**dict.fromkeys(_OF_CUTOUTS), saved=[], of_other_clip=others)
     if background is None and edits.behind and edits.blur is None and "composite" in stored.saved:
         background = stored.find_background()  # the clip is the default only for results without a background
@@ -177,7 +184,8 @@ def _write_folder(
     if not CUTOUTS.isdisjoint(kinds):
         stored = _with_matting(stored)
     target = stored if in_place else _other_folder(stored, folder, existing, kinds)
-    with target.rewrite(stored.read(stored.clip), kinds, background, edits, progress, overwrite=overwrite):
+    results = stored.read(stored.clip)
+    with target.rewrite(results, kinds, background, edits, progress, overwrite=overwrite, on_commit=on_commit):
         pass  # the summary keeps the values of the first run
     if is_other_clip:
         log.warning("%s held the results of another clip or time range: its files stay unless replaced", folder)
@@ -194,13 +202,14 @@ def _other_folder(stored: StoredResults, folder: Path, existing: Summary, kinds:
     summary = (existing if keeps_masks else stored.summary).replace(
         **{name: getattr(existing, name) for name in _OF_CUTOUTS},
         saved=existing.saved,
+        undo=existing.undo if keeps_masks else None,  # the old masks stay in the first folder
         of_other_clip=[kind for kind in existing.of_other_clip if kind not in kinds and (folder / kind).is_dir()],
     )
     if not CUTOUTS.isdisjoint(kinds):
         summary.matting = stored.summary.matting
     # A file may be near only the first folder. That of the variable stays out of summaries, which a server publishes.
     matting = stored.chosen_matting if os.environ.get(MATTING_VARIABLE) else stored.matting
-    return replace(stored, folder=folder, summary=summary, chosen_matting=matting)
+    return replace(stored, folder=folder, state=read_state(folder), summary=summary, chosen_matting=matting)
 
 
 def _choose_outputs(
@@ -223,7 +232,7 @@ def _choose_outputs(
     if edits.given() != (existing.edits or {}) and not CUTOUTS.isdisjoint(wanted):
         wanted |= CUTOUTS & {*existing.saved}
     if in_place:
-        wanted -= {kind for kind in _MASKS if (stored.folder / kind).is_dir()}
+        wanted -= {kind for kind in MASK_FOLDERS if (stored.folder / kind).is_dir()}
     if not wanted:
         raise GsanetError(f"{stored.folder} has no cut-out to write again: name one, as in --save alpha, or an --out")
     for output, reason in missing_sources(wanted, stored.folder, stored.options).items():

@@ -23,13 +23,14 @@ class StopSignal:
     Attributes:
         code: exit code for the last signal, 130 or 143. 0 before any signal.
         running: whether a command runs. It can clean up after a ``KeyboardInterrupt``, imports cannot.
+        is_done: whether the command has made its change. It then ignores signals, and reports its success.
         finish: called at the first signal. It returns whether the work ends by itself
             (:func:`gsanet.utils.processes.handle_interrupts`).
     """
 
     def __init__(self) -> None:
         self.code = 0
-        self.running = False
+        self.running = self.is_done = False
         self.finish: Callable[[], bool] | None = None
 
     def __bool__(self) -> bool:
@@ -42,6 +43,8 @@ class StopSignal:
         Raises:
             KeyboardInterrupt: a command runs, and its work does not end by itself.
         """
+        if self.is_done:
+            return
         first, self.code = not self.code, 128 + number
         if first and self.finish is not None and self.finish():
             return

@@ -13,7 +13,8 @@ import pytest
 
 from gsanet.results.store.folder_locks import lock_folders
 from gsanet.results.store.folder_names import hidden_sibling
-from gsanet.results.store.folder_replacement import atomic_folder, replace_folder
+from gsanet.results.store.folder_replacement import replace_folder
+from gsanet.results.store.folder_transaction import folder_transaction
 from gsanet.utils import files
 from gsanet.utils.errors import GsanetError, RetryableError
 
@@ -104,14 +105,17 @@ def test_without_locks_the_process_id_decides(tmp_path, without_locks, monkeypat
     "error", [BrokenPipeError(errno.EPIPE, "Broken pipe"), TimeoutError(), OSError(errno.ENOSPC, "Full", "log.txt")]
 )
 def test_an_error_of_a_callback_is_no_write_error(tmp_path, error):
-    with pytest.raises(OSError) as caught, atomic_folder(tmp_path / "a"):
+    with pytest.raises(OSError) as caught, folder_transaction(tmp_path / "a", {}):
         raise error
     assert caught.value is error and not any(tmp_path.iterdir())
 
 
 @pytest.mark.parametrize("names_file", [False, True])
 def test_a_full_disk_is_a_write_error(tmp_path, names_file):
-    with pytest.raises(RetryableError, match=r"^cannot write .*a: .*Full"), atomic_folder(tmp_path / "a") as new:
+    with (
+        pytest.raises(RetryableError, match=r"^cannot write .*a: .*Full"),
+        folder_transaction(tmp_path / "a", {}) as new,
+    ):
         raise OSError(errno.ENOSPC, "Full", str(new / "coco.json") if names_file else None)
 
 

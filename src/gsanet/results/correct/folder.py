@@ -11,25 +11,33 @@ from typing import Any
 from gsanet.results.clip_warnings import is_about_masks, warn_of_doubts
 from gsanet.results.correct.folder_store import FolderStore
 from gsanet.results.correct.journal import CorrectionJournal, open_journal
-from gsanet.results.correct.painted_masks import check_mask_files, edited_frames, given_frames, named_frames
+from gsanet.results.correct.painted_masks import (
+    check_mask_files,
+    edited_frames,
+    given_frames,
+    named_frames,
+    still_edited,
+)
 from gsanet.results.correct.steps import StepRunner, checksum, plan_steps, read_clicks
 from gsanet.results.correct.store import differ_visibly
-from gsanet.results.correct.undo import OF_MASKS, forget_undo, keep_for_undo, results_before
+from gsanet.results.correct.undo import OF_MASKS, keep_for_undo, results_before, undo_file
 from gsanet.results.doubtful_frames import DoubtfulFrames, Run, contains
 from gsanet.results.render.ground_truth import PANELS
 from gsanet.results.render.two_passes import Progress, Results
 from gsanet.results.store.annotations import encode_rle
 from gsanet.results.store.folder_locks import lock_folders
+from gsanet.results.store.folder_transaction import OnCommit
 from gsanet.results.store.stored_masks import FROM_OBJECTS, find_masks
-from gsanet.results.store.stored_results import StoredResults
-from gsanet.results.store.summary import MaskStatistics, Summary
+from gsanet.results.store.stored_results import Rewritten, StoredResults, find_results
+from gsanet.results.store.summary import Summary
 from gsanet.segment.networks.load import Networks
+from gsanet.segment.networks.own_networks import replaces_packaged_networks
 from gsanet.segment.options import Options
 from gsanet.segment.presets import preset
 from gsanet.segment.result import FrameResult
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.threads import heartbeat
-from gsanet.weights.models import model_for
+from gsanet.weights.models import is_model_name, model_for
 from gsanet.weights.packaged import is_tracker_file
 
 _FOLLOWING = (
@@ -58,6 +66,7 @@ def correct_results(
     device: str = "auto",
     matting: str | os.PathLike[str] | None = None,
     progress: Progress | None = None,
+    on_commit: OnCommit | None = None,
 ) -> list[str]:
     """Carries the changes of painted masks and of clicks through their shots, and writes all results again.
 
@@ -66,7 +75,8 @@ def correct_results(
 
     Args:
         keep, remove: points such as ``320,180@1.5`` on parts to add, and on parts to remove.
-        frames: names of the frames whose masks were painted. Without any, the changed files are taken.
+        frames: names of the frames whose masks were painted. Without any, the changed files are taken. Other painted
+            masks stay as they are, and the next correction follows them.
         clip: where the clip is now; None if it has not moved.
         background: where the background of a ``composite`` is now, or another one; None if it has not moved. Another
             one needs no correction.
@@ -74,33 +84,38 @@ def correct_results(
         device: as for :class:`gsanet.Segmenter`.
         matting: likewise. Cut-outs of another network than the packaged one need it again.
         progress: called with the number of finished frames and the number of all frames.
+        on_commit: called as soon as the folder has its new files.
 
     Returns:
         The names of the frames that were painted since the last run, or that clicks have changed.
 
     Raises:
         GsanetError: the folder has no results with masks, there is nothing to correct, a frame has two changed masks,
-            a click is wrong, or the clip or the background is missing.
+            a click is wrong, the clip or the background is missing, or a mask has changed during the call.
     """
-    stored = StoredResults.open(Path(folder), clip, matting, device)
-    check_mask_files(stored)
-    edited, clicks = named_frames(stored, frames) or edited_frames(stored), read_clicks(stored.clip, keep, remove)
-    changes_composite = background is not None or behind is not None
-    if not (edited or clicks or changes_composite):
-        raise _nothing_to_correct(stored)
-    outputs, painted = _Outputs(stored, background, behind), edited | _painted_earlier(stored)
-    steps = plan_steps(stored, edited, clicks)
-    tasks = _Progress(progress, sum(len(step.frames) for step in steps), stored.clip.length or 0)
-    with lock_folders([stored.folder]), open_journal(stored.folder, checksum(stored, steps), stored.clip) as journal:
-        if journal.object_ids:
-            stored.clip.add_note(f"continues a stopped correction after {len(journal.object_ids)} changed frames")
-        runner = StepRunner(stored, _networks(stored), journal, painted - clicks.keys())
-        with heartbeat(tasks.report):
-            runner.run(steps, tasks.follow)
-        marked = edited | (clicks.keys() & journal.corrected.keys())
-        if marked or changes_composite:
-            with _with_corrections(stored, journal, painted, marked) as summary:
-                _write_corrected(outputs, runner.store, summary, painted, tasks.write)
+    with _locked_results(Path(folder), clip, matting, device) as stored:
+        clicks, changed = read_clicks(stored.clip, keep, remove), edited_frames(stored)
+        edited = named_frames(stored, frames) | (changed & clicks.keys()) if frames else changed
+        changes_composite = background is not None or behind is not None
+        if not (edited or clicks or changes_composite):
+            raise _nothing_to_correct(stored)
+        outputs = _Outputs(stored, background, behind, on_commit)
+        painted, waiting = edited | _painted_earlier(stored), changed - edited
+        steps = plan_steps(stored, edited, clicks)
+        tasks = _Progress(progress, sum(len(step.frames) for step in steps), stored.clip.length or 0)
+        with open_journal(stored.folder, checksum(stored, steps), stored.clip) as journal:
+            if journal.object_ids:
+                stored.clip.add_note(f"continues a stopped correction after {len(journal.object_ids)} changed frames")
+            runner = StepRunner(stored, _networks(stored), journal, (painted | waiting) - clicks.keys())
+            with heartbeat(tasks.report):
+                runner.run(steps, tasks.follow)
+            marked = edited | (clicks.keys() & journal.corrected.keys())
+            if marked or changes_composite:
+                summary = _with_corrections(stored, journal, painted, marked)
+                with _write_corrected(outputs, runner.store, summary, painted | waiting, tasks.write) as new:
+                    new.summary.mask_hashes = still_edited(stored, new.summary, waiting)
+                    if marked:
+                        new.summary.undo = keep_for_undo(stored, {*_names(stored, journal.object_ids)}, new.folder)
     return _names(stored, marked)
 
 
@@ -113,6 +128,7 @@ def undo_correction(
     device: str = "auto",
     matting: str | os.PathLike[str] | None = None,
     progress: Progress | None = None,
+    on_commit: OnCommit | None = None,
 ) -> list[str]:
     """Returns to the masks before the last correction, and writes all results again. Painted masks stay.
 
@@ -122,19 +138,33 @@ def undo_correction(
         The names of the frames whose masks are restored.
 
     Raises:
-        GsanetError: the results have no correction to undo, or the clip or the background is missing.
+        GsanetError: the results have no correction to undo, the clip or the background is missing, or a mask has
+            changed during the call.
     """
-    stored = StoredResults.open(Path(folder), clip, matting, device)
-    check_mask_files(stored)
-    outputs, painted_since = _Outputs(stored, background, behind), _names(stored, edited_frames(stored))
-    with lock_folders([stored.folder]), results_before(stored, painted_since) as (before, restored):
-        protected = [file for name, file in stored.mask_files.values() if name not in restored]
-        with closing(before.read(stored.clip)) as results, outputs.write(results, protected, progress) as (new, _):
-            for name in OF_MASKS:
-                setattr(new, name, getattr(before.summary, name))
-            new.warnings = _warnings(stored, new)
-        forget_undo(stored.folder, str(stored.summary.undo))
+    with _locked_results(Path(folder), clip, matting, device) as stored:
+        outputs, painted_since = _Outputs(stored, background, behind, on_commit), _names(stored, edited_frames(stored))
+        with results_before(stored, painted_since) as (before, restored):
+            protected = [file for name, file in stored.mask_files.values() if name not in restored]
+            with (
+                closing(before.read(stored.clip)) as results,
+                outputs.write(results, protected, progress, outdated=[undo_file(stored)]) as new,
+            ):
+                for name in OF_MASKS:
+                    setattr(new.summary, name, getattr(before.summary, name))
+                new.summary.warnings = _warnings(stored, new.summary)
     return sorted(restored)
+
+
+@contextmanager
+def _locked_results(
+    path: Path, clip: str | os.PathLike[str] | None, matting: str | os.PathLike[str] | None, device: str
+) -> Iterator[StoredResults]:
+    """Locks the results at *path*, and only then opens them."""
+    folder = find_results(path)
+    with lock_folders([folder]):
+        stored = StoredResults.open(folder, clip, matting, device)
+        check_mask_files(stored)
+        yield stored
 
 
 class _Outputs:
@@ -145,9 +175,13 @@ class _Outputs:
     """
 
     def __init__(
-        self, stored: StoredResults, background: str | os.PathLike[str] | None, behind: str | os.PathLike[str] | None
+        self,
+        stored: StoredResults,
+        background: str | os.PathLike[str] | None,
+        behind: str | os.PathLike[str] | None,
+        on_commit: OnCommit | None,
     ) -> None:
-        self.stored, self._kinds = stored, _correctable_outputs(stored)
+        self.stored, self._kinds, self._on_commit = stored, _correctable_outputs(stored), on_commit
         if (background is not None or behind is not None) and "composite" not in self._kinds:
             raise GsanetError(f"{stored.folder} has no composite: `gsanet segment --resume --save composite` adds it")
         self._background, self._edits = None if background is None else str(background), stored.find_edits(behind)
@@ -158,35 +192,32 @@ class _Outputs:
         protected: Sequence[Path],
         progress: Progress | None,
         watch: Callable[[FrameResult], None] | None = None,
-    ) -> AbstractContextManager[tuple[Summary, MaskStatistics]]:
+        outdated: Sequence[Path] = (),
+    ) -> AbstractContextManager[Rewritten]:
         """As :meth:`StoredResults.rewrite`."""
         return self.stored.rewrite(
-            results, self._kinds, self._background, self._edits, progress, watch, protected=protected
-        )
+            results, self._kinds, self._background, self._edits, progress, watch, protected=protected,
+            outdated=outdated, on_commit=self._on_commit,
+        )  # fmt: skip
 
 
-@contextmanager
 def _with_corrections(
     stored: StoredResults, journal: CorrectionJournal, painted: Set[int], marked: Set[int]
-) -> Iterator[Summary]:
-    """Yields the summary with the newly *marked* frames. The old masks are kept for an undo."""
+) -> Summary:
+    """The summary with the newly *marked* frames."""
     old = stored.summary
     corrected = sorted({*old.corrected, *_names(stored, painted | marked)})
-    summary = old.replace(
+    return old.replace(
         corrected=corrected,
         clicked=sorted({*corrected} - {*_names(stored, painted)}),
         mends=old.mends | {str(index): encode_rle(frame.mend) for index, frame in journal.corrected.items()},
     )
-    if not marked:
-        yield summary
-        return
-    with keep_for_undo(stored, {*_names(stored, journal.object_ids)}) as name:
-        yield summary.replace(undo=name)
 
 
+@contextmanager
 def _write_corrected(
     outputs: _Outputs, store: FolderStore, summary: Summary, painted: Set[int], progress: Progress
-) -> None:
+) -> Iterator[Rewritten]:
     """Writes all results with the changes in a *store*. The *summary* names the corrected frames."""
     stored, doubtful, mended = outputs.stored, DoubtfulFrames(), set[int]()
     corrected = {stored.clip.index_of(name) for name in summary.corrected}
@@ -206,8 +237,9 @@ def _write_corrected(
     protected = [stored.mask_files[index][1] for index in painted if not store.has_changed(index)]
     with (
         closing(store.with_changes(replace(stored, summary=summary).read(stored.clip), on_change)) as results,
-        outputs.write(results, protected, progress, add_doubt) as (new, written),
+        outputs.write(results, protected, progress, add_doubt) as rewritten,
     ):
+        _, new, written = rewritten
         if written.ids is not None:  # the masks do not show the objects that were not chosen
             others = [item for item in summary.ids or () if not item["picked"]]
             written.ids = sorted((*others, *written.ids), key=lambda item: item["id"])
@@ -219,6 +251,7 @@ def _write_corrected(
             setattr(new, name, getattr(summary, name) if value is None else value)
         new.matting_file = written.matting_file or new.matting_file
         new.warnings = _warnings(stored, new)
+        yield rewritten
 
 
 def _old_doubt(summary: Summary, result: FrameResult) -> Run | None:
@@ -291,8 +324,10 @@ class _Progress:
 
 def _networks(stored: StoredResults) -> Networks:
     """Those of the first run."""
-    model = model_for(stored.summary.free_weights)
-    refine = stored.options.get("refine") or model.name
+    is_named_model, refine = is_model_name(stored.summary.model), stored.options.get("refine")
+    is_own = not is_named_model and replaces_packaged_networks(refine, stored.matting)
+    model = model_for(stored.summary.free_weights or is_own)
+    refine = refine or model.name
     if is_tracker_file(refine) and not Path(refine).is_file():
         terms = "" if model.commercial_use else ", and its license allows only non-commercial use"
         stored.clip.add_warning(

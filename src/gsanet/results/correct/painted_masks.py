@@ -1,7 +1,7 @@
 """Finds the masks of a result folder that a user has painted, and what the user has changed in them."""
 
 import logging
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Container, Iterable, Sequence
 from pathlib import Path
 
 import numpy as np
@@ -11,6 +11,7 @@ from gsanet.flow.warping import warp_labels
 from gsanet.results.store.clip_summary import hash_mask
 from gsanet.results.store.stored_masks import find_masks, read_stored_mask
 from gsanet.results.store.stored_results import StoredResults
+from gsanet.results.store.summary import Summary
 from gsanet.segment.label_images import Ids
 from gsanet.segment.prompts.mask_frames import frame_index
 from gsanet.segment.settings import SETTINGS
@@ -43,6 +44,12 @@ def edited_frames(stored: StoredResults) -> set[int]:
     hashes = _hashes(stored)
     files = stored.mask_files.items() if hashes else ()
     return {index for index, (_, file) in files if hash_mask(read_stored_mask(file)) != hashes.get(index)}
+
+
+def still_edited(stored: StoredResults, new: Summary, indices: Container[int]) -> str:
+    """The ``mask_hashes`` for a *new* summary, with which the edited frames with these *indices* remain edited."""
+    old, words = _hashes(stored), (new.mask_hashes or "").split()
+    return " ".join(old.get(index, word) if index in indices else word for index, word in enumerate(words))
 
 
 def given_frames(stored: StoredResults) -> set[int]:

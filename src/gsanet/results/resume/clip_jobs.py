@@ -17,9 +17,11 @@ from typing import TYPE_CHECKING, Any, Literal, get_args
 from gsanet.results.render.background import DEFAULT_BACKGROUND
 from gsanet.results.render.edits import NO_EDITS, Edits
 from gsanet.results.resume.damaged_results import find_empty_output, has_edited_masks
-from gsanet.results.resume.journal import Journal
+from gsanet.results.resume.journal import Journal, describe_differences
 from gsanet.results.resume.settings import has_other_defaults, other_settings, result_settings, run_header
+from gsanet.results.store.folder_locks import recover_folder
 from gsanet.results.store.folder_names import journal_path, unique_folder_names
+from gsanet.results.store.folder_state import FolderState, Stamp, refuse_changes, stamp
 from gsanet.results.store.output_paths import is_output
 from gsanet.results.store.stored_masks import missing_sources
 from gsanet.results.store.summary import Summary, read_summary, source_mismatch
@@ -28,6 +30,7 @@ from gsanet.utils.input_files import check_not_input, protect_inputs
 from gsanet.utils.shell import quote_argument
 from gsanet.utils.version import __version__
 from gsanet.video.inputs.clip_spec import ClipSpec, parse_clip
+from gsanet.video.inputs.file_kinds import SUMMARY
 from gsanet.video.inputs.image_sequence import shorten_list
 from gsanet.video.inputs.input_files import input_files
 from gsanet.video.trim import TimeRange
@@ -67,11 +70,20 @@ class ClipJob:
     """Edits of the cut-outs."""
     resumes: bool = False
     """Whether a stopped run with the same source and settings continues."""
+    overwrites: bool = True
+    """Whether it may replace any results, and any stopped run."""
+    summary_stamp: Stamp | None = None
+    """Of the summary that its folder had when the job was planned."""
 
     @property
     def may_continue(self) -> bool:
         """Whether it resumes and has a journal. :func:`skip_finished` compares their settings."""
         return self.resumes and journal_path(self.folder).exists()
+
+    def require_planned_results(self, state: FolderState) -> None:
+        """Raises a GsanetError if another command has written the folder since the job was planned without a lock."""
+        if not self.overwrites and state.get(SUMMARY) != self.summary_stamp:
+            refuse_changes(self.folder, [SUMMARY])
 
 
 def plan_clips(
@@ -99,12 +111,17 @@ def plan_clips(
         raise GsanetError(f"existing must be one of {', '.join(get_args(Existing))}, got {existing}")
     clips = [source if isinstance(source, ClipSpec) else parse_clip(source) for source in dict.fromkeys(sources)]
     names = unique_folder_names(clips, partial(_has_folder, out=out) if existing == "resume" else None)[share]
+    for name in names:
+        recover_folder(out / name)
     if existing == "error" and any(journal_path(out / name).exists() and not (out / name).exists() for name in names):
         existing = "resume"
     jobs = []
     with protect_inputs(input_files(clips)):
         for clip, name in zip(clips[share], names, strict=True):
-            job = ClipJob(clip, out / name, time_range=part or TimeRange(), resumes=existing != "overwrite")
+            job = ClipJob(
+                clip, out / name, time_range=part or TimeRange(), resumes=existing != "overwrite",
+                overwrites=existing == "overwrite", summary_stamp=stamp(out / name / SUMMARY),
+            )  # fmt: skip
             if job.folder.exists():
                 if existing != "resume":
                     check_not_input(job.folder)
@@ -175,8 +192,7 @@ def _other_settings_error(
     folder: Path, stored: Summary, differences: Mapping[str, tuple[Any, Any]], impossible: Mapping[str, str]
 ) -> str:
     """The message for results with other settings. *impossible* are the outputs that cannot be added, with reasons."""
-    texts = {name: ["none" if value is None else value for value in values] for name, values in differences.items()}
-    changes = [f"{name} {there} there, {here} now" for name, (there, here) in texts.items()]
+    changes = describe_differences(differences)
     changes += [f"without {output}, which {reason}" for output, reason in sorted(impossible.items())]
     message = f"{folder} was made with other settings ({'; '.join(changes)}): --overwrite replaces it"
     if stored.corrected:

@@ -13,7 +13,7 @@ from contextlib import ExitStack, closing, contextmanager, suppress
 from io import DEFAULT_BUFFER_SIZE
 from itertools import islice
 from pathlib import Path
-from typing import Any, BinaryIO, cast
+from typing import Any, BinaryIO, Self, cast
 
 from pydantic import BaseModel, ConfigDict
 
@@ -24,8 +24,9 @@ from gsanet.segment.motion.large_frames import clip_changed_error
 from gsanet.segment.result import FrameResult
 from gsanet.segment.resume_point import ResumePoint, Sighting, resume_after
 from gsanet.segment.segmenter import Segmenter
+from gsanet.utils.config import diff_settings
 from gsanet.utils.errors import GsanetError, RetryableError
-from gsanet.utils.files import atomic_write
+from gsanet.utils.files import DISK_ERRORS, atomic_write
 from gsanet.video.clip import Clip, Frame
 
 log = logging.getLogger("gsanet")
@@ -33,13 +34,26 @@ log = logging.getLogger("gsanet")
 
 _SIGNATURE = b"gsanet journal\n"
 
+Differences = Mapping[str, tuple[Any, Any]]
+"""Name of a setting -> its stored value, and that of this run."""
+
 
 class JournalHeader(BaseModel):
-    """The settings that decide the results in a journal. Only a run with an equal header continues."""
+    """The settings that decide the results in a journal. Only a run without differences continues."""
 
     model_config = ConfigDict(extra="forbid")
 
     format: int = FORMAT
+
+    def differences(self, stored: Self) -> Differences:
+        """The settings in which the *stored* header of a stopped run differs from this one."""
+        return {names[-1]: (old, new) for names, old, new in diff_settings(stored.model_dump(), self.model_dump())}
+
+
+def describe_differences(differences: Differences) -> list[str]:
+    """Such as ``end none there, 0.5 now``, for each setting."""
+    texts = {name: ["none" if value is None else value for value in values] for name, values in differences.items()}
+    return [f"{name} {there} there, {here} now" for name, (there, here) in texts.items()]
 
 
 class Journal:
@@ -62,14 +76,39 @@ class Journal:
         return False
 
     def matches(self) -> bool:
-        """Whether the file is a journal with this header."""
+        """Whether the file is a journal that a run with this header continues."""
+        return self._differences() == {}
+
+    def _differences(self) -> Differences | None:
+        """None without a journal, or if this release cannot read its header."""
         with suppress(OSError, ValueError):
             if self.exists():
                 with self._path.open("rb") as file:
-                    stored = json.loads(_read_header(file))
-                stored = migrate_header(stored, getattr(self._header, "weights", None))
-                return self._header.model_validate(stored) == self._header
-        return False
+                    stored = migrate_header(json.loads(_read_header(file)))
+                return self._header.differences(self._header.model_validate(stored))
+        return None
+
+    def has_frames(self) -> bool:
+        """Whether the file is a journal with a finished frame, whatever its settings are."""
+        if not self.exists():
+            return False
+        with self._path.open("rb") as file:
+            return next(all_records(file), None) is not None
+
+    def require_match(self) -> None:
+        """Raises a GsanetError if a run with this header would discard the frames of a stopped one."""
+        if (differences := self._differences()) == {} or not self.has_frames():
+            return
+        if differences is None or "format" in differences:
+            problem = "of a newer gsanet: update gsanet to continue it"
+        elif "source" in differences:
+            problem = "of another clip, or the clip has changed: choose another --out"
+        elif "replaces" in differences:
+            problem = "that was to replace other results: choose another --out"
+        else:
+            changes = "; ".join(describe_differences(differences))
+            problem = f"with other settings ({changes}): repeat its command to continue it, choose another --out"
+        raise GsanetError(f"{self._path} has a stopped run {problem}, or start again with --overwrite")
 
     def remove(self) -> None:
         """Deletes the journal, whatever its settings are."""
@@ -104,19 +143,20 @@ class Journal:
             arguments: of :meth:`gsanet.Segmenter.stream`.
 
         Raises:
-            GsanetError: the clip cannot be segmented.
-            OSError: the journal cannot be written.
+            GsanetError: the clip cannot be segmented, or the journal cannot be written. The run *resumes*, and the
+                stored results have other settings.
         """
         if clip.live or clip.length == 1:
             return segmenter.stream(clip, **arguments)
         if os.path.lexists(self._path) and not self.exists():
             clip.add_warning(f"{self._path} was not made by gsanet: move it away, so that a stopped run can continue")
             return segmenter.stream(clip, **arguments)
+        if resumes:
+            self.require_match()
         point, end = self._resume_point(clip) if resumes and self.matches() else (None, 0)
         if point is None:
-            if self.exists() and not (resumes and self.matches()):
-                reason = "left no frames with these settings" if resumes else "is replaced"
-                log.info("%s: starts at frame 0, because the stopped run %s", clip.path or clip.name, reason)
+            if self.has_frames():
+                log.info("%s: starts at frame 0, because the stopped run is replaced", clip.path or clip.name)
             return self._record(segmenter.stream(clip, **arguments), clip, end)
         count = point.last.index + 1
         clip.add_note(f"continues a stopped run after {count} of {clip.length} frames")
@@ -170,7 +210,11 @@ class Journal:
 
     @contextmanager
     def open(self, end: int) -> Iterator[BinaryIO]:
-        """Opens the file to read records, and to append some from the position *end*. 0 starts a new file."""
+        """Opens the file to read records, and to append some from the position *end*. 0 starts a new file.
+
+        Raises:
+            RetryableError: the disk is full.
+        """
         if end:
             os.truncate(self._path, end)
         else:
@@ -178,8 +222,13 @@ class Journal:
             with atomic_write(self._path, durable=True) as new:
                 new.write_bytes(_SIGNATURE + header.encode() + b"\n")
             self._is_new = True
-        with self._path.open("a+b") as file:
-            yield file
+        try:
+            with self._path.open("a+b") as file:
+                yield file
+        except OSError as error:
+            if error.filename is None and error.errno in DISK_ERRORS:
+                raise RetryableError(f"cannot write {self._path}: {error.strerror}") from error
+            raise
 
 
 def _read_header(file: BinaryIO) -> bytes:

@@ -9,13 +9,13 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import fields
 from pathlib import Path
-from typing import Any
+from typing import Any, Self
 
 from gsanet.results.render.background import background_hash
 from gsanet.results.render.behind import behind_hash
 from gsanet.results.render.edits import Edits
 from gsanet.results.render.ground_truth import PANELS, find_ground_truth
-from gsanet.results.resume.journal import JournalHeader
+from gsanet.results.resume.journal import Differences, JournalHeader
 from gsanet.results.store.clip_summary import matting_hash
 from gsanet.results.store.folder_writer import CUTOUTS
 from gsanet.results.store.summary import MaskSettings, ResultSettings, Summary
@@ -49,6 +49,31 @@ class RunHeader(JournalHeader, MaskSettings):
     has_ids: bool
     replaces: list[Any] | None = None
     """Identifies the existing outputs that the user has agreed to replace."""
+    given: dict[str, Any] | None = None
+    """:attr:`gsanet.Options.given`."""
+
+    def differences(self, stored: Self) -> Differences:
+        """As for finished results, another machine, and the presets and weights of another release, do not count."""
+        same = {"given", *_same_networks(stored, self)}
+        if stored.given is not None and stored.given == self.given:
+            same.add("options")
+        if not self.replaces:  # the user has deleted them
+            same.add("replaces")
+        differences = super().differences(stored.model_copy(update={name: getattr(self, name) for name in same}))
+        before, now = ((header.given or {}).get("quality") for header in (stored, self))
+        if differences.keys() & self.options.keys() and None not in (before, now) and before != now:
+            return {"quality": (before, now)}  # not each option that it changes
+        return differences
+
+
+def _same_networks(stored: MaskSettings, wanted: MaskSettings) -> set[str]:
+    """The settings of the networks that count as equal. The name of a packaged model stands for all its releases."""
+    same = {"runtime"}
+    if "int8" not in (stored.precision, wanted.precision):  # the machine chooses between the others
+        same.add("precision")
+    if is_model_name(stored.model):
+        same.add("weights")
+    return same
 
 
 def as_json(values: Mapping[str, Any]) -> dict[str, Any]:
@@ -92,7 +117,8 @@ def run_header(segmenter: Segmenter, clip: ClipSpec, time_range: TimeRange, save
     settings = mask_settings(segmenter, clip, time_range)
     settings.options = without_folders(settings.options)
     has_ids = "ids" in save or segmenter.options.choice is not None
-    return RunHeader(**dict(settings), source=source_fingerprint(clip).get("hash"), has_ids=has_ids)
+    given = without_folders(as_json(stream_options(segmenter, clip).given))
+    return RunHeader(**dict(settings), source=source_fingerprint(clip).get("hash"), has_ids=has_ids, given=given)
 
 
 def result_settings(
@@ -155,11 +181,7 @@ def has_other_defaults(stored: Summary, wanted: ResultSettings) -> bool:
 
 def _as_in_this_run(stored: Summary, wanted: ResultSettings, options: Options) -> Summary:
     """The *stored* summary, with the *wanted* value of each setting whose difference does not matter."""
-    same = {"runtime", *(name for name in _OPTIONAL if getattr(stored, name) is None)}
-    if "int8" not in (stored.precision, wanted.precision):  # the machine chooses between the others
-        same.add("precision")
-    if is_model_name(stored.model):
-        same.add("weights")
+    same = {*_same_networks(stored, wanted), *(name for name in _OPTIONAL if getattr(stored, name) is None)}
     has_same_file = bool(stored.background_hash) and stored.background_hash == wanted.background_hash
     if has_same_file or "composite" not in stored.saved:
         same |= {"background", "background_hash"}

@@ -10,7 +10,7 @@ from typing import Any
 from uuid import uuid4
 
 from gsanet.results.store.folder_names import OLD, PART, hidden_sibling, link_target
-from gsanet.results.store.folder_replacement import is_real_folder, undo_replacement
+from gsanet.results.store.folder_replacement import is_being_replaced, is_real_folder, undo_replacement
 from gsanet.results.store.output_paths import is_output
 from gsanet.utils.errors import GsanetError, RetryableError
 from gsanet.utils.locks import FOREVER, hold_lock
@@ -40,6 +40,17 @@ def lock_folders(folders: Iterable[Path]) -> Iterator[None]:
         for parent in names:
             stack.enter_context(_lock_names(parent, folders=names[parent]))
         yield
+
+
+def recover_folder(folder: Path) -> None:
+    """Restores a *folder* whose run was killed during the replacement. Any command calls this before it reads one.
+
+    Raises:
+        GsanetError: as for :func:`lock_folders`.
+    """
+    if is_being_replaced(link_target(folder)):
+        with lock_folders([folder]):
+            pass
 
 
 def lock_output_file(file: Path) -> AbstractContextManager[None]:

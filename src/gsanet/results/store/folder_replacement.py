@@ -1,65 +1,30 @@
-"""Replaces an output folder atomically, and copies its other files."""
+"""Gives a folder the files of another one. After a failure or a kill, its old files return."""
 
-import errno
+import json
 import os
 import shutil
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Callable, Iterable
+from contextlib import suppress
 from pathlib import Path
 from uuid import uuid4
 
-from gsanet.results.store.folder_names import OLD, PART, hidden_sibling, link_target
+from gsanet.results.store.folder_names import OLD, PART, hidden_sibling
+from gsanet.results.store.folder_state import FolderState, changed_files, list_files, read_state, stamp
 from gsanet.results.store.hard_links import link_or_copy
-from gsanet.utils.errors import GsanetError, RetryableError
-from gsanet.utils.files import make_folder, move, open_error
-from gsanet.utils.input_files import check_not_input
-from gsanet.utils.sync import sync, sync_tree
-from gsanet.video.inputs.file_kinds import SUMMARY
+from gsanet.utils.errors import GsanetError
+from gsanet.utils.files import atomic_write, move
 
-_DISK_ERRORS = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG, errno.EIO, errno.ESTALE)
-"""Errors of a write to an open file. They name no file."""
+_INCOMING = ".gsanet-incoming.json"
+"""File in the folder of old files while they are exchanged one by one. It has the state of the new files."""
 
-
-@contextmanager
-def atomic_folder(folder: Path) -> Iterator[Path]:
-    """Yields a hidden folder that replaces *folder* after the ``with`` block. If the block fails, it is deleted.
-
-    A link stays, and the folder behind it is replaced. The new files are on the disk before they get their name.
-
-    Raises:
-        GsanetError: *folder* contains an input or cannot be written, or the block cannot open a file elsewhere.
-            Other errors of the block, such as those of a user's callback, stay as they are.
-    """
-    check_not_input(folder)
-    folder = link_target(folder)
-    new = hidden_sibling(folder, PART)
-    shutil.rmtree(new, ignore_errors=True)  # left by a killed run
-    make_folder(new)
-    try:
-        yield new
-        sync_tree(new)
-        replace_folder(new, folder)
-        sync(folder.parent)
-    except OSError as error:
-        if _is_write_error(error, new, folder):
-            reason = error if error.filename else error.strerror
-            raise RetryableError(f"cannot write {folder}: {reason}") from error
-        if unreadable := open_error(error, folder):
-            raise unreadable from error
-        raise
-    finally:
-        shutil.rmtree(new, ignore_errors=True)
+Check = Callable[[Path, FolderState], object]
+"""Gets the present place of the old files, and their state. An exception cancels the replacement."""
 
 
-def _is_write_error(error: OSError, *folders: Path) -> bool:
-    """Whether *error* is about one of the *folders*, or about the disk."""
-    if not isinstance(error.filename, str | os.PathLike):
-        return error.errno in _DISK_ERRORS
-    return any(Path(error.filename).absolute().is_relative_to(folder.absolute()) for folder in folders)
-
-
-def replace_folder(part: Path, folder: Path) -> None:
+def replace_folder(part: Path, folder: Path, check: Check = lambda present, state: None) -> None:
     """Renames *part* to *folder*. An existing folder is removed only after the rename succeeds.
+
+    The *check* runs when the old files have left their place, so no later change to them is lost.
 
     Windows renames no folder with an open file. The new results are then copied, if necessary to another name. Inside
     the working directory, only files are replaced. After a rename, the user's shell would show the old, empty folder.
@@ -71,23 +36,23 @@ def replace_folder(part: Path, folder: Path) -> None:
     shutil.rmtree(old, ignore_errors=True)
     try:
         if _holds_working_directory(folder):
-            _replace_files(part, folder)
-            return
-        if folder.exists():
-            move(folder, old)
-        move(part, folder)
-        shutil.rmtree(old, ignore_errors=True)
-    except KeyboardInterrupt:
-        undo_replacement(folder)
-        raise
-    except OSError as error:
+            _exchange_files(part, folder, old, check)
+        else:
+            if folder.exists():
+                move(folder, old)
+                check(old, read_state(old))
+            move(part, folder)
+    except BaseException as error:
+        _restore(folder)
+        if not isinstance(error, OSError):
+            raise
         if folder.exists():
             new = folder.with_name(f"{folder.name}-{uuid4().hex[:6]}")
             copy_tree(part, new)
             reason = error.strerror or error
             raise GsanetError(f"cannot replace {folder} ({reason}): the new results are in {new}") from None
         copy_tree(part, folder)
-        shutil.rmtree(old, ignore_errors=True)
+    shutil.rmtree(old, ignore_errors=True)
 
 
 def _holds_working_directory(folder: Path) -> bool:
@@ -96,23 +61,40 @@ def _holds_working_directory(folder: Path) -> bool:
     return False
 
 
-def _replace_files(part: Path, folder: Path) -> None:
-    """Replaces the files in *folder* by those in *part*, the summary last. Both have the same folders afterwards."""
-    for source in sorted(part.iterdir(), key=lambda path: path.name == SUMMARY):
-        target = folder / source.name
-        if is_real_folder(source):
-            if target.is_symlink():
-                target.unlink()
-            target.mkdir(exist_ok=True)
-            _replace_files(source, target)
-        elif not (source.is_symlink() or (target.exists() and target.samefile(source))):
-            new = hidden_sibling(target, f".gsanet{PART}")
-            new.unlink(missing_ok=True)
-            link_or_copy(source, new)
-            move(new, target)
-    for path in [*folder.iterdir()]:
-        if not os.path.lexists(part / path.name):
-            shutil.rmtree(path) if is_real_folder(path) else path.unlink()
+def _exchange_files(part: Path, folder: Path, old: Path, check: Check) -> None:
+    """Moves the files in which *folder* differs from *part* to *old*, and then moves those of *part* in."""
+    check(folder, checked := read_state(folder))
+    present, new = list_files(folder), list_files(part)
+    different = changed_files(present, new) - {path for path in present if _is_same_file(folder / path, part / path)}
+    outgoing, incoming = different & present.keys(), {path: new[path] for path in different & new.keys()}
+    with atomic_write(old / _INCOMING, parents=True, durable=True) as file:
+        file.write_text(json.dumps(incoming), "utf-8")
+    for path in sorted(outgoing):
+        _move_file(folder / path, old / path)
+    check(folder, {**checked, **{path: found for path in outgoing if (found := stamp(old / path))}})
+    for path in sorted(incoming):
+        _move_file(part / path, folder / path)
+    (old / _INCOMING).unlink()
+    _remove_emptied(folder, outgoing, part)
+
+
+def _remove_emptied(folder: Path, moved: Iterable[str], model: Path) -> None:
+    """Removes the empty folders that the *moved* files have left in *folder*, unless the *model* has them, too."""
+    for parent in sorted({parent for path in moved for parent in Path(path).parents}, reverse=True):
+        if not is_real_folder(model / parent):
+            with suppress(OSError):
+                (folder / parent).rmdir()
+
+
+def _is_same_file(file: Path, other: Path) -> bool:
+    return os.path.lexists(other) and os.path.samestat(file.lstat(), other.lstat())
+
+
+def _move_file(source: Path, target: Path) -> None:
+    """Moves a file, unless the *target* exists. The user has then just saved it."""
+    if not os.path.lexists(target):
+        target.parent.mkdir(parents=True, exist_ok=True)
+        move(source, target)
 
 
 def is_real_folder(path: Path) -> bool:
@@ -149,10 +131,29 @@ def copy_tree(source: Path, target: Path, ignore: Callable[[Path], bool] = lambd
         copy(Path())
 
 
-def undo_replacement(folder: Path) -> None:
-    """Deletes the hidden folders beside *folder*. If it is missing, its old results return."""
+def is_being_replaced(folder: Path) -> bool:
+    """Whether a replacement of *folder* is running, or was killed. The folder may then lack files, or be missing."""
     old = hidden_sibling(folder, OLD)
-    if old.exists() and not folder.exists():
-        old.rename(folder)  # the run was killed between two renames
-    for leftover in (old, hidden_sibling(folder, PART)):
-        shutil.rmtree(leftover, ignore_errors=True)
+    return (old / _INCOMING).exists() or (old.is_dir() and not folder.exists())
+
+
+def undo_replacement(folder: Path) -> None:
+    """Deletes the hidden folders beside *folder*. If their replacement is unfinished, the old results return."""
+    _restore(folder)
+    shutil.rmtree(hidden_sibling(folder, PART), ignore_errors=True)
+
+
+def _restore(folder: Path) -> None:
+    """Takes back an unfinished replacement. Files that the user has saved since then stay."""
+    old, part = hidden_sibling(folder, OLD), hidden_sibling(folder, PART)
+    if (old / _INCOMING).exists():
+        incoming = json.loads((old / _INCOMING).read_bytes())
+        for path, written in incoming.items():
+            if stamp(folder / path) == tuple(written):
+                _move_file(folder / path, part / path)
+        _remove_emptied(folder, incoming, old)
+        for path in list_files(old).keys() - {_INCOMING}:
+            _move_file(old / path, folder / path)
+    elif old.exists() and not folder.exists():
+        move(old, folder)
+    shutil.rmtree(old, ignore_errors=True)

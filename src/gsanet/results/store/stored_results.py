@@ -9,7 +9,7 @@ from fractions import Fraction
 from functools import cached_property
 from itertools import pairwise, starmap
 from pathlib import Path, PureWindowsPath
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -19,7 +19,10 @@ from gsanet.results.render.edits import Edits
 from gsanet.results.render.looped_clip import source_hash
 from gsanet.results.render.two_passes import Progress, Results, find_crop
 from gsanet.results.store.clip_summary import hash_mask, matting_file, matting_hash
-from gsanet.results.store.folder_replacement import atomic_folder, copy_tree
+from gsanet.results.store.folder_locks import recover_folder
+from gsanet.results.store.folder_replacement import copy_tree
+from gsanet.results.store.folder_state import FolderState, changed_files, is_mask, read_state, refuse_changes
+from gsanet.results.store.folder_transaction import OnCommit, folder_transaction
 from gsanet.results.store.folder_writer import CUTOUTS, ClipWriter
 from gsanet.results.store.output_paths import is_output_of, may_be_output_of
 from gsanet.results.store.stored_masks import find_masks, read_results, read_stored_mask
@@ -46,11 +49,24 @@ from gsanet.weights.models import DEFAULT_MODEL
 from gsanet.weights.packaged import MATTING_VARIABLE
 
 
+class Rewritten(NamedTuple):
+    """New outputs, before they replace the old ones."""
+
+    folder: Path
+    """Hidden. It may get further files."""
+    summary: Summary
+    """Its values may still change."""
+    statistics: MaskStatistics
+    """Of the written frames."""
+
+
 @dataclass(frozen=True)
 class StoredResults:
     """Finished results, and their open clip."""
 
     folder: Path
+    state: FolderState
+    """Of the folder before any file was read. A command fails if its masks are no longer these."""
     summary: Summary
     source: ClipSpec
     clip: Clip
@@ -62,27 +78,25 @@ class StoredResults:
     @classmethod
     def open(
         cls,
-        path: Path,
+        folder: Path,
         moved_clip: str | os.PathLike[str] | None,
         matting: str | os.PathLike[str] | None,
         device: str = "auto",
     ) -> StoredResults:
-        """Opens the results at *path* (:func:`find_results`).
+        """Opens the results in a *folder* (:func:`find_results`). A command that changes them locks it first.
 
         Raises:
             GsanetError: they have no masks or a damaged summary, or their clip is missing or has changed.
         """
-        folder = find_results(path)
-        summary = read_summary(folder)
+        state, summary = read_state(folder), read_summary(folder)
         if summary is None or not find_masks(folder):
-            raise GsanetError(f"{folder} has no masks of gsanet segment: save them with `--save masks`")
+            raise _no_masks(folder)
         _require_own_masks(folder, summary)
         source, time_range = _find_clip(summary, folder, moved_clip), TimeRange(**summary.part)
         fps = Fraction(summary.fps * time_range.every).limit_denominator(1001)  # for images, which have none
         clip = open_clip(source, fps=fps, **time_range.to_dict())
-        return cls(
-            folder, summary, source, clip, None if matting is None else os.fspath(matting), resolve_device(device)
-        )
+        chosen_matting = None if matting is None else os.fspath(matting)
+        return cls(folder, state, summary, source, clip, chosen_matting, resolve_device(device))
 
     @property
     def saved(self) -> frozenset[str]:
@@ -139,7 +153,11 @@ class StoredResults:
         }
 
     def read(self, frames: Iterable[Frame]) -> Results:
-        """The stored results of some *frames* of the clip."""
+        """The stored results of some *frames* of the clip.
+
+        Raises:
+            GsanetError: after the last frame, if a mask has changed since the results were opened.
+        """
         _require_own_masks(self.folder, self.summary)
         hashes = dict(enumerate((self.summary.mask_hashes or "").split()))
         corrected_shots = {self._shot_at(self.clip.index_of(name) or 0) for name in self.summary.corrected}
@@ -147,6 +165,7 @@ class StoredResults:
             shot, is_edited = self._shot_at(result.index), hash_mask(result.mask) != hashes.get(result.index)
             from_user = is_edited or shot in corrected_shots or self._has_prompts
             yield result.copy_with(shot=shot, from_user=from_user, **self.cutout_fields)
+        refuse_changes(self.folder, filter(is_mask, changed_files(self.state, read_state(self.folder))))
 
     @cached_property
     def mask_files(self) -> dict[int, tuple[str, Path]]:
@@ -218,20 +237,21 @@ class StoredResults:
         watch: Callable[[FrameResult], None] | None = None,
         *,
         protected: Collection[Path] = (),
+        outdated: Collection[Path] = (),
         overwrite: bool = False,
-    ) -> Iterator[tuple[Summary, MaskStatistics]]:
-        """Writes the outputs *kinds* into the locked folder, atomically. All other files stay.
+        on_commit: OnCommit | None = None,
+    ) -> Iterator[Rewritten]:
+        """Writes the outputs *kinds* into the locked folder, in one transaction. All other files stay.
 
         Args:
             background: of a composite; the stored one if None.
             protected: masks in the folder that stay as they are.
+            outdated: files in the folder to delete.
             overwrite: whether an output may replace a file of the user that has its name.
 
-        Yields:
-            The new summary, which the block may change, and the statistics of the written frames.
-
         Raises:
-            GsanetError: a file of the user is in the way, or the background or the matting network is missing.
+            GsanetError: a file of the user is in the way or has changed, or the background or the matting network is
+                missing.
         """
         summary = self._summary_with(kinds, background, edits)
         if not overwrite:
@@ -239,19 +259,25 @@ class StoredResults:
         if background is None:
             background = self.find_background() if "composite" in kinds else DEFAULT_BACKGROUND
         clip, fps = self.clip, self.source.fps
+
+        def is_outdated(path: Path) -> bool:
+            # A composite with another background may have another suffix.
+            return self.folder / path in outdated or _is_only_in(self.summary, summary, path)
+
         with (
             protect_inputs(input_files([self.source], background, edits.behind)),
-            atomic_folder(self.folder) as new,
+            folder_transaction(self.folder, self.state, is_outdated, on_commit) as new,
             find_crop(results, clip, edits, progress) as (results, box, progress),
         ):
             with ClipWriter(new, clip, kinds, background=background, fps=fps, edits=edits, box=box) as writer:
                 write_results(results, clip, writer.add, progress, watch)
                 for file in protected:
                     (new / file.relative_to(self.folder)).unlink(missing_ok=True)
-                # A composite with another background may have another suffix.
-                copy_tree(self.folder, new, lambda path: _is_only_in(self.summary, summary, path))
+                if {"frames", "yolo"} & {*kinds}:  # the writer needs both, to link the frames into yolo/
+                    for kind in {"frames", "yolo"} - {*kinds}:
+                        copy_tree(self.folder / kind, new / kind)
             summary.crop_box = list(box) if box else summary.crop_box
-            yield summary, writer.summary.statistics()
+            yield Rewritten(new, summary, writer.summary.statistics())
             write_summary(new, summary)
 
     def _summary_with(self, kinds: Sequence[str], background: str | None, edits: Edits) -> Summary:
@@ -288,11 +314,18 @@ def _require_own_masks(folder: Path, summary: Summary) -> None:
             raise GsanetError(f"{folder / kind} belongs to another clip than {summary.source}: move it away")
 
 
-def find_results(folder: Path) -> Path:
-    """The folder of the results in, around or below *folder*, which may also be a mask."""
-    out = folder.parent if folder.is_file() else folder
+def find_results(path: Path) -> Path:
+    """The folder of the results in, around or below *path*, which may also be a mask.
+
+    Raises:
+        GsanetError: there are none, or those of several clips.
+    """
+    out = path.parent if path.is_file() else path
     if out.name in ("", ".."):
         out = out.resolve()  # "." has no name
+    for folder in (out, out.resolve().parent):
+        if folder.name:
+            recover_folder(folder)
     if not out.is_dir():
         raise GsanetError(f"no such folder: {out}. Masks to correct are written by `gsanet segment CLIP -o FOLDER`")
     if read_summary(out) is not None:
@@ -300,7 +333,13 @@ def find_results(folder: Path) -> Path:
     found = [near for near in (out.parent, *folders_in(out)) if read_summary(near)]
     if len(found) > 1:
         raise GsanetError(f"{out} has the results of {len(found)} clips: correct one of them, such as {found[0]}")
-    return found[0] if found else out
+    if not found:
+        raise _no_masks(out)
+    return found[0]
+
+
+def _no_masks(folder: Path) -> GsanetError:
+    return GsanetError(f"{folder} has no masks of gsanet segment: save them with `--save masks`")
 
 
 def _find_clip(summary: Summary, out: Path, moved: str | os.PathLike[str] | None) -> ClipSpec:
