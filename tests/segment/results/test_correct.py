@@ -19,6 +19,7 @@ from gsanet.results.correct import directions
 from gsanet.results.correct.folder import correct_results
 from gsanet.results.correct.journal import CorrectionJournal
 from gsanet.results.resume.clip_jobs import plan_clips
+from gsanet.results.store.clip_summary import hash_mask
 from gsanet.results.store.folder_writer import ClipWriter
 from gsanet.segment.engine import pipeline
 from gsanet.segment.engine.plan import make_plan
@@ -74,6 +75,16 @@ def paint(folder, index):
     return file.read_bytes()
 
 
+def store_masks(folder, by_index):
+    """Changes masks as if the first run had written them."""
+    summary = json.loads((folder / "summary.json").read_text())
+    hashes = summary["mask_hashes"].split()
+    for index, mask in by_index.items():
+        write_mask(folder / "masks" / f"{index:05d}.png", mask)
+        hashes[index] = hash_mask(mask)
+    (folder / "summary.json").write_text(json.dumps(summary | {"mask_hashes": " ".join(hashes)}))
+
+
 def masks(folder):
     return [read_mask(file) for file in sorted((folder / "masks").glob("*.png"))]
 
@@ -86,8 +97,7 @@ def test_a_removed_object_does_not_return_in_other_frames(results, monkeypatch):
             return super().segment(crop, mask + np.float32(0.1))
 
     monkeypatch.setattr("gsanet.segment.networks.load.load_tracker", lambda *_: Greedy())
-    for index in range(9):
-        write_mask(results / "masks" / f"{index:05d}.png", square_at(index) | np.roll(square_at(index), 32, 1))
+    store_masks(results, {index: square_at(index) | np.roll(square_at(index), 32, 1) for index in range(9)})
     paint(results, 4)
     correct_results(results, frames=["4"])
     assert all(overlap(mask, square_at(index)) > 0.7 for index, mask in enumerate(masks(results)[:9]))
@@ -125,8 +135,7 @@ def test_only_the_doubts_of_other_shots_stay(results, run, remaining):
     file, runs = results / "summary.json", [{"start": 0.125, "end": 0.209}, run]
     old = ["film: check 0:00 to 0:01: the masks there are unsure", "film: frame 2 is damaged"]
     unsure = [{**own, "lowest_predicted_iou": 0.5} for own in runs]
-    for index in (3, 12):
-        write_mask(results / "masks" / f"{index:05d}.png", np.zeros(SIZE, bool))
+    store_masks(results, dict.fromkeys((3, 12), np.zeros(SIZE, bool)))
     file.write_text(json.dumps(json.loads(file.read_text()) | {"warnings": old, "unsure": unsure}))
     paint(results, 4)
     correct_results(results, frames=["4"])
@@ -451,8 +460,7 @@ def test_a_filled_hole_stays_filled_in_a_later_correction(results, monkeypatch):
             yield result if result.index in given else result.copy_with(probability=holed(result.index) * np.float32(1))
 
     monkeypatch.setattr(directions, "follow_objects", with_holes)
-    for index in range(9):
-        write_mask(results / "masks" / f"{index:05d}.png", holed(index))
+    store_masks(results, {index: holed(index) for index in range(9)})
     for edited in (0, 5):
         paint(results, edited)
         correct_results(results, frames=[str(edited)])

@@ -10,6 +10,7 @@ import numpy as np
 import pytest
 from follow_network import Network
 from PIL import Image
+from still_results import ADDED, FRAMES, IDS, LARGE, OTHER, SMALL, ClickNetwork, point, shown, write_still_results
 
 from gsanet import open_clip
 from gsanet.cli.main import main
@@ -27,46 +28,14 @@ from summaries import summary_text
 
 pytestmark = pytest.mark.fake_networks
 
-FRAMES = 6
-ADDED, OTHER, LARGE, SMALL = (80, 10), (80, 50), (45, 30), (14, 55)
-IDS = np.zeros((64, 96), np.uint16)
-IDS[20:40, 30:60], IDS[48:62, 4:24] = 1, 2
-
-
-class ClickNetwork(Network):
-    """Adds or removes a square around each click."""
-
-    def segment(self, crop, mask, clicks=(), memory=(), steady=False):
-        drawn, square = crop.draw(clicks), np.ones((mask.shape[0] // 8,) * 2, np.uint8)
-        adds, removes = (cv2.dilate(where.view(np.uint8), square) > 0 for where in (drawn > 0, drawn < 0))
-        return (((mask > 0.5) | adds) & ~removes).astype(np.float32)
-
 
 @pytest.fixture
 def results(tmp_path, tiny_frames, monkeypatch):
     """Results with two objects. Nothing moves."""
     monkeypatch.setattr("gsanet.segment.networks.load.load_tracker", lambda *_: ClickNetwork())
-    source, folder, saved = tmp_path / "film", tmp_path / "out" / "film", ["coco", "ids", "masks", "probability"]
-    source.mkdir()
-    folder.mkdir(parents=True)
-    for index in range(FRAMES):
-        write_rgb(source / f"{index:05d}.png", tiny_frames[0])
-    with ClipWriter(folder, clip := open_clip(source), saved) as writer:
-        for frame in clip:
-            writer.add(result_from_masks(frame, np.where(IDS > 0, 0.8, 0.2).astype(np.float32), IDS))
-    facts = {"source": str(source), "source_facts": source_fingerprint(parse_clip(source)), "fps": 24.0, "given": {}}
-    (folder / "summary.json").write_text(summary_text(**facts, **dict(writer.summary.statistics()), saved=saved))
-    return folder
+    return write_still_results(tmp_path, tiny_frames[0])
 
 
-def point(place, index=0):
-    return f"{place[0]},{place[1]}@{index / 24}"
-
-
-def shown(folder):
-    """For each frame, the places above that are in its mask."""
-    masks = [read_mask(folder / "masks" / f"{index:05d}.png") for index in range(FRAMES)]
-    return [{(x, y) for x, y in (ADDED, OTHER, LARGE, SMALL) if mask[y, x]} for mask in masks]
 
 
 def paint(folder, name, place=ADDED):
@@ -135,7 +104,7 @@ def test_a_click_that_changes_nothing_gives_a_warning(results, caplog, option, p
 
 @pytest.mark.parametrize(
     ("text", "message"),
-    [("5", "takes x,y"), ("5,5,9,9", "takes x,y"), ("97,5", "outside the frame"), ("5,5@3", "ends before 3 s")],
+    [("5", "takes x,y"), ("5,5,9,9", "takes x,y"), ("96,5", "outside the frame"), ("5,64", "outside the frame"), ("5,5@3", "ends before 3 s")],
 )
 def test_wrong_clicks(results, text, message):
     with pytest.raises(GsanetError, match=message):

@@ -175,6 +175,25 @@ def test_one_frame_has_its_corrected_mask(folder, tmp_path):
     assert np.array_equal(image, mask)
 
 
+def test_the_last_frame_lasts_to_the_end_of_the_clip(folder, tmp_path):
+    files = [render(folder, tmp_path / f"{at}.png", at=at, save="masks") for at in (0.25, 0.33)]
+    assert files[0].read_bytes() == files[1].read_bytes()
+
+
+@pytest.mark.parametrize(
+    ("changes", "advice"),
+    [
+        ({"margin": "10"}, r"got 10: did you mean 10%\?"),
+        ({"margin": "50%"}, "got 50%"),
+        ({"quality": "fast"}, r"pass segmenter=Segmenter.from_pretrained\(quality='fast'\)"),
+        ({"model": "free"}, r"pass segmenter=Segmenter.from_pretrained\('free'\)"),
+    ],
+)
+def test_a_likely_mistake_gets_its_remedy(clip, tmp_path, changes, advice):
+    with pytest.raises(GsanetError, match=advice):
+        segment_to_file(clip, tmp_path / "a.webm", **changes)
+
+
 def test_one_frame_has_each_image_format_and_a_file_for_each_object(folder, tmp_path):
     for name, format in (("a.jpg", "JPEG"), ("a.webp", "WEBP")):
         with Image.open(render(folder, tmp_path / name, at=0.1, background="white", **SHOP)) as image:
@@ -189,6 +208,7 @@ def test_one_frame_has_each_image_format_and_a_file_for_each_object(folder, tmp_
     [
         ("a.png", None, "choose one, as in --at"),
         ("a.png", 9, "ends before 9 s"),
+        ("a.png", 0.34, "ends before 0.34 s"),
         ("a.png", -1, "before its first frame"),
         ("a.png", "soon", "a time is in seconds"),
         ("a.mp4", 0, "--at writes one image"),

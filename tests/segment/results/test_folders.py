@@ -133,12 +133,13 @@ def test_hidden_files_of_the_user_stay(tmp_path, name):
 def test_ctrl_c_between_two_renames_keeps_the_old_results(tmp_path, monkeypatch):
     def move(source, target):
         source.replace(target)
-        raise KeyboardInterrupt
+        if target.name == ".a.old":
+            raise KeyboardInterrupt
 
     (tmp_path / "a" / "old").mkdir(parents=True)
     monkeypatch.setattr("gsanet.results.store.folder_replacement.move", move)
-    with pytest.raises(KeyboardInterrupt):
-        replace_folder(half_written(tmp_path / "a"), tmp_path / "a")
+    with pytest.raises(KeyboardInterrupt), folder_transaction(tmp_path / "a", {}):
+        half_written(tmp_path / "a")
     assert sorted(path.name for path in tmp_path.rglob("*")) == ["a", "old"]
 
 

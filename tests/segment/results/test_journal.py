@@ -14,6 +14,10 @@ import numpy as np
 import pytest
 
 from gsanet import Segmenter, open_clip, segment_to_file, segment_to_folder
+from gsanet.results.clip_folder import segment_clip
+from gsanet.results.resume.clip_jobs import ClipJob
+from gsanet.segment.presets import QUALITY
+from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.results.resume.journal_records import encode_record, read_records
 from gsanet.segment.backdrop.screen import find_screen
 from gsanet.segment.backdrop.surface import Backdrop
@@ -112,20 +116,76 @@ def test_resume_point_has_the_largest_views_of_the_latest_objects(run, engine, c
 
 
 @pytest.mark.parametrize(
-    "options", [{"threshold": 0.4}, {"every": 2}, {"save": "ids"}, {"save": "flow"}, {"existing": "overwrite"}, {}]
+    ("options", "reason"),
+    [
+        ({"threshold": 0.4}, r"\(threshold 0.5 there, 0.4 now\)"),
+        ({"end": 0.2, "existing": "error"}, r"\(end none there, 0.2 now\)"),
+        ({"end": 0.05}, "end none there"),  # one frame needs no journal
+        ({"save": "ids"}, "has_ids"),
+        ({"save": "flow"}, "--save flow cannot continue"),
+        ({"every": 2, "watch": print}, "every 1 there"),
+        ({}, "the clip has changed"),
+    ],
 )
-def test_other_options_or_a_changed_source_start_again(run, engine, clip, short_clip, out, caplog, options):
+def test_only_overwrite_replaces_a_stopped_run(run, engine, clip, short_clip, out, options, reason):
     run(2)
+    stopped = contents(out)
     if not options:
         clip.write_bytes(short_clip.read_bytes())
-    with caplog.at_level(logging.INFO, "gsanet"):
+    with pytest.raises(GsanetError, match=f"{reason}.*--overwrite"):
         run(**options)
-    assert engine.point is None and "starts at frame 0, because" in caplog.text and names(out) == ["clip"]
+    assert contents(out) == stopped
+    run(**options | {"existing": "overwrite"})
+    assert engine.point is None and names(out) == ["clip"]
+
+
+def test_overwrite_says_that_it_starts_a_stopped_run_again(run, engine, caplog):
+    run(2)
+    with caplog.at_level(logging.INFO, "gsanet"):
+        run(existing="overwrite")
+    assert engine.point is None and "starts at frame 0, because" in caplog.text
+
+
+def test_another_preset_is_named_instead_of_its_options(run):
+    run(2, segmenter=Segmenter.from_pretrained(quality="fast"))
+    with pytest.raises(GsanetError, match=r"\(quality fast there, best now\)"):
+        run(segmenter=Segmenter.from_pretrained(quality="best"))
+
+
+def test_a_run_continues_with_the_weights_and_presets_of_a_later_release(run, engine, monkeypatch):
+    run(2, segmenter=Segmenter.from_pretrained())
+    monkeypatch.setitem(QUALITY, "balanced", {**QUALITY["balanced"], "flip": True})
+    monkeypatch.setattr((later := Segmenter.from_pretrained()).runtime, "weights", "retrained")
+    run(segmenter=later)
+    assert engine.point.last.index == 1
+
+
+def test_other_weights_of_the_user_do_not_continue_a_run(run, segmenter, monkeypatch):
+    run(2)
+    monkeypatch.setattr(segmenter.runtime, "weights", "retrained")
+    with pytest.raises(GsanetError, match=r"weights \w+ there, retrained now"):
+        run()
+
+
+def test_a_job_of_the_server_starts_again_with_other_settings(run, engine, segmenter, clip, out):
+    """Its user cannot give --overwrite."""
+    run(2, threshold=0.4)
+    engine.stop = None
+    segment_clip(segmenter, ClipJob(parse_clip(clip), out / "clip", resumes=True), save=["masks"])
+    assert engine.point is None and names(out) == ["clip"]
+
+
+def test_a_stopped_overwrite_continues_after_the_old_results_are_deleted(run, engine):
+    folder = run()
+    run(2, existing="overwrite")
+    shutil.rmtree(folder)
+    run()
+    assert engine.point.last.index == 1
 
 
 def test_journal_outlasts_a_run_without_frames_and_serves_other_outputs(run, engine):
     run(2)
-    run(0, threshold=0.4)
+    run(0, threshold=0.4, existing="overwrite")
     assert open_clip(run(save="alpha") / "alpha.webm").length == 4 and engine.point.last.index == 1
 
 
@@ -178,12 +238,13 @@ def test_journal_that_a_power_failure_has_emptied_is_replaced(run, engine, out, 
     assert engine.point.last.index == 1 and names(out) == ["clip"]
 
 
-def test_journal_of_a_later_format_is_not_read(run, engine, out):
+def test_journal_of_a_later_format_stays(run, out):
     run(2)
     (file,) = out.glob(".*.resume")
     file.write_bytes(file.read_bytes().replace(b'"format": 2', b'"format": 3'))
-    run()
-    assert engine.point is None
+    with pytest.raises(GsanetError, match="of a newer gsanet"):
+        run()
+    assert file.exists()
 
 
 @pytest.mark.parametrize("name", ["masks/00002.png", "overlay.mp4"])
@@ -257,6 +318,14 @@ def test_a_repeated_call_continues_without_an_option(run, run_file, engine):
         assert engine.point.last.index == 2
         with pytest.raises(GsanetError, match="exists already"):
             call()
+
+
+def test_another_option_does_not_replace_a_stopped_file(run_file, engine):
+    run_file(2)
+    with pytest.raises(GsanetError, match=r"end none there, 0.2 now.*--overwrite"):
+        run_file(end=0.2)
+    run_file()
+    assert engine.point.last.index == 1
 
 
 def test_overwrite_starts_a_stopped_file_again(run_file, engine):
