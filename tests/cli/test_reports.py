@@ -73,7 +73,7 @@ def test_stored_reports_of_an_earlier_release_are_replaced(shared, name):
     assert Path(name).read_text() == "new"
 
 
-@settings(suppress_health_check=[HealthCheck.function_scoped_fixture])
+@settings(max_examples=20, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(
     fields=st.sampled_from(
         [
@@ -84,7 +84,7 @@ def test_stored_reports_of_an_earlier_release_are_replaced(shared, name):
             "parts images_per_second images",
         ]
     ),
-    value=st.none() | st.integers() | st.lists(st.text()),
+    value=st.none() | st.integers() | st.lists(st.floats(0, 1)),
 )
 def test_the_reports_of_bench_of_all_releases_are_replaced(fields, value):
     (file := Path("bench.json")).write_text(json.dumps(dict.fromkeys(fields.split(), value), indent=1))

@@ -5,10 +5,8 @@ import os
 import sys
 from zlib import crc32
 
-import cv2
 import numpy as np
 import pytest
-from follow_network import Network
 from PIL import Image
 from still_results import ADDED, FRAMES, IDS, LARGE, OTHER, SMALL, ClickNetwork, point, shown, write_still_results
 
@@ -18,13 +16,9 @@ from gsanet.results.correct import directions
 from gsanet.results.correct.folder import correct_results, undo_correction
 from gsanet.results.correct.journal import CorrectionJournal
 from gsanet.results.resume.journal_records import encode_record
-from gsanet.results.store.folder_writer import ClipWriter
 from gsanet.segment.result import result_from_masks
 from gsanet.utils.errors import GsanetError
-from gsanet.video.images.io import read_mask, write_ids, write_mask, write_rgb
-from gsanet.video.inputs.clip_spec import parse_clip
-from gsanet.video.inputs.fingerprint import source_fingerprint
-from summaries import summary_text
+from gsanet.video.images.io import write_ids, write_mask
 
 pytestmark = pytest.mark.fake_networks
 
@@ -34,8 +28,6 @@ def results(tmp_path, tiny_frames, monkeypatch):
     """Results with two objects. Nothing moves."""
     monkeypatch.setattr("gsanet.segment.networks.load.load_tracker", lambda *_: ClickNetwork())
     return write_still_results(tmp_path, tiny_frames[0])
-
-
 
 
 def paint(folder, name, place=ADDED):
@@ -104,7 +96,13 @@ def test_a_click_that_changes_nothing_gives_a_warning(results, caplog, option, p
 
 @pytest.mark.parametrize(
     ("text", "message"),
-    [("5", "takes x,y"), ("5,5,9,9", "takes x,y"), ("96,5", "outside the frame"), ("5,64", "outside the frame"), ("5,5@3", "ends before 3 s")],
+    [
+        ("5", "takes x,y"),
+        ("5,5,9,9", "takes x,y"),
+        ("96,5", "outside the frame"),
+        ("5,64", "outside the frame"),
+        ("5,5@3", "ends before 3 s"),
+    ],
 )
 def test_wrong_clicks(results, text, message):
     with pytest.raises(GsanetError, match=message):

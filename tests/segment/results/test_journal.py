@@ -16,15 +16,15 @@ import pytest
 from gsanet import Segmenter, open_clip, segment_to_file, segment_to_folder
 from gsanet.results.clip_folder import segment_clip
 from gsanet.results.resume.clip_jobs import ClipJob
-from gsanet.segment.presets import QUALITY
-from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.results.resume.journal_records import encode_record, read_records
 from gsanet.segment.backdrop.screen import find_screen
 from gsanet.segment.backdrop.surface import Backdrop
+from gsanet.segment.presets import QUALITY
 from gsanet.segment.result import FrameResult, TrackedObject, result_from_masks
 from gsanet.segment.resume_point import ResumePoint
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Frame
+from gsanet.video.inputs.clip_spec import parse_clip
 
 pytestmark = pytest.mark.fake_networks
 

@@ -5,6 +5,7 @@ import os
 import shutil
 import signal
 from contextlib import ExitStack, chdir, contextmanager, suppress
+from contextvars import Context
 from itertools import count
 from pathlib import Path
 from tempfile import mkdtemp
@@ -85,7 +86,7 @@ class ResultFolder(RuleBasedStateMachine):
     def correct(self, click, only, event):
         frames = ("--frames", only) if only in self.waiting else ()
         if (output := self.command("correct", self.folder, *click, *frames, event=event)) and "nothing" not in output:
-            followed = {only} if frames else {*self.waiting_at_commit}
+            followed = {only} if frames else {*self.waiting_at_start}
             self.corrections.append((self.masks.copy(), followed))
             self.waiting -= followed
             others = [*{*range(FRAMES)} - self.painted]
@@ -145,7 +146,7 @@ class ResultFolder(RuleBasedStateMachine):
                     self.paint(index)
                 elif kind == "second command":
                     with suppress(GsanetError):
-                        undo_correction(self.folder)
+                        Context().run(undo_correction, self.folder)  # without the inputs of the first command
                         self.take_back()
                 elif kind == "Ctrl-C" and moment == "while frames are written":
                     raise KeyboardInterrupt
@@ -159,7 +160,7 @@ class ResultFolder(RuleBasedStateMachine):
 
         with patch.object(*MOMENTS[moment], disturb):
             yield remains
-        self.waiting_at_commit = waiting
+        self.waiting_at_start = waiting
 
     @invariant()
     def no_paint_is_lost_and_no_other_mask_changes_silently(self):

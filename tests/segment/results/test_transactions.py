@@ -4,6 +4,7 @@ import errno
 import json
 import shutil
 import signal
+from contextvars import Context
 from itertools import count
 from pathlib import Path
 
@@ -11,7 +12,17 @@ import numpy as np
 import pytest
 from PIL import Image
 from still_results import (
-    ADDED, FRAMES, LARGE, OTHER, SMALL, ClickNetwork, point, read_masks, run_command, shown, write_still_results,
+    ADDED,
+    FRAMES,
+    LARGE,
+    OTHER,
+    SMALL,
+    ClickNetwork,
+    point,
+    read_masks,
+    run_command,
+    shown,
+    write_still_results,
 )  # fmt: skip
 
 from gsanet import GsanetError, render, segment_to_folder
@@ -47,7 +58,7 @@ def before(monkeypatch):
 
         def patched(*arguments, **options):
             if next(calls) == number:
-                action()
+                Context().run(action)  # as in another process, which has other inputs
             return function(*arguments, **options)
 
         monkeypatch.setattr(*place, patched)
