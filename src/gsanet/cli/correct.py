@@ -75,8 +75,8 @@ def correct(
 
 def _outcome(folder: Path, names: list[str]) -> str:
     """What has become of the corrected frames with these *names*. An empty painted mask is not followed."""
+    from gsanet.results.store.find_results import find_results
     from gsanet.results.store.stored_masks import find_masks, read_stored_mask
-    from gsanet.results.store.stored_results import find_results
 
     files = find_masks(find_results(folder))
     return "followed from" if any(read_stored_mask(files[name]).any() for name in names) else "emptied only"

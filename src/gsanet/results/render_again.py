@@ -14,12 +14,13 @@ from gsanet.results.render.two_passes import ObjectBoxes, Progress
 from gsanet.results.resume.provenance import Provenance, hash_source
 from gsanet.results.store.file_names import ID
 from gsanet.results.store.file_writer import FileWriter, is_image_file
+from gsanet.results.store.find_results import find_results
 from gsanet.results.store.folder_locks import lock_folders
 from gsanet.results.store.folder_state import MASK_FOLDERS, read_state
 from gsanet.results.store.folder_transaction import OnCommit
 from gsanet.results.store.folder_writer import CUTOUTS, parse_outputs
 from gsanet.results.store.stored_masks import find_masks, missing_sources
-from gsanet.results.store.stored_results import StoredResults, find_results
+from gsanet.results.store.stored_results import StoredResults
 from gsanet.results.store.summary import Summary, read_summary, source_mismatch
 from gsanet.segment.matting.network import NONE
 from gsanet.segment.object_choice import prompt_text

@@ -25,7 +25,8 @@ from gsanet.results.correct.folder import undo_correction
 from gsanet.results.correct.painted_masks import edited_frames
 from gsanet.results.render.renderer import Renderer
 from gsanet.results.store import folder_locks, folder_replacement
-from gsanet.results.store.stored_results import StoredResults, find_results
+from gsanet.results.store.find_results import find_results
+from gsanet.results.store.stored_results import StoredResults
 
 pytestmark = pytest.mark.fake_networks
 

@@ -25,10 +25,11 @@ from gsanet.results.doubtful_frames import DoubtfulFrames, Run, contains
 from gsanet.results.render.ground_truth import PANELS
 from gsanet.results.render.two_passes import Progress, Results
 from gsanet.results.store.annotations import encode_rle
+from gsanet.results.store.find_results import find_results
 from gsanet.results.store.folder_locks import lock_folders
 from gsanet.results.store.folder_transaction import OnCommit
 from gsanet.results.store.stored_masks import FROM_OBJECTS, find_masks
-from gsanet.results.store.stored_results import Rewritten, StoredResults, find_results
+from gsanet.results.store.stored_results import Rewritten, StoredResults
 from gsanet.results.store.summary import Summary
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.own_networks import replaces_packaged_networks

@@ -19,7 +19,7 @@ from gsanet.results.render.edits import Edits
 from gsanet.results.render.looped_clip import source_hash
 from gsanet.results.render.two_passes import Progress, Results, find_crop
 from gsanet.results.store.clip_summary import hash_mask, matting_file, matting_hash
-from gsanet.results.store.folder_locks import recover_folder
+from gsanet.results.store.find_results import no_masks_error
 from gsanet.results.store.folder_replacement import copy_tree
 from gsanet.results.store.folder_state import FolderState, changed_files, is_mask, read_state, refuse_changes
 from gsanet.results.store.folder_transaction import OnCommit, folder_transaction
@@ -40,7 +40,6 @@ from gsanet.utils.masks import THRESHOLD
 from gsanet.utils.types import ProbMap
 from gsanet.video.clip import Clip, Frame
 from gsanet.video.inputs.clip_spec import ClipSpec, parse_clip
-from gsanet.video.inputs.file_kinds import folders_in
 from gsanet.video.inputs.fingerprint import hash_files, source_fingerprint
 from gsanet.video.inputs.input_files import input_files
 from gsanet.video.open_clip import open_clip
@@ -83,14 +82,14 @@ class StoredResults:
         matting: str | os.PathLike[str] | None,
         device: str = "auto",
     ) -> StoredResults:
-        """Opens the results in a *folder* (:func:`find_results`). A command that changes them locks it first.
+        """Opens the results in a *folder*. A command that changes them locks it first.
 
         Raises:
             GsanetError: they have no masks or a damaged summary, or their clip is missing or has changed.
         """
         state, summary = read_state(folder), read_summary(folder)
         if summary is None or not find_masks(folder):
-            raise _no_masks(folder)
+            raise no_masks_error(folder)
         _require_own_masks(folder, summary)
         source, time_range = _find_clip(summary, folder, moved_clip), TimeRange(**summary.part)
         fps = Fraction(summary.fps * time_range.every).limit_denominator(1001)  # for images, which have none
@@ -312,34 +311,6 @@ def _require_own_masks(folder: Path, summary: Summary) -> None:
     for kind in summary.of_other_clip:
         if (folder / kind).is_dir():
             raise GsanetError(f"{folder / kind} belongs to another clip than {summary.source}: move it away")
-
-
-def find_results(path: Path) -> Path:
-    """The folder of the results in, around or below *path*, which may also be a mask.
-
-    Raises:
-        GsanetError: there are none, or those of several clips.
-    """
-    out = path.parent if path.is_file() else path
-    if out.name in ("", ".."):
-        out = out.resolve()  # "." has no name
-    for folder in (out, out.resolve().parent):
-        if folder.name:
-            recover_folder(folder)
-    if not out.is_dir():
-        raise GsanetError(f"no such folder: {out}. Masks to correct are written by `gsanet segment CLIP -o FOLDER`")
-    if read_summary(out) is not None:
-        return out
-    found = [near for near in (out.parent, *folders_in(out)) if read_summary(near)]
-    if len(found) > 1:
-        raise GsanetError(f"{out} has the results of {len(found)} clips: correct one of them, such as {found[0]}")
-    if not found:
-        raise _no_masks(out)
-    return found[0]
-
-
-def _no_masks(folder: Path) -> GsanetError:
-    return GsanetError(f"{folder} has no masks of gsanet segment: save them with `--save masks`")
 
 
 def _find_clip(summary: Summary, out: Path, moved: str | os.PathLike[str] | None) -> ClipSpec:
