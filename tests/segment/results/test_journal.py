@@ -161,9 +161,10 @@ def test_a_run_continues_with_the_weights_and_presets_of_a_later_release(run, en
 
 
 def test_other_weights_of_the_user_do_not_continue_a_run(run, segmenter, monkeypatch):
+    monkeypatch.setattr(segmenter.runtime, "weights", "first")
     run(2)
     monkeypatch.setattr(segmenter.runtime, "weights", "retrained")
-    with pytest.raises(GsanetError, match=r"weights \w+ there, retrained now"):
+    with pytest.raises(GsanetError, match="weights first there, retrained now"):
         run()
 
 

@@ -5,7 +5,6 @@ import os
 import shutil
 import signal
 from contextlib import ExitStack, chdir, contextmanager, suppress
-from contextvars import Context
 from itertools import count
 from pathlib import Path
 from tempfile import mkdtemp
@@ -146,8 +145,8 @@ class ResultFolder(RuleBasedStateMachine):
                 if kind == "paint":
                     self.paint(index)
                 elif kind == "second command":
-                    with suppress(GsanetError):
-                        Context().run(undo_correction, self.folder)  # without the inputs of the first command
+                    with suppress(GsanetError), patch("gsanet.utils.input_files._protected", []):  # as another process
+                        undo_correction(self.folder)
                         self.take_back()
                 elif kind == "Ctrl-C" and moment == "while frames are written":
                     raise KeyboardInterrupt

@@ -4,7 +4,6 @@ import errno
 import json
 import shutil
 import signal
-from contextvars import Context
 from itertools import count
 from pathlib import Path
 
@@ -58,7 +57,9 @@ def before(monkeypatch):
 
         def patched(*arguments, **options):
             if next(calls) == number:
-                Context().run(action)  # as in another process, which has other inputs
+                with monkeypatch.context() as other_process:
+                    other_process.setattr("gsanet.utils.input_files._protected", [])
+                    action()
             return function(*arguments, **options)
 
         monkeypatch.setattr(*place, patched)
