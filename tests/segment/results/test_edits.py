@@ -199,7 +199,7 @@ def test_a_warning_names_files_of_an_earlier_run(segmenter, clip, tmp_path, capl
         ("a.mov", {"outline_width": 3}, "outline_width needs the color"),
         ("a.mov", {"blur": 0}, "blur should be greater than or equal to 1"),
         ("a.mov", {"blur": 5, "background": "red"}, "blur is the strength of the background blur"),
-        ("a.mp4", {"crop": True}, "crop changes only cut-outs.* give a --background"),
+        ("a.mp4", {"crop": True, "save": "overlay"}, "crop changes only cut-outs.* shows the overlay"),
     ],
 )
 def test_refusals_write_nothing(segmenter, clip, tmp_path, monkeypatch, name, options, message):
