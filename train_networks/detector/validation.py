@@ -40,7 +40,7 @@ class EncodedPhotograph(NamedTuple):
 
 def encode_photograph(data: Path, record: Record) -> EncodedPhotograph:
     """Encodes a whole photograph, as the engine does."""
-    rgb, ids, things = read_labelled(data, record)
+    rgb, ids, things, _ = read_labelled(data, record)
     image = brighten_shadows(resize(rgb, crop_input_size(FULL_FRAME, record.size, SIDE, REFINER_MULTIPLE)))
     people = np.array([id for id, thing in things.items() if thing.kind == Kind.PERSON], np.uint8)
     held = np.array([id for id, thing in things.items() if thing.owner], np.uint8)

@@ -1,6 +1,7 @@
 """Reads a photograph with its whole things, from model-labelled masks and from those of its data set."""
 
 import math
+from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -53,6 +54,8 @@ class Photograph(NamedTuple):
     ids: Ids
     """(H,W): 0 is the background."""
     things: dict[int, Instance]
+    segments: Sequence[str] = ()
+    """Those of its :class:`Record`. :func:`decode_mask` reads them, while the photograph has its first size."""
 
     @classmethod
     def without_things(cls, rgb: ImageArray) -> Photograph:
@@ -74,7 +77,7 @@ def read_labelled(data: Path, record: Record) -> Photograph:
         kind = Kind.ANIMAL if label.category == "animal" else kind_of(label.category)
         things[id] = Instance(kind, 0 if label.owner is None else label.owner + 1)
         ids[drawn if label.mask is None else decode_mask(label.mask, record.size)] = id
-    photograph = Photograph(resize(read_rgb(file), record.size), ids, things)
+    photograph = Photograph(resize(read_rgb(file), record.size), ids, things, record.segments)
     return photograph if drawn is None else with_drawn_outline(photograph, drawn, _default_kind(file, Kind.OTHER))
 
 
@@ -99,7 +102,7 @@ def with_drawn_outline(photograph: Photograph, prominent: Mask, kind: int) -> Ph
     nearest = nearest_label((ids * inside).astype(np.uint16)) if inside.any() else ids
     ids[np.isin(ids, [id for id, thing in things.items() if thing.is_exact])] = 0
     ids = np.where(prominent, nearest, ids).astype(np.uint8)
-    return Photograph(photograph.rgb, ids, _with_owners(ids, things))
+    return photograph._replace(ids=ids, things=_with_owners(ids, things))
 
 
 def _with_owners(ids: Ids, things: dict[int, Instance]) -> dict[int, Instance]:

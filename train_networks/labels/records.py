@@ -2,7 +2,7 @@
 
 import json
 import lzma
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import NamedTuple, Protocol
 
@@ -38,10 +38,15 @@ class Record(NamedTuple):
     things: list[Label]
     ignored: str
     """Mask of the boxes of things without a label."""
+    segments: Sequence[str] = ()
+    """Masks of parts of the background, such as a wall or a road. Users also click on these."""
 
     def to_json(self) -> str:
         """One line, without its end."""
-        return json.dumps({**self._asdict(), "things": [thing._asdict() for thing in self.things]})
+        fields = {**self._asdict(), "things": [thing._asdict() for thing in self.things]}
+        if not self.segments:
+            del fields["segments"]
+        return json.dumps(fields)
 
     @classmethod
     def from_json(cls, line: str) -> Record:
