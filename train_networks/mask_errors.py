@@ -1,56 +1,9 @@
-"""Random errors like those in the masks of a video model, to train the network that corrects them.
-
-A video model loses parts of an object and includes parts of its surroundings. Such regions often have one color. It
-also loses thin parts, and blurs outlines.
-"""
+"""Random regions of a mask."""
 
 import cv2
 import numpy as np
-from numpy.typing import NDArray
 
-from gsanet.flow.warping import warp
-from gsanet.utils.masks import random_pixel
-from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import Mask
-from gsanet.video.resize import resize
-
-
-def add_mask_errors(rng: np.random.Generator, image: ImageArray, probability: Mask | ProbMap) -> ProbMap:
-    """Returns a mask or a map (h,w) of an *image* (h,w,3) as a soft mask with random errors."""
-    soft, mask = probability.astype(np.float32), probability > 0.5
-    if not mask.any():
-        return soft
-    side = float(np.sqrt(mask.sum()))
-    colors = cv2.GaussianBlur(cv2.cvtColor(image, cv2.COLOR_RGB2YCrCb), (5, 5), 0).astype(np.float32)
-    for _ in range(rng.choice(4, p=[0.3, 0.35, 0.2, 0.15])):
-        lost = _part_of_object(rng, colors, mask, side) & mask
-        if lost.sum() <= 0.75 * mask.sum():
-            soft[lost] = rng.uniform(0, 0.45)
-    near = cv2.dilate(mask.astype(np.uint8), np.ones((3, 3), np.uint8), iterations=max(1, int(side / 4))) > 0
-    for _ in range(rng.choice(3, p=[0.5, 0.35, 0.15])):
-        outside = ~mask & (near if rng.random() < 0.7 else True)
-        if outside.any():
-            center = random_pixel(rng, outside)
-            added = random_ellipse(rng, mask.shape, center, side * rng.uniform(0.1, 0.5))
-            if rng.random() < 0.6:
-                added &= same_color(rng, colors, center)
-            soft[added & ~mask] = rng.uniform(0.5, 1)
-    return _blur(rng, _change_outline(rng, soft, side), side)
-
-
-def _part_of_object(rng: np.random.Generator, colors: NDArray[np.float32], mask: Mask, side: float) -> Mask:
-    """A region of the object: a limb, an ellipse, a part of similar color, or everything on one side."""
-    if rng.random() < 0.4 and (limb := _limb(rng, mask, side)).any():
-        return limb
-    center = random_pixel(rng, mask)
-    kind = rng.random()
-    if kind < 0.35:
-        return random_ellipse(rng, mask.shape, center, side * rng.uniform(0.1, 0.5))
-    if kind < 0.75:
-        return same_color(rng, colors, center) & random_ellipse(rng, mask.shape, center, side * rng.uniform(0.3, 1.2))
-    angle = rng.uniform(0, 2 * np.pi)
-    y, x = np.ogrid[: mask.shape[0], : mask.shape[1]]
-    return (y - center[0]) * np.sin(angle) + (x - center[1]) * np.cos(angle) > 0
 
 
 def random_ellipse(

@@ -2,52 +2,98 @@
 
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
-from gsanet.training.config import TrainingConfig, apply_change, merged
-from gsanet.utils.config import parse_config
+from gsanet.training.config import apply_change, merged
+from gsanet.utils.config import (
+    NonNegativeFloat,
+    NonNegativeInt,
+    PositiveFloat,
+    PositiveInt,
+    Probability,
+    config_dataclass,
+    parse_config,
+)
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.text_files import parse_toml
 
 RECIPE = Path(__file__).with_name("recipe.toml")
 
-_SCALED = {"clips": 12, "steps": 2, "warmup": 1, "validate_every": 200, "validate_frames": 4}
-"""The settings that ``--scale`` multiplies, each with its lowest result."""
+
+@config_dataclass
+class RunSettings:
+    """The table ``run``."""
+
+    model: Literal["lite", "free"]
+    """It decides what the networks learn from (:mod:`train_networks.training_data`)."""
+    seed: NonNegativeInt
+    device: Literal["auto", "cpu", "cuda"]
+    checkpoint_minutes: NonNegativeFloat
+    workers: NonNegativeInt | None = None
+    """Processes that render. None: one for each core but the first."""
 
 
-class Recipe:
-    """The tables of a recipe *file*. Missing settings are those of :data:`RECIPE`.
+@config_dataclass
+class LoopSettings:
+    """The table of a stage that trains. A sample is a pair of frames, or four frames for propagation."""
 
-    Args:
-        changes: ``table.key=value``. They are not scaled.
-        scale: factor of the numbers of clips and steps, for a trial.
-
-    Raises:
-        GsanetError: a change names no table of the recipe.
-    """
-
-    def __init__(self, file: Path = RECIPE, changes: Sequence[str] = (), scale: float = 1) -> None:
-        defaults, given = (parse_toml(own.read_text(encoding="utf-8"), own.name) for own in (RECIPE, file))
-        self.tables: dict[str, Any] = merged(defaults, given)
-        for table in self.tables.values():
-            for key in table.keys() & _SCALED.keys():
-                table[key] = max(_SCALED[key], round(scale * table[key]))
-        for change in changes:
-            if change.partition(".")[0] not in self.tables:
-                raise GsanetError(f"--set {change}: begin with one of the tables {', '.join(self.tables)}")
-            apply_change(self.tables, change)
+    samples: PositiveInt
+    """Of the whole stage."""
+    batch: PositiveInt
+    """Samples of a step."""
+    lr: PositiveFloat
+    warmup: PositiveInt
+    """Steps in which the learning rate rises."""
+    ema: Probability
+    """Decay of the moving average. The checkpoint has the average."""
+    window: PositiveInt
+    """Clips that the device holds. The uses of a clip are spread over them."""
+    validate_every: PositiveInt
+    """In samples."""
+    validation: PositiveInt
+    """Samples of each validation set, at least."""
+    uses: PositiveInt = 8
+    """Samples from one clip, at most."""
 
     @property
-    def model(self) -> str:
-        """Name of the model. It decides what the networks learn from (:mod:`train_networks.training_data`)."""
-        return str(self.tables["run"]["model"])
+    def steps(self) -> int:
+        """Of the whole stage."""
+        return -(-self.samples // self.batch)
 
-    def clips(self, stage: str) -> int:
-        """Number of the clips that a *stage* renders."""
-        return int(self.tables[stage]["clips"])
 
-    def training(self, stage: str) -> TrainingConfig:
-        """Settings of the training loop for a *stage*."""
-        table = {key: value for key, value in self.tables[stage].items() if key != "clips"}
-        values = {**self.tables["loop"], "model": table.pop("model", {}), "train": {"group": 1, **table}}
-        return parse_config(TrainingConfig, merged(TrainingConfig().to_dict(), values))
+@config_dataclass
+class ChoiceSettings:
+    """The table ``choice``."""
+
+    clips: PositiveInt
+    """Rendered ones, beside the real clips."""
+
+
+@config_dataclass
+class Recipe:
+    """All settings of a run."""
+
+    run: RunSettings
+    tracker: LoopSettings
+    propagation: LoopSettings
+    matting: LoopSettings
+    choice: ChoiceSettings
+
+
+def read_recipe(files: Sequence[Path] = (), changes: Sequence[str] = ()) -> Recipe:
+    """The settings of :data:`RECIPE`, replaced by those of each of the *files*, and then by the *changes*.
+
+    Args:
+        changes: ``table.key=value``.
+
+    Raises:
+        GsanetError: a file is missing, or a setting is unknown or invalid.
+    """
+    tables: dict[str, Any] = {}
+    for file in (RECIPE, *files):
+        if not file.is_file():
+            raise GsanetError(f"there is no recipe {file}")
+        tables = merged(tables, parse_toml(file.read_text(encoding="utf-8-sig"), file.name))
+    for change in changes:
+        apply_change(tables, change)
+    return parse_config(Recipe, tables)

@@ -1,6 +1,7 @@
 """The photographs and videos from which clips are made."""
 
 from collections.abc import Callable, Iterable, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -10,6 +11,7 @@ from numpy.random import Generator
 
 from gsanet.data.layout import image_pairs, sequences
 from gsanet.segment.networks.detector import Kind
+from gsanet.utils.processes import thread_count
 from gsanet.video.images.io import read_rgb
 from train_networks.labels.clip_records import ClipRecord
 from train_networks.labels.photographs import (
@@ -82,6 +84,20 @@ class Library:
         videos = ([partial(clip.frame, data, number) for number in range(len(clip.masks))] for clip in clips)
         return replace(self, videos=[*self.videos, *videos])
 
+    def in_memory(self) -> Library:
+        """The library with all images decoded. Forked processes share them, so they are read-only."""
+        groups = [*(readers for _, readers in self.photographs), *self.rooms, *self.videos, self.scenes]
+        distinct = dict.fromkeys(read for readers in groups for read in readers)
+        with ThreadPoolExecutor(thread_count()) as threads:
+            decoded = dict(zip(distinct, threads.map(_decode, distinct), strict=True))
+        return replace(
+            self,
+            photographs=[(share, [decoded[read] for read in readers]) for share, readers in self.photographs],
+            rooms=[[decoded[read] for read in readers] for readers in self.rooms],
+            videos=[[decoded[read] for read in readers] for readers in self.videos],
+            scenes=[decoded[read] for read in self.scenes],
+        )
+
     def video(self, rng: Generator) -> Sequence[Reader]:
         """Any video. All frames have the same chance."""
         lengths = np.array([*map(len, self.videos)])
@@ -123,6 +139,12 @@ def davis_videos(data: Path) -> list[list[Path]]:
     """The frames of each video of DAVIS train that no test set uses."""
     videos = sequences(data / "DAVIS_train", check_sizes=False)
     return [[frame.rgb for frame in video.frames] for video in videos if video.name not in HELD_OUT]
+
+
+def _decode(read: Reader) -> Reader:
+    photograph = read()
+    photograph.rgb.flags.writeable = photograph.ids.flags.writeable = False
+    return lambda: photograph
 
 
 def _read_room(file: Path) -> Photograph:

@@ -1,86 +1,81 @@
 """The loss of the detector."""
 
-from typing import NamedTuple
-
 import torch
 import torch.nn.functional as F
 from torch import Tensor
 
 from gsanet.segment.networks.detector import Kind
-from train_networks.detector.network import FEATURES, Detector, Patches, coordinates
-from train_networks.precision import lower_precision, mixed_precision
+from train_networks.detector.network import Patches, Proposals, coordinates
+from train_networks.detector.views import WholeViews
+from train_networks.tracker.network import KeyframeNetworks
 
-SEEDS = 20
+SEEDS = 32
 """Patches of each view that propose a thing."""
 
-BACKGROUND_SEEDS = 0.12
-"""Share of the seeds that lie on no thing. They learn an empty mask and a score of 0."""
+BACKGROUND_SEEDS = 0.14
+"""Seeds that lie on no thing, relative to the others. They learn an empty mask and a score of 0."""
 
-NOISE = 0.3
-"""Standard deviation of the noise in the features, which have 1. The same views come again in each epoch."""
+MIN_PATCHES = 0.4
+"""Area of a thing that gets seeds."""
 
-
-class Batch(NamedTuple):
-    """B views of the same size, padded to K things. The last thing is always empty: it stands for the background."""
-
-    features: Tensor
-    """(B,h,w,2C)"""
-    masks: Tensor
-    """(B,K,2h,2w), from 0 to 1."""
-    valid: Tensor
-    """Share of each cell that is labelled, (B,1,2h,2w)."""
-    kinds: Tensor
-    """(B,K)"""
-    prominent: Tensor
-    """(B,K): 1, 0, or NaN if it is unknown."""
-    importance: Tensor
-    """(B,K): factor of a thing's share of the seeds."""
+NOISE = 0.2
+"""Standard deviation of the noise in the features, which have 1. The engine computes them in 8 bits."""
 
 
-def loss_of(detector: Detector, batch: Batch) -> Tensor:
-    """The loss of a batch."""
-    features, masks, valid, kinds, prominent, importance = batch
-    for shape in ((len(features), 1, 1, FEATURES), features.shape[1:]):  # noise of each view, and of each patch
-        features = features + lower_precision(NOISE / 2**0.5 * torch.randn(shape))
-    with mixed_precision():
-        patches = Patches(*(tensor.float() for tensor in detector.embed(features)))
-    background = (1 - masks.sum(1, keepdim=True)).clip(0)
-    by_kind = torch.einsum("bkc,bkhw->bchw", F.one_hot(kinds, len(Kind)).float(), masks)
-    loss = (F.cross_entropy(patches.kinds, torch.cat([by_kind, background], 1), reduction="none") * valid[:, 0]).mean()
+def detector_loss(networks: KeyframeNetworks, views: WholeViews) -> Tensor:
+    """The loss of all cells, and of the proposals of some random patches."""
+    features = networks.encode(views.rgb)
+    patches = networks.embed(features + NOISE * torch.randn_like(features))
+    background = (1 - views.masks.sum(1, keepdim=True)).clip(0)
+    owners, seeds = draw_seeds(views.masks, background * views.valid, views.importance)
+    return _cell_loss(patches, views, background) + _proposal_loss(networks.detector.propose(patches, seeds), views, owners)
 
+
+def _cell_loss(patches: Patches, views: WholeViews, background: Tensor) -> Tensor:
+    """Of the kind at each cell, and of the center of its thing."""
+    masks, valid = views.masks, views.valid
+    by_kind = torch.einsum("bkc,bkhw->bchw", F.one_hot(views.kinds, len(Kind)).float(), masks)
+    entropy = F.cross_entropy(patches.kinds, torch.cat([by_kind, background], 1), reduction="none")
     areas = masks.sum((2, 3)) + 1e-6
-    centers = torch.einsum("bkhw,chw->bkc", masks, coordinates(*masks.shape[2:])[0]) / areas[..., None]
+    centers = torch.einsum("bkhw,chw->bkc", masks, coordinates(masks)[0]) / areas[..., None]
     errors = (patches.centers[:, None] - centers[..., None, None]).abs().sum(2)
-    loss += 2 * (errors * masks).sum() / masks.sum().clip(1)
+    return (entropy * valid[:, 0]).mean() + 2 * _mean(errors, masks)
 
-    owners, seeds = draw_seeds(masks, background * valid, importance)
-    proposals = detector.propose(patches, seeds)
-    rows, on_thing = torch.arange(len(features))[:, None], (owners < masks.shape[1] - 1).float()
-    truth = masks[rows, owners]
-    for logits in (proposals.first_masks, proposals.masks):
-        entropy = (F.binary_cross_entropy_with_logits(logits, truth, reduction="none") * valid).mean((2, 3))
-        probability = logits.sigmoid() * valid
-        dice = 1 - (2 * (probability * truth).sum((2, 3)) + 1) / ((probability**2 + truth**2).sum((2, 3)) + 1)
-        loss += (3 * entropy + dice).mean()
+
+def _proposal_loss(proposals: Proposals, views: WholeViews, owners: Tensor) -> Tensor:
+    """Of the masks, scores, kinds and prominence of *proposals*, which start on the things *owners* (B,S)."""
+    rows, valid = torch.arange(len(owners), device=owners.device)[:, None], views.valid
+    truth, on_thing = views.masks[rows, owners], (owners < views.masks.shape[1] - 1).float()
+    loss = _mask_loss(proposals.first_masks, truth, valid) + _mask_loss(proposals.masks, truth, valid)
     found, true = (proposals.masks > 0) * valid, (truth > 0.5).float()
     iou = (found * true).sum((2, 3)) / torch.maximum(found, true).sum((2, 3)).clip(1)
-    loss += F.binary_cross_entropy_with_logits(proposals.scores, iou)
-    loss += 0.5 * _mean(
-        F.cross_entropy(proposals.kinds.transpose(1, 2), kinds[rows, owners], reduction="none"), on_thing
-    )
-    target = prominent[rows, owners]
-    entropy = F.binary_cross_entropy_with_logits(proposals.prominence, target.nan_to_num(), reduction="none")
-    return loss + 0.5 * _mean(entropy, target.isfinite().float())
+    loss = loss + F.binary_cross_entropy_with_logits(proposals.scores, iou)
+    kinds = F.cross_entropy(proposals.kinds.transpose(1, 2), views.kinds[rows, owners], reduction="none")
+    target = views.prominent[rows, owners]
+    prominence = F.binary_cross_entropy_with_logits(proposals.prominence, target.nan_to_num(), reduction="none")
+    return loss + 0.5 * _mean(kinds, on_thing) + 0.5 * _mean(prominence, target.isfinite().float())
+
+
+def _mask_loss(logits: Tensor, truth: Tensor, valid: Tensor) -> Tensor:
+    entropy = (F.binary_cross_entropy_with_logits(logits, truth, reduction="none") * valid).mean((2, 3))
+    probability = logits.sigmoid() * valid
+    dice = 1 - (2 * (probability * truth).sum((2, 3)) + 1) / ((probability**2 + truth**2).sum((2, 3)) + 1)
+    return (3 * entropy + dice).mean()
 
 
 def draw_seeds(masks: Tensor, background: Tensor, importance: Tensor) -> tuple[Tensor, Tensor]:
     """Numbers (B,S) of things, and of a patch on each. Large and important things get more seeds."""
     shares = F.avg_pool2d(torch.cat([masks[:, :-1], background], 1), 2).flatten(2)
-    weights = shares.sum(2).sqrt() * importance
+    weights = (shares.sum(2) - MIN_PATCHES).relu().sqrt() * importance
     weights[:, -1] = BACKGROUND_SEEDS * weights[:, :-1].sum(1) + 1e-6
     owners = torch.multinomial(weights, SEEDS, replacement=True)
-    inside = shares[torch.arange(len(masks))[:, None], owners] ** 4 + 1e-12
-    return owners, torch.multinomial(inside.flatten(0, 1), 1).view_as(owners)
+    rows = torch.arange(len(masks), device=masks.device)[:, None]
+    return owners, draw_patches(shares[rows, owners].flatten(0, 1), 1).view_as(owners)
+
+
+def draw_patches(shares: Tensor, count: int) -> Tensor:
+    """Numbers (B,count) of random patches that lie well inside a thing. It covers these *shares* (B,n) of them."""
+    return torch.multinomial(shares**4 + 1e-12, count, replacement=True)
 
 
 def _mean(values: Tensor, weights: Tensor) -> Tensor:

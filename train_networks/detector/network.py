@@ -65,14 +65,15 @@ class Detector(nn.Module):
     def forward(self, features: Tensor) -> tuple[Tensor, Tensor, Tensor, Tensor]:
         """Features (B,h,w,C) -> for each patch a map (B,n,2h,2w), logits of kinds, a score and its prominence."""
         patches = self.embed(features)
-        seeds = torch.arange(patches.tokens.shape[1]).expand(features.shape[0], -1)
+        seeds = torch.arange(patches.tokens.shape[1], device=features.device).expand(features.shape[0], -1)
         _, masks, kinds, scores, prominence = self.propose(patches, seeds)
         return masks.sigmoid(), kinds, scores.sigmoid(), prominence
 
     def embed(self, features: Tensor) -> Patches:
         """Runs the layers that all seeds share, on features (B,h,w,C)."""
         height, width = features.shape[1:3]
-        grid = self.project(features).permute(0, 3, 1, 2) + self.position(coordinates(height, width))
+        grid = self.project(features).permute(0, 3, 1, 2)
+        grid = grid + self.position(coordinates(grid))
         for mix, block in zip(self.mix, self.blocks, strict=True):
             tokens = block((grid + mix(grid)).flatten(2).transpose(1, 2))
             grid = tokens.unflatten(1, (height, width)).permute(0, 3, 1, 2)
@@ -80,7 +81,7 @@ class Detector(nn.Module):
         cells = F.pixel_shuffle(self.enlarge(tokens).unflatten(1, (height, width)).permute(0, 3, 1, 2), 2)
         cells = cells + self.smooth(F.gelu(cells))
         offsets, kinds = self.dense(cells).split_with_sizes([2, len(Kind) + 1], dim=1)
-        return Patches(tokens, cells, coordinates(2 * height, 2 * width) + 0.25 * offsets, kinds)
+        return Patches(tokens, cells, coordinates(cells) + 0.25 * offsets, kinds)
 
     def propose(self, patches: Patches, seeds: Tensor) -> Proposals:
         """The things at the patches with the numbers *seeds* (B,S)."""
@@ -99,9 +100,10 @@ class Detector(nn.Module):
         return Proposals(first, masks, kinds, scores[..., 0], prominence[..., 0])
 
 
-def coordinates(height: int, width: int) -> Tensor:
-    """Row and column of each element of a map, from -1 to 1, (1,2,h,w)."""
-    rows, columns = ((2 * torch.arange(side) + 1) / side - 1 for side in (height, width))
+def coordinates(maps: Tensor) -> Tensor:
+    """Row and column of each element of *maps* (B,C,h,w), from -1 to 1, (1,2,h,w)."""
+    height, width = maps.shape[2:]
+    rows, columns = ((2 * torch.arange(side, device=maps.device) + 1) / side - 1 for side in (height, width))
     return torch.stack([rows[:, None].expand(-1, width), columns.expand(height, -1)])[None]
 
 

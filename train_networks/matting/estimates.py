@@ -14,7 +14,8 @@ def estimate(pixels: Tensor, probability: Tensor) -> tuple[Tensor, list[Tensor]]
 
     These are the place of a color between those of object and background, the guided filter, and the probability.
     """
-    cells = F.conv2d(pixels, torch.eye(3).repeat(1, CELL**2)[..., None, None] / CELL**2)  # faster than mean()
+    means = torch.eye(3, device=pixels.device).repeat(1, CELL**2)[..., None, None] / CELL**2
+    cells = F.conv2d(pixels, means)  # faster than mean()
     foreground, background = _near_colors(cells, probability)
     between = _between(foreground, background)
     start = ((probability - 0.5) * 4 + 0.5).clamp(0, 1)

@@ -52,7 +52,7 @@ class MattingNetwork(nn.Module):
         weights, change, corrections = self.last(x).split([3, 4, CELL**2], 1)
         coefficients = change + sum(weights[:, i : i + 1] * own for i, own in enumerate(estimates))
         products = _enlarge(coefficients[:, :3]) * pixels
-        sums = torch.eye(CELL**2).repeat_interleave(3, 1)[..., None, None]
+        sums = torch.eye(CELL**2, device=image.device).repeat_interleave(3, 1)[..., None, None]
         alpha = F.conv2d(products, sums) + _enlarge(coefficients[:, 3:]) + corrections
         misfit = _mean((start - alpha.detach().clamp(0, 1)).abs())
         of_mask = (2 * self.gates(torch.cat([x, 3 * misfit], 1)) - 3).sigmoid()
@@ -74,7 +74,7 @@ class MattingNetwork(nn.Module):
 
 def _mean(pixels: Tensor) -> Tensor:
     """Mean of each cell: (N,16,h,w) -> (N,1,h,w)."""
-    return F.conv2d(pixels, torch.full((1, CELL**2, 1, 1), 1 / CELL**2))
+    return F.conv2d(pixels, pixels.new_full((1, CELL**2, 1, 1), 1 / CELL**2))
 
 
 def _enlarge(cells: Tensor) -> Tensor:
@@ -82,7 +82,7 @@ def _enlarge(cells: Tensor) -> Tensor:
     places = (np.arange(CELL) + 0.5) / CELL - 0.5
     weights = (1 - np.abs(places[:, None] - np.arange(-1, 2))).clip(0)
     kernel = np.einsum("yi,xj,cd->yxcdij", weights, weights, np.eye(cells.shape[1])).reshape(-1, cells.shape[1], 3, 3)
-    return F.conv2d(F.pad(cells, (1, 1, 1, 1), mode="replicate"), torch.tensor(kernel.tolist()))
+    return F.conv2d(F.pad(cells, (1, 1, 1, 1), mode="replicate"), torch.tensor(kernel.tolist(), device=cells.device))
 
 
 def _to_cells(image: Tensor) -> Tensor:

@@ -1,1 +1,1 @@
-"""Trains the tracker's decoder. It segments subjects, objects, and what clicks or a box show."""
+"""Trains the decoder of the tracker, together with the detector. Both use the features of one encoder."""
