@@ -43,6 +43,12 @@ class Checkpoints:
         """The networks that the folder has."""
         return [name for name in NETWORKS if self.file(name).is_file()]
 
+    def require_names(self) -> list[str]:
+        """Like :meth:`names`. Raises a GsanetError if there are none."""
+        if not (names := self.names()):
+            raise GsanetError(f"{self.folder} has no master copy, such as {self.file('tracker').name}")
+        return names
+
     def clips(self, name: str) -> int:
         """The number of the first clip that a network has not seen.
 

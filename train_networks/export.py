@@ -1,60 +1,78 @@
-"""Writes the ONNX files of the trained networks, and the manifest of a run."""
+"""Exports the master copies of a folder to the ONNX files of the package.
 
-import json
+    python -m train_networks.export train_networks/checkpoints/free -o src/gsanet/free_weights
+
+Networks without a master copy keep their files.
+"""
+
+import argparse
 import warnings
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any
 
-import onnx
 import torch
-from onnx.numpy_helper import to_array
 from torch import Tensor, nn
 
 from gsanet.model.mask_refiner import MaskRefiner
 from gsanet.runtime.onnx import export_refiner
 from gsanet.runtime.onnx.export_refiner import save_graph
+from gsanet.runtime.onnx.metadata import part_file
 from gsanet.runtime.onnx.trace import export_module
 from gsanet.segment.matting import network as matting
 from gsanet.segment.propagation import network as propagation
 from gsanet.segment.propagation.inputs import CHANNELS
 from gsanet.segment.propagation.memory import CELLS
-from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import atomic_write, write_text
-from train_networks.detector.network import FEATURES, Detector
-from train_networks.matting.network import MattingNetwork
-from train_networks.propagation.network import FEATURE_CHANNELS, POSITION_UNIT, FrozenEncoder, PropagationUNet
-from train_networks.samples import sha256
+from gsanet.utils.files import atomic_write
+from train_networks.checkpoint import Checkpoints
+from train_networks.command import run_command
+from train_networks.detector.network import FEATURES
+from train_networks.propagation.network import FEATURE_CHANNELS, FrozenEncoder
+from train_networks.tracker.network import CONFIG
+from train_networks.training_data import TRAINING_DATA
 
 
-def export_detector(detector: Detector, file: Path) -> None:
+def exported_files(folder: Path, model: str) -> dict[str, Path]:
+    """The ONNX file of each network of a *model* in a *folder*. The engine finds two of them beside the tracker."""
+    tracker = folder / f"{model}.refiner.onnx"
+    return {
+        "tracker": tracker,
+        "detector": part_file(tracker, "things"),
+        "propagation": part_file(tracker, "propagation"),
+        "matting": folder / "matting.onnx",
+    }
+
+
+def export_networks(checkpoints: Checkpoints, names: Iterable[str], folder: Path) -> None:
+    """Writes the files of some networks into a *folder*.
+
+    Raises:
+        GsanetError: a master copy is damaged, or belongs to another model. No file has changed then.
+    """
+    networks, files = {name: checkpoints.load(name) for name in names}, exported_files(folder, checkpoints.model)
+    for name, network in networks.items():
+        if name == "propagation":
+            encoder = FrozenEncoder(TRAINING_DATA[checkpoints.model].propagation_backbone())
+            export_propagation_encoder(encoder, part_file(files[name], "encoder"))
+        _EXPORTS[name](network, files[name])
+        print(f"exported {files[name]}", flush=True)
+
+
+def export_detector(detector: nn.Module, file: Path) -> None:
     """Writes the detector for features of any size."""
     sizes = {1: torch.export.Dim("height", min=2, max=256), 2: torch.export.Dim("width", min=2, max=256)}
     example, outputs = (torch.zeros(1, 14, 26, FEATURES),), ["masks", "kinds", "scores", "prominence"]
     save_graph(export_module(detector, example, (sizes,), ["features"], outputs), file)
 
 
-def load_detector(file: Path) -> Detector:
-    """The inverse of :func:`export_detector`."""
-    detector, graph = Detector(), onnx.load(file).graph
-    tensors = {own.name: torch.tensor(to_array(own)) for own in graph.initializer}
-    # The exporter has transposed the weights of linear layers, and has dropped their names. Biases keep theirs.
-    weight_of_product = {node.output[0]: node.input[1] for node in graph.node if node.op_type == "MatMul"}
-    for product, bias in (node.input for node in graph.node if node.op_type == "Add"):
-        if product in weight_of_product and bias.endswith(".bias"):
-            tensors[bias.removesuffix("bias") + "weight"] = tensors[weight_of_product[product]].T
-    detector.load_state_dict({name: tensors[name] for name in detector.state_dict()})
-    return detector
-
-
-def export_tracker(decoder: MaskRefiner, file: Path) -> None:
+def export_tracker(decoder: nn.Module, file: Path) -> None:
     """Writes a *decoder* without a backbone. It uses the bundled encoder."""
-    whole = MaskRefiner(decoder.config)
+    whole = MaskRefiner(CONFIG)
     whole.load_state_dict(whole.state_dict() | decoder.state_dict())
     export_refiner.export_decoder(whole, file)
 
 
-def export_matting(network: MattingNetwork, file: Path) -> None:
+def export_matting(network: nn.Module, file: Path) -> None:
     """Writes the matting network, for any number of tiles."""
     height, width = torch.export.Dim("height", min=1), torch.export.Dim("width", min=1)
     tile = matting.CELL * matting.MULTIPLE
@@ -69,7 +87,7 @@ def export_propagation_encoder(encoder: FrozenEncoder, file: Path) -> None:
     _trace(encoder, example, propagation.FEATURES, {"image": [1, 2]}, file)
 
 
-def export_propagation(network: PropagationUNet, file: Path) -> None:
+def export_propagation(network: nn.Module, file: Path) -> None:
     """Writes the propagation network."""
     example = (
         torch.zeros(1, CHANNELS, 64, 96, dtype=torch.uint8),
@@ -80,20 +98,6 @@ def export_propagation(network: PropagationUNet, file: Path) -> None:
     )
     axes = {name: [2, 3] for name in propagation.INPUTS[:-2]}
     _trace(network, dict(zip(propagation.INPUTS, example, strict=True)), ("logits", "matches"), axes, file)
-
-
-def load_propagation(file: Path) -> PropagationUNet:
-    """The inverse of :func:`export_propagation`."""
-    network = PropagationUNet()
-    tensors = {own.name: torch.tensor(to_array(own)) for own in onnx.load(file).graph.initializer}
-    # The exporter has multiplied the weights of the matcher by their constant factors, and has dropped their names.
-    unnamed = [tensors.pop(name) for name in tensors.keys() - network.state_dict().keys()]
-    by_shape, matcher = {tensor.shape: tensor for tensor in unnamed}, network.matcher
-    for number, (gain, weight) in enumerate(zip(matcher.gains, matcher.embed.parameters(), strict=True)):
-        tensors[f"matcher.embed.{number}.weight"] = by_shape[weight.shape] / gain
-    tensors["matcher.position_weight"] = POSITION_UNIT * min((own for own in unnamed if own.dim() == 0), key=abs)
-    network.load_state_dict(tensors)
-    return network
 
 
 def _trace(
@@ -113,26 +117,24 @@ def _trace(
         )
 
 
-def write_manifest(
-    out: Path, files: Sequence[Path], inputs: Sequence[Path], licenses: Mapping[str, str], recipe: Mapping[str, Any]
-) -> None:
-    """Writes ``manifest.json`` into the folder *out*: the *recipe*, the *licenses*, and the SHA-256 of each file.
-
-    Raises:
-        GsanetError: a stage has not written its file.
-    """
-    if missing := [file for file in files if not file.is_file()]:
-        raise GsanetError(f"{missing[0]} does not exist: run all stages before the export")
-    manifest = {
-        "files": {file.relative_to(out).as_posix(): sha256(file) for file in files},
-        "inputs": {file.name: sha256(file) for file in inputs},
-        "licenses": licenses,
-        "recipe": recipe,
-    }
-    write_text(out / "manifest.json", json.dumps(manifest, indent=1) + "\n")
+_EXPORTS = {
+    "tracker": export_tracker,
+    "detector": export_detector,
+    "propagation": export_propagation,
+    "matting": export_matting,
+}
 
 
-def join_logs(folders: Sequence[Path], file: Path) -> None:
-    """Writes the ``metrics.csv`` of the *folders* of several stages into one *file*."""
-    rows = [f"{own.name},{row}" for own in folders for row in (own / "metrics.csv").read_text().splitlines()[1:]]
-    write_text(file, "\n".join(["stage,step,name,value", *rows, ""]))
+def main() -> None:
+    """Exports all networks of the folder."""
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("checkpoints", type=Path, help="a folder with files NAME.safetensors")
+    parser.add_argument("-o", "--out", type=Path, required=True)
+    parser.add_argument("--model", choices=TRAINING_DATA, default="free", help="the model that they belong to")
+    arguments = parser.parse_args()
+    checkpoints = Checkpoints(arguments.checkpoints, arguments.model)
+    export_networks(checkpoints, checkpoints.require_names(), arguments.out)
+
+
+if __name__ == "__main__":
+    run_command(main)

@@ -114,7 +114,9 @@ class Trainer[Labels, Batch]:
         self._pretrained = [name for name in objective.names if name in checkpoints.names()]
         self._first_clip = max(map(checkpoints.clips, self._pretrained), default=0)
         torch.manual_seed(run.seed)
-        networks = {name: checkpoints.load(name) if name in self._pretrained else NETWORKS[name]() for name in objective.names}
+        networks = {
+            name: checkpoints.load(name) if name in self._pretrained else NETWORKS[name]() for name in objective.names
+        }
         self._networks = fabric.to_device(nn.ModuleDict(networks))
         self._average = ModelEmaV3(self._networks, settings.ema, use_warmup=True)
         self._optimizer = _new_optimizer(self._networks)
@@ -178,7 +180,9 @@ class Trainer[Labels, Batch]:
     def _update(self, ring: Ring[Labels], log: RunLog) -> None:
         step, seed = self._step, (*self._seed, self._first_clip)
         clips = ring.draw(self._group_of(step))
-        batch = self._objective.batches(np.random.default_rng((*seed, _GROUPS, step // GROUP)), clips, GROUP)[step % GROUP]
+        batch = self._objective.batches(np.random.default_rng((*seed, _GROUPS, step // GROUP)), clips, GROUP)[
+            step % GROUP
+        ]
         rng = np.random.default_rng((*seed, _STEPS, step))
         torch.manual_seed(rng.integers(2**62))
         losses = self._objective.losses(rng, self._networks, batch)

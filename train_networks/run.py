@@ -1,181 +1,152 @@
-"""The stages of a run. Each learns from the exported files of those before it, and continues where it was stopped."""
+"""The stages of a run. Each learns from the exported files of those before it."""
 
+import hashlib
 import json
 import shutil
-from dataclasses import asdict, dataclass, replace
+from collections.abc import Collection
+from dataclasses import asdict, replace
 from functools import partial
 from pathlib import Path
+from typing import Any
 
-import numpy as np
-import torch
-
-from gsanet import Segmenter
-from gsanet.model.mask_refiner import MaskRefiner
-from gsanet.runtime.onnx.metadata import part_file, subject_weights_file
-from gsanet.runtime.onnx.providers import new_session
 from gsanet.runtime.onnx.weights import find_encoder
-from gsanet.runtime.torch_refiner import load_refiner
-from gsanet.segment.networks.load import load_tracker
-from gsanet.segment.networks.tracker import Tracker
-from gsanet.segment.propagation.network import Encoder, PropagationNetwork
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import write_text
+from gsanet.utils.files import atomic_write, make_folder, write_text
+from gsanet.utils.locks import hold_lock
 from gsanet.weights.models import MODEL_FILE, packaged_model
-from train_networks import export
-from train_networks.choice.fit import Examples, describe_errors, find_examples, fit_weights
-from train_networks.choice.real_clips import CHOICES
-from train_networks.choice.rendered_clips import RenderedClip
-from train_networks.detector.network import Detector
-from train_networks.detector.stage import DetectorStage
-from train_networks.detector.validation import EncodedPhotograph, encode_photograph
-from train_networks.labels.sources import COCO_VALIDATION, image_file
-from train_networks.matting.network import MattingNetwork
-from train_networks.matting.samples import FramePair, draw_pair
-from train_networks.matting.stage import MattingStage
-from train_networks.propagation.network import FrozenEncoder, PropagationUNet
-from train_networks.propagation.samples import ClipSample, draw_sample
-from train_networks.propagation.stage import PropagationStage
-from train_networks.recipe import Recipe
-from train_networks.samples import Samples
-from train_networks.stage import WEIGHTS
-from train_networks.tracker.prompts import Proposals, propose
-from train_networks.tracker.segments import Segments, find_segments
-from train_networks.tracker.stage import TrackerStage
+from train_networks import held_out
+from train_networks.checkpoint import NETWORKS, Checkpoints
+from train_networks.choice.fit import fit_choice
+from train_networks.export import export_networks, exported_files
+from train_networks.loop import Objective, Trainer, open_fabric
+from train_networks.matting.objective import VALIDATION_CROPS, MattingObjective
+from train_networks.matting.samples import render_crops
+from train_networks.pool import Pool, default_workers
+from train_networks.propagation.network import FrozenEncoder
+from train_networks.propagation.objective import PropagationObjective
+from train_networks.propagation.samples import render_held_out
+from train_networks.recipe import LoopSettings, Recipe
+from train_networks.ring import Clips
+from train_networks.tracker.objective import TrackerObjective
 from train_networks.training_data import TrainingData
-from train_networks.views import StoredViews, draw_views
 
-STAGES = ("labels", "views", "detector", "tracker", "propagation", "matting", "choice", "export")
+STAGES = ("tracker", "propagation", "matting", "choice", "manifest")
+
+_VALIDATION_SEED = (2**31,)
+"""It is the same in all runs, and no run trains with it."""
 
 
-@dataclass
 class Run:
-    """A run in the folder *out*, with a method for each of :data:`STAGES`."""
+    """A run in the folder *out*, with a method for each of :data:`STAGES`.
 
-    data: TrainingData
-    out: Path
-    recipe: Recipe
-    pretrained: Path | None = None
-    """A folder with exported weights. They replace stages that do not run.
+    Raises:
+        GsanetError: the device of the recipe is unavailable.
+    """
 
-    The detector, the tracker and the propagation network continue from them."""
+    def __init__(self, data: TrainingData, out: Path, recipe: Recipe) -> None:
+        self._data, self._out, self._recipe = data, out, recipe
+        self._checkpoints = Checkpoints(out / "checkpoints", recipe.run.model)
+        self._files = exported_files(out / "weights", recipe.run.model)
+        self._fabric = open_fabric(recipe.run.device)
+        workers = default_workers() if recipe.run.workers is None else recipe.run.workers
+        self._pool = Pool(workers, pins_memory=self._fabric.device.type == "cuda")
 
-    def __post_init__(self) -> None:
-        self.refiner = self.out / "weights" / f"{self.recipe.model}.refiner.onnx"
-        self._detector, self._propagation = part_file(self.refiner, "things"), part_file(self.refiner, "propagation")
-        self._matting, self._choice = self.refiner.with_name("matting.onnx"), subject_weights_file(self.refiner)
-        self._views = Samples(self.out / "views" / "clips", StoredViews, self.recipe.clips("views"))
-        if self.pretrained and not self.refiner.parent.exists():
-            if not (self.pretrained / self.refiner.name).is_file():  # those of another model have another license
-                raise GsanetError(f"{self.pretrained} has no {self.refiner.name}: give weights of the same model")
-            self.refiner.parent.mkdir(parents=True)
-            for file in (*self.pretrained.glob(f"{self.refiner.stem}.*"), self.pretrained / self._matting.name):
-                shutil.copy(file, self.refiner.parent)
-        self._write_model()
+    def run(self, stages: Collection[str] = STAGES, pretrained: Path | None = None) -> None:
+        """Runs some *stages* in their order. Networks that the run lacks start from the folder *pretrained*.
 
-    def labels(self) -> None:
-        """Checks that the data has all labelled images."""
-        for record in self.data.records:
-            image_file(self.data.folder, record.source, record.name)
-
-    def views(self) -> None:
-        """Renders and encodes the key frames for the detector and the tracker."""
-        library, sources = self.data.for_views()
-
-        def draw(number: int) -> StoredViews:
-            rng = np.random.default_rng((*self._seed("views"), number))
-            return draw_views(rng, library, number, self.recipe.model)
-
-        self._views.write(draw, sources)
-
-    def detector(self) -> None:
-        """Trains the detector."""
-        records = [record for record in self.data.records if record.source == COCO_VALIDATION]
-        photographs = Samples(self.out / "detector" / "clips", EncodedPhotograph, len(records))
-        photographs.write(lambda number: encode_photograph(self.data.folder, records[number]), [self.data.labels])
-        stage = DetectorStage(self.recipe.training("detector"), self._views, photographs)
-        torch.manual_seed(stage.recipe.seed)
-        detector = export.load_detector(self.pretrained / self._detector.name) if self.pretrained else Detector()
-        stage.fit(detector, self.out / "detector", export.export_detector, self._detector)
+        Raises:
+            GsanetError: data or weights are missing or damaged, or another process uses the folder.
+            Interrupted: SIGINT or SIGTERM.
+        """
+        make_folder(self._out)
+        with hold_lock(self._out / ".lock") as is_locked:
+            if is_locked is False:
+                raise GsanetError(f"another run uses {self._out}: stop it, or choose another --out")
+            if pretrained:
+                self._adopt(Checkpoints(pretrained, self._recipe.run.model))
+            for name in sorted(set(stages), key=STAGES.index):
+                stage = getattr(self, name)
+                print(f"{name}: {stage.__doc__}", flush=True)
+                stage()
+            self._export()
 
     def tracker(self) -> None:
-        """Trains the tracker's decoder, on the proposals of the detector and on segments of the background."""
-        proposals = Samples(self.out / "tracker" / "clips", Proposals, len(self._views))
-        detector, recipe = new_session(str(self._detector), str(self._detector), 1), self.recipe.training("tracker")
-        proposals.write(lambda number: propose(detector, self._views[number]), [self._detector])
-        segments = Samples(self.out / "tracker" / "segments", Segments, self.recipe.clips("segments"))
-        segments.write(
-            lambda number: find_segments(np.random.default_rng((*self._seed("tracker"), number)), self._views[number]),
-            [self.data.labels],
-        )
-        torch.manual_seed(recipe.seed)
-        if self.pretrained:  # the export has folded the batch norms
-            decoder, recipe = load_refiner(self.pretrained / self.refiner.name), replace(recipe, norm="frozen")
-        else:
-            decoder = MaskRefiner(recipe.model)
-        del decoder.backbone  # the views are encoded, so the checkpoints can be small
-        TrackerStage(recipe, self._views, proposals, segments, self.recipe.tables["segments"]["share"]).fit(
-            decoder, self.out / "tracker", export.export_tracker, self.refiner
-        )
+        """Trains the tracker's decoder and the detector."""
+        settings, fabric = self._recipe.tracker, self._fabric
+        library, pairs = self._data.for_tracker(), held_out.read_pairs(self._data.folder)
+        self._train(TrackerObjective(library, pairs, settings.validation, fabric.device, fabric.autocast), settings)
 
     def propagation(self) -> None:
         """Trains the propagation network, on the key frames of the tracker."""
-        recipe, (library, labels) = self.recipe.training("propagation"), self.data.for_propagation()
-        torch.manual_seed(recipe.seed)
-        if self.pretrained:
-            network = export.load_propagation(self.pretrained / self._propagation.name)
-        else:
-            network, encoder = PropagationUNet(), FrozenEncoder(self.data.propagation_backbone())
-            export.export_propagation_encoder(encoder, part_file(self._propagation, "encoder"))
-        clips = Samples(self.out / "propagation" / "clips", ClipSample, self.recipe.clips("propagation"))
-        draw = partial(draw_sample, library, self._tracker, Encoder(self._propagation))
-        clips.draw(draw, self._seed("propagation"), [*labels, self.refiner])
-        stage = PropagationStage(recipe, clips)
-        stage.fit(network, self.out / "propagation", export.export_propagation, self._propagation)
+        settings, device = self._recipe.propagation, self._fabric.device
+        self._export(needed=["tracker"])
+        library, sets = self._data.for_propagation(), {}
+        for name, videos in held_out.read_videos(self._data.folder).items():
+            render = partial(render_held_out, videos, packaged_model(self._recipe.run.model).tracker)
+            sets[name] = Clips.stack(self._pool.draw(render, _VALIDATION_SEED, range(settings.validation)), device)
+        encoder = FrozenEncoder(self._data.propagation_backbone()).to(device).eval()
+        self._train(
+            PropagationObjective(library, self._files["tracker"], encoder, sets, self._fabric.autocast), settings
+        )
 
     def matting(self) -> None:
         """Trains the matting network, on the maps of the propagation network."""
-        pairs = Samples(self.out / "matting" / "clips", FramePair, self.recipe.clips("matting"))
-        draw = partial(draw_pair, self.data.library, self._tracker, PropagationNetwork(self._propagation))
-        pairs.draw(draw, self._seed("matting"), [self.data.labels, self.refiner, self._propagation])
-        stage = MattingStage(self.recipe.training("matting"), pairs)
-        torch.manual_seed(stage.recipe.seed)
-        stage.fit(MattingNetwork(), self.out / "matting", export.export_matting, self._matting)
+        settings, tracker = self._recipe.matting, self._files["tracker"]
+        self._export(needed=["tracker", "propagation"])
+        library, numbers = self._data.library, range(-(-settings.validation // VALIDATION_CROPS))
+        rendered = self._pool.draw(partial(render_crops, library, tracker, VALIDATION_CROPS), _VALIDATION_SEED, numbers)
+        clips = Clips.stack(rendered, self._fabric.device)
+        self._train(MattingObjective(library, tracker, settings.uses, clips), settings)
 
     def choice(self) -> None:
         """Fits the weights that choose the subjects among the detections."""
-        clips, library = self.data.for_choice()
-        segmenter = Segmenter.from_pretrained(self.recipe.model, runtime="onnx", device="cpu", refine=str(self.refiner))
-        find = partial(find_examples, segmenter, data=self.data.folder)
-        real = Samples(self.out / "choice" / "clips", Examples, len(clips))
-        real.write(lambda number: find(clips[number]), [self._detector, CHOICES])
-        rendered = Samples(self.out / "choice" / "rendered", Examples, self.recipe.clips("choice"))
-        rendered.draw(lambda rng: find(RenderedClip(rng, library)), self._seed("choice"), [self._detector])
-        fitted = [real[number] for number, clip in enumerate(clips) if not clip.is_held_out]
-        weights = fit_weights(Examples.join([*fitted, *(rendered[number] for number in range(len(rendered)))]))
-        if held_out := [real[number] for number, clip in enumerate(clips) if clip.is_held_out]:
-            print(f"In the held-out clips, {describe_errors(Examples.join(held_out), weights)}")
-        write_text(self._choice, json.dumps(weights, indent=1) + "\n")
+        self._export(needed=["tracker", "detector"])
+        run, clips = self._recipe.run, self._recipe.choice.clips
+        fit_choice(self._data, run.model, self._files["tracker"], Pool(self._pool.workers), clips, run.seed)
 
-    def export(self) -> None:
-        """Writes the log of all stages, and the manifest."""
-        trained = [self.out / name for name in ("detector", "tracker", "propagation", "matting")]
-        files = [self.refiner, self._detector, self._propagation, part_file(self._propagation, "encoder")]
-        files += [self._matting, self._choice, *(folder / WEIGHTS for folder in trained)]
-        inputs = [self.data.labels, find_encoder(self.refiner), *self.data.files]
-        export.write_manifest(self.out, files, inputs, self.data.licenses(), self.recipe.tables)
-        export.join_logs(trained, self.out / "metrics.csv")
+    def manifest(self) -> None:
+        """Writes the recipe, the licenses and the hashes of all files, and one log of all stages."""
+        self._export(needed=NETWORKS)
+        files = sorted([*self._checkpoints.folder.iterdir(), *self._files["tracker"].parent.iterdir()])
+        inputs = [self._data.labels, find_encoder(self._files["tracker"]), *self._data.files]
+        manifest = {
+            "files": {file.relative_to(self._out).as_posix(): _sha256(file) for file in files},
+            "inputs": {file.name: _sha256(file) for file in inputs},
+            "licenses": self._data.licenses(),
+            "recipe": asdict(self._recipe),
+        }
+        write_text(self._out / "manifest.json", json.dumps(manifest, indent=1) + "\n")
+        logs = [file for stage in STAGES if (file := self._out / stage / "metrics.csv").is_file()]
+        rows = [f"{file.parent.name},{row}" for file in logs for row in file.read_text().splitlines()[1:]]
+        write_text(self._out / "metrics.csv", "\n".join(["stage,step,name,value", *rows, ""]))
 
-    def _write_model(self) -> None:
-        """Makes the run's folder a model, with the packaged GSA-Net. ``--model`` then takes that folder."""
-        tracker, matting = (file.relative_to(self.out) for file in (self.refiner, self._matting))
-        model = replace(packaged_model(self.recipe.model), tracker=tracker, matting=matting)
-        write_text(self.out / MODEL_FILE, json.dumps(asdict(model), indent=2, default=str) + "\n", parents=True)
+    def _train(self, objective: Objective[Any, Any], settings: LoopSettings) -> None:
+        folder = self._out / objective.names[0]
+        Trainer(objective, self._fabric, self._recipe.run, settings, folder, self._checkpoints).fit(self._pool)
 
-    @property
-    def _tracker(self) -> Tracker:
-        """The exported files, as the engine opens them."""
-        return load_tracker(str(self.refiner), "cpu")
+    def _adopt(self, pretrained: Checkpoints) -> None:
+        for name in pretrained.require_names():
+            if not self._checkpoints.file(name).exists():
+                pretrained.load(name)  # a wrong file must not stay in the run
+                with atomic_write(self._checkpoints.file(name), parents=True) as temporary:
+                    shutil.copyfile(pretrained.file(name), temporary)
 
-    def _seed(self, stage: str) -> tuple[int, int]:
-        """Each stage renders other clips."""
-        return self.recipe.tables["loop"]["seed"], STAGES.index(stage)
+    def _export(self, needed: Collection[str] = ()) -> None:
+        """Exports the master copies that are newer than their files. With all four, the folder becomes a model."""
+        names = self._checkpoints.names()
+        if missing := [name for name in needed if name not in names]:
+            raise GsanetError(f"{self._checkpoints.file(missing[0])} does not exist: train it, or give --pretrained")
+        outdated = [name for name in names if _is_newer(self._checkpoints.file(name), self._files[name])]
+        export_networks(self._checkpoints, outdated, self._files["tracker"].parent)
+        if len(names) == len(NETWORKS):
+            tracker, matting = (self._files[name].relative_to(self._out) for name in ("tracker", "matting"))
+            model = replace(packaged_model(self._recipe.run.model), tracker=tracker, matting=matting)
+            write_text(self._out / MODEL_FILE, json.dumps(asdict(model), indent=2, default=str) + "\n")
+
+
+def _is_newer(source: Path, result: Path) -> bool:
+    return not result.exists() or source.stat().st_mtime_ns > result.stat().st_mtime_ns
+
+
+def _sha256(file: Path) -> str:
+    return hashlib.sha256(file.read_bytes()).hexdigest()

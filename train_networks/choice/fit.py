@@ -1,24 +1,35 @@
 """The logistic regression, on labelled detections."""
 
+import json
 from collections.abc import Iterable, Mapping
+from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
+from numpy.random import Generator
 from numpy.typing import NDArray
 from sklearn.linear_model import LogisticRegression
 
 from gsanet import Segmenter
+from gsanet.runtime.onnx.metadata import part_file, subject_weights_file
 from gsanet.segment.engine.evidence import Evidence
+from gsanet.utils.errors import GsanetError
+from gsanet.utils.files import write_text
 from gsanet.utils.types import Maps
 from train_networks.choice.real_clips import ClipWithBoxes, ClipWithMasks, key_frames
 from train_networks.choice.rendered_clips import RenderedClip
+from train_networks.pool import Pool
+from train_networks.training_data import TrainingData
 
 FALSE_COST = 2.5
 """Of a wrong subject, relative to a missed one. The engine can still find that one in later frames."""
 
 PENALTY = 0.3
 """Of the squared weights."""
+
+_REPORT_EVERY = 250
+"""Rendered clips."""
 
 
 class Examples(NamedTuple):
@@ -37,6 +48,42 @@ class Examples(NamedTuple):
         """Those of several clips."""
         names, *others = zip(*(own for own in parts if len(own.areas)), strict=True)
         return cls(names[0], *map(np.concatenate, others))
+
+
+def fit_choice(data: TrainingData, model: str, tracker: Path, pool: Pool, count: int, seed: int) -> None:
+    """Fits the choice of a *model* to the real clips and *count* rendered ones. It writes it beside the *tracker*.
+
+    Raises:
+        GsanetError: the tracker or its detector is missing, or that finds too little.
+    """
+    for file in (tracker, part_file(tracker, "things")):
+        if not file.is_file():
+            raise GsanetError(f"there is no {file}: export it with `python -m train_networks.export`")
+    clips, library = data.for_choice()
+
+    @cache
+    def segmenter() -> Segmenter:
+        """Each worker opens its own."""
+        return Segmenter.from_pretrained(model, runtime="onnx", device="cpu", refine=str(tracker))
+
+    def render(rng: Generator) -> Examples:
+        return find_examples(segmenter(), RenderedClip(rng, library), data.folder)
+
+    real = [*pool.map(lambda number: find_examples(segmenter(), clips[number], data.folder), range(len(clips)))]
+    fitted = [examples for clip, examples in zip(clips, real, strict=True) if not clip.is_held_out]
+    for number, examples in enumerate(pool.draw(render, (seed,), range(count)), 1):
+        fitted.append(examples)
+        if number % _REPORT_EVERY == 0:
+            print(f"rendered {number} of {count} clips", flush=True)
+    if len({bool(label) for examples in fitted for label in examples.is_subject}) < 2:
+        raise GsanetError(
+            "the fit needs detections of subjects and of other things: use more clips or a trained detector"
+        )
+    weights = fit_weights(Examples.join(fitted))
+    print(f"In the fitted clips, {describe_errors(Examples.join(fitted), weights)}")
+    if held_out := [examples for clip, examples in zip(clips, real, strict=True) if clip.is_held_out]:
+        print(f"In the held-out clips, {describe_errors(Examples.join(held_out), weights)}")
+    write_text(subject_weights_file(tracker), json.dumps(weights, indent=1) + "\n")
 
 
 def find_examples(segmenter: Segmenter, clip: ClipWithBoxes | ClipWithMasks | RenderedClip, data: Path) -> Examples:

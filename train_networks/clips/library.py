@@ -85,11 +85,11 @@ class Library:
         return replace(self, videos=[*self.videos, *videos])
 
     def in_memory(self) -> Library:
-        """The library with all images decoded. Forked processes share them, so they are read-only."""
+        """The library with all images decoded. Forked processes share them."""
         groups = [*(readers for _, readers in self.photographs), *self.rooms, *self.videos, self.scenes]
         distinct = dict.fromkeys(read for readers in groups for read in readers)
         with ThreadPoolExecutor(thread_count()) as threads:
-            decoded = dict(zip(distinct, threads.map(_decode, distinct), strict=True))
+            decoded = dict(zip(distinct, threads.map(lambda read: reader_of(read()), distinct), strict=True))
         return replace(
             self,
             photographs=[(share, [decoded[read] for read in readers]) for share, readers in self.photographs],
@@ -141,8 +141,8 @@ def davis_videos(data: Path) -> list[list[Path]]:
     return [[frame.rgb for frame in video.frames] for video in videos if video.name not in HELD_OUT]
 
 
-def _decode(read: Reader) -> Reader:
-    photograph = read()
+def reader_of(photograph: Photograph) -> Reader:
+    """The reader of a *photograph* in memory. All clips share it, so it becomes read-only."""
     photograph.rgb.flags.writeable = photograph.ids.flags.writeable = False
     return lambda: photograph
 

@@ -17,7 +17,7 @@ from train_networks.clips.layers import Clip, Layer, Size, Sprite
 from train_networks.clips.limbs import camouflage, render_arm, split_limbs
 from train_networks.clips.motion import Bend, Motion, Vector, Wave, transform
 from train_networks.labels.photographs import UNLABELLED, Instance, Photograph, with_belongings
-from train_networks.mask_errors import random_ellipse
+from train_networks.regions import random_ellipse
 
 
 class Figure(NamedTuple):

@@ -6,7 +6,7 @@ import numpy as np
 from gsanet.utils.masks import distance_to, random_pixel
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask
-from train_networks.mask_errors import random_ellipse
+from train_networks.regions import random_ellipse
 
 
 def add_shadow(rng: np.random.Generator, image: ImageArray, mask: Mask) -> tuple[ImageArray, Mask]:

@@ -28,7 +28,9 @@ def detector_loss(networks: KeyframeNetworks, views: WholeViews) -> Tensor:
     patches = networks.embed(features + NOISE * torch.randn_like(features))
     background = (1 - views.masks.sum(1, keepdim=True)).clip(0)
     owners, seeds = draw_seeds(views.masks, background * views.valid, views.importance)
-    return _cell_loss(patches, views, background) + _proposal_loss(networks.detector.propose(patches, seeds), views, owners)
+    return _cell_loss(patches, views, background) + _proposal_loss(
+        networks.detector.propose(patches, seeds), views, owners
+    )
 
 
 def _cell_loss(patches: Patches, views: WholeViews, background: Tensor) -> Tensor:

@@ -1,11 +1,13 @@
 """The loss of the matting network."""
 
+from typing import NamedTuple
+
 import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from train_networks.matting.samples import Batch
-from train_networks.stage import warp
+from train_networks.maps import warp
+from train_networks.ring import Clips, Indices
 
 SQUARE = 8
 """Side of the squares in which the amount of detail is compared, in pixels."""
@@ -15,28 +17,55 @@ GRAINS, DETAIL, FLICKER = 0.3, 0.8, 0.7
 of detail, and of errors that differ between the two frames. Without the second one, hairs melt together."""
 
 
+class Batch(NamedTuple):
+    """Crops of N pairs of frames."""
+
+    images: Tensor
+    """(N,2,H,W,3)"""
+    probabilities: Tensor
+    """(N,2,H,W)"""
+    alphas: Tensor
+    weights: Tensor
+    """Of the pixels in the loss: highest near the outlines of alpha and of the map, and 0 where alpha is unknown."""
+    flow: Tensor
+    """Of alpha, from the second frame to the first, (N,2,H,W)."""
+
+    @classmethod
+    def of(cls, clips: Clips[None], crops: Indices) -> Batch:
+        """One of the *crops* (N,) of each of the *clips*."""
+        images, probabilities, alphas, weights, flow = (clips.take(name, crops) for name in cls._fields)
+        return cls(images, probabilities / 255, alphas / 255, weights.float(), flow.float())
+
+
 def predict(network: nn.Module, batch: Batch) -> Tensor:
     """Alpha of both frames, (N,2,H,W), which is not clipped. The network sees each frame alone."""
     alpha, _ = network(batch.images.flatten(0, 1), batch.probabilities.flatten(0, 1)[:, None])
     return alpha.reshape(batch.alphas.shape)
 
 
-def loss_of(network: nn.Module, batch: Batch) -> tuple[Tensor, dict[str, Tensor]]:
-    """The loss, and two means near the outline: the error of alpha, and its change between the frames."""
+def losses_of(network: nn.Module, batch: Batch) -> dict[str, Tensor]:
+    """The weighted terms of the loss, for each pixel near an outline."""
     unclipped = predict(network, batch)
     alpha = unclipped.clamp(0, 1)
     difference = alpha - batch.alphas
     overshoot = (unclipped - alpha).abs().clamp(max=1)  # clipped values have no gradient of their own
-    flicker = _flicker(difference, batch)
-    total = (
-        ((difference.abs() + 0.05 * overshoot) * batch.weights).sum()
-        + GRAINS * _grains(difference, batch)
-        + DETAIL * _detail_error(alpha, batch)
-        + FLICKER * 2 * flicker.sum()
-    )
-    near = batch.weights > 1
-    means = {"error": _mean(difference.abs(), near), "flicker": _mean(flicker, near[:, 1:])}
-    return total / near.sum().clamp(min=1), means
+    sums = {
+        "error": ((difference.abs() + 0.05 * overshoot) * batch.weights).sum(),
+        "grains": GRAINS * _grains(difference, batch),
+        "detail": DETAIL * _detail_error(alpha, batch),
+        "flicker": FLICKER * 2 * _flicker(difference, batch).sum(),
+    }
+    pixels = (batch.weights > 1).sum().clamp(min=1)
+    return {name: total / pixels for name, total in sums.items()}
+
+
+def scores_of(network: nn.Module, batch: Batch) -> dict[str, Tensor]:
+    """Two means near the outlines, per mille: the error of alpha, and its change between the frames."""
+    difference, near = predict(network, batch).clamp(0, 1) - batch.alphas, batch.weights > 1
+    return {
+        "mad": 1000 * _mean(difference.abs(), near),
+        "flicker": 1000 * _mean(_flicker(difference, batch), near[:, 1:]),
+    }
 
 
 def _grains(difference: Tensor, batch: Batch) -> Tensor:
@@ -64,4 +93,4 @@ def _flicker(difference: Tensor, batch: Batch) -> Tensor:
 
 
 def _mean(values: Tensor, where: Tensor) -> Tensor:
-    return (values.detach() * where).sum() / where.sum().clamp(min=1)
+    return (values * where).sum() / where.sum().clamp(min=1)

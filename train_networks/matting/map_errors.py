@@ -7,7 +7,7 @@ from numpy.random import Generator
 from gsanet.utils.masks import random_pixel
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.resize import limit_size, resize
-from train_networks.mask_errors import random_ellipse, same_color
+from train_networks.regions import random_ellipse, same_color
 
 MAX_REDUCTION = 8
 """Of the resolution of a map. In real clips, subjects are larger than here, so their maps have wider outlines.

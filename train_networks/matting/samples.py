@@ -1,16 +1,16 @@
 """Training samples of the matting network: two consecutive frames, with the maps of the propagation network."""
 
+from pathlib import Path
 from typing import NamedTuple
 
 import cv2
 import numpy as np
-import torch
 from numpy.random import Generator
 from numpy.typing import NDArray
-from torch import Tensor
 
 from gsanet.flow.dis import DISFlow
 from gsanet.segment.motion.frames import FrameInfo, FrameState
+from gsanet.segment.networks.load import load_propagation_network, load_tracker
 from gsanet.segment.networks.tracker import Tracker
 from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.segment.propagation.propagator import Propagator
@@ -21,9 +21,12 @@ from train_networks.clips.library import Library
 from train_networks.clips.shots import Style, draw_clip
 from train_networks.keyframes import is_same_object, render_target, segment_keyframe
 from train_networks.matting.map_errors import add_map_errors
+from train_networks.ring import Rendered
 
 SIZE = (448, 448)
 """Of a clip. It stands for a part of a frame of 1280x720 pixels."""
+
+CROP = (128, 128)
 
 EDGES = ("down", "down", NATURAL, NATURAL, "wisps", "thin", "thin", "hard", "fur", "blur", "hair", PLAIN)
 
@@ -57,22 +60,28 @@ class FramePair(NamedTuple):
     """(2,H,W,3)"""
     probabilities: ImageArray
     alphas: ImageArray
-    is_composite: NDArray[np.bool_]
+    is_composite: bool
     """Otherwise, alpha is the mask of a photograph."""
 
 
-class Batch(NamedTuple):
-    """Crops of N pairs."""
+class Crop(NamedTuple):
+    """A part of two frames. :class:`~train_networks.matting.loss.Batch` describes its arrays. Maps are to 255."""
 
-    images: Tensor
-    """(N,2,H,W,3)"""
-    probabilities: Tensor
-    """(N,2,H,W)"""
-    alphas: Tensor
-    weights: Tensor
-    """Of the pixels in the loss: highest near the outlines of alpha and of the map, and 0 where alpha is unknown."""
-    flow: Tensor
-    """Of alpha, from the second frame to the first, (N,2,H,W)."""
+    images: ImageArray
+    probabilities: ImageArray
+    alphas: ImageArray
+    weights: NDArray[np.float16]
+    flow: NDArray[np.float16]
+
+
+def render_crops(library: Library, tracker: Path, count: int, rng: Generator) -> Rendered[None]:
+    """So many crops of a new clip. An exported *tracker* and the propagation network beside it make their maps."""
+    network = load_tracker(str(tracker))
+    propagation = load_propagation_network(network)
+    assert propagation is not None
+    pair = draw_pair(library, network, propagation, rng)
+    arrays = map(np.stack, zip(*(random_crop(rng, pair, CROP) for _ in range(count)), strict=True))
+    return Rendered.of(None, **dict(zip(Crop._fields, arrays, strict=True)))
 
 
 def draw_pair(library: Library, network: Tracker, propagation: PropagationNetwork, rng: Generator) -> FramePair:
@@ -90,15 +99,15 @@ def draw_pair(library: Library, network: Tracker, propagation: PropagationNetwor
             found = np.asarray(cv2.GaussianBlur(alpha, (0, 0), 2), np.float32)
         rows.append((image, cv2.convertScaleAbs(found, alpha=255), cv2.convertScaleAbs(alpha, alpha=255)))
     images, probabilities, alphas = map(np.stack, zip(*rows, strict=True))
-    return FramePair(images, probabilities, alphas, np.array(clip.is_composite))
+    return FramePair(images, probabilities, alphas, clip.is_composite)
 
 
 def _frame_state(image: ImageArray) -> FrameState:
     return FrameState(FrameInfo(0, 0, "", SIZE, image), None)
 
 
-def random_crop(rng: Generator, pair: FramePair, size: tuple[int, int]) -> Batch:
-    """A batch of one crop at the outline. It may be mirrored and enlarged, and have other colors and worse maps."""
+def random_crop(rng: Generator, pair: FramePair, size: tuple[int, int]) -> Crop:
+    """A crop at the outline. It may be mirrored and enlarged, and have other colors and worse maps."""
     zoom = rng.uniform(1.3, 2) if pair.is_composite and rng.random() < ENLARGED else 1
     rows, columns = _place_at_outline(rng, pair.alphas[1], np.divide(size, zoom).astype(int))
     down, across = rng.choice([-1, 1], 2)
@@ -121,8 +130,7 @@ def random_crop(rng: Generator, pair: FramePair, size: tuple[int, int]) -> Batch
     if not pair.is_composite:
         weights[_near_outlines(alphas, ANNOTATION_ERROR)] = 0
     flow = _flow(*(cv2.cvtColor(alpha, cv2.COLOR_GRAY2RGB) for alpha in alphas[::-1])).transpose(2, 0, 1)
-    arrays = (images, probabilities / np.float32(255), alphas / np.float32(255), weights, flow)
-    return Batch._make(torch.from_numpy(np.ascontiguousarray(array))[None] for array in arrays)
+    return Crop(images, probabilities, alphas, weights.astype(np.float16), flow.astype(np.float16))
 
 
 def _place_at_outline(rng: Generator, alpha: ImageArray, size: NDArray[np.intp]) -> Place:

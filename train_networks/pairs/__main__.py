@@ -7,14 +7,11 @@ If you stop it, the same command continues.
 """
 
 import argparse
-import sys
 from pathlib import Path
 
-import cv2
-
-from gsanet.runtime.allocator import keep_freed_memory
-from gsanet.utils.errors import GsanetError
+from train_networks.command import run_command
 from train_networks.pairs.dataset import write_pairs
+from train_networks.pool import Pool, default_workers
 from train_networks.training_data import DutsData, FreeData
 
 
@@ -26,17 +23,13 @@ def main() -> None:
     parser.add_argument("--count", type=int, help="number of pairs")
     parser.add_argument("--labels", type=Path, help="a file of train_networks.labels")
     arguments = parser.parse_args()
-    keep_freed_memory()
-    cv2.setNumThreads(0)
+    pool = Pool(default_workers())
     data, labels, count = arguments.data, arguments.labels, arguments.count
     if arguments.model == "base":  # its recipe has other samples in which the subject of a photograph moves
-        write_pairs(DutsData(data, labels), data / "DUTS_pairs", count or 600, size=(384, 672), actions=1)
+        write_pairs(DutsData(data, labels), data / "DUTS_pairs", count or 600, pool, size=(384, 672), actions=1)
     else:
-        write_pairs(FreeData(data, labels), data / "FREE_pairs", count or 3000)
+        write_pairs(FreeData(data, labels), data / "FREE_pairs", count or 3000, pool)
 
 
 if __name__ == "__main__":
-    try:
-        main()
-    except GsanetError as error:
-        sys.exit(f"error: {error}")
+    run_command(main)

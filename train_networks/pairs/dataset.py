@@ -1,6 +1,7 @@
 """Writes pairs of frames in the data layout of `gsanet train`. Each pair is a video of its own."""
 
 from collections.abc import Sequence
+from contextlib import closing
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -13,7 +14,8 @@ from gsanet.data.layout import GT
 from gsanet.segment.networks.detector import Kind
 from gsanet.utils.files import atomic_write, make_folder
 from gsanet.utils.masks import object_mask
-from gsanet.video.images.io import write_mask
+from gsanet.utils.types import ImageArray
+from gsanet.video.images.io import Mask, write_mask
 from gsanet.video.inputs.image_sequence import RGB
 from train_networks.clips.layers import Clip, Size
 from train_networks.clips.library import MIN_SUBJECT, Library, Reader
@@ -22,6 +24,7 @@ from train_networks.labels.photographs import Instance, Photograph, read_labelle
 from train_networks.labels.records import Label, Record
 from train_networks.labels.sources import COCO_VALIDATION, RIDDEN
 from train_networks.pairs.action import draw_action
+from train_networks.pool import Pool
 from train_networks.training_data import TrainingData
 
 SIZE = (256, 448)
@@ -43,7 +46,9 @@ SHARES = {"people": 0.35, "animals": 0.28, "vehicles": 0.2, "riders": 0.12, "obj
 """Of the traveling subjects."""
 
 
-def write_pairs(data: TrainingData, out: Path, count: int, size: Size = SIZE, actions: float = ACTIONS) -> None:
+def write_pairs(
+    data: TrainingData, out: Path, count: int, pool: Pool, size: Size = SIZE, actions: float = ACTIONS
+) -> None:
     """Renders those of *count* pairs that the folder *out* lacks. Each depends only on its number.
 
     Args:
@@ -52,18 +57,24 @@ def write_pairs(data: TrainingData, out: Path, count: int, size: Size = SIZE, ac
     subjects = replace(data.library, photographs=group_subjects(data.folder, data.records))
     make_folder(out / RGB)
     make_folder(out / GT)
-    for number in range(count):
-        names = [f"pair{number:06d}_{time:05d}" for time in range(2)]
-        if (out / GT / f"{names[-1]}.png").exists():
-            continue
-        clip = _draw(np.random.default_rng(number), subjects, data.library, size, actions)
-        for time, name in enumerate(names):
-            frame = clip.render(time)
-            with atomic_write(out / RGB / f"{name}.jpg") as temporary:
-                Image.fromarray(frame.image).save(temporary, "JPEG", quality=95)
-            write_mask(out / GT / f"{name}.png", object_mask(frame.alpha(subject_ids(clip))))
-        if (number + 1) % 1000 == 0:
-            print(f"{out}: {number + 1} of {count}", flush=True)
+    missing = [number for number in range(count) if not (out / GT / f"{_name(number, 1)}.png").exists()]
+
+    def render(rng: Generator) -> list[tuple[ImageArray, Mask]]:
+        clip = _draw(rng, subjects, data.library, size, actions)
+        return [(frame.image, object_mask(frame.alpha(subject_ids(clip)))) for frame in map(clip.render, range(2))]
+
+    with closing(pool.draw(render, (), missing)) as pairs:
+        for number, pair in zip(missing, pairs, strict=True):
+            for time, (image, mask) in enumerate(pair):
+                with atomic_write(out / RGB / f"{_name(number, time)}.jpg") as temporary:
+                    Image.fromarray(image).save(temporary, "JPEG", quality=95)
+                write_mask(out / GT / f"{_name(number, time)}.png", mask)
+            if (number + 1) % 1000 == 0:
+                print(f"{out}: {number + 1} of {count}", flush=True)
+
+
+def _name(number: int, time: int) -> str:
+    return f"pair{number:06d}_{time:05d}"
 
 
 def subject_ids(clip: Clip) -> list[int]:

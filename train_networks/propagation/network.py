@@ -1,7 +1,6 @@
 """The propagation network. :mod:`gsanet.segment.propagation.network` runs its ONNX files."""
 
 from collections.abc import Sequence
-from contextlib import nullcontext
 from itertools import pairwise
 
 import timm
@@ -10,14 +9,17 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from gsanet.model.backbone import Backbone
+from gsanet.model.network import full_precision
 from gsanet.segment.propagation.inputs import CHANNELS, KEY_MASK
 from gsanet.segment.propagation.memory import CELLS, STRIDE
-from train_networks.precision import mixed_precision
 
 BACKBONE = "tf_efficientnet_lite2"
 
 FEATURE_CHANNELS = (24, 48, 120)
 """Of the encoder at strides 4, 8 and 16."""
+
+_STAGES = 5
+"""Of the backbone, up to stride 16."""
 
 POSITION_UNIT = 160
 """Pixels that count as a distance of 1 between cells, before training."""
@@ -33,12 +35,13 @@ class FrozenEncoder(nn.Module):
         super().__init__()
         # With symmetric padding, ONNX Runtime keeps its blocked layout from layer to layer.
         self.stages = timm.create_model(BACKBONE, features_only=True, out_indices=(1, 2, 3), pad_type="")
+        self.stages.blocks = self.stages.blocks[:_STAGES]
         tensors = backbone.encoder.state_dict()
         self.stages.load_state_dict({name: tensors[name] for name in self.stages.state_dict()})
 
     def forward(self, image: Tensor) -> list[Tensor]:
         """Features (N,C,h,w) of an *image* (N,H,W,3) from 0 to 255."""
-        levels = self.stages(image.permute(0, 3, 1, 2).float() / 127.5 - 1)
+        levels = (level.float() for level in self.stages(image.permute(0, 3, 1, 2).float() / 127.5 - 1))
         return [level * ((level * level).mean(1, keepdim=True) + 1e-6).rsqrt() for level in levels]
 
 
@@ -60,7 +63,8 @@ class Matcher(nn.Module):
         weights = [gain * layer.get_parameter("weight") for gain, layer in zip(self.gains, self.embed, strict=True)]
         fine, middle, coarse, color = (F.conv2d(*pair) for pair in zip(levels, weights, strict=True))
         embedding = fine + color + _enlarge(middle, 2) + _enlarge(coarse, 4)
-        grid = torch.stack(torch.meshgrid(torch.arange(height), torch.arange(width), indexing="ij")[::-1], -1)
+        rows, columns = (torch.arange(side, device=memory.device) for side in (height, width))
+        grid = torch.stack(torch.meshgrid(rows, columns, indexing="ij")[::-1], -1)
         scale = self.position_weight / POSITION_UNIT
         places = (scale * STRIDE * (grid + 0.5)).reshape(1, -1, 2).expand(count, -1, -1)
         queries = torch.cat([embedding.flatten(2).transpose(1, 2), places], -1)
@@ -77,14 +81,11 @@ class Matcher(nn.Module):
             # |q - k|² = |q|² + (q, 1)·(-2k, |k|²)
             left = torch.cat([queries, torch.ones_like(queries[..., :1])], -1)
             right = torch.cat([-2 * keys, (keys * keys).sum(-1, keepdim=True)], -1)
+            products = (left @ right.transpose(1, 2)).reshape(queries.shape[0], -1, 4, CELLS)
             if not self.training:
-                products = (left @ right.transpose(1, 2)).reshape(queries.shape[0], -1, 4, CELLS)
                 return products.amin(-1) + (queries * queries).sum(-1, keepdim=True)
-            # Only the nearest key has a gradient. NumPy finds it several times as fast as PyTorch on a CPU.
-            pairs = zip(left.float().cpu().numpy(), right.float().cpu().numpy(), strict=True)
-            nearest = torch.stack([torch.from_numpy((a @ b.T).reshape(-1, 4, CELLS).argmin(-1)) for a, b in pairs])
-            nearest += CELLS * torch.arange(4 * len(keys)).reshape(-1, 1, 4)
-        chosen = keys.flatten(0, 1).index_select(0, nearest.flatten().to(keys.device)).reshape(*nearest.shape, -1)
+            nearest = products.argmin(-1) + CELLS * torch.arange(4 * len(keys), device=keys.device).view(-1, 1, 4)
+        chosen = F.embedding(nearest, keys.flatten(0, 1))  # only the nearest key has a gradient
         return (chosen - queries[:, :, None]).square().sum(-1)
 
 
@@ -121,11 +122,11 @@ class PropagationUNet(nn.Module):
         """
         pixels = torch.cat([planes.float(), 255 * last], 1).contiguous(memory_format=torch.channels_last) / 127.5 - 1
         cells = F.avg_pool2d(pixels, STRIDE)
-        matches = self.matcher([fine, middle, coarse, cells[:, :3]], memory, positions)
+        with full_precision(pixels):  # bfloat16 would choose other nearest cells
+            matches = self.matcher([fine, middle, coarse, cells[:, :3]], memory, positions)
         fine, middle, coarse = (self.dropout(level) for level in (fine, middle, coarse))
         levels = (torch.cat([fine, matches, cells[:, -1:]], 1), middle, coarse)
-        with mixed_precision() if self.training else nullcontext():
-            head = self._u_net(pixels, levels).float()
+        head = self._u_net(pixels, levels).float()
         smooth, of_last, of_key = _enlarge(head[:, 4:7].contiguous(), 2).chunk(3, 1)
         key = planes[:, KEY_MASK : KEY_MASK + 1].float() / 255
         copied = of_last.sigmoid() * _logit(last) + of_key.sigmoid() * _logit(key)

@@ -1,27 +1,28 @@
 """Training samples: consecutive frames with the inputs that the engine would compute."""
 
-from typing import Any, NamedTuple
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
 
 import cv2
 import numpy as np
-import torch
 
 from gsanet.flow.warping import warp
 from gsanet.segment.motion.camera import CameraTracker
-from gsanet.segment.networks.tracker import Tracker
+from gsanet.segment.networks.load import load_tracker
 from gsanet.segment.propagation.background import MaskedImage, align_plate, update_plate
-from gsanet.segment.propagation.inputs import LAST_ERROR, PLATE_MASK, Context
-from gsanet.segment.propagation.memory import centroid, remember
-from gsanet.segment.propagation.network import MULTIPLE, Encoder
+from gsanet.segment.propagation.inputs import Context
+from gsanet.segment.propagation.memory import STRIDE, centroid, remember
 from gsanet.utils.masks import eroded, object_mask, random_pixel
 from gsanet.utils.types import Place
-from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize
 from train_networks.clips.cutouts import PLAIN
-from train_networks.clips.library import Library
+from train_networks.clips.library import Library, reader_of
 from train_networks.clips.shots import Style, draw_clip
+from train_networks.held_out import Frames
 from train_networks.keyframes import render_target, segment_keyframe
-from train_networks.mask_errors import random_ellipse
+from train_networks.regions import random_ellipse
+from train_networks.ring import Rendered
 
 FRAMES = 4
 """Consecutive frames of a sample."""
@@ -32,95 +33,83 @@ SIZE, SIDE = (256, 320), 224
 EDGES = (*[PLAIN] * 21, "hair", "fur", "thin")
 
 STYLE = Style(
-    photographs=0.05,
-    videos=0.55,
+    photographs=0.35,
+    videos=0.25,
     pans=0.15,
     sides=(0.38, 0.9),
     exact_outlines=True,
     edges=EDGES,
-    arms=2,
+    arms=1.2,
     speeds=(0.25, 0.9),
-    lights=0.5,
+    lights=0.25,
     camouflage=0.35,
 )
 """The limbs are fast, because the network has to find what the flow loses."""
 
-FEATURE_STEPS = 24
-"""Features are stored as int8, with this many steps for 1."""
+STYLES = (
+    *[STYLE] * 3,
+    replace(STYLE, photographs=0, videos=0, sides=(0.55, 0.95), arms=0.5, lights=0.2, has_gaps=True),
+)
+"""With equal shares. The last one shows presenters."""
+
+_REAL_KEYFRAME, _REAL_START = 0.28, 0.1
+"""Shares of these maps that come from the tracker. It takes longer than the rest of a clip."""
 
 _HOLES = 0.3
 """Share of the samples whose first map has a false hole, which the key frame lacks."""
 
-_CHANGES = 0.15
-"""Share of the samples whose subject changes."""
-
-_AT_CHANGED_COLORS = 0.5
-"""Share of the windows that lie where the subject changes its color, in the samples that have such a place."""
+_CELL_COORDINATES = np.mgrid[: SIDE // STRIDE, : SIDE // STRIDE][::-1].astype(np.float32)
+"""They stand in for features. So a memory says which cells it has, and the device encodes them with new colors."""
 
 
-class ClipSample(NamedTuple):
-    """N clips of T frames. Maps are uint8. The fields are arrays on disk, and tensors in a batch."""
+def render_frames(library: Library, style: Style, tracker: Path, rng: np.random.Generator) -> Rendered[None]:
+    """Frames 1 to 4 of a clip. Their key frame is the last of them, a later one, or (as online) an earlier one.
 
-    planes: Any
-    """(N,T,H,W,C)"""
-    flow: Any
-    """(N,T,H/2,W/2,2), in pixels of the frame"""
-    fine: Any
-    """(N,T,H/4,W/4,C)"""
-    middle: Any
-    coarse: Any
-    start: Any
-    """The map of the frame before the clip, with errors, (N,1,H,W,1)."""
-    truth: Any
-    """Of that frame and of the clip, (N,T+1,H,W,1)."""
-    memory: Any
-    """(N,2,2,CELLS,C)"""
-    positions: Any
-    """(N,T,2,2,CELLS,2)"""
-
-
-def draw_sample(library: Library, decoder: Tracker, encode: Encoder, rng: np.random.Generator) -> ClipSample:
-    """Frames 1 to 4 of a clip. Their key frame is the last of them, a later one, or (as online) an earlier one."""
+    :class:`~train_networks.propagation.batch.Batch` describes the tensors.
+    """
     earlier_time = -int(rng.choice([0, 1, 2, 4]))
     key_time = FRAMES + int(rng.choice([0, 0, 0, 1, 2, 4]))
     if rng.random() < 0.15:
         earlier_time, key_time = earlier_time - 8, earlier_time
     plate_time = earlier_time - int(rng.choice([0, 8, 8, 16]))
     times = sorted({plate_time, earlier_time, key_time, *range(FRAMES + 1)})
-    truths = render_target(rng, draw_clip(rng, library, SIZE, STYLE), times)
+    truths = render_target(rng, draw_clip(rng, library, SIZE, style), times)
     place = _place_around(truths[FRAMES // 2])
     known = {
         time: _imitate_errors(rng, truths[time]) for time in dict.fromkeys((plate_time, earlier_time, 0, key_time))
     }
-    for time, chance in ((key_time, 0.7), (0, 0.25)):
+    for time, chance in ((key_time, _REAL_KEYFRAME), (0, _REAL_START)):
         if rng.random() < chance:
-            known[time] = segment_keyframe(rng, decoder, known[time])
+            known[time] = segment_keyframe(rng, load_tracker(str(tracker)), known[time])
     if rng.random() < _HOLES:
         known[0] = _with_hole(rng, known[0])
     plate = update_plate(align_plate(known[plate_time], CameraTracker(*known[earlier_time])), known[earlier_time])
-    remembered = ((known[time], _place_around(known[time])) for time in (earlier_time, key_time))
-    memories = [remember(frame, own, encode(frame.image[own])) for frame, own in remembered]
+    remembered = [(known[time], _place_around(known[time])) for time in (earlier_time, key_time)]
+    memories = [remember(frame, own, [_CELL_COORDINATES]) for frame, own in remembered]
     context = Context(known[key_time], CameraTracker(*known[key_time]), plate, memories)
     inputs = [context.inputs(truths[time + 1].image, truths[time], place) for time in range(FRAMES)]
-    features = zip(*(encode(truths[time + 1].image[place]) for time in range(FRAMES)), strict=True)
-    arrays: tuple[np.ndarray, ...] = (
-        np.stack([own.planes for own in inputs]).transpose(0, 2, 3, 1),
-        np.stack([resize(own.flow, (SIDE // 2, SIDE // 2)) for own in inputs]).astype(np.float16),
-        *(_to_int8(np.stack(level)).transpose(0, 2, 3, 1) for level in features),
-        _to_uint8([known[0]], place),
-        _to_uint8([truths[time] for time in range(FRAMES + 1)], place),
-        context.memory.astype(np.float16),
-        np.stack([own.positions for own in inputs]),
+    return Rendered.of(
+        None,
+        planes=np.stack([own.planes for own in inputs]),
+        remembered=np.stack([frame.image[own] for frame, own in remembered]).transpose(0, 3, 1, 2),
+        flow=np.stack([resize(own.flow, (SIDE // 2, SIDE // 2)) for own in inputs], dtype=np.float16).transpose(
+            0, 3, 1, 2
+        ),
+        start=_to_uint8([known[0]], place),
+        truth=_to_uint8([truths[time] for time in range(FRAMES + 1)], place),
+        cells=context.memory[..., :2],
+        positions=np.stack([own.positions for own in inputs]),
     )
-    return ClipSample(*(array[None] for array in arrays))
 
 
-def _to_int8(features: np.ndarray) -> np.ndarray:
-    return np.rint(FEATURE_STEPS * features).clip(-127, 127).astype(np.int8)
+def render_held_out(videos: Sequence[Frames], tracker: Path, rng: np.random.Generator) -> Rendered[None]:
+    """Like :func:`render_frames`, from one of some real *videos* as it is."""
+    library = Library(photographs=[], rooms=[], videos=[[*map(reader_of, frames)] for frames in videos])
+    return render_frames(library, replace(STYLE, videos=1, lights=0), tracker, rng)
 
 
 def _to_uint8(frames: list[MaskedImage], place: Place) -> np.ndarray:
-    return np.stack([cv2.convertScaleAbs(frame.probability[place], alpha=255) for frame in frames])[..., None]
+    return np.stack([cv2.convertScaleAbs(frame.probability[place], alpha=255) for frame in frames])[:, None]
 
 
 def _place_around(frame: MaskedImage) -> Place:
@@ -151,48 +140,3 @@ def _imitate_errors(rng: np.random.Generator, frame: MaskedImage) -> MaskedImage
     moves = rng.normal(0, rng.uniform(0, 0.8), (size[0] // 12, size[1] // 12, 2)).astype(np.float32)
     blurred = cv2.GaussianBlur(warp(soft, resize(moves, size)), (0, 0), rng.uniform(0.2, 0.9))
     return MaskedImage(frame.image, np.asarray(blurred, np.float32).clip(0, 1))
-
-
-def random_window(rng: np.random.Generator, stored: ClipSample, size: tuple[int, int]) -> ClipSample:
-    """Tensors of a window of a *stored* sample, around an error of the warped maps or a change of color."""
-    *maps, memory, positions = sample = ClipSample(*map(torch.from_numpy, stored))
-    centers = _changed_colors(stored)
-    if not (centers.any() and rng.random() < _AT_CHANGED_COLORS):
-        centers = _warping_errors(stored)
-    center = random_pixel(rng, centers) if centers.any() else (SIDE // 2, SIDE // 2)
-    corner = (center - rng.uniform(0.3, 0.7, 2) * size).clip(0, np.subtract(SIDE, size))
-    top, left = (MULTIPLE * np.rint(corner / MULTIPLE).astype(int)).tolist()
-
-    def window(values: torch.Tensor) -> torch.Tensor:
-        stride = SIDE // values.shape[2]
-        return values.narrow(2, top // stride, size[0] // stride).narrow(3, left // stride, size[1] // stride)
-
-    sample = ClipSample(*[*map(window, maps), memory, positions - torch.tensor([left, top])])
-    return _change_subject(rng, sample) if rng.random() < _CHANGES else sample
-
-
-def _warping_errors(stored: ClipSample) -> Mask:
-    """Where the flow leads to a wrong map in any frame, (H,W). Thin errors count only if there are no wide ones."""
-    truths = stored.truth[0, 1:, ..., 0]
-    before = (stored.start[0, 0, ..., 0], *truths[:-1])
-    flows = (resize(flow.astype(np.float32), (SIDE, SIDE)) for flow in stored.flow[0])
-    errors = (np.stack([*map(warp, before, flows, strict=True)]) > 127) != (truths > 127)
-    wide = np.any([eroded(own, 1) for own in errors], 0)
-    return np.asarray(wide if wide.any() else errors.any(0))
-
-
-def _changed_colors(stored: ClipSample) -> Mask:
-    """Wide parts of the subject that look different from one frame to the next, (H,W). They must not become holes."""
-    changed = (stored.planes[0, ..., LAST_ERROR] > 127) & (stored.truth[0, 1:, ..., 0] > 127)
-    return np.asarray(np.any([eroded(own, 5) for own in changed], 0))
-
-
-def _change_subject(rng: np.random.Generator, sample: ClipSample) -> ClipSample:
-    """Adds a large part to the maps of earlier frames, or removes one. The key frame says what the subject is."""
-    size = (sample.start.shape[2], sample.start.shape[3])
-    center = (int(rng.integers(size[0])), int(rng.integers(size[1])))
-    region, value = torch.from_numpy(random_ellipse(rng, size, center, rng.uniform(12, 70))), int(rng.choice([0, 255]))
-    planes = sample.planes.clone()
-    if rng.random() < 0.5:
-        planes[..., PLATE_MASK].masked_fill_(region, value)
-    return sample._replace(planes=planes, start=sample.start.masked_fill(region[..., None], value))

@@ -70,4 +70,6 @@ def on_canvas(images: Sequence[ImageArray], ids: Sequence[Ids], labels: PairLabe
 def _padded(values: NDArray[Any]) -> NDArray[Any]:
     if values.shape[0] > values.shape[1]:
         values = cv2.transpose(values)
-    return cv2.copyMakeBorder(values, 0, CANVAS[0] - values.shape[0], 0, CANVAS[1] - values.shape[1], cv2.BORDER_REFLECT)
+    return cv2.copyMakeBorder(
+        values, 0, CANVAS[0] - values.shape[0], 0, CANVAS[1] - values.shape[1], cv2.BORDER_REFLECT
+    )

@@ -37,7 +37,9 @@ def clicks_on_errors(mask: Tensor, truth: Tensor) -> list[Click]:
     wanted, clicks = uniform(mask, 0, _MAX_CLICKS), []
     for number in range(_MAX_CLICKS):
         point = random_point((depth > 0.8 * peak(depth)).float())
-        clicks.append(Click(point, values_at(error, point) * (values_at(depth, point) > _MIN_DEPTH) * (wanted > number)))
+        clicks.append(
+            Click(point, values_at(error, point) * (values_at(depth, point) > _MIN_DEPTH) * (wanted > number))
+        )
         down, right = offsets(mask, point)
         depth = depth * (down.square() + right.square() > _MIN_DISTANCE**2)
     return clicks
@@ -67,7 +69,9 @@ def draw_clicks(drawn: Tensor, clicks: Iterable[Click], where: Tensor) -> Tensor
 def box_around(truth: Tensor) -> Tensor:
     """The soft mask of a box that is a little too large or too small."""
     rows, columns = grid(truth.shape[2:], truth.device)
-    return _IN_BOX * _rough_range(rows, truth.amax(3, keepdim=True)) * _rough_range(columns, truth.amax(2, keepdim=True))
+    return (
+        _IN_BOX * _rough_range(rows, truth.amax(3, keepdim=True)) * _rough_range(columns, truth.amax(2, keepdim=True))
+    )
 
 
 def _rough_range(steps: Tensor, shown: Tensor) -> Tensor:

@@ -81,7 +81,9 @@ class Crops:
         is_transposed = log_aspects(extents_of(clips))[:, None] < 0
         axes = np.where(is_transposed, axes[..., ::-1], axes) / CANVAS[::-1]
         x_axis, y_axis, center = clips.put(axes)[:, :, None, None]
-        rows, columns = ((2 * own[0, 0, ..., None] + 1) / side - 1 for own, side in zip(grid(size, clips.device), size, strict=True))
+        rows, columns = (
+            (2 * own[0, 0, ..., None] + 1) / side - 1 for own, side in zip(grid(size, clips.device), size, strict=True)
+        )
         self._points = columns * x_axis + rows * y_axis + (center - 1)
         """Of each pixel on the canvas, from -1 to 1, (N,H,W,2)."""
         self._quarter_pixel = (x_axis / size[1] + y_axis / size[0]) / 2

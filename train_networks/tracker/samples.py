@@ -2,7 +2,6 @@
 
 from collections.abc import Sequence
 
-import numpy as np
 from numpy.random import Generator
 
 from gsanet.video.images.io import Mask

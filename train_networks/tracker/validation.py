@@ -71,7 +71,12 @@ def _score_decoder(networks: KeyframeNetworks, views: Views) -> dict[str, Tensor
     mask, truth = (segment_pairs(networks, views).mask > 0).float(), (views.masks.members > 0.5).float()
     (first, later), band = iou(mask, truth).chunk(2), outline_band(truth)
     deep = (area((mask - truth).abs() * (1 - band)) / (area(truth) + 1)).clamp(max=_MAX_DEEP)
-    return {"first": 100 * first, "later": 100 * later, "edge": 100 * iou(mask * band, truth * band), "deep": 1000 * deep}
+    return {
+        "first": 100 * first,
+        "later": 100 * later,
+        "edge": 100 * iou(mask * band, truth * band),
+        "deep": 1000 * deep,
+    }
 
 
 def _score_detector(networks: KeyframeNetworks, views: WholeViews) -> Tensor:
