@@ -12,7 +12,8 @@ from train_networks.clips.graphics import COVER, as_cover, name_bar
 from train_networks.clips.layers import Clip, Layer, Sprite
 from train_networks.clips.limbs import camouflage
 from train_networks.clips.motion import Motion, transform
-from train_networks.clips.shots import Style, draw_clip
+from train_networks.clips.shots import draw_clip
+from train_networks.clips.style import Style
 from train_networks.labels.photographs import UNKNOWN, Instance
 
 SIZE, ORIGIN = (96, 128), np.zeros(2)

@@ -9,7 +9,8 @@ from gsanet.segment.networks.detector import Kind
 from gsanet.utils.masks import fill_holes
 from train_networks.clips.gaps import has_torso, with_gaps
 from train_networks.clips.library import Library
-from train_networks.clips.shots import Style, draw_clip
+from train_networks.clips.shots import draw_clip
+from train_networks.clips.style import Style
 from train_networks.labels.photographs import Instance, Photograph
 
 PERSON, CUP = 1, 2

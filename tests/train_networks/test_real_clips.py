@@ -10,7 +10,8 @@ import pytest
 
 from gsanet.utils.errors import GsanetError
 from gsanet.video import VideoWriter
-from train_networks.clips.shots import Style, draw_clip
+from train_networks.clips.shots import draw_clip
+from train_networks.clips.style import Style
 from train_networks.labels import clips
 from train_networks.labels.clip_records import COMMITTED_CLIPS, clip_file, read_clips
 

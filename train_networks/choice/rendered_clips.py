@@ -9,11 +9,12 @@ from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.utils.types import ImageArray
 from train_networks.choice.real_clips import lies_on
 from train_networks.clips.library import Library
-from train_networks.clips.shots import Style, draw_clip
+from train_networks.clips.shots import draw_clip
+from train_networks.clips.style import Style
 
 SIZES = ((360, 640), (420, 560), (560, 420))
 
-STYLE = Style(photographs=0.6, videos=0, sides=(0.4, 1), still=0.3, has_passers=False, calls=0.04)
+STYLE = Style(photographs=0.6, videos=0, sides=(0.4, 1), still=0.3, has_passers=False, calls=0.04, groups=0.08)
 """One frame cannot tell a passer-by from a guest. The engine asks later frames."""
 
 

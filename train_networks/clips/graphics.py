@@ -1,4 +1,4 @@
-"""Printed and broadcast graphics: the cover of a book or a disc, and a name bar."""
+"""Printed graphics: paper with words, and the cover of a book or a disc."""
 
 import cv2
 import numpy as np
@@ -9,7 +9,7 @@ from gsanet.segment.networks.detector import Kind
 from gsanet.utils.masks import bounding_box
 from gsanet.utils.types import ImageArray, Place
 from gsanet.video.resize import resize
-from train_networks.clips.layers import Size, Sprite
+from train_networks.clips.layers import Size
 from train_networks.clips.lettering import render_lettering
 from train_networks.labels.photographs import Instance, Photograph
 
@@ -25,12 +25,12 @@ _TILT = 0.1
 def as_cover(rng: Generator, photograph: Photograph, id: int) -> Photograph:
     """A tilted cover with a title and a picture of the thing *id*. The picture is a part of the cover, and no thing."""
     height, width = _COVER_HEIGHT, round(_COVER_HEIGHT * rng.uniform(0.62, 1.1))
-    cover = _random_paper(rng, (height, width))
+    cover = random_paper(rng, (height, width))
     side, top, bottom = (rng.uniform(0, (0.2, 0.35, 0.2)) * (width, height, height) * (rng.random() < 0.7)).astype(int)
     picture = cover[top : height - bottom, side : width - side]
     shown = photograph.rgb[bounding_box(photograph.ids == id, margin=int(rng.integers(5, 80)))]
     picture[:] = resize(shown, (picture.shape[0], picture.shape[1]))
-    _write(rng, cover, np.s_[height // 30 : height // 4, width // 12 : -width // 12])
+    write(rng, cover, np.s_[height // 30 : height // 4, width // 12 : -width // 12])
     corners = np.array([[0, 0], [width, 0], [width, height], [0, height]], np.float32)
     tilted = (corners + rng.uniform(0, 2 * _TILT, (4, 2)) * rng.random() * (width, height) + 8).astype(np.float32)
     pose, extent = cv2.getPerspectiveTransform(corners, tilted), (tilted.max(0) + 8).astype(int).tolist()
@@ -39,21 +39,13 @@ def as_cover(rng: Generator, photograph: Photograph, id: int) -> Photograph:
     return Photograph(np.asarray(rgb), np.asarray(ids), {COVER: Instance(Kind.OTHER, prominent=1, is_exact=True)})
 
 
-def name_bar(rng: Generator, size: Size) -> Sprite:
-    """A bar with text, for a frame of this *size*. It is no thing, and may be translucent."""
-    height, width = (np.array(size) * rng.uniform((0.08, 0.5), (0.2, 1))).astype(int).tolist()
-    bar = _random_paper(rng, (height, width))
-    _write(rng, bar, np.s_[height // 8 : -height // 8, height // 4 : width * 2 // 3])
-    return Sprite.of(bar, np.full((height, width), rng.choice([255, 255, 215]), np.uint8))
-
-
-def _random_paper(rng: Generator, size: Size) -> ImageArray:
+def random_paper(rng: Generator, size: Size) -> ImageArray:
     """A color with a slight gradient, (h,w,3)."""
     color = rng.uniform(0, 255, 3) if rng.random() < 0.7 else np.full(3, rng.choice([20, 240]))
     return resize((color + rng.normal(0, 12, (2, 2, 1))).clip(0, 255).astype(np.uint8), size)
 
 
-def _write(rng: Generator, image: ImageArray, place: Place) -> None:
+def write(rng: Generator, image: ImageArray, place: Place) -> None:
     """Writes random words, which fit into a *place* of the *image*."""
     area = image[place]
     words = render_lettering(rng, area.mean((0, 1)), 0)

@@ -20,6 +20,9 @@ Alphas = dict[int, ImageArray]
 _MARGIN = 24
 """Pixels around a layer that its bend and its blur may reach."""
 
+_SHORT_BLUR, _LONG_BLUR = 10, 36
+"""Limits of the motion blur, in pixels."""
+
 
 class Sprite(NamedTuple):
     """The image of a layer."""
@@ -66,8 +69,10 @@ class Layer:
     bend: Bend | None = None
     fills_frame: bool = False
     """Whether mirrored copies of the sprite continue it."""
-    is_light: bool = False
-    """Whether it is a shadow or a reflection. These change colors, and hide nothing."""
+    only_colors: bool = False
+    """Whether it is a shadow, a reflection or a caption. These change colors, and hide nothing."""
+    is_blurred: bool = False
+    """Whether its motion blur is long, whatever the shutter is. A hand near the camera has such a blur."""
 
     def render(self, time: int, size: Size, shutter: float) -> tuple[Place, Sprite] | None:
         """The part of a frame that the layer covers, and its content. None if the layer is outside the frame.
@@ -87,8 +92,9 @@ class Layer:
         border = cv2.BORDER_REFLECT if self.fills_frame else cv2.BORDER_CONSTANT
         moved = sprite.map(lambda values: cv2.remap(values, x, y, cv2.INTER_LINEAR, borderMode=border))
         middle = sprite.extent / 2
-        path = transform(self.motion.pose(time + shutter), middle) - transform(pose, middle)
-        return np.s_[top:bottom, left:right], _blur_along(moved, path)
+        exposure, longest = (1, _LONG_BLUR) if self.is_blurred else (shutter, _SHORT_BLUR)
+        path = transform(self.motion.pose(time + exposure), middle) - transform(pose, middle)
+        return np.s_[top:bottom, left:right], _blur_along(moved, path.clip(-longest, longest))
 
     def _sources(self, time: int, to_sprite: Vector, extent: Vector, size: Size) -> Sequence[ProbMap]:
         """x and y in the sprite for each pixel of a part of the frame."""
@@ -151,11 +157,11 @@ class Clip:
         """Their IDs."""
         return with_belongings(self.things, [self.subject])
 
-    def shadows(self, time: int) -> ProbMap:
-        """Opacity (H,W) of the shadows and reflections at a *time*, also where an object hides them."""
+    def color_changes(self, time: int) -> ProbMap:
+        """Opacity (H,W) of the shadows, reflections and captions at a *time*, also where an object hides them."""
         opacity = np.zeros(self.size, np.float32)
         for layer in self.layers:
-            if layer.is_light and (rendered := layer.render(time, self.size, self.shutter)):
+            if layer.only_colors and (rendered := layer.render(time, self.size, self.shutter)):
                 place, sprite = rendered
                 opacity[place] = np.maximum(opacity[place], sprite.rgba[..., 3] / 255)
         return opacity
@@ -170,7 +176,7 @@ class Clip:
             place, sprite = rendered
             clear = 255 - sprite.rgba[..., 3]
             canvas[place] = cv2.add(sprite.rgba, multiply(canvas[place], cv2.merge([clear] * 4)))
-            if layer.is_light:
+            if layer.only_colors:
                 continue
             for alpha in alphas.values():
                 alpha[place] = multiply(alpha[place], clear)
@@ -191,7 +197,7 @@ def multiply(values: ImageArray, factors: np.ndarray) -> ImageArray:
 
 
 def _blur_along(sprite: Sprite, path: Vector) -> Sprite:
-    x, y = np.rint(path.clip(-10, 10) / 2).astype(int).tolist()
+    x, y = np.rint(path / 2).astype(int).tolist()
     if not (x or y):
         return sprite
     kernel = np.zeros((2 * abs(y) + 1, 2 * abs(x) + 1), np.float32)

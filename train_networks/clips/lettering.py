@@ -10,7 +10,7 @@ from gsanet.utils.masks import bounding_box
 from train_networks.clips.layers import Sprite
 from train_networks.clips.library import pick
 
-_FONTS = (cv2.FONT_HERSHEY_SIMPLEX, cv2.FONT_HERSHEY_DUPLEX, cv2.FONT_HERSHEY_TRIPLEX, cv2.FONT_HERSHEY_SCRIPT_COMPLEX)
+FONTS = (cv2.FONT_HERSHEY_SIMPLEX, cv2.FONT_HERSHEY_DUPLEX, cv2.FONT_HERSHEY_TRIPLEX, cv2.FONT_HERSHEY_SCRIPT_COMPLEX)
 
 _CANVAS = (600, 2000)
 """Height and width in which three lines fit."""
@@ -22,7 +22,7 @@ def render_lettering(rng: Generator, backdrop_color: np.ndarray, id: int) -> Spr
     for _ in range(rng.integers(1, 4)):
         words = ("".join(rng.choice([*ascii_lowercase], rng.integers(2, 8))) for _ in range(rng.integers(1, 3)))
         text = pick(rng, (str.title, str.upper, str.lower))(" ".join(words))
-        font, scale, thickness = pick(rng, _FONTS), rng.uniform(1.5, 3.5), int(rng.integers(2, 9))
+        font, scale, thickness = pick(rng, FONTS), rng.uniform(1.5, 3.5), int(rng.integers(2, 9))
         (width, height), _ = cv2.getTextSize(text, font, scale, thickness)
         baseline += round(height * rng.uniform(1.1, 2))
         left = (_CANVAS[1] - width) // 2 if is_centered else 20

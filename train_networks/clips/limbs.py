@@ -16,6 +16,9 @@ from train_networks.clips.motion import Motion, Vector, Wave
 
 _SKINS = np.array([[240, 200, 175], [205, 150, 115], [160, 115, 80], [90, 58, 42]])
 
+_GLOVES = 0.15
+"""Share of the gesturing hands that have any color."""
+
 
 def split_limbs(rng: Generator, sprite: Sprite, body: Layer, speed: float) -> list[Layer]:
     """Splits the *sprite* of a *body* into layers: its limbs, and last its trunk."""
@@ -69,8 +72,7 @@ def render_arm(rng: Generator, sprite: Sprite, id: int, body: Motion, speed: flo
     row, column = random_pixel(rng, depth >= 0.7 * depth.max())
     reach = max(1, int(0.5 * depth.max()))
     cloth = color[max(0, row - reach) : row + reach, max(0, column - reach) : column + reach]
-    tone = _SKINS[rng.integers(4)] * rng.uniform(0.7, 1.05) if rng.random() < 0.6 else color[random_pixel(rng, mask)]
-    skin = (tone * (1 + rng.normal(0, 0.07, (5, 7, 1)))).clip(0, 255).astype(np.uint8)
+    skin = _mottled(rng, _skin_tone(rng) if rng.random() < 0.6 else color[random_pixel(rng, mask)])
     sleeves = rng.integers(4)
     shapes = ((length, radius, False), (length, 0.8 * radius, False), (1.2 * radius, 0.8 * radius, True))
     down, right = joint[::-1] - np.argwhere(mask).mean(0)
@@ -82,6 +84,35 @@ def render_arm(rng: Generator, sprite: Sprite, id: int, body: Motion, speed: flo
         layers.append(Layer(Sprite.of(part, alpha, id), motion))
         joint = pivot + np.array([shape[0], 0])
     return layers
+
+
+def render_gesture(rng: Generator, sprite: Sprite, id: int, body: Motion) -> list[Layer]:
+    """A forearm and a fast hand before the torso of the person *id* in a *sprite*. Both are parts of that person."""
+    depth = distance_to(sprite.alphas[id] <= 127)
+    if (half_width := float(depth.max())) < 8:
+        return []
+    chest = np.array(random_pixel(rng, depth >= 0.6 * half_width)[::-1], float)
+    radius, length = half_width * rng.uniform(0.16, 0.3), half_width * rng.uniform(0.7, 1.2)
+    angle, speed = -np.pi / 2 + rng.uniform(-1.3, 1.3), rng.uniform(0.3, 1)
+    elbow = chest - length * np.array([np.cos(angle), np.sin(angle)])
+    row, column = int(chest[1]), int(chest[0])
+    skin, sleeve = _mottled(rng, _skin_tone(rng)), _mottled(rng, sprite.rgba[row, column, :3])
+    color, alpha, pivot = _render_segment(rng, sleeve if rng.random() < 0.5 else skin, length, radius, False)
+    motion = Motion(pivot, elbow, Wave(rng, (radius, radius, 0.6, 0), speed), angle=angle, parent=body)
+    forearm, wrist = Layer(Sprite.of(color, alpha, id), motion, is_blurred=True), pivot + np.array([length, 0])
+    texture = _mottled(rng, rng.uniform(0, 255, 3)) if rng.random() < _GLOVES else skin
+    color, alpha, pivot = _render_segment(rng, texture, 1.5 * radius, 1.15 * radius, True)
+    motion = Motion(pivot, wrist, Wave(rng, (0, 0, 0.7, 0.15), speed), parent=motion)
+    return [forearm, Layer(Sprite.of(color, alpha, id), motion, is_blurred=True)]
+
+
+def _skin_tone(rng: Generator) -> Vector:
+    return np.asarray(_SKINS[rng.integers(len(_SKINS))] * rng.uniform(0.7, 1.05))
+
+
+def _mottled(rng: Generator, color: np.ndarray) -> ImageArray:
+    """A small texture (h,w,3) of about one *color*."""
+    return np.asarray(color * (1 + rng.normal(0, 0.07, (5, 7, 1)))).clip(0, 255).astype(np.uint8)
 
 
 def _render_segment(

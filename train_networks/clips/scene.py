@@ -166,7 +166,7 @@ class Scene:
     def _cast_shadow(self, figure: Figure, projection: Motion, *, blur: int, opacity: float) -> None:
         alpha = cv2.convertScaleAbs(cv2.blur(figure.sprite.rgba[..., 3], (blur, blur)), alpha=opacity)
         sprite = Sprite.of(np.zeros((*alpha.shape, 3), np.uint8), alpha)
-        self.insert([Layer(sprite, figure.motion.under(projection), is_light=True)], in_front=False)
+        self.insert([Layer(sprite, figure.motion.under(projection), only_colors=True)], in_front=False)
 
     def add_reflection(self, figure: Figure) -> None:
         """A glossy floor or rippling water mirrors a figure."""
@@ -174,7 +174,7 @@ class Scene:
         sprite = Sprite(cv2.convertScaleAbs(blurred, alpha=self.rng.uniform(0.25, 0.9)), {})
         mirror = Motion(self._foot(figure), self._foot(figure), scale=(1, -1))
         ripples = Bend(self.rng, figure.side / 25, 0.5) if self.rng.random() < 0.5 else None
-        self.insert([Layer(sprite, figure.motion.under(mirror), ripples, is_light=True)], in_front=False)
+        self.insert([Layer(sprite, figure.motion.under(mirror), ripples, only_colors=True)], in_front=False)
 
     def insert(self, layers: Sequence[Layer], *, in_front: bool) -> None:
         """Puts *layers* before all others, or right before the backdrop."""

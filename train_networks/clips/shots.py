@@ -1,8 +1,7 @@
-"""Draws random clips: a photograph that bends, a composite, a pan, a real video, a title or a video call."""
+"""Draws random clips: a photograph that bends, a composite, a pan, a real video, a title, a video call or a group."""
 
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
-from typing import Literal
+from collections.abc import Callable
+from dataclasses import replace
 
 import cv2
 import numpy as np
@@ -14,12 +13,15 @@ from gsanet.video.images.io import Mask
 from train_networks.clips import backdrops
 from train_networks.clips.cutouts import NATURAL, PLAIN, as_drawing, mirrored, with_prop
 from train_networks.clips.gaps import has_torso, with_gaps
-from train_networks.clips.graphics import COVER, as_cover, name_bar
+from train_networks.clips.graphics import COVER, as_cover
 from train_networks.clips.layers import Clip, Frame, Layer, Size, Sprite
 from train_networks.clips.lettering import render_lettering
 from train_networks.clips.library import Library, pick
 from train_networks.clips.lights import FlashingLight
+from train_networks.clips.limbs import render_gesture
 from train_networks.clips.motion import Bend, Motion, Vector
+from train_networks.clips.overlays import draw_overlay
+from train_networks.clips.style import Style
 from train_networks.clips.scene import Figure, Scene, center_of, part_of
 from train_networks.clips.shadows import add_shadow, match_colors
 from train_networks.labels.photographs import OWNER_KINDS, UNKNOWN, Instance, Photograph, with_belongings
@@ -32,46 +34,11 @@ _CALL_LAYOUTS = ((1, 2), (2, 2), (2, 2), (2, 3))
 """Tiles along the short and the long side of the frame."""
 
 
-@dataclass(frozen=True)
-class Style:
-    """The clips that a stage needs."""
-
-    photographs: float
-    videos: float
-    """Shares of these shots. The others are composites."""
-    sides: tuple[float, float]
-    """Range of the subject's long side, relative to the mean side of the frame."""
-    exact_outlines: bool = False
-    """Whether a subject that stays in its photograph needs an exact outline."""
-    edges: Sequence[str] = (PLAIN,)
-    """Of the subject of a composite, with equal shares."""
-    arms: float = 0
-    """Mean number of its rendered arms."""
-    still: float = 0.15
-    """Share of the subjects that hardly move."""
-    speeds: tuple[float, float] = (0.12, 0.55)
-    """Range of the others, in radians of their swing per frame."""
-    has_passers: bool = True
-    """Whether people may pass the subject."""
-    floor: Literal["glossy", "sunlit"] | None = None
-    """With one, the subject of each composite stands high in the frame, on its reflection or its hard shadow."""
-    hollows: float = 0.05
-    """Share of the photographs with a black hollow beside the subject."""
-    titles: float = 0
-    pans: float = 0
-    calls: float = 0
-    """Shares of the shots with lettering, with a fast subject, and with tiles. They take the place of composites."""
-    lights: float = 0
-    """Share of the clips in which a lamp flashes or a shadow passes."""
-    camouflage: float = 0
-    """Share of the cut-out subjects with limbs in the color of the backdrop."""
-    has_gaps: bool = False
-    """Whether the subject of each composite is a person with gaps between the arms and the body."""
-
-
 def draw_clip(rng: Generator, library: Library, size: Size, style: Style) -> Clip:
     """A random clip with frames of this *size*. It depends only on the state of *rng*."""
     clip = _draw_shot(rng, library, size, style)
+    if rng.random() < style.overlays:
+        clip = replace(clip, layers=[*clip.layers, draw_overlay(rng, size)])
     if not (style.lights and rng.random() < style.lights):
         return clip
     light = FlashingLight(rng)
@@ -92,6 +59,8 @@ def _draw_shot(rng: Generator, library: Library, size: Size, style: Style) -> Cl
         return shot.pan()
     if kind > 1 - style.titles - style.pans - style.calls:
         return shot.call()
+    if kind > 1 - style.titles - style.pans - style.calls - style.groups:
+        return shot.group()
     return shot.photograph() if kind < style.videos + style.photographs else shot.composite()
 
 
@@ -125,6 +94,7 @@ class _Shot:
         if not (is_product and self._chance(0.5)):
             bend = Bend(rng, min(14, subject.side / 20), self._speed, weights)
             scene.layers[0] = replace(scene.layers[0], bend=bend)
+        self._add_gesture(subject)
         if self._chance(0.15):
             self._give_thing(subject)
         self._add_obstacles(subject, photograph.rgb, 0.08)
@@ -156,6 +126,7 @@ class _Shot:
             subject = scene.add_resting(sprite, id, position, 0 if is_cover else self._speed)
         else:
             subject = self._add_subject(sprite, id, position, self._speed)
+        self._add_gesture(subject)
         if self._chance(0.45):
             self._give_thing(subject)
         self._add_neighbors(subject)
@@ -234,6 +205,19 @@ class _Shot:
             subject = scene.add_tile(photograph, id, cell * np.add(place, 0.5), cell - gap, speed)
         return scene.film(subject, 0)
 
+    def group(self) -> Clip:
+        """Three to five people in a row. All are subjects, also those who rest, stand behind or leave the frame."""
+        rng, scene = self._rng, self._scene
+        self._add_backdrop(rng.uniform(0, 255, 3))
+        count, height = int(rng.choice([3, 3, 3, 4, 5])), scene.size[0] * rng.uniform(0.6, 1)
+        spacing = min(scene.size[1] / count * rng.uniform(0.85, 1.15), height * rng.uniform(0.3, 0.6))
+        for place in rng.permutation(count) - (count - 1) / 2:
+            person = self._subject_that(lambda _, mask: has_torso(mask), Kind.PERSON)
+            sprite, id = scene.cut_out(*self._vary(*person), height * rng.uniform(0.8, 1.05), 1)
+            position = np.array([scene.size[1] / 2 + place * spacing, scene.size[0] - 0.42 * sprite.extent[1]])
+            scene.add_figure(sprite, id, position, self._speed * self._chance(0.5))
+        return scene.film(id, self._speed)
+
     def _vary(self, photograph: Photograph, id: int) -> tuple[Photograph, int]:
         rng = self._rng
         if self._chance(0.5):
@@ -290,6 +274,10 @@ class _Shot:
             self._scene.camouflage_limbs(subject)
         return subject
 
+    def _add_gesture(self, figure: Figure) -> None:
+        if self._scene.things[figure.id].kind == Kind.PERSON and self._chance(self._style.gestures):
+            self._scene.insert(render_gesture(self._rng, figure.sprite, figure.id, figure.motion), in_front=True)
+
     def _give_thing(self, holder: Figure) -> None:
         """A person or an animal holds a cut-out."""
         rng, scene, things = self._rng, self._scene, self._scene.things
@@ -324,7 +312,7 @@ class _Shot:
             scene.add_figure(sprite, id, rng.random(2) * scene.extent, rng.uniform(0, 0.3), in_front=False)
 
     def _add_obstacles(self, subject: Figure, texture: ImageArray, probability: float) -> None:
-        """Posts before the subject, and a person who passes it. Each has this *probability*. A name bar is rarer."""
+        """Posts before the subject, and a person who passes it. Each has this *probability*."""
         rng, scene = self._rng, self._scene
         if self._chance(probability):
             velocity = 1.3 * scene.layers[0].motion.velocity
@@ -336,11 +324,6 @@ class _Shot:
             motion = Motion(sprite.extent / 2, subject.center - rng.uniform(3, 14) * velocity, velocity=velocity)
             layer = Layer(sprite, motion, Bend(rng, subject.side / 30, 0.4))
             scene.insert([layer], in_front=self._chance(0.4))
-        if scene.things[subject.id].kind == Kind.PERSON and self._chance(0.06):
-            bar = name_bar(rng, scene.size)
-            position = scene.extent * (rng.uniform(0.4, 0.6), rng.uniform(0.75, 0.93))
-            velocity = np.array([rng.choice([0, rng.uniform(2, 10)]), 0])
-            scene.layers.append(Layer(bar, Motion(bar.extent / 2, position - 8 * velocity, velocity=velocity)))
 
     def _chance(self, probability: float) -> bool:
         return self._rng.random() < probability

@@ -18,7 +18,8 @@ from gsanet.utils.types import ImageArray, Place
 from gsanet.video.resize import resize
 from train_networks.clips.cutouts import NATURAL, PLAIN
 from train_networks.clips.library import Library
-from train_networks.clips.shots import Style, draw_clip
+from train_networks.clips.shots import draw_clip
+from train_networks.clips.style import Style
 from train_networks.keyframes import is_same_object, render_target, segment_keyframe
 from train_networks.matting.map_errors import add_map_errors
 from train_networks.ring import Rendered

@@ -19,7 +19,8 @@ from gsanet.video.images.io import Mask, write_mask
 from gsanet.video.inputs.image_sequence import RGB
 from train_networks.clips.layers import Clip, Size
 from train_networks.clips.library import MIN_SUBJECT, Library, Reader
-from train_networks.clips.shots import Style, draw_clip
+from train_networks.clips.shots import draw_clip
+from train_networks.clips.style import Style
 from train_networks.labels.photographs import Instance, Photograph, read_labelled, with_belongings
 from train_networks.labels.records import Label, Record
 from train_networks.labels.sources import COCO_VALIDATION, RIDDEN

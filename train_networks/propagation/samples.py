@@ -18,7 +18,8 @@ from gsanet.utils.types import Place
 from gsanet.video.resize import resize
 from train_networks.clips.cutouts import PLAIN
 from train_networks.clips.library import Library, reader_of
-from train_networks.clips.shots import Style, draw_clip
+from train_networks.clips.shots import draw_clip
+from train_networks.clips.style import Style
 from train_networks.held_out import Frames
 from train_networks.keyframes import render_target, segment_keyframe
 from train_networks.regions import random_ellipse
@@ -43,6 +44,7 @@ STYLE = Style(
     speeds=(0.25, 0.9),
     lights=0.25,
     camouflage=0.35,
+    gestures=0.3,
 )
 """The limbs are fast, because the network has to find what the flow loses."""
 

@@ -40,9 +40,9 @@ MISSED_PART = 0.35
 """Share of the detector's maps that lack a part of the subject. It misses few parts in its own training data."""
 
 WITH_ROOM, WITH_LIGHT, DETECTED_TOO = 0.4, 0.6, 0.2
-"""Shares of the soft masks that include a piece of the room, and shadows or reflections. GSA-Net adds such regions.
+"""Shares of the soft masks that include a piece of the room, and shadows, reflections or captions.
 
-In the last share, the detector's map includes them, too."""
+GSA-Net adds such regions. In the last share, the detector's map includes them, too."""
 
 NEW_OBJECT, BOX = 0.6, 0.45
 """Share of the clicks that show an object and correct no mask, and share of the boxes among these."""

@@ -8,7 +8,8 @@ from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize_mask
 from train_networks.clips.cutouts import PLAIN
 from train_networks.clips.library import Library, pick
-from train_networks.clips.shots import Style, draw_clip
+from train_networks.clips.shots import draw_clip
+from train_networks.clips.style import Style
 from train_networks.labels.photographs import Photograph
 from train_networks.labels.records import decode_mask
 from train_networks.ring import Rendered
@@ -23,19 +24,23 @@ SIZES = ((396, 704), (396, 704), (468, 704), (480, 480), (480, 640), (704, 396),
 DISTANCES = (4, 8, 8, 16, 24)
 """Frames between the two key frames."""
 
+_USUAL = Style(
+    photographs=0.5, videos=0, sides=(0.25, 1.5), arms=0.1, titles=0.02, pans=0.06, calls=0.02, groups=0.06, lights=0.05, camouflage=0.15
+)
+
 STYLES = (
-    (16, Style(0.5, 0, (0.25, 1.5), arms=0.1, titles=0.02, calls=0.02, pans=0.06, lights=0.05, camouflage=0.15)),
+    (16, _USUAL),
     # GSA-Net finds too much in these: the background of a resting subject, a reflection, a hollow and shadows.
-    (1, Style(0.5, 0, (0.7, 1.5), still=1)),
-    (1, Style(0, 0, (0.3, 0.6), still=0, floor="glossy")),
-    (1, Style(1, 0, (0.4, 1), hollows=1)),
-    (2, Style(0, 0, (0.2, 0.6), still=0, floor="sunlit")),
+    (1, Style(photographs=0.5, videos=0, sides=(0.7, 1.5), still=1)),
+    (1, Style(photographs=0, videos=0, sides=(0.3, 0.6), still=0, floor="glossy")),
+    (1, Style(photographs=1, videos=0, sides=(0.4, 1), hollows=1)),
+    (2, Style(photographs=0, videos=0, sides=(0.2, 0.6), still=0, floor="sunlit")),
     # Distant subjects. Their crops are enlarged, and thus blurred.
-    (2, Style(0.3, 0.12, (0.07, 0.25))),
+    (2, Style(photographs=0.3, videos=0, sides=(0.07, 0.25))),
     # Presenters and dancers. Without them, the tracker learns to fill the gap between an arm and the body.
-    (4, Style(0, 0, (0.7, 1.3), arms=0.2, still=0.4, has_passers=False, has_gaps=True)),
+    (4, Style(photographs=0, videos=0, sides=(0.7, 1.3), arms=0.2, still=0.4, has_passers=False, has_gaps=True)),
     # Loose hair and thin parts, which the labels lack.
-    (2, Style(0, 0, (0.5, 1.3), edges=("hair", "fur", "thin", PLAIN), arms=1, camouflage=0.3)),
+    (2, Style(photographs=0, videos=0, sides=(0.5, 1.3), edges=("hair", "fur", "thin", PLAIN), arms=1, camouflage=0.3)),
 )
 """Of the rendered clips, each with its weight."""
 
@@ -43,7 +48,7 @@ TARGETS = 4
 """Of a clip. Each sample takes one of them."""
 
 _MIN_LIGHT, _MIN_SEGMENT = 0.3, 500
-"""Opacity of a shadow or a reflection that may mislead, and the pixels of a segment."""
+"""Opacity of a shadow, a reflection or a caption that may mislead, and the pixels of a segment."""
 
 
 def render_pair(library: Library, rng: Generator) -> Rendered[PairLabels]:
@@ -60,7 +65,7 @@ def render_pair(library: Library, rng: Generator) -> Rendered[PairLabels]:
     style = pick(rng, [style for weight, style in STYLES for _ in range(weight)])
     clip, times = draw_clip(rng, library, pick(rng, SIZES), style), (0, pick(rng, DISTANCES))
     frames = [Photograph(frame.image, frame.ids(), clip.things) for frame in map(clip.render, times)]
-    return _pack(rng, frames, clip.subject, lights=[clip.shadows(time) > _MIN_LIGHT for time in times])
+    return _pack(rng, frames, clip.subject, lights=[clip.color_changes(time) > _MIN_LIGHT for time in times])
 
 
 def _pack(
