@@ -4,7 +4,6 @@ A step depends only on the recipe, its number and the weights before it. So a st
 one that was never stopped.
 """
 
-import logging
 import math
 import time
 from collections.abc import Sequence
@@ -21,9 +20,8 @@ from timm.optim import Muon
 from timm.utils import ModelEmaV3
 from torch import Tensor, nn
 
-from gsanet.runtime.precision import choose_precision, depthwise_in_float32
+from gsanet.runtime.precision import depthwise_in_float32
 from gsanet.training.log import RunLog
-from gsanet.utils.device import choose_device
 from gsanet.utils.errors import GsanetError, Interrupted
 from gsanet.utils.files import atomic_write, make_folder
 from gsanet.utils.processes import handle_interrupts
@@ -69,17 +67,6 @@ class Objective[Labels, Batch](Protocol):
 
     def validate(self, networks: nn.ModuleDict) -> dict[str, float]:
         """Scores on fixed samples. The loop calls it without gradients, and with a fixed seed of PyTorch."""
-
-
-def open_fabric(device_name: str) -> Fabric:
-    """One device, with mixed precision if it computes in bfloat16. Raises a GsanetError if it is unavailable."""
-    device = choose_device(device_name)
-    has_bfloat16 = choose_precision("auto", device) == "bfloat16"
-    if device.type == "cuda":
-        torch.set_float32_matmul_precision("high")
-        torch.backends.cuda.enable_cudnn_sdp(False)  # it plans anew for each shape of a batch
-    logging.getLogger("lightning_fabric").setLevel(logging.WARNING)
-    return Fabric(accelerator=device.type, devices=1, precision="bf16-mixed" if has_bfloat16 else "32-true")
 
 
 def learning_rate(settings: LoopSettings, step: int) -> float:

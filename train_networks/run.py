@@ -18,7 +18,8 @@ from train_networks import held_out
 from train_networks.checkpoint import NETWORKS, Checkpoints
 from train_networks.choice.fit import fit_choice
 from train_networks.export import export_networks, exported_files
-from train_networks.loop import Objective, Trainer, open_fabric
+from train_networks.loop import Objective, Trainer
+from train_networks.device import open_fabric
 from train_networks.matting.objective import VALIDATION_CROPS, MattingObjective
 from train_networks.matting.samples import render_crops
 from train_networks.pool import Pool, default_workers
@@ -110,8 +111,8 @@ class Run:
         files = sorted([*self._checkpoints.folder.iterdir(), *self._files["tracker"].parent.iterdir()])
         inputs = [self._data.labels, find_encoder(self._files["tracker"]), *self._data.files]
         manifest = {
-            "files": {file.relative_to(self._out).as_posix(): _sha256(file) for file in files},
-            "inputs": {file.name: _sha256(file) for file in inputs},
+            "files": {file.relative_to(self._out).as_posix(): sha256(file) for file in files},
+            "inputs": {file.name: sha256(file) for file in inputs},
             "licenses": self._data.licenses(),
             "recipe": asdict(self._recipe),
         }
@@ -148,5 +149,6 @@ def _is_newer(source: Path, result: Path) -> bool:
     return not result.exists() or source.stat().st_mtime_ns > result.stat().st_mtime_ns
 
 
-def _sha256(file: Path) -> str:
+def sha256(file: Path) -> str:
+    """Hash of a file, as ``sha256sum`` prints it."""
     return hashlib.sha256(file.read_bytes()).hexdigest()

@@ -8,10 +8,11 @@ import pytest
 from gsanet.segment.networks.detector import Kind
 from gsanet.utils.masks import bounding_box
 from train_networks.clips import camera, lights
-from train_networks.clips.graphics import COVER, as_cover, name_bar
+from train_networks.clips.graphics import COVER, as_cover
 from train_networks.clips.layers import Clip, Layer, Sprite
-from train_networks.clips.limbs import camouflage
+from train_networks.clips.limbs import camouflage, render_gesture
 from train_networks.clips.motion import Motion, transform
+from train_networks.clips.overlays import caption, logo, name_bar
 from train_networks.clips.shots import draw_clip
 from train_networks.clips.style import Style
 from train_networks.labels.photographs import UNKNOWN, Instance
@@ -56,7 +57,7 @@ def test_alpha_explains_the_colors_of_a_blurred_thing():
 
 def test_a_shadow_darkens_a_thing_and_does_not_hide_it():
     place = Motion(ORIGIN, ORIGIN)
-    frame = clip_of(Layer(square(200, 1), place), Layer(square(0, alpha=128), place, is_light=True)).render(0)
+    frame = clip_of(Layer(square(200, 1), place), Layer(square(0, alpha=128), place, only_colors=True)).render(0)
     assert frame.image[10, 10, 0] == 100 and frame.alpha([1])[10, 10] == 1
 
 
@@ -85,7 +86,7 @@ def test_in_a_pan_the_backdrop_passes_and_the_subject_stays_in_the_frame(library
 
 def test_the_subject_of_a_title_is_its_letters_without_the_gaps(library):
     for seed in range(10):
-        clip = draw_clip(np.random.default_rng(seed), library, (360, 640), Style(0, 0, (0.4, 1), titles=1))
+        clip = draw_clip(np.random.default_rng(seed), library, (360, 640), Style(0, 0, (0.4, 1), titles=1, overlays=0))
         frame = clip.render(0)
         letters = frame.ids() == clip.subject
         assert clip.things[clip.subject].kind == UNKNOWN
@@ -95,7 +96,7 @@ def test_the_subject_of_a_title_is_its_letters_without_the_gaps(library):
 
 def test_each_tile_of_a_call_shows_a_subject_of_its_own(library):
     for seed in range(6):
-        clip = draw_clip(np.random.default_rng(seed), library, (180, 320), Style(0, 0, (0.4, 1), calls=1))
+        clip = draw_clip(np.random.default_rng(seed), library, (180, 320), Style(0, 0, (0.4, 1), calls=1, overlays=0))
         ids, tiles = clip.render(0).ids(), clip.layers[1:]
         for tile in tiles:
             (place, _), shown = tile.render(0, clip.size, 0), tile.sprite.alphas
@@ -106,17 +107,55 @@ def test_each_tile_of_a_call_shows_a_subject_of_its_own(library):
 def test_the_picture_on_a_cover_is_a_part_of_it(library):
     for seed in range(6):
         rng = np.random.default_rng(seed)
-        rgb, ids, things = as_cover(rng, *library.subject(rng))
+        rgb, ids, things, _ = as_cover(rng, *library.subject(rng))
         assert [thing.kind for thing in things.values()] == [Kind.OTHER]
         assert ids[bounding_box(ids == COVER)].mean() > 0.7
         assert rgb[ids == COVER].std(0).max() > 20
 
 
+@pytest.mark.parametrize("shot", SHOTS)
+def test_overlays_change_colors_over_and_beside_the_subject_and_no_alpha(library, shot):
+    over = beside = 0
+    for seed in range(8):
+        plain, marked = (
+            draw_clip(np.random.default_rng(seed), library, SIZE, replace(SHOTS[shot], overlays=share, lights=0))
+            for share in (0, 1)
+        )
+        first, second = plain.render(8), marked.render(8)
+        np.testing.assert_equal(second.alphas, first.alphas)
+        changed, is_subject = np.abs(first.image.astype(int) - second.image).max(2) > 30, first.ids() == plain.subject
+        over, beside = over + (changed & is_subject).any(), beside + (changed & ~is_subject).any()
+    assert over >= 3 and beside >= 5
+
+
+@pytest.mark.parametrize("draw", [caption, name_bar, logo])
 @pytest.mark.parametrize("size", [SIZE, (640, 340)])
-def test_a_name_bar_is_wide_and_no_thing(size):
+def test_an_overlay_is_visible_and_no_thing(draw, size):
     for seed in range(6):
-        bar = name_bar(np.random.default_rng(seed), size)
-        assert bar.extent[0] >= size[1] // 2 and bar.extent[1] <= size[0] / 5 and not bar.alphas
+        _, sprite = draw(np.random.default_rng(seed), size).render(8, size, 0)
+        assert sprite.rgba[..., 3].max() > 30 and not sprite.alphas
+
+
+def test_a_blurred_hand_before_the_body_is_a_part_of_the_person():
+    torso = np.pad(np.full((160, 120), 255, np.uint8), 4)
+    body = Layer(Sprite.of(np.full((*torso.shape, 3), (0, 0, 255), np.uint8), torso, 1), Motion(ORIGIN, ORIGIN))
+    blends = []
+    for seed in range(8):
+        hand = render_gesture(np.random.default_rng(seed), body.sprite, 1, body.motion)
+        frame = replace(clip_of(body, *hand), size=torso.shape).render(0)
+        assert frame.alpha([1])[torso > 0].min() > 0.98
+        assert np.count_nonzero(frame.image[torso > 0] != (0, 0, 255)) > 1000
+        alpha = hand[1].render(0, torso.shape, shutter=0)[1].alphas[1]
+        blends.append(np.mean(alpha[alpha > 0] < 230))
+    assert np.median(blends) > 0.6
+
+
+def test_a_group_has_at_least_three_visible_subjects(library):
+    for seed in range(6):
+        clip = draw_clip(np.random.default_rng(seed), library, (180, 320), Style(0, 0, (0.4, 1), groups=1))
+        ids = clip.render(0).ids()
+        people = [id for id, thing in clip.things.items() if thing.kind == Kind.PERSON and thing.prominent == 1]
+        assert sum(np.mean(ids == id) > 0.005 for id in people) >= 3
 
 
 def test_stage_light_changes_its_color_within_a_clip(monkeypatch):
@@ -129,7 +168,7 @@ def test_stage_light_changes_its_color_within_a_clip(monkeypatch):
 def test_a_glossy_floor_shows_the_reflection_below_the_subject(library):
     for seed in range(10):
         clip = draw_clip(np.random.default_rng(seed), library, SIZE, Style(0, 0, (0.3, 0.4), floor="glossy"))
-        light = next(layer for layer in clip.layers if layer.is_light and layer.sprite.rgba[..., :3].any())
+        light = next(layer for layer in clip.layers if layer.only_colors and layer.sprite.rgba[..., :3].any())
         (rows, _), reflection = light.render(0, SIZE, 0)
         reflected_rows = rows.start + np.nonzero(reflection.rgba[..., 3])[0]
         assert reflected_rows.mean() > np.nonzero(clip.render(0).alpha([clip.subject]))[0].mean()
@@ -139,7 +178,7 @@ def test_a_sunlit_floor_has_dark_shadows_that_stretch_sideways(library):
     widths = []
     for seed in range(10):
         clip = draw_clip(np.random.default_rng(seed), library, SIZE, Style(0, 0, (0.3, 0.4), floor="sunlit"))
-        shadow, subject = clip.shadows(0) > 0.5, clip.render(0).alpha([clip.subject]) > 0.5
+        shadow, subject = clip.color_changes(0) > 0.5, clip.render(0).alpha([clip.subject]) > 0.5
         widths.append(shadow.any(0).sum() / subject.any(0).sum())
     assert np.median(widths) > 1.2
 

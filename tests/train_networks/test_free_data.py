@@ -52,8 +52,8 @@ def test_a_photograph_of_one_subject_is_never_a_backdrop(free_data):
     assert all(draw(rng).rgb.any() for draw in (library.backdrop, library.room) for _ in range(40))
 
 
-def test_the_views_have_the_videos_with_their_own_masks(free_data, free_video):
-    library, _ = free_data.for_views()
+def test_the_tracker_has_the_videos_with_their_own_masks(free_data, free_video):
+    library = free_data.for_tracker()
     (video,) = library.videos
     frames = [read() for read in video]
     np.testing.assert_array_equal([frame.ids for frame in frames], free_video)

@@ -64,7 +64,7 @@ def test_the_drawn_outline_replaces_that_of_the_model():
     drawn, unexplained, bystander = rectangle(10, 50, 10, 40), rectangle(10, 30, 40, 60), rectangle(40, 60, 80, 100)
     ids = (rectangle(8, 48, 10, 40) + 2 * bystander).astype(np.uint8)
     photograph = Photograph(np.zeros((*SIZE, 3), np.uint8), ids, dict.fromkeys((1, 2), Instance(Kind.PERSON)))
-    _, ids, things = with_drawn_outline(photograph, drawn | unexplained, Kind.OTHER)
+    _, ids, things, _ = with_drawn_outline(photograph, drawn | unexplained, Kind.OTHER)
     np.testing.assert_array_equal(ids, drawn + 2 * bystander + 3 * unexplained)
     assert [(own.kind, own.prominent) for own in things.values()] == [(0, 1), (0, 0), (Kind.OTHER, 1)]
     assert things[3].owner == 1
@@ -88,7 +88,7 @@ def test_a_stopped_run_keeps_its_finished_records(data, tmp_path):
 
 def test_street_photographs_for_scores_are_left_out(data):
     (file,) = sources.street_labels(data)
-    _, ids, things = read_street(file)
+    _, ids, things, _ = read_street(file)
     assert file.stem == "0900" and things[ids[60, 100]].owner == ids[60, 70] == 1
 
 

@@ -14,7 +14,7 @@ from gsanet.weights.models import packaged_model
 from gsanet.weights.packaged import PACKAGED_ENCODER
 from train_networks.labels.credits import CREDITS_PAGE, format_credits
 from train_networks.labels.free_images import CREDITS, read_credits
-from train_networks.samples import sha256
+from train_networks.run import sha256
 from train_networks.training_data import FreeData
 
 

@@ -12,6 +12,7 @@ from train_networks.clips.motion import Motion, transform
 from train_networks.labels.records import read_records
 from train_networks.pairs import dataset
 from train_networks.pairs.action import draw_action
+from train_networks.pool import Pool
 
 SIZE, ORIGIN = (96, 128), np.zeros(2)
 
@@ -53,7 +54,7 @@ def test_riders_and_vehicles_have_their_own_shares(data):
 
 def test_a_stopped_run_continues_with_the_same_files(free_data, tmp_path):
     def files(name, count):
-        dataset.write_pairs(free_data, tmp_path / name, count, SIZE)
+        dataset.write_pairs(free_data, tmp_path / name, count, Pool(0), SIZE)
         return {file.name: file.read_bytes() for file in (tmp_path / name).glob("*/*")}
 
     files("stopped", 2)
@@ -63,7 +64,7 @@ def test_a_stopped_run_continues_with_the_same_files(free_data, tmp_path):
 
 
 def test_the_recipe_needs_no_other_data(free_data, tmp_path):
-    dataset.write_pairs(free_data, tmp_path / "only/FREE_pairs", 3, SIZE)
+    dataset.write_pairs(free_data, tmp_path / "only/FREE_pairs", 3, Pool(0), SIZE)
     recipe = load_config(Path(dataset.__file__).with_name("recipe.toml"), options={"data": str(tmp_path / "only")})
     stage = TrainStage(recipe, tmp_path / "cache")
     samples = [stage.dataset[spec] for spec in samples_of_step(stage, 0)]

@@ -13,7 +13,7 @@ from gsanet.video import VideoWriter
 from train_networks.clips.shots import draw_clip
 from train_networks.clips.style import Style
 from train_networks.labels import clips
-from train_networks.labels.clip_records import COMMITTED_CLIPS, clip_file, read_clips
+from train_networks.labels.clip_records import clip_file, read_clips
 
 SIZE = (96, 128)
 
@@ -75,9 +75,9 @@ def test_a_missing_clone_is_named(tmp_path):
         clip_file(tmp_path, "owner/name", "clip.mp4")
 
 
-def test_the_propagation_network_of_free_learns_from_no_real_clip(free_data):
-    library, labels = free_data.for_propagation()
-    assert not library.videos and COMMITTED_CLIPS not in labels
+@pytest.mark.usefixtures("free_video")
+def test_the_propagation_network_of_free_gets_no_video_with_distant_frames(free_data):
+    assert free_data.for_tracker().videos and not free_data.for_propagation().videos
 
 
 def test_each_source_of_the_committed_clips_has_credit_and_is_in_no_test_set():

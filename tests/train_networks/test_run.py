@@ -1,157 +1,162 @@
-"""The recipe of the bundled weights trains for a few steps on tiny data."""
+"""The stages train for a few steps on tiny data."""
 
 import json
 import math
-from dataclasses import replace
-from unittest.mock import Mock
+import os
+import shutil
+import signal
+from contextlib import nullcontext
+from pathlib import Path
 
 import numpy as np
 import pytest
 import torch
 from safetensors.torch import load_file
 
+import train_networks
 from gsanet import Segmenter
-from gsanet.model.mask_refiner import MaskRefiner
-from gsanet.model.refiner_task import DETECTED_INPUT, TASK_INPUT, Task
-from gsanet.runtime.onnx.export_refiner import decoder_inputs
-from gsanet.runtime.onnx.metadata import REFINER_INPUTS
-from gsanet.runtime.onnx.providers import new_session
-from gsanet.runtime.torch_refiner import open_refiner
 from gsanet.segment.networks.detector import Detection, Kind
-from gsanet.utils.errors import GsanetError
-from gsanet.utils.files import write_text
+from gsanet.segment.networks.dino_tracker import DinoTracker
+from gsanet.utils.errors import GsanetError, Interrupted
+from gsanet.utils.locks import hold_lock
 from gsanet.weights.models import packaged_model
-from train_networks import run as stages
-from train_networks import views
-from train_networks.choice.real_clips import ClipWithBoxes
+from train_networks import loop
+from train_networks.checkpoint import NETWORKS
 from train_networks.labels.records import write_records
-from train_networks.matting import samples as edges
-from train_networks.recipe import RECIPE, Recipe
-from train_networks.run import STAGES, Run
-from train_networks.samples import sha256
-from train_networks.tracker.segments import Segments
-from train_networks.training_data import ResearchData
+from train_networks.matting.objective import MattingObjective
+from train_networks.propagation.network import FrozenEncoder
+from train_networks.propagation.objective import PropagationObjective
+from train_networks.recipe import RECIPE, read_recipe
+from train_networks.ring import Clips
+from train_networks.run import STAGES, Run, sha256
+from train_networks.tracker.objective import TrackerObjective
+from train_networks.training_data import FreeData, ResearchData
 
 pytestmark = pytest.mark.process
 
-SHORT = [
-    *("loop.log_every=1", "views.clips=4", "segments.clips=4", "propagation.clips=2", "matting.clips=2"),
-    *(f"{stage}.{change}" for stage in STAGES[2:6] for change in ("steps=2", "batch=2", "validate_frames=1")),
-]
+MASTER_COPIES = Path(train_networks.__file__).with_name("checkpoints") / "free"
+TRAINED = ("tracker", "propagation", "matting")
+SHORT = [f"{stage}.{change}" for stage in TRAINED for change in ("samples=2", "batch=1", "window=2", "validation=1")]
+
+
+@pytest.fixture(autouse=True)
+def small_samples(monkeypatch):
+    for name in ("tracker.pairs.LARGE", "tracker.pairs.SMALL", "detector.views.SIZES"):
+        monkeypatch.setattr(f"train_networks.{name}", ((84, 112),))
+    monkeypatch.setattr("train_networks.keyframes.INPUT_SIDES", (84,))
+    monkeypatch.setattr("train_networks.matting.samples.CROP", (64, 64))
+    monkeypatch.setattr(loop, "_LOG_EVERY", 1)
 
 
 @pytest.fixture
-def make_run(data, monkeypatch):
-    monkeypatch.setattr(views, "SIZES", ((84, 112), (112, 84)))
-    monkeypatch.setattr("train_networks.first_network.SIDE", 96)
-    monkeypatch.setattr("train_networks.detector.validation.SIDE", 84)
-    monkeypatch.setattr("train_networks.keyframes.INPUT_SIDES", (84,))
-    monkeypatch.setattr(edges, "STYLE", edges.Style(0.2, 0, (0.5, 1), edges=["fur"]))  # natural ones need pymatting
-    monkeypatch.setattr(stages, "find_segments", lambda _, stored: Segments(stored.ids[:1] == 0))  # instead of SAM
-    labelled = ResearchData(data, data / "labels.jsonl")
-    labelled.clip_labels = data / "clips.jsonl"
-    write_records(labelled.clip_labels, [])  # the committed ones need their clips
-    return lambda out, *changes: Run(labelled, out, Recipe(changes=[*SHORT, "segments.share=0.5", *changes]))
+def quick_exports(monkeypatch):
+    """The packaged files stand for the exported ones."""
+
+    def export(checkpoints, names, folder):
+        folder.mkdir(exist_ok=True)
+        for file in packaged_model("free").tracker.parent.glob("free.refiner.*"):
+            if not (folder / file.name).exists():
+                shutil.copy(file, folder)
+
+    monkeypatch.setattr("train_networks.run.export_networks", export)
 
 
-def assert_trained(folder):
+def make_run(data, out, *changes):
+    files = [RECIPE.with_name("free.toml")] * isinstance(data, FreeData)
+    return Run(data, out, read_recipe(files, [*SHORT, "run.workers=0", "run.device=cpu", "matting.uses=4", *changes]))
+
+
+def logged(folder, name):
     rows = [line.split(",") for line in (folder / "metrics.csv").read_text().splitlines()]
-    losses = [float(value) for _, name, value in rows if name.endswith("loss")]
+    return [float(value) for _, own, value in rows if own == name]
+
+
+@pytest.mark.parametrize("stage", TRAINED)
+def test_each_loss_runs_on_another_device(library, stage):
+    """A tensor that is made on the CPU, or a value that is read from the device, fails on the meta device."""
+    device, tracker, rng = torch.device("meta"), packaged_model("free").tracker, np.random.default_rng(0)
+    if stage == "tracker":
+        objective = TrackerObjective(library, {}, 1, device, nullcontext)
+    elif stage == "propagation":
+        encoder = FrozenEncoder(FreeData.propagation_backbone()).to(device).eval()
+        objective = PropagationObjective(library, tracker, encoder, {}, nullcontext)
+    else:
+        objective = MattingObjective(library, tracker, 1, None)
+    networks = torch.nn.ModuleDict({name: NETWORKS[name]() for name in objective.names}).to(device)
+    (batch,) = objective.batches(rng, Clips.stack([objective.render(rng)] * 2, device), 1)
+    sum(objective.losses(rng, networks, batch).values()).backward()
+    assert all(parameter.grad.device == device for parameter in networks.parameters())
+
+
+@pytest.mark.usefixtures("quick_exports", "free_video")
+@pytest.mark.parametrize("stage", TRAINED)
+def test_a_stage_continues_the_master_copies_and_a_stop_changes_nothing(free_data, tmp_path, monkeypatch, stage):
+    make_run(free_data, tmp_path / "whole").run([stage], MASTER_COPIES)
+    with monkeypatch.context() as patch, pytest.raises(Interrupted, match="after step 1 of 2"):
+        patch.setattr(loop.RunLog, "step", lambda *_: os.kill(os.getpid(), signal.SIGINT))
+        make_run(free_data, tmp_path / "stopped").run([stage], MASTER_COPIES)
+    make_run(free_data, tmp_path / "stopped").run([stage], MASTER_COPIES)
+    for name in NETWORKS:
+        folders = (MASTER_COPIES, tmp_path / "whole/checkpoints", tmp_path / "stopped/checkpoints")
+        start, whole, stopped = (load_file(folder / f"{name}.safetensors") for folder in folders)
+        torch.testing.assert_close(stopped, whole, rtol=0, atol=0)
+        changes = [float((whole[key] - start[key]).abs().max()) for key in start]
+        assert (max(changes) > 0) == (name == stage or (name, stage) == ("detector", "tracker"))
+        assert max(changes) < 0.01
+    losses = logged(tmp_path / "whole" / stage, "loss")
     assert len(losses) == 2 and all(0 < loss < math.inf for loss in losses)
 
 
-def test_the_head_continues_bit_for_bit(make_run, tmp_path, monkeypatch):
-    exports = []
-
-    def export_detector(_, file):  # the real one is slow
-        exports.append(file)
-        write_text(file, "", parents=True)
-
-    monkeypatch.setattr(stages.export, "export_detector", export_detector)
-
-    def weights_after(name, steps):
-        run = make_run(tmp_path / name, f"detector.steps={steps}")
-        run.views()
-        run.detector()
-        return load_file(run.out / "detector" / "last.safetensors")
-
-    first, continued = weights_after("continued", 1), weights_after("continued", 2)
-    assert not torch.equal(first["project.weight"], continued["project.weight"])
-    torch.testing.assert_close(continued, weights_after("whole", 2), rtol=0, atol=0)
-    weights_after("whole", 2)
-    assert len(exports) == 3, "more steps give a new file, and a finished stage keeps its own"
-    with pytest.raises(GsanetError, match="another recipe"):
-        make_run(tmp_path / "whole", "detector.steps=3", "detector.lr=1").detector()
-    assert exports[-1].exists()
-    assert "val/held" in (tmp_path / "whole" / "detector" / "metrics.csv").read_text()
+@pytest.fixture
+def research_data(data):
+    research = ResearchData(data, data / "labels.jsonl")
+    research.clip_labels = data / "clips.jsonl"
+    write_records(research.clip_labels, [])  # the committed ones need their clips
+    return research
 
 
-@pytest.mark.parametrize("stage", ["tracker", "propagation", "matting"])
-def test_a_stage_learns_from_the_files_before_it(make_run, tmp_path, monkeypatch, stage):
-    """The bundled files stand for those of the earlier stages. The exports are slow."""
-    run = replace(make_run(tmp_path), pretrained=packaged_model("lite").matting.parent)
-    for name in ("export_tracker", "export_propagation_encoder", "export_propagation", "export_matting"):
-        monkeypatch.setattr(stages.export, name, lambda *_: None)
-    if stage == "tracker":
-        run.views()
-    getattr(run, stage)()
-    assert_trained(tmp_path / stage)
-    assert stage != "tracker" or "val/segment" in (tmp_path / stage / "metrics.csv").read_text()
+@pytest.mark.usefixtures("quick_exports")
+def test_lite_starts_from_scratch_and_validates_on_the_sets_that_exist(research_data, tmp_path, capsys):
+    make_run(research_data, tmp_path).run(["tracker"])
+    for score in ("first", "later", "edge", "deep", "detector"):
+        (value,) = logged(tmp_path / "tracker", f"val/duts/{score}")
+        assert 0 <= value <= 100
+    assert "skipping the validation set people" in capsys.readouterr().out
+    assert not (tmp_path / "model.json").exists(), "it lacks two networks"
 
 
-@pytest.mark.usefixtures("free_video")
-def test_the_model_free_learns_only_from_its_own_gsanet_and_data(make_run, free_data, tmp_path, monkeypatch):
-    monkeypatch.setattr(views, "find_moving", find_moving := Mock(return_value=np.ones((2, 2), np.float32)))
-    recipe = Recipe(RECIPE.with_name("free.toml"), [*SHORT, f"views.clips={len(views.STYLES)}"])
-    run = Run(free_data, tmp_path / "run", recipe)
-    run.views()
-    assert run.refiner.name == "free.refiner.onnx"
-    assert {call.args[0] for call in find_moving.call_args_list} == {"free"}
-    with pytest.raises(GsanetError, match="weights of the same model"):
-        replace(run, pretrained=packaged_model("lite").matting.parent)
+def test_missing_networks_those_of_another_model_and_a_second_run_are_refused(research_data, tmp_path):
+    run = make_run(research_data, tmp_path)
+    with pytest.raises(GsanetError, match=r"tracker\.safetensors does not exist: train it"):
+        run.run(["propagation"])
+    with pytest.raises(GsanetError, match="belongs to the model free"):
+        run.run(["propagation"], MASTER_COPIES)
+    with hold_lock(tmp_path / ".lock"), pytest.raises(GsanetError, match="another run uses"):
+        run.run()
+    assert not (tmp_path / "checkpoints").exists()
 
 
-@pytest.mark.usefixtures("free_video")
-def test_views_from_another_list_of_videos_are_refused(free_data, tmp_path, monkeypatch):
-    monkeypatch.setattr("train_networks.training_data.VIDEO_NAMES", names := tmp_path / "videos.txt")
-    run = Run(free_data, tmp_path / "run", Recipe(RECIPE.with_name("free.toml"), ["views.clips=0"]))
-    names.write_text("square")
-    run.views()
-    names.write_text("square circle")
-    with pytest.raises(GsanetError, match="from other labels or weights"):
-        run.views()
+@pytest.fixture
+def two_detections(monkeypatch):
+    maps = np.zeros((2, 9, 9), np.float32)
+    maps[0, 4, 4] = maps[1, 0, 0] = 1
+    monkeypatch.setattr(DinoTracker, "detect", lambda *_: [Detection(own, Kind.PERSON, 0.9, 0) for own in maps])
+
+
+@pytest.mark.usefixtures("quick_exports", "two_detections")
+def test_the_choice_is_fitted_for_the_exported_detector(free_data, tmp_path):
+    make_run(free_data, tmp_path / "run", "choice.clips=3").run(["choice"], MASTER_COPIES)
+    files = (folder / "free.refiner.things.json" for folder in (tmp_path / "run/weights", packaged_model("free").tracker.parent))
+    fitted, packaged = (json.loads(file.read_text()) for file in files)
+    assert fitted.keys() == packaged.keys() and fitted != packaged
 
 
 @pytest.mark.slow
-def test_the_files_of_a_whole_run_work_in_the_engine(make_run, tmp_path, tiny_frames, tiny_clip, monkeypatch):
-    monkeypatch.setattr("train_networks.tracker.prompts.TASKS", {Task.SUBJECT: 1})  # four samples may lack this task
-    boxes = {"0": [[444, 444, 556, 556]]}, {"0": [[0, 0, 111, 111]]}
-    clips = [ClipWithBoxes("owner/name", str(tiny_clip), 0, is_held_out, *boxes) for is_held_out in (False, True)]
-    monkeypatch.setattr("train_networks.training_data.read_choices", lambda: clips)
-    run = make_run(tmp_path, "choice.clips=6")
-    maps = np.zeros((2, 9, 9), np.float32)
-    maps[0, 4, 4] = maps[1, 0, 0] = 1
-    people = [Detection(own, Kind.PERSON, 0.9, 0) for own in maps]
-    for stage in STAGES:
-        with monkeypatch.context() as patch:
-            if stage == "choice":  # after two steps, the detector finds nothing
-                patch.setattr(type(run._tracker), "detect", lambda *_: people)
-            getattr(run, stage)()
-    manifest = json.loads((tmp_path / "manifest.json").read_text())["files"]
-    assert all(sha256(tmp_path / name) == value for name, value in manifest.items())
-    assert {f"weights/{file.name}" for file in run.refiner.parent.iterdir()} <= manifest.keys()
-    assert Segmenter.from_pretrained(refine=str(run.refiner)).segment(tiny_frames).shape == tiny_frames.shape[:3]
-
-    # One file has all tasks. PyTorch, which runs it on a GPU, computes the same.
-    example, _ = decoder_inputs(MaskRefiner(run.recipe.training("tracker").model))
-    inputs = {
-        name: torch.rand(own.shape).to(own.dtype).numpy() for name, own in zip(REFINER_INPUTS, example, strict=True)
-    }
-    session, (on_gpu, _) = new_session(str(run.refiner), "the decoder"), open_refiner(run.refiner, "cpu")
-    by_task = [inputs | {TASK_INPUT: np.array([task])} for task in Task]
-    by_task.append(by_task[Task.SUBJECT] | {DETECTED_INPUT: inputs["mask"]})
-    masks = [session.run(None, own)[0] for own in by_task]
-    np.testing.assert_array_equal(session.run(None, inputs)[0], masks[Task.OBJECT])
-    assert not np.array_equal(masks[Task.OBJECT], masks[Task.SUBJECT])
-    assert not np.array_equal(masks[Task.SUBJECT], masks[-1])
-    np.testing.assert_allclose([on_gpu.run(None, own)[0] for own in by_task], masks, atol=1e-3)
+@pytest.mark.filterwarnings("ignore:# The axis name")
+@pytest.mark.usefixtures("free_video", "two_detections")
+def test_the_files_of_a_whole_run_work_in_the_engine(free_data, tmp_path, tiny_frames):
+    out = tmp_path / "run"
+    make_run(free_data, out, "choice.clips=3").run(STAGES)
+    manifest = json.loads((out / "manifest.json").read_text())["files"]
+    assert all(sha256(out / name) == value for name, value in manifest.items()) and len(manifest) == 10
+    assert Segmenter.from_pretrained(out).segment(tiny_frames).shape == tiny_frames.shape[:3]

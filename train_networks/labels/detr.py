@@ -11,7 +11,7 @@ from transformers import DetrForObjectDetection
 from gsanet.segment.networks.image_network import normalized_input
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask
-from train_networks.precision import mixed_precision
+from train_networks.labels.inference import on_device, predict
 
 REPOSITORY, _COMMIT = "facebook/detr-resnet-50", "1d5f47bd3bdd2c4bbfa585418ffe6da5028b4c0b"
 
@@ -43,7 +43,7 @@ class Detector:
     """DETR with the classes of COCO."""
 
     def __init__(self) -> None:
-        self._model = DetrForObjectDetection.from_pretrained(REPOSITORY, revision=_COMMIT, use_safetensors=True).eval()
+        self._model = on_device(DetrForObjectDetection.from_pretrained(REPOSITORY, revision=_COMMIT, use_safetensors=True))
 
     @torch.inference_mode()
     def __call__(self, image: ImageArray) -> list[DetectedBox]:
@@ -51,10 +51,10 @@ class Detector:
         height, width = image.shape[:2]
         scale = _SIDE / (height * width) ** 0.5
         pixels = torch.from_numpy(normalized_input(image, (round(scale * height), round(scale * width))))
-        with mixed_precision():
-            output = self._model(pixel_values=pixels.contiguous(memory_format=torch.channels_last))
-        scores, classes = output.logits[0].float().softmax(-1)[:, :-1].max(-1)
-        boxes = boxes_in_pixels(output.pred_boxes[0], image)
+        pixels = pixels.contiguous(memory_format=torch.channels_last)
+        logits, predicted = predict(self._model, "logits", "pred_boxes", pixel_values=pixels)
+        scores, classes = logits.softmax(-1)[:, :-1].max(-1)
+        boxes = boxes_in_pixels(predicted, image)
         detections: list[DetectedBox] = []
         for number in scores.argsort(descending=True):
             name, box = self._model.config.id2label[int(classes[number])], boxes[number]

@@ -10,7 +10,7 @@ from transformers import OwlViTForObjectDetection, OwlViTProcessor
 
 from gsanet.utils.types import ImageArray
 from train_networks.labels.detr import Box, box_area, boxes_in_pixels, share_inside
-from train_networks.precision import mixed_precision
+from train_networks.labels.inference import on_device, predict
 
 REPOSITORY, _COMMIT = "google/owlvit-base-patch32", "cbc355fb364588351c5d51c7f74465e8e7ec6f72"
 
@@ -28,7 +28,7 @@ class SubjectFinder:
 
     def __init__(self) -> None:
         self._processor = OwlViTProcessor.from_pretrained(REPOSITORY, revision=_COMMIT)
-        self._model = OwlViTForObjectDetection.from_pretrained(REPOSITORY, revision=_COMMIT).eval()
+        self._model = on_device(OwlViTForObjectDetection.from_pretrained(REPOSITORY, revision=_COMMIT))
 
     @torch.inference_mode()
     def __call__(self, image: ImageArray, names: Sequence[str]) -> list[Box]:
@@ -37,10 +37,9 @@ class SubjectFinder:
         The rank of a box is its score times its side, because a subject is larger than its parts.
         """
         inputs = self._processor(text=[[f"a photo of {name}" for name in names]], images=image, return_tensors="pt")
-        with mixed_precision():
-            output = self._model(**inputs)
-        candidates, sides = boxes_in_pixels(output.pred_boxes[0], image), output.pred_boxes[0, :, 2:].float()
-        ranks = output.logits[0].float().sigmoid().amax(-1) * sides.prod(-1).sqrt()
+        logits, predicted = predict(self._model, "logits", "pred_boxes", **inputs)
+        candidates = boxes_in_pixels(predicted, image)
+        ranks = logits.sigmoid().amax(-1) * predicted[:, 2:].prod(-1).sqrt()
         boxes: list[Box] = []
         for number in ranks.argsort(descending=True)[: int((ranks >= SIMILAR * ranks.max()).sum())]:
             box = candidates[number]

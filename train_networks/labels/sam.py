@@ -11,7 +11,7 @@ from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize
 from gsanet.weights.packaged import SAM2_REPOSITORY
 from train_networks.labels.detr import Box, box_iou, mask_box
-from train_networks.precision import has_bfloat16, lower_precision, mixed_precision
+from train_networks.labels.inference import call, on_device, predict
 
 SIDE = 512
 """Of the input. At 384, SAM is certain of fewer masks."""
@@ -39,16 +39,13 @@ class Sam:
         config = Sam2Config.from_pretrained(repository)
         config.prompt_encoder_config.image_size = self._side = side
         config.vision_config.backbone_feature_sizes = [[side // stride] * 2 for stride in (4, 8, 16)]
-        self._model = Sam2Model.from_pretrained(repository, config=config).eval()
-        if has_bfloat16():  # autocast alone would convert the weights again for each image
-            self._model.vision_encoder.bfloat16()
+        self._model = on_device(Sam2Model.from_pretrained(repository, config=config))
 
     @torch.inference_mode()
     def set_image(self, image: ImageArray) -> None:
         """Encodes an *image* (H,W,3)."""
         pixels = torch.from_numpy(normalized_input(image, (self._side, self._side)))
-        with mixed_precision():
-            self._features = [level.float() for level in self._model.get_image_embeddings(lower_precision(pixels))]
+        self._features = call(self._model.get_image_embeddings, pixel_values=pixels)
         self._size = (image.shape[0], image.shape[1])
         self._scale = self._side / torch.tensor(self._size[::-1])
 
@@ -59,11 +56,10 @@ class Sam:
         A mask with scraps of the background fits the box well, too. Only its stability is lower.
         """
         corners = torch.from_numpy(box) * self._scale.repeat(2)
-        output = self._model(image_embeddings=self._features, input_boxes=corners[None, None])
-        logits = output.pred_masks[0, 0]
+        logits, scores = self._decode(input_boxes=corners[None, None])
         masks = [*map(self._to_mask, logits)]
         fits = np.array([box_iou(box, mask_box(mask)) for mask in masks])
-        best = int(np.argmax(fits + (output.iou_scores[0, 0] + _stability(logits)).numpy()))
+        best = int(np.argmax(fits + (scores + _stability(logits)).numpy()))
         return masks[best] if fits[best] >= MIN_FIT else None
 
     @torch.inference_mode()
@@ -86,14 +82,17 @@ class Sam:
     @torch.inference_mode()
     def masks_at(self, point: np.ndarray) -> list[Mask]:
         """The certain ones of the three masks (H,W) at a *point*: x and y, from 0 to 1."""
-        output = self._model(
-            image_embeddings=self._features,
+        logits, scores = self._decode(
             input_points=torch.from_numpy(self._side * point).float()[None, None, None],
             input_labels=torch.ones(1, 1, 1, dtype=torch.long),
         )
-        logits = output.pred_masks[0, 0]
-        is_certain = (output.iou_scores[0, 0] >= MIN_SCORE) & (_stability(logits) >= MIN_STABILITY)
+        is_certain = (scores >= MIN_SCORE) & (_stability(logits) >= MIN_STABILITY)
         return [mask for mask in map(self._to_mask, logits[is_certain]) if mask.any()]
+
+    def _decode(self, **prompt: torch.Tensor) -> tuple[torch.Tensor, torch.Tensor]:
+        """The logits (3,h,w) of the masks for one *prompt*, and their predicted IoU (3,)."""
+        logits, scores = predict(self._model, "pred_masks", "iou_scores", image_embeddings=self._features, **prompt)
+        return logits[0], scores[0]
 
     def _to_mask(self, logits: torch.Tensor) -> Mask:
         return _without_specks(resize(logits.float().numpy(), self._size) > 0)

@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 
 from gsanet.utils.masks import distance_to
 from gsanet.utils.types import ImageArray, ProbMap
+from train_networks.matting.closed_form import estimate_foreground, solve_alpha
 from train_networks.matting.rendered_edges import Layer
 
 MIN_CONTRAST = 2.2
@@ -31,12 +32,10 @@ def has_plain_background(image: ImageArray, mask: NDArray[np.bool_]) -> bool:
 
 
 def cut_out(image: ImageArray, mask: NDArray[np.bool_]) -> Layer:
-    """The object of an *image* (h,w,3), by closed-form matting (Levin et al. 2008) around its *mask* (h,w)."""
-    import pymatting  # type: ignore[import-not-found, import-untyped, unused-ignore]
-
-    trimap = np.where(distance_to(~mask) > 3, 1.0, np.where(distance_to(mask) > 5, 0.0, 0.5))
-    alpha = pymatting.estimate_alpha_cf(image / 255, trimap, laplacian_kwargs={"epsilon": 1e-5})
-    color = pymatting.estimate_foreground_ml(image / 255, alpha)
+    """The object of an *image* (h,w,3), by closed-form matting around its *mask* (h,w)."""
+    colors, unknown = image / np.float32(255), (distance_to(~mask) <= 3) & (distance_to(mask) <= 5)
+    alpha = solve_alpha(colors, mask.astype(np.float32), unknown)
+    color = estimate_foreground(colors, alpha)
     alpha = np.clip(1.1 * alpha - 0.05, 0, 1)  # the method leaves a faint haze on both sides
     return Layer(cv2.convertScaleAbs(color, alpha=255), cv2.convertScaleAbs(alpha, alpha=255))
 

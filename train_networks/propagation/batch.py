@@ -56,13 +56,14 @@ class Batch(NamedTuple):
 
 def augment(rng: Generator, batch: Batch) -> Batch:
     """The *batch*, mirrored or not, with other colors. All frames of a clip change alike."""
-    batch = _mirrored(batch) if rng.random() < 0.5 else batch
+    batch = mirrored(batch) if rng.random() < 0.5 else batch
     stacked = batch.rgb.permute(1, 2, 0, 3, 4).flatten(2, 3)
     rgb = recolor(stacked, COLOR_STRENGTH).unflatten(2, (-1, SIDE)).permute(2, 0, 1, 3, 4)
     return change_subjects(batch._replace(rgb=rgb))
 
 
-def _mirrored(batch: Batch) -> Batch:
+def mirrored(batch: Batch) -> Batch:
+    """The *batch* with left and right swapped."""
     rgb, planes, flow, start, truth = (maps.flip(-1) for maps in batch[:5])
     cells, positions = batch.cells.clone(), batch.positions.clone()
     flow[:, :, 0] *= -1
