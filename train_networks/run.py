@@ -17,9 +17,9 @@ from gsanet.weights.models import MODEL_FILE, packaged_model
 from train_networks import held_out
 from train_networks.checkpoint import NETWORKS, Checkpoints
 from train_networks.choice.fit import fit_choice
+from train_networks.device import open_fabric
 from train_networks.export import export_networks, exported_files
 from train_networks.loop import Objective, Trainer
-from train_networks.device import open_fabric
 from train_networks.matting.objective import VALIDATION_CROPS, MattingObjective
 from train_networks.matting.samples import render_crops
 from train_networks.pool import Pool, default_workers

@@ -45,7 +45,14 @@ def inputs_of(name, image):
         planes, memory = rng.integers(256, size=(1, CHANNELS, 64, 96), dtype=np.uint8), normal(2, 2, CELLS, 195)
         return dict(zip(PROPAGATION_INPUTS, (planes, mask[None], *levels, memory, normal(2, 2, CELLS, 2)), strict=True))
     image, mask = np.tile(image[:, :42, :84], (1, 2, 1, 1)), np.tri(84, dtype=np.float32)[None]
-    values = (image, mask, 0 * mask, normal(6, 6, FEATURES), normal(9, FEATURES // 2), (normal(9, 4) > 0) * np.float32(1))
+    values = (
+        image,
+        mask,
+        0 * mask,
+        normal(6, 6, FEATURES),
+        normal(9, FEATURES // 2),
+        (normal(9, 4) > 0) * np.float32(1),
+    )
     return dict(zip(REFINER_INPUTS, values, strict=True)) | {TASK_INPUT: np.array([Task.SUBJECT]), DETECTED_INPUT: mask}
 
 

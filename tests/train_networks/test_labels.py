@@ -1,7 +1,6 @@
 """The labels of whole things."""
 
 from pathlib import Path
-from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -118,7 +117,7 @@ def test_a_box_gives_the_stable_mask_rather_than_one_with_scraps(order):
     stable, empty = np.where(legs, 8.0, -8.0), np.full(SIZE, -8.0)
     with_floor = np.where(rectangle(20, 50, 35, 65), 0.5, stable)
     logits = torch.from_numpy(np.stack([with_floor, stable, empty])[order])
-    output = SimpleNamespace(pred_masks=logits[None, None], iou_scores=torch.full((1, 1, 3), 0.9))
+    output = {"pred_masks": logits[None, None], "iou_scores": torch.full((1, 1, 3), 0.9)}
     sam = Sam.__new__(Sam)  # without the download
     sam._model, sam._features, sam._size, sam._scale = lambda **_: output, None, SIZE, torch.ones(2)
     np.testing.assert_array_equal(sam.outline(mask_box(legs)), legs)

@@ -13,7 +13,9 @@ from train_networks.ring import Clips, Rendered
 
 def crop_of(seed, pair):
     crop = random_crop(np.random.default_rng(seed), pair, (96, 96))
-    return Batch.of(Clips.stack([Rendered.of(None, **{name: own[None] for name, own in crop._asdict().items()})], "cpu"), [0])
+    return Batch.of(
+        Clips.stack([Rendered.of(None, **{name: own[None] for name, own in crop._asdict().items()})], "cpu"), [0]
+    )
 
 
 def test_closed_form_matting_finds_a_soft_edge_and_the_color_of_its_object():

@@ -146,7 +146,10 @@ def two_detections(monkeypatch):
 @pytest.mark.usefixtures("quick_exports", "two_detections")
 def test_the_choice_is_fitted_for_the_exported_detector(free_data, tmp_path):
     make_run(free_data, tmp_path / "run", "choice.clips=3").run(["choice"], MASTER_COPIES)
-    files = (folder / "free.refiner.things.json" for folder in (tmp_path / "run/weights", packaged_model("free").tracker.parent))
+    files = (
+        folder / "free.refiner.things.json"
+        for folder in (tmp_path / "run/weights", packaged_model("free").tracker.parent)
+    )
     fitted, packaged = (json.loads(file.read_text()) for file in files)
     assert fitted.keys() == packaged.keys() and fitted != packaged
 

@@ -21,9 +21,9 @@ from train_networks.clips.lights import FlashingLight
 from train_networks.clips.limbs import render_gesture
 from train_networks.clips.motion import Bend, Motion, Vector
 from train_networks.clips.overlays import draw_overlay
-from train_networks.clips.style import Style
 from train_networks.clips.scene import Figure, Scene, center_of, part_of
 from train_networks.clips.shadows import add_shadow, match_colors
+from train_networks.clips.style import Style
 from train_networks.labels.photographs import OWNER_KINDS, UNKNOWN, Instance, Photograph, with_belongings
 from train_networks.matting.natural_edges import has_plain_background
 

@@ -43,7 +43,9 @@ class Detector:
     """DETR with the classes of COCO."""
 
     def __init__(self) -> None:
-        self._model = on_device(DetrForObjectDetection.from_pretrained(REPOSITORY, revision=_COMMIT, use_safetensors=True))
+        self._model = on_device(
+            DetrForObjectDetection.from_pretrained(REPOSITORY, revision=_COMMIT, use_safetensors=True)
+        )
 
     @torch.inference_mode()
     def __call__(self, image: ImageArray) -> list[DetectedBox]:

@@ -24,7 +24,7 @@ THINGS, SEGMENTS = range(1, 26), range(26, 30)
 """IDs of all things, and of segments of the background."""
 
 LIGHT, NO_LABEL = 30, 31
-"""IDs of shadows, reflections and captions beside the things, and of the pixels that may show things without a label."""
+"""IDs of shadows, reflections and captions beside the things, and of possible things without a label."""
 
 _MIN_DETECTED = 300
 """Pixels of a thing that the detector learns."""

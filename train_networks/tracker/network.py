@@ -24,8 +24,11 @@ CONFIG = GSANetConfig(
     detail_channels=32,
     edge_channels=16,
     heads=3,
+    references=3,
+    size=448,
+    square=False,
 )
-"""Of the decoder. Its backbone is the bundled encoder."""
+"""Of the decoder, as its exported file records it. Its backbone is the bundled encoder."""
 
 
 def new_decoder() -> MaskRefiner:

@@ -25,7 +25,16 @@ DISTANCES = (4, 8, 8, 16, 24)
 """Frames between the two key frames."""
 
 _USUAL = Style(
-    photographs=0.5, videos=0, sides=(0.25, 1.5), arms=0.1, titles=0.02, pans=0.06, calls=0.02, groups=0.06, lights=0.05, camouflage=0.15
+    photographs=0.5,
+    videos=0,
+    sides=(0.25, 1.5),
+    arms=0.1,
+    titles=0.02,
+    pans=0.06,
+    calls=0.02,
+    groups=0.06,
+    lights=0.05,
+    camouflage=0.15,
 )
 
 STYLES = (

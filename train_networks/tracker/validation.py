@@ -44,7 +44,7 @@ _MAX_DEEP = 0.1
 def stack_pairs(pairs: Sequence[Frames], device: torch.device) -> Clips[PairLabels]:
     """Moves a validation set to a *device*."""
     tasks = (Task.SUBJECT if number % _CLICKED else Task.CLICKS for number in range(len(pairs)))
-    return Clips.stack(map(_with_task, pairs, tasks), device)
+    return Clips.stack(map(_with_task, pairs, tasks, strict=True), device)
 
 
 def _with_task(pair: Frames, task: Task) -> Rendered[PairLabels]:
