@@ -50,7 +50,7 @@ def train(monkeypatch):
 
     def train(out, objective=None, workers=0, model="lite", **changes):
         checkpoints, run = Checkpoints(out, model), replace(read_recipe().run, model=model)
-        settings, fabric = replace(SETTINGS, **changes), Fabric("cpu", devices=1)
+        settings, fabric = replace(SETTINGS, **changes), Fabric(accelerator="cpu", devices=1)
         Trainer(objective or Line(), fabric, run, settings, out, checkpoints).fit(Pool(workers))
         return load_file(checkpoints.file("matting"))
 
