@@ -46,7 +46,7 @@ class Line:
 
 @pytest.fixture
 def train(monkeypatch):
-    monkeypatch.setitem(NETWORKS, "matting", lambda: torch.nn.Linear(16, 16))
+    monkeypatch.setitem(NETWORKS, "matting", lambda: torch.nn.Linear(16, 16, bias=False))
 
     def train(out, objective=None, workers=0, model="lite", **changes):
         checkpoints, run = Checkpoints(out, model), replace(read_recipe().run, model=model)

@@ -2,7 +2,6 @@
 
 from collections import Counter
 from contextlib import nullcontext
-from dataclasses import replace
 from types import SimpleNamespace
 
 import numpy as np
@@ -140,17 +139,17 @@ def test_the_detector_learns_a_held_thing_on_its_own(photograph):
 @pytest.fixture
 def prompted(photograph):
     """Views and their prompts. The decoder returns its soft mask, and the detector has random weights."""
-    views = views_of(photograph, 80, augment=True)
-    networks = KeyframeNetworks(None, None, Detector(), nullcontext)
+    views = views_of(photograph, 60, augment=True)
 
     def segment(inputs, *_):
         return 9 * F.avg_pool2d(inputs[:, 3:], 2), inputs, inputs
 
-    networks = replace(networks, decoder=SimpleNamespace(segment=segment))
-    return views, draw_prompts(networks, views, torch.randn(160, 6, 8, FEATURES))[0]
+    networks = KeyframeNetworks(None, SimpleNamespace(segment=segment), Detector(), nullcontext)
+    features = torch.randn(len(views.rgb), *(side // 14 for side in views.rgb.shape[2:]), FEATURES)
+    return views, draw_prompts(networks, views, features)[0]
 
 
-def test_only_users_click_and_only_visible_subjects_are_detected(prompted):
+def test_only_users_click_only_visible_subjects_are_detected_and_later_masks_are_weak(prompted):
     views, prompts = prompted
     has_clicks, is_detected = (peak(own.abs()).flatten() > 0 for own in (prompts.clicks, prompts.detected))
     assert has_clicks.sum() > 10 and (prompts.task[has_clicks] == Task.CLICKS).all()
@@ -159,10 +158,6 @@ def test_only_users_click_and_only_visible_subjects_are_detected(prompted):
     assert views.is_hidden.any() and not (is_detected & views.is_hidden.flatten()).any()
     truth, clicks = views.masks.members, prompts.clicks[..., ::2, ::2]
     assert truth[clicks > 0].mean() > 0.85 and truth[clicks < 0].mean() < 0.15
-
-
-def test_second_views_have_weaker_soft_masks(prompted):
-    _, prompts = prompted
     first, later = peak((prompts.mask - 0.5).abs()).chunk(2)
     assert later.median() < 0.2 < 0.4 < first.median() and (later == 0).sum() > 4
 

@@ -23,6 +23,9 @@ _MARGIN = 24
 _SHORT_BLUR, _LONG_BLUR = 10, 36
 """Limits of the motion blur, in pixels."""
 
+_LONG_EXPOSURE = 2
+"""In frames. Real hands are faster than rendered ones."""
+
 
 class Sprite(NamedTuple):
     """The image of a layer."""
@@ -92,7 +95,7 @@ class Layer:
         border = cv2.BORDER_REFLECT if self.fills_frame else cv2.BORDER_CONSTANT
         moved = sprite.map(lambda values: cv2.remap(values, x, y, cv2.INTER_LINEAR, borderMode=border))
         middle = sprite.extent / 2
-        exposure, longest = (1, _LONG_BLUR) if self.is_blurred else (shutter, _SHORT_BLUR)
+        exposure, longest = (_LONG_EXPOSURE, _LONG_BLUR) if self.is_blurred else (shutter, _SHORT_BLUR)
         path = transform(self.motion.pose(time + exposure), middle) - transform(pose, middle)
         return np.s_[top:bottom, left:right], _blur_along(moved, path.clip(-longest, longest))
 

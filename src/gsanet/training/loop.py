@@ -101,11 +101,6 @@ def run_stage(
     return _fit(fabric, stage, model, out, source, weights_hash, quiet)
 
 
-def train_model(stage: Stage, model: nn.Module, out: Path, *, quiet: bool = False) -> Path:
-    """Like :func:`run_stage`, for any *model* with its initial weights. :meth:`Stage.save` must be able to write it."""
-    return _fit(launch_fabric(stage.recipe), stage, model, out, "the given model", "", quiet)
-
-
 def _fit(fabric: Fabric, stage: Stage, model: nn.Module, out: Path, source: str, pretrained: str, quiet: bool) -> Path:
     with readable_errors(out, stage.name), lock_folder(fabric, folder := RunFolder(out)):
         return _Trainer(fabric, stage, model, folder, source, pretrained).fit(quiet)
