@@ -104,7 +104,7 @@ class Trainer[Labels, Batch]:
         networks = {
             name: checkpoints.load(name) if name in self._pretrained else NETWORKS[name]() for name in objective.names
         }
-        self._networks = fabric.to_device(nn.ModuleDict(networks))
+        self._networks = nn.ModuleDict(networks).to(fabric.device)
         self._average = ModelEmaV3(self._networks, settings.ema, use_warmup=True)
         self._optimizer = _new_optimizer(self._networks)
         if self._file.is_file():

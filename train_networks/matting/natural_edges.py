@@ -33,7 +33,7 @@ def has_plain_background(image: ImageArray, mask: NDArray[np.bool_]) -> bool:
 
 def cut_out(image: ImageArray, mask: NDArray[np.bool_]) -> Layer:
     """The object of an *image* (h,w,3), by closed-form matting around its *mask* (h,w)."""
-    colors, unknown = image / np.float32(255), (distance_to(~mask) <= 3) & (distance_to(mask) <= 5)
+    colors, unknown = np.divide(image, 255, dtype=np.float32), (distance_to(~mask) <= 3) & (distance_to(mask) <= 5)
     alpha = solve_alpha(colors, mask.astype(np.float32), unknown)
     color = estimate_foreground(colors, alpha)
     alpha = np.clip(1.1 * alpha - 0.05, 0, 1)  # the method leaves a faint haze on both sides

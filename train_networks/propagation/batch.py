@@ -58,7 +58,7 @@ def augment(rng: Generator, batch: Batch) -> Batch:
     """The *batch*, mirrored or not, with other colors. All frames of a clip change alike."""
     batch = mirrored(batch) if rng.random() < 0.5 else batch
     stacked = batch.rgb.permute(1, 2, 0, 3, 4).flatten(2, 3)
-    rgb = recolor(stacked, COLOR_STRENGTH).unflatten(2, (-1, SIDE)).permute(2, 0, 1, 3, 4)
+    rgb = torch.unflatten(recolor(stacked, COLOR_STRENGTH), 2, (-1, SIDE)).permute(2, 0, 1, 3, 4)
     return change_subjects(batch._replace(rgb=rgb))
 
 

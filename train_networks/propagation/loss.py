@@ -54,7 +54,7 @@ def _remember(batch: Batch, levels: list[Tensor]) -> Tensor:
     points = (batch.cells.flatten(0, 1) + 0.5) * (2 * STRIDE / SIDE) - 1
     maps = (*(level.flatten(0, 1) for level in levels), colors)
     memory = torch.cat([F.grid_sample(own, points, padding_mode="border", align_corners=False) for own in maps], 1)
-    return memory.unflatten(0, (2, -1)).permute(1, 0, 3, 4, 2)
+    return torch.unflatten(memory, 0, (2, -1)).permute(1, 0, 3, 4, 2)
 
 
 def pixel_importance(truth: Tensor) -> Tensor:

@@ -59,7 +59,7 @@ class KeyframeNetworks:
         """The features of the patches, (N,H/14,W/14,C)."""
         with self.autocast():
             features = self.encoder.encode(2 * rgb - 1)
-        return features.float().unflatten(1, (rgb.shape[2] // PATCH, rgb.shape[3] // PATCH))
+        return torch.unflatten(features.float(), 1, (rgb.shape[2] // PATCH, rgb.shape[3] // PATCH))
 
     def embed(self, features: Tensor) -> Patches:
         """The layers of the detector that all seeds share."""

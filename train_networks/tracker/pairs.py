@@ -103,7 +103,7 @@ def crop_pairs(rng: Generator, plan: PairPlan, *, augment: bool) -> Views:
     flips = rng.random(count) < 0.5
     flips = np.concatenate([flips, flips ^ (rng.random(count) < _MIRRORED_LATER)]) & augment
     angles = rng.normal(0, 0.12, 2 * count) * (rng.random(2 * count) < _TURNED) * augment
-    clips, targets = plan.clips.select(rows), [plan.targets[row] for row in rows]
+    clips, targets = plan.clips.select(rows), [plan.targets[row] for row in rows.tolist()]
     boxes = Boxes(plan.boxes.centers[sides, rows], plan.boxes.sides[sides, rows])
     crops = Crops(clips, plan.frames[sides, rows], boxes, plan.size, flips, angles)
     rgb, ids = crops.rgb(), crops.ids(stride=2)

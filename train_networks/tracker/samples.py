@@ -65,12 +65,13 @@ def render_pair(library: Library, rng: Generator) -> Rendered[PairLabels]:
     kind = rng.random()
     if kind < PHOTOGRAPHS:
         photograph, focus = library.subject(rng)
-        chosen = rng.permutation(len(photograph.segments))[: len(SEGMENTS)]
+        chosen = rng.permutation(len(photograph.segments))[: len(SEGMENTS)].tolist()
         segments = [decode_mask(photograph.segments[number], photograph.ids.shape[:2]) for number in chosen]
         return _pack(rng, [fit_canvas(photograph)] * 2, focus, segments=segments)
     if kind < PHOTOGRAPHS + VIDEOS and library.videos:
         video = pick(rng, library.videos)
-        return _pack(rng, [fit_canvas(video[number]()) for number in rng.choice(len(video), 2, replace=False)], 1)
+        numbers = rng.choice(len(video), 2, replace=False).tolist()
+        return _pack(rng, [fit_canvas(video[number]()) for number in numbers], focus=1)
     style = pick(rng, [style for weight, style in STYLES for _ in range(weight)])
     clip, times = draw_clip(rng, library, pick(rng, SIZES), style), (0, pick(rng, DISTANCES))
     frames = [Photograph(frame.image, frame.ids(), clip.things) for frame in map(clip.render, times)]

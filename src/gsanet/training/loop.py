@@ -98,12 +98,8 @@ def run_stage(
         assert isinstance(model, GSANet) and isinstance(weights, GSANet)
         warm_start(model, weights, stage)
     weights_hash = "" if weights is None else fingerprint(weights)
-    return _fit(fabric, stage, model, out, source, weights_hash, quiet)
-
-
-def _fit(fabric: Fabric, stage: Stage, model: nn.Module, out: Path, source: str, pretrained: str, quiet: bool) -> Path:
     with readable_errors(out, stage.name), lock_folder(fabric, folder := RunFolder(out)):
-        return _Trainer(fabric, stage, model, folder, source, pretrained).fit(quiet)
+        return _Trainer(fabric, stage, model, folder, source, weights_hash).fit(quiet)
 
 
 class _Trainer:
@@ -123,7 +119,7 @@ class _Trainer:
         """Model for validation and for the saved weights."""
         if fabric.device.type == "cpu":
             depthwise_in_float32(self.model)
-        optimizer = make_optimizer(self.model, self.config, stage.optimizer)
+        optimizer = make_optimizer(self.model, self.config)
         self.parts = {
             "model": self.model,
             "average": self.average.model,

@@ -35,7 +35,6 @@ class Stage(ABC):
     """Whether the run also scores its initial weights. The loop sets it."""
     dtype: torch.dtype | None = torch.float16
     """Type of the saved weights. None: that of training."""
-    optimizer = torch.optim.AdamW
 
     def __init__(self, recipe: TrainingConfig) -> None:
         self.recipe = recipe
