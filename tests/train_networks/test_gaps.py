@@ -47,7 +47,7 @@ def test_the_cut_out_of_a_clip_has_the_gaps():
     library = Library([(1, [lambda: photograph])], [[lambda: room]], [])
 
     def has_hole(seed, *, has_gaps):
-        style = Style(0, 0, (1, 1), has_gaps=has_gaps)
+        style = Style(0, 0, (1, 1), has_gaps=has_gaps, gestures=0, overlays=0)
         clip = draw_clip(np.random.default_rng(seed), library, (280, 280), style)
         cut_out = max(
             (own.sprite for own in clip.layers if clip.subject in own.sprite.alphas), key=lambda own: own.rgba.sum()
