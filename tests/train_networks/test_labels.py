@@ -1,7 +1,6 @@
 """The labels of whole things."""
 
 from pathlib import Path
-from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -64,7 +63,7 @@ def test_the_drawn_outline_replaces_that_of_the_model():
     drawn, unexplained, bystander = rectangle(10, 50, 10, 40), rectangle(10, 30, 40, 60), rectangle(40, 60, 80, 100)
     ids = (rectangle(8, 48, 10, 40) + 2 * bystander).astype(np.uint8)
     photograph = Photograph(np.zeros((*SIZE, 3), np.uint8), ids, dict.fromkeys((1, 2), Instance(Kind.PERSON)))
-    _, ids, things = with_drawn_outline(photograph, drawn | unexplained, Kind.OTHER)
+    _, ids, things, _ = with_drawn_outline(photograph, drawn | unexplained, Kind.OTHER)
     np.testing.assert_array_equal(ids, drawn + 2 * bystander + 3 * unexplained)
     assert [(own.kind, own.prominent) for own in things.values()] == [(0, 1), (0, 0), (Kind.OTHER, 1)]
     assert things[3].owner == 1
@@ -88,7 +87,7 @@ def test_a_stopped_run_keeps_its_finished_records(data, tmp_path):
 
 def test_street_photographs_for_scores_are_left_out(data):
     (file,) = sources.street_labels(data)
-    _, ids, things = read_street(file)
+    _, ids, things, _ = read_street(file)
     assert file.stem == "0900" and things[ids[60, 100]].owner == ids[60, 70] == 1
 
 
@@ -118,7 +117,7 @@ def test_a_box_gives_the_stable_mask_rather_than_one_with_scraps(order):
     stable, empty = np.where(legs, 8.0, -8.0), np.full(SIZE, -8.0)
     with_floor = np.where(rectangle(20, 50, 35, 65), 0.5, stable)
     logits = torch.from_numpy(np.stack([with_floor, stable, empty])[order])
-    output = SimpleNamespace(pred_masks=logits[None, None], iou_scores=torch.full((1, 1, 3), 0.9))
+    output = {"pred_masks": logits[None, None], "iou_scores": torch.full((1, 1, 3), 0.9)}
     sam = Sam.__new__(Sam)  # without the download
     sam._model, sam._features, sam._size, sam._scale = lambda **_: output, None, SIZE, torch.ones(2)
     np.testing.assert_array_equal(sam.outline(mask_box(legs)), legs)
