@@ -25,7 +25,7 @@ from gsanet.utils.processes import cpu_count, thread_count
 from gsanet.utils.timing import ThreadTimes, measure_stages, timed
 from gsanet.utils.version import __version__
 from gsanet.utils.worker_process import WorkerProcess
-from gsanet.video.clip import Frame
+from gsanet.video.clip import Clip, Frame
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.open_clip import open_clip
 from gsanet.video.trim import TimeRange, TrimmedClip
@@ -63,6 +63,10 @@ class _TimedClip(TrimmedClip):
             if frame is None:
                 return
             yield frame
+
+    def continued(self) -> Clip:
+        """Later frames would add to the time per frame."""
+        return self
 
 
 def profile_stages(

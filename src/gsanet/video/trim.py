@@ -3,6 +3,8 @@
 import re
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from copy import copy
 from dataclasses import dataclass
 from fractions import Fraction
 from functools import cached_property
@@ -167,6 +169,14 @@ class TrimmedClip(Clip):
             return inner
         return self._indices.index(inner) if inner in self._indices else None
 
+    def continued(self) -> Clip:
+        """As :func:`without_end`."""
+        if self._indices is None:
+            return self
+        source = without_end(self._clip)
+        later = range(self._indices.start, source.length or 0, self._indices.step)[len(self._indices) :]
+        return _ContinuedClip(self, source, later) if later else self
+
     @staticmethod
     def _renumbered(frames: Iterable[Frame], indices: range, *, to_end: bool = False) -> Iterator[Frame]:
         for frame in frames:
@@ -195,6 +205,48 @@ class TrimmedClip(Clip):
         last = next(self._clip.frames_at([length - 1]), None) if length else None
         extent = "it ended before" if last is None else f"its last frame is at {last.time:.3f} s"
         return GsanetError(f"{name} has no frame from {time_range.start:g} s to {end}: {extent}")
+
+
+class _ContinuedClip(Clip):
+    """A *part*, followed by the frames of its *source* with the indices *later*. Their damage is not reported."""
+
+    def __init__(self, part: TrimmedClip, source: Clip, later: range) -> None:
+        super().__init__(part.name, part.path, part.width, part.height, part.fps)
+        self._part, self._first, self._later = part, part.length or 0, later
+        self._source = copy(source)
+        self._source._fitted = set()
+        self._source.add_warning = lambda problem: None  # type: ignore[method-assign]
+
+    @property
+    def length(self) -> int:
+        return self._first + len(self._later)
+
+    @property
+    def whole(self) -> Clip:
+        return self._part.whole
+
+    def __iter__(self) -> Iterator[Frame]:
+        yield from self._part
+        yield from self._later_frames(range(self.length))
+
+    def frames_at(self, indices: Iterable[int]) -> Iterator[Frame]:
+        wanted = set(indices)
+        yield from self._part.frames_at(wanted)
+        yield from self._later_frames(wanted)
+
+    def add_warning(self, problem: str) -> None:
+        self._part.add_warning(problem)
+
+    def _later_frames(self, indices: Iterable[int]) -> Iterator[Frame]:
+        selected = [self._later[index - self._first] for index in indices if self._first <= index < self.length]
+        with suppress(GsanetError):
+            for frame in self._source.frames_at(selected):
+                yield frame.with_index(self._first + self._later.index(frame.index))
+
+
+def without_end(clip: Clip) -> Clip:
+    """A trimmed *clip* with the frames of its source after its end. Other clips, and live ones, stay as they are."""
+    return clip.continued() if isinstance(clip, TrimmedClip) else clip
 
 
 def index_at(clip: Clip, length: int, time: float) -> int:

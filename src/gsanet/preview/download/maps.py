@@ -8,6 +8,7 @@ from PIL import Image
 from gsanet.results.render.panel import colormap
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
+from gsanet.video.frame_range import FrameRange
 from gsanet.video.open_clip import open_clip
 from gsanet.video.resize import limited_size, resize
 
@@ -18,7 +19,8 @@ _SIDE = 480
 def write_maps(segmenter: Segmenter, file: str, time: float, folder: Path) -> None:
     """Writes the maps of the frame of a *file* at a *time* into a new *folder*, as JPEG images."""
     clip = open_clip(file, start=time, end=time + 0.5)
-    with closing(segmenter.stream(clip, slots=True)) as results:
+    part = FrameRange(clip, range(clip.length or 0))  # the maps need no later frames
+    with closing(segmenter.stream(part, slots=True)) as results:
         result = next(results, None)
     if result is None:
         raise GsanetError("cannot read this frame of the clip: choose another one")

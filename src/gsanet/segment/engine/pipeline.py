@@ -7,13 +7,14 @@ from abc import ABC, abstractmethod
 from collections.abc import Container, Generator, Iterable, Iterator
 from contextlib import closing, nullcontext
 from functools import cached_property
+from math import inf
 from typing import Literal
 
 from gsanet.runtime.allocator import give_back_freed_memory
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.frame_results import frame_results
 from gsanet.segment.engine.live import Waiting, follow_camera
-from gsanet.segment.engine.plan import make_plan, options_for
+from gsanet.segment.engine.plan import make_plan, options_for, source_of
 from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
 from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.motion.keyframes import WINDOW, window_length
@@ -76,7 +77,8 @@ class Pipeline(ABC):
         resume: ResumePoint | None = None,
     ) -> None:
         self.networks, self.clip, runtime = networks, clip, networks.gsanet
-        self.options = options_for(networks.options, clip, waits=bool(wait))
+        self._source = source_of(networks, clip, has_prompts=bool(self._given_frames))
+        self.options = options_for(networks.options, self._source, waits=bool(wait))
         self.plan = plan = make_plan(networks, clip, has_prompts=bool(self._given_frames), waits=bool(wait))
         precision = "float32" if runtime is None or runtime.precision == "float32" else "auto"
         self.flow_source = open_flow_source(self.options, clip, runtime.device if runtime else "cpu", precision)
@@ -120,7 +122,7 @@ class Pipeline(ABC):
         runtime = self.networks.gsanet
         assert runtime is not None
         count, encode = runtime.config.references, runtime.encode_references
-        return build_reference_bank(self.clip, self.plan.views, self.flow_source, count, encode, self.plan.online)
+        return build_reference_bank(self._source, self.plan.views, self.flow_source, count, encode, self.plan.online)
 
     def _follow_camera(self, frames: Iterable[FrameState]) -> FrameStream:
         """Gives all *frames* their maps. The key frames are segmented in another thread."""
@@ -145,10 +147,19 @@ class Pipeline(ABC):
         linker = FlowLinker(lookahead=self.plan.smooths and not self.plan.online)
         linker.shot = self.resume.last.shot if self.resume else 0
         with (
-            closing(self._link(frames_from(self.clip, self._start), linker)) as linked,
+            closing(self._link(frames_from(self._source, self._start), linker)) as linked,
             closing(self._segment(linked)) as segmented,
         ):
-            yield from self._results(map(_trim_heap, segmented))
+            yield from self._results(map(_trim_heap, self._until_end(segmented)))
+
+    def _until_end(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
+        """The *frames* of the clip, without the later ones of its source."""
+        last = inf if self._source is self.clip else (self.clip.length or 0) - 1
+        for frame in frames:
+            if frame.info.index <= last:
+                yield frame
+            if frame.info.index >= last:
+                return
 
     def find(self, frames: Iterable[Frame]) -> FrameStream:
         """Consecutive *frames*, with the saliency of the regular key frames."""
@@ -185,7 +196,7 @@ class Pipeline(ABC):
                 self.plan,
                 self._used_ids,
                 image_of,
-                is_photo=self.clip.length == 1,
+                is_photo=self._source.length == 1,
                 is_live=self.clip.live,
                 resumed=self.resume.last if self.resume else None,
             )

@@ -9,6 +9,7 @@ from gsanet.segment.options import InputView, Options
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.limits import MAX_REFINE_SIDE
 from gsanet.video.clip import Clip
+from gsanet.video.trim import without_end
 
 _USUAL_FPS = 30
 """The frame rate for which the presets have their intervals."""
@@ -103,6 +104,15 @@ def uses_tracker(networks: Networks, clip: Clip) -> bool:
     return networks.photo_network is not None and clip.length != 1
 
 
+def source_of(networks: Networks, clip: Clip, *, has_prompts: bool) -> Clip:
+    """The frames that the engine reads for a *clip*. Those after the end of a trimmed one help to choose subjects."""
+    options = networks.options
+    has_stored_flow = options.flow != "none" and not options.methods  # it may end with the clip
+    if has_prompts or options.online or has_stored_flow or not uses_tracker(networks, clip):
+        return clip
+    return without_end(clip)
+
+
 def options_for(options: Options, clip: Clip, *, waits: bool) -> Options:
     """The *options* with the changes that a live *clip* or a photograph needs."""
     if clip.live:
@@ -120,6 +130,7 @@ def make_plan(networks: Networks, clip: Clip, *, has_prompts: bool = False, wait
     Args:
         waits: whether its frames wait for the large networks. Those of a camera do not.
     """
+    clip = source_of(networks, clip, has_prompts=has_prompts)
     options = options_for(networks.options, clip, waits=waits)
     is_fast, online, fps = options.is_fast, options.online, float(clip.fps)
     tracks = has_prompts or uses_tracker(networks, clip)

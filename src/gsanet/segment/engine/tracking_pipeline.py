@@ -13,6 +13,7 @@ from gsanet.segment.engine.cleaning import Cleaner, finish_frame
 from gsanet.segment.engine.first_pass import FirstPass
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, Role
 from gsanet.segment.engine.pipeline import FrameStream, Pipeline
+from gsanet.segment.engine.plan import source_of
 from gsanet.segment.engine.prompt_follower import PromptFollower, Prompts
 from gsanet.segment.engine.scheduler import KeyframeScheduler
 from gsanet.segment.engine.second_pass import SecondPass
@@ -57,7 +58,7 @@ class TrackingPipeline(Pipeline):
         if not self._wait:
             yield from self._finish_each(self._follow_camera(frames))
             return
-        with reread_images(self.clip, self._start) as reread:
+        with reread_images(self._source, self._start) as reread:
             yield from self._follow_sections(self._with_stored_mask(frames), reread)
 
     def _finish_each(self, frames: FrameStream) -> FrameStream:
@@ -179,12 +180,11 @@ class TrackingPipeline(Pipeline):
 
     def _sample(self, after: FrameInfo, times: Sequence[float]) -> Iterator[FrameState]:
         """The frames at these *times* in seconds *after* one, with what GSA-Net finds."""
-        last = (self.clip.length or 0) - 2
+        source = source_of(self.networks, self.clip, has_prompts=False)  # also for the shots without prompts
+        last = (source.length or 0) - 2
         indices = {min(last, after.index + round(seconds * self.clip.fps)) for seconds in times}
         later = sorted(index for index in indices if index > after.index)
-        frames = sample_frames(
-            self.clip, later, self.plan.views, self.flow_source, image_side=NETWORK_SIDE, brighten=True
-        )
+        frames = sample_frames(source, later, self.plan.views, self.flow_source, image_side=NETWORK_SIDE, brighten=True)
         with suppress(GsanetError):  # the pipeline reports a damaged frame when it gets there
             for frame in frames:
                 frame.saliency = self._saliency.find(frame)
