@@ -22,6 +22,7 @@ from gsanet.data.sample import Sample, SampleSpec, collate
 from gsanet.training.stage import Stage
 from gsanet.training.stage_config import StageConfig
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.processes import exit_with_parent
 from gsanet.utils.startup import SIGNALS
 
 _SHARED_MEMORY = "/dev/shm"
@@ -113,6 +114,8 @@ def iterate_batches(
         num_workers=workers,
         prefetch_factor=4 if workers else None,
         worker_init_fn=_begin,
+        # A SIGTERM to the whole job would end a fork server, and its loaders with it.
+        multiprocessing_context="spawn" if workers else None,
         pin_memory=pin,
     )
     batches: Any = iter(loader)
@@ -166,4 +169,5 @@ def _begin(_: int) -> None:
     # signal: PyTorch raises an error if a loader dies, and the loop could not save a checkpoint.
     for number in SIGNALS:
         signal.signal(number, signal.SIG_IGN)
+    exit_with_parent()
     one_thread()
