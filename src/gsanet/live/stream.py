@@ -1,6 +1,5 @@
 """Serves live frames with alpha to programs on this machine: raw BGRA in FFmpeg's container NUT, over HTTP."""
 
-import re
 import secrets
 import socket
 import sys
@@ -22,7 +21,7 @@ from gsanet.utils.errors import GsanetError
 from gsanet.utils.hosts import is_loopback
 from gsanet.utils.latest import LatestValue
 from gsanet.utils.types import ImageArray
-from gsanet.utils.user_data import data_folder, read_secret, write_secret
+from gsanet.utils.user_data import stored_secret
 
 _TIME_BASE = Fraction(1, 1000)
 
@@ -142,10 +141,7 @@ def stored_token() -> str:
     Raises:
         GsanetError: the data folder cannot be written.
     """
-    file = data_folder() / ".gsanet-live-token"
-    if not re.fullmatch("[0-9a-f]{32}", token := read_secret(file)):
-        write_secret(file, token := secrets.token_hex(16))
-    return token
+    return stored_secret(".gsanet-live-token")
 
 
 @contextmanager

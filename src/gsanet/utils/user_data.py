@@ -1,6 +1,8 @@
 """The user's data folder, and files that other accounts cannot read."""
 
 import os
+import re
+import secrets
 from contextlib import suppress
 from pathlib import Path
 
@@ -15,6 +17,18 @@ _ADVICE = "Set GSANET_DATA to another folder"
 def data_folder() -> Path:
     """``GSANET_DATA``, or else ``gsanet`` in the user's data folder."""
     return Path(os.environ.get("GSANET_DATA") or user_data_path("gsanet", appauthor=False)).expanduser().absolute()
+
+
+def stored_secret(name: str) -> str:
+    """The random text in the file with this *name* in the data folder. The first call creates it.
+
+    Raises:
+        GsanetError: the data folder cannot be written.
+    """
+    file = data_folder() / name
+    if not re.fullmatch("[0-9a-f]{32}", secret := read_secret(file)):
+        write_secret(file, secret := secrets.token_hex(16))
+    return secret
 
 
 def read_secret(file: Path) -> str:

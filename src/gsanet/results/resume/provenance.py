@@ -5,7 +5,6 @@ import json
 import os
 import re
 from collections.abc import Mapping
-from dataclasses import replace
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -53,11 +52,7 @@ class Provenance(NamedTuple):
 
 def hash_source(clip: ClipSpec | None) -> str:
     """Hash of the content or the URL of a clip. Empty for pipes, cameras and frames in memory (None)."""
-    if clip is None:
-        return ""
-    # Files are often published, and a weak password can be found from its hash.
-    public = replace(clip, address=re.sub(r"(?<=://)[^/]*@", "", clip.address, count=1))
-    return str(source_fingerprint(public).get("hash", ""))
+    return "" if clip is None else str(source_fingerprint(clip).get("hash", ""))
 
 
 def hash_settings(

@@ -8,6 +8,7 @@ from pathlib import Path
 from unicodedata import normalize
 
 from gsanet.video.inputs.clip_spec import ClipSpec
+from gsanet.video.inputs.public_url import public_url
 
 PART, OLD = ".part", ".old"
 """Suffixes of hidden folders: new results, and the results that they replace."""
@@ -102,4 +103,5 @@ def _long_name(clip: ClipSpec, depth: int, with_suffix: bool) -> str:
 
 def _short_hash(clip: ClipSpec) -> str:
     """Short hash of a clip. It does not depend on the other clips of the call."""
-    return hashlib.sha256(os.fsencode("/".join((*clip.parent_names, clip.display_name, clip.address)))).hexdigest()[:6]
+    parts = (*clip.parent_names, clip.display_name, public_url(clip.address))
+    return hashlib.sha256(os.fsencode("/".join(parts))).hexdigest()[:6]

@@ -10,6 +10,7 @@ from gsanet.video.images.io import SUFFIXES
 from gsanet.video.inputs.clip_spec import ClipSpec, whole_path
 from gsanet.video.inputs.file_kinds import files_in
 from gsanet.video.inputs.image_sequence import RGB
+from gsanet.video.inputs.public_url import public_url
 
 _BLOCK = 1 << 16
 _BLOCKS = 16
@@ -30,7 +31,8 @@ def source_fingerprint(clip: ClipSpec) -> dict[str, Any]:
     any length. Copying or moving a file does not change it.
     """
     if clip.kind == "address":
-        return {"address": clip.display_name, "hash": hashlib.sha256(clip.address.encode()).hexdigest()[:32]}
+        url = public_url(clip.address)
+        return {"address": clip.display_name, "hash": hashlib.sha256(url.encode()).hexdigest()[:32]}
     if clip.is_stream or clip.path is None:
         return {"address": clip.display_name}
     try:
