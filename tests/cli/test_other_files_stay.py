@@ -92,6 +92,7 @@ def stranger(short_clip, tiny_weights, tiny_frames, tmp_path, monkeypatch):
         Path(folder).mkdir(parents=True)
     monkeypatch.setenv("GSANET_DATA", "data")
     monkeypatch.setenv("GSANET_CACHE", "cache")
+    monkeypatch.setenv("TMPDIR", str(tmp_path / "temp"))
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path / "temp"))
     shutil.copy(short_clip, "clip.mp4")
     shutil.copy(tiny_weights, "tiny.safetensors")

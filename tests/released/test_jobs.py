@@ -26,7 +26,7 @@ def client(tmp_path_factory):
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = free.getsockname()[1]
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("tempfile.tempdir", str(temp))
+        patch.setenv("TMPDIR", str(temp))
         with jobs_folder(port, keep=1) as root:
             for folder in FOLDERS:
                 shutil.copytree(folder, root, dirs_exist_ok=True)

@@ -1,22 +1,25 @@
 """Files of stopped servers."""
 
+import errno
 import json
 import os
 import shutil
 import socket
 import time
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from serve_client import start_server
 
 from gsanet.serve.jobs.folder import job_folders, jobs_folder, make_job_folder, remove_expired_jobs, remove_job_folder
+from gsanet.utils.errors import GsanetError
 from waiting import wait_until
 
 
 @pytest.fixture(autouse=True)
 def _temporary_folder(monkeypatch, tmp_path):
-    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+    monkeypatch.setenv("TMPDIR", str(tmp_path))
 
 
 def add_job(root, minutes_ago, finished=True):
@@ -81,3 +84,21 @@ def test_a_server_cleans_up_after_stopped_ones_and_names_its_own_folder(tmp_path
             server.wait()
     assert of_running.exists()
     assert f"uploads and results are in {own}." in capfd.readouterr().err.splitlines()[-1]
+
+
+@pytest.mark.parametrize("port", [0, 1])
+def test_a_server_stays_in_a_full_temporary_folder(port, tmp_path, tmp_path_factory, monkeypatch):
+    """Python passes over a folder in which it cannot write a file."""
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path_factory.mktemp("other")))
+    with jobs_folder(port, keep=1) as root:
+        assert root.parent == tmp_path
+
+
+def test_a_server_on_a_full_disk_has_its_jobs(monkeypatch):
+    with jobs_folder(1, keep=1) as root:
+        job = add_job(root, 0)
+    monkeypatch.setattr(Path, "write_text", Mock(side_effect=OSError(errno.ENOSPC, "No space left on device")))
+    with jobs_folder(1, keep=1) as root:
+        assert job_folders(root) == [job]
+    with pytest.raises(GsanetError, match="No space left"), jobs_folder(1, keep=100):
+        pass  # other servers would delete its jobs too early

@@ -11,6 +11,7 @@ import pytest
 from fastapi.testclient import TestClient
 from serve_client import post
 
+from gsanet.preview.finished_frames import FINISHED
 from gsanet.serve.http.server import application
 from gsanet.serve.jobs import sample
 from gsanet.serve.jobs.folder import make_job_folder
@@ -163,3 +164,26 @@ def test_an_unreadable_sample_is_replaced_once(tmp_path, monkeypatch):
         with closing(JobQueue(tmp_path, keeps_work=True)) as queue:
             sample.add_sample(queue)
             assert queue.find(sample.ID).state == "done" and len([*tmp_path.iterdir()]) == 2
+
+
+def fill_disk(monkeypatch):
+    """Leaves no space for the file of a job."""
+    monkeypatch.setattr("gsanet.utils.files.sync", Mock(side_effect=OSError(errno.ENOSPC, "No space left on device")))
+
+
+def test_a_job_that_cannot_be_stored_is_refused(start, monkeypatch):
+    server = start()
+    fill_disk(monkeypatch)
+    answer = post(server.client, server.clip)
+    assert answer.status_code == 413 and "cannot store the job" in answer.text
+    assert not server.queue.jobs() and not any(server.queue.root.iterdir()) and not WorkerGroup.submit.called
+
+
+def test_a_full_disk_leaves_the_next_server_what_it_needs_to_continue(start, monkeypatch):
+    job = start().add(finished=False)
+    (job.folder / FINISHED).touch()
+    fill_disk(monkeypatch)
+    job.update("done", [], [], {})
+    later = start()
+    later.queue.start()
+    assert later.has(job) == [True] and (job.folder / FINISHED).exists() and WorkerGroup.submit.call_count == 2

@@ -156,14 +156,14 @@ def test_port_in_use_and_unknown_host_are_errors(monkeypatch):
 
 def test_missing_temporary_folder_is_an_error(monkeypatch, tmp_path):
     """As in a read-only container."""
-    monkeypatch.setattr("tempfile.tempdir", str(tmp_path / "gone"))
+    monkeypatch.setenv("TMPDIR", str(tmp_path / "gone"))
     with pytest.raises(GsanetError, match=r"^cannot create a folder for uploads and results: .*TMPDIR"):
         serve(port=0)
 
 
 @pytest.mark.skipif(not hasattr(os, "getuid"), reason="no user IDs here")
 def test_the_folder_for_jobs_must_belong_to_the_user(monkeypatch, tmp_path):
-    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+    monkeypatch.setenv("TMPDIR", str(tmp_path))
     monkeypatch.setattr("os.getuid", lambda: tmp_path.stat().st_uid + 1)
     with pytest.raises(GsanetError, match="belongs to another user or server"):
         serve(port=0)

@@ -152,7 +152,10 @@ def start_queue(queue: JobQueue, page: bool) -> None:
         sample = pool.submit(add_sample, queue) if page else None
         queue.start()
     if sample is not None:
-        sample.result()
+        try:
+            sample.result()
+        except OSError as error:
+            raise GsanetError(f"cannot write into {queue.root}: {error.strerror}. Free some space there") from None
         queue.clicked_masks.start()  # the first click then takes no longer than others
         queue.source.start()
 

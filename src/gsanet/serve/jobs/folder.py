@@ -47,8 +47,8 @@ def jobs_folder(port: int, keep: float) -> Iterator[Path]:
     """
     with ExitStack() as stack:
         try:
-            root = Path(tempfile.gettempdir(), f"{_PREFIX}{_user_id()}-{port}")
-            root = root if port else stack.enter_context(closing(TempFolder("serve"))).path
+            root = _temporary_folder() / f"{_PREFIX}{_user_id()}-{port}"
+            root = root if port else stack.enter_context(closing(TempFolder("serve", root.parent))).path
             root.mkdir(mode=0o700, exist_ok=True)
             is_own = root.lstat().st_uid == _user_id()
             if not is_own or stack.enter_context(hold_lock(root / LOCK, _LOCK_SECONDS)) is False:
@@ -57,8 +57,22 @@ def jobs_folder(port: int, keep: float) -> Iterator[Path]:
             raise GsanetError(
                 f"cannot create a folder for uploads and results: {error.strerror}. Set TMPDIR to another folder"
             ) from None
-        write_text(root / _KEEP, str(keep))
+        if _stored_keep(root) != keep:  # on a full disk, clients can still fetch and delete their jobs
+            write_text(root / _KEEP, str(keep))
         yield root
+
+
+def _temporary_folder() -> Path:
+    """As ``tempfile.gettempdir``, but also a full one. The jobs of the last server are there."""
+    if chosen := next(filter(None, map(os.environ.get, ("TMPDIR", "TEMP", "TMP"))), None):
+        return Path(chosen).absolute()
+    return Path("/tmp" if os.name == "posix" and os.access("/tmp", os.W_OK) else tempfile.gettempdir())
+
+
+def _stored_keep(root: Path) -> float | None:
+    with suppress(OSError, ValueError):
+        return float((root / _KEEP).read_text())
+    return None
 
 
 def make_job_folder(folder: Path) -> None:
@@ -94,10 +108,11 @@ def _is_job_folder(folder: Path) -> bool:
 def remove_expired_jobs(own: Path) -> None:
     """Delete the expired jobs of this user's stopped servers, beside the folder *own* of this server."""
     for root in own.parent.glob(f"{_PREFIX}{_user_id()}-*"):
-        with suppress(OSError, ValueError):  # a folder without a time of expiry stays
+        with suppress(OSError):
             if root == own or root.is_symlink() or root.lstat().st_uid != _user_id():
                 continue
-            minutes = float((root / _KEEP).read_text())
+            if (minutes := _stored_keep(root)) is None:  # a folder without a time of expiry stays
+                continue
             with hold_lock(root / LOCK) as is_locked:
                 if is_locked:
                     _remove_jobs(root, before=time.time() - 60 * minutes)

@@ -95,11 +95,18 @@ class ServedJob:
         """
         return _JSON.validate_json(json.dumps(stored_values(folder) | {"folder": str(folder)}))
 
-    def save(self) -> None:
-        """Store the job for the next server: when it is submitted, and when its process reports its end."""
-        # If the disk is full, this server still has the job.
-        with suppress(GsanetError), atomic_write(self.folder / STATE, durable=True) as file:
-            file.write_bytes(_JSON.dump_json(self, exclude={"folder"}))
+    def save(self) -> bool:
+        """Store the job for the next server: when it is submitted, and when its process reports its end.
+
+        Returns:
+            False if the file cannot be written, as on a full disk. It then keeps its last content.
+        """
+        try:
+            with atomic_write(self.folder / STATE, durable=True) as file:
+                file.write_bytes(_JSON.dump_json(self, exclude={"folder"}))
+        except GsanetError:
+            return False
+        return True
 
     @property
     def kind(self) -> JobKind:
@@ -209,7 +216,8 @@ class ServedJob:
 
     def _store_end(self) -> None:
         self.preview.drafts = []
-        self.save()
+        if not self.save():
+            return  # the next server continues the job from these files
         # A client may still stop a failed job, to keep its finished frames.
         for name in (EARLIER_PREVIEW, DRAFTS) if self.state == "failed" else (EARLIER_PREVIEW, DRAFTS, FINISHED):
             with suppress(OSError):  # only some kinds of jobs have them

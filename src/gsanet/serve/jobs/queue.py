@@ -146,14 +146,19 @@ class JobQueue:
             self.remove(oldest)
 
     def submit(self, job: ServedJob) -> None:
-        """Add a job from :meth:`reserve`, whose files are complete, or a finished one that never expires."""
+        """Add a job from :meth:`reserve`, whose files are complete, or a finished one that never expires.
+
+        Raises:
+            RequestError: 413, a new job cannot be stored. The next server would lack it.
+        """
         with self._lock:
             if not job.over:
                 job.free_weights |= self.free_weights or job.options.get("commercial", False)
                 is_fresh = job.kind != "export" and not (job.progress.frames or job.preview.drafts)
                 if is_fresh and job.model != commercial_model().name:  # finished frames keep the license of their model
                     job.model = commercial_model().name if job.free_weights and not self.free_weights else self._model
-                job.save()
+                if not job.save() and job.id not in self._jobs:
+                    raise RequestError("cannot store the job: the disk of the server is full or not writable", 413)
                 self._groups[job.kind].submit(job)
             self._jobs[job.id] = job
 

@@ -17,8 +17,9 @@ log = logging.getLogger("gsanet.serve")
 class UnreadableJob(ServedJob):
     """Placeholder for a job whose file is damaged, or from a later release. It is a failed job until it is deleted."""
 
-    def save(self) -> None:
+    def save(self) -> bool:
         """Leave the file as it is. Another release may be able to read it."""
+        return False
 
 
 def stored_jobs(root: Path) -> dict[str, ServedJob]:
