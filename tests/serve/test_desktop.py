@@ -6,6 +6,8 @@ import socket
 import sys
 import time
 from contextlib import closing
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from threading import Thread
 from unittest.mock import Mock
 
 import httpx
@@ -42,7 +44,7 @@ def test_work_stays_until_it_is_deleted_on_the_page(start_app, browser, tiny_cli
 
     with socket.create_server(("127.0.0.1", httpx.URL(address).port)):  # another program has taken its port
         page = open_result(browser, start_app()[1])
-    sample = page.evaluate("fetch('/v1/jobs/sample').then(answer => answer.json())")
+    sample = page.evaluate("fetch('v1/jobs/sample').then(answer => answer.json())")
     assert (sample["state"], preview.stat().st_mtime_ns) == ("done", written)
     assert file.name in page.inner_text("#jobs") and "deleted in" not in page.inner_text("#jobs")
     assert "1 MB" in page.inner_text("#space") and "CC BY-NC" in page.text_content("#license")
@@ -77,15 +79,47 @@ def test_only_the_browser_that_the_app_opens_has_access(start_app, browser, tiny
     page.set_default_timeout(60_000)
     for _ in range(2):  # the second time, the browser has a cookie
         page.goto(opened.read_text().strip(), wait_until="commit")
-        page.wait_for_url(str(url.copy_remove_param("token")))
+        page.wait_for_url(f"http://127.0.0.1:{url.port}/login-*/#{url.fragment}")
         wait_until(page, DONE)
     download_and_quit(page)
     assert app.wait(60) == 0 and not any(tmp_path.rglob("*.html"))
 
     _, later = start_app()
     assert httpx.URL(later).port == url.port and httpx.get(link).status_code == 401
-    assert page.request.get(str(url.join("/v1/app"))).status == 401
+    assert page.request.get(str(httpx.URL(page.url).join("v1/app"))).status == 401
     page.close()
+
+
+@pytest.mark.process
+def test_another_server_on_this_machine_gets_no_login(start_app, browser, tiny_clip):
+    class Other(BaseHTTPRequestHandler):
+        def do_GET(self):
+            received.append(str(self.headers).lower())
+            self.send_error(404)
+
+    _, link = start_app(tiny_clip)
+    page, received = open_result(browser, link), []
+    with ThreadingHTTPServer(("127.0.0.1", 0), Other) as other:
+        Thread(target=other.serve_forever).start()
+        try:
+            with page.expect_navigation():
+                page.evaluate(f"location = 'http://127.0.0.1:{other.server_port}/'")
+        finally:
+            other.shutdown()
+    assert received and not any("cookie" in headers or "login" in headers for headers in received)
+    page.goto(str(httpx.URL(link).copy_remove_param("token")), wait_until="commit")  # a bookmark still works
+    page.wait_for_url("**/login-*/#*")
+    wait_until(page, DONE)
+    page.click("footer a")
+    page.get_by_text("/v1/jobs/{id}/exports").first.wait_for()
+    page.close()
+
+
+def test_the_browser_of_windows_gets_the_address_from_wsl(monkeypatch):
+    monkeypatch.setenv("WSL_DISTRO_NAME", "Debian")
+    monkeypatch.setattr("webbrowser.open", opened := Mock())
+    open_browser(address := "http://127.0.0.1:1/?token=secret")
+    opened.assert_called_once_with(address)
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="Snap and Flatpak are for Linux")

@@ -109,7 +109,8 @@ def test_a_fresh_browser_opens_the_project_after_a_kill(start_app, browser, tiny
     _, new_link = start_app(clip)
     assert get(new_link, f"/v1/jobs/{httpx.URL(new_link).fragment}")["options"]["quality"] == "fast"
     page.wait_for_event("response", lambda response: response.status == 401)
-    page.context.request.get(new_link)  # as the tab that the app opens
+    with page.context.new_page() as tab:  # the app opens one
+        tab.goto(new_link.partition("#")[0])
     page.locator(".notice", has_text="Start it again").wait_for(state="detached")
     wait_for_saved(page, new_link)
     page.context.close()

@@ -9,11 +9,10 @@ from dataclasses import fields
 import httpx
 import pytest
 import typer
-from starlette.requests import Request
 
 from gsanet.cli.app import app
 from gsanet.cli.serve import option_help
-from gsanet.serve.http.security import SecurityMiddleware, cookie_name
+from gsanet.serve.http.security import SecurityMiddleware
 from gsanet.serve.http.server import address_of, check_host, listen, serve
 from gsanet.serve.jobs import settings as job_settings
 from gsanet.serve.jobs.limits import Limits
@@ -42,7 +41,7 @@ ONLY_IN_THE_COMMAND = {
 
 async def _application(scope, receive, send):
     await send({"type": "http.response.start", "status": 200, "headers": []})
-    await send({"type": "http.response.body", "body": b"inside"})
+    await send({"type": "http.response.body", "body": f"inside {scope['path']}".encode()})
 
 
 def send_requests(*requests):
@@ -57,14 +56,14 @@ def send_requests(*requests):
     return asyncio.run(send_all())
 
 
-def test_only_login_form_and_health_need_no_token():
+def test_only_login_form_static_files_and_health_need_no_token():
     page, job, docs, health = send_requests(
         ("GET", "/", {}), ("GET", "/v1/jobs/x", {}), ("GET", "/docs", {}), ("GET", "/v1/health", {})
     )
     assert page.status_code == 401 and "<form" in page.text and "inside" not in page.text
     assert job.status_code == 401 and "Bearer" in job.json()["detail"]
     assert docs.status_code == 401 and "<form" in docs.text
-    assert health.status_code == 200
+    assert health.status_code == send_requests(("GET", "/static/login.js", {}))[0].status_code == 200
 
 
 def test_token_in_header_address_or_form():
@@ -73,42 +72,33 @@ def test_token_in_header_address_or_form():
         ("GET", "/v1/jobs/x", {"headers": {"authorization": "Bearer guess"}}),
     )
     assert (header.status_code, wrong.status_code) == (200, 401)
-    for login in (
+    for method, path, options in (
         ("GET", "/?token=a+token+that+is+long+enough&__theme=dark", {}),
         ("POST", "/", {"data": {"token": TOKEN}}),
     ):
-        login_answer, after, job = send_requests(login, ("GET", "/", {}), ("GET", "/v1/jobs/x", {}))
+        (after,) = send_requests((method, path, options | {"follow_redirects": True}))
+        (login_answer,) = after.history
         assert login_answer.status_code == 303 and "token" not in login_answer.headers["location"]
         cookie = login_answer.headers["set-cookie"]
         assert "HttpOnly" in cookie and "SameSite=Lax" in cookie and TOKEN not in cookie
-        assert after.text == job.text == "inside"
+        assert after.text == "inside /"
     (wrong_answer,) = send_requests(("POST", "/", {"data": {"token": "guess"}}))
     assert wrong_answer.status_code == 401 and "not the token" in wrong_answer.text
 
 
-@pytest.mark.parametrize(
-    ("host", "name"),
-    [("localhost:7860", "gsanet-7860"), ("[::1]", "gsanet"), ("x:99999", "gsanet-99999"), ("x:a", "gsanet")],
-)
-def test_cookie_name_for_any_host_header(host, name):
-    assert cookie_name(Request({"type": "http", "headers": [(b"host", host.encode())]})) == name
-
-
 def test_login_returns_to_the_requested_page():
-    login_answer, after = send_requests(("POST", "/docs", {"data": {"token": TOKEN}}), ("GET", "/docs", {}))
-    assert login_answer.status_code == 303 and login_answer.headers["location"] == "/docs"
-    assert after.text == "inside"
+    (answer,) = send_requests(("POST", "/docs", {"data": {"token": TOKEN}, "follow_redirects": True}))
+    assert answer.text == "inside /docs"
 
 
-def test_servers_on_one_host_have_different_cookies():
+def test_the_cookie_goes_only_to_a_random_path():
     """Browsers send cookies to every port of a host."""
-    login = {"data": {"token": TOKEN}}
-    first, second = send_requests(
-        ("POST", "http://127.0.0.1:7860/", login),
-        ("POST", "http://127.0.0.1:7861/", login),
-    )
-    names = {answer.headers["set-cookie"].partition("=")[0] for answer in (first, second)}
-    assert len(names) == 2
+    login = ("POST", "/", {"data": {"token": TOKEN}})
+    (first, outside), (second,) = send_requests(login, ("GET", "/v1/jobs/x", {})), send_requests(login)
+    assert "cookie" not in outside.request.headers and outside.status_code == 401
+    root = first.headers["location"]
+    assert f"Path={root};" in first.headers["set-cookie"] and root != second.headers["location"]
+    assert send_requests(("GET", f"{root}v1/jobs/x", {}))[0].status_code == 401, "the path alone is no login"
 
 
 def test_other_machines_need_a_long_token():

@@ -1,5 +1,6 @@
 """Opens the app in the user's browser, and keeps its token from other accounts."""
 
+import os
 import sys
 import webbrowser
 from contextlib import suppress
@@ -22,9 +23,9 @@ def open_browser(address: str) -> None:
     """Open an *address* with a token.
 
     On Linux, every account can read the command line of the browser. So the browser gets a private file that redirects
-    to the address, as with Jupyter.
+    to the address, as with Jupyter. Under WSL, the browser runs in Windows, where that file has another path.
     """
-    if sys.platform not in ("win32", "darwin"):
+    if sys.platform not in ("win32", "darwin") and "WSL_DISTRO_NAME" not in os.environ:
         write_secret(file := _redirect_file(), _REDIRECT.format(address=escape(address)))
         address = file.as_uri()
     opening = Thread(target=webbrowser.open, args=[address], daemon=True)

@@ -1,5 +1,6 @@
 """Middleware that checks host, origin, token and body size of every request."""
 
+import re
 import secrets
 from pathlib import Path
 from urllib.parse import parse_qs, urlencode, urlsplit
@@ -22,7 +23,15 @@ _MAX_LOGIN_BYTES = 10_000
 """Maximum size of a login form. Uploads have their own limit, and no other request has a body."""
 
 _LOGIN_PAGE = Path(__file__).parents[1] / "static" / "login.html"
-"""It needs no other file, because those need the token. The form is sent to the URL of the page."""
+"""The form is sent to the URL of the page."""
+
+_STATIC = "/static/"
+"""The scripts and images of the package. They need no token."""
+
+_COOKIE = "gsanet-login"
+
+_ROOT = re.compile(r"/login-[0-9a-f]{32}(?=/)")
+"""Start of the paths of a browser that has logged in, at this server or an earlier one."""
 
 PAGES = ("/", "/docs")
 """Pages that show the login form to clients without a token."""
@@ -42,17 +51,23 @@ _HEADERS = {
 class SecurityMiddleware:
     """ASGI middleware that checks requests before the application handles them.
 
+    Browsers send a cookie to all ports of a host (RFC 6265, section 8.5). So the login cookie holds only below a random
+    path, which other servers do not know. The application gets the requests without this part of their path.
+
     Args:
         token: access token. None: clients need no token, but must use a host name of this machine.
     """
 
     def __init__(self, app: ASGIApp, token: str | None) -> None:
         self._app, self._token, self._cookie = app, token, secrets.token_hex()
+        self._root = f"/login-{secrets.token_hex(16)}"
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         if scope["type"] != "http":
             await self._app(scope, receive, send)
             return
+        if root := _ROOT.match(scope["path"]):
+            scope = {**scope, "path": scope["path"][root.end() :]}
         request, body = Request(scope), RequestBody(receive, _MAX_LOGIN_BYTES)
         response: Response | None = None
         try:
@@ -85,12 +100,12 @@ class SecurityMiddleware:
             )
 
     def _is_authenticated(self, request: Request) -> bool:
-        if request.scope["path"] == HEALTH:
+        if request.scope["path"] == HEALTH or request.scope["path"].startswith(_STATIC):
             return True
         scheme, _, token = request.headers.get("authorization", "").partition(" ")
         if scheme.lower() == "bearer" and self._is_token(token.strip()):
             return True
-        return secrets.compare_digest(request.cookies.get(cookie_name(request), "").encode(), self._cookie.encode())
+        return secrets.compare_digest(request.cookies.get(_COOKIE, "").encode(), self._cookie.encode())
 
     def _is_token(self, token: str) -> bool:
         return self._token is not None and secrets.compare_digest(token.encode(), self._token.encode())
@@ -116,14 +131,8 @@ class SecurityMiddleware:
         query = urlencode([(name, value) for name, value in request.query_params.multi_items() if name != "token"])
         secure = "; Secure" if request.scope["scheme"] == "https" else ""
         # Browsers send a strict cookie neither after a link in a web mail, nor after the redirect that follows it.
-        cookie = f"{cookie_name(request)}={self._cookie}; Path=/; HttpOnly; SameSite=Lax{secure}"
-        return RedirectResponse(f"{path}?{query}" if query else path, 303, {"set-cookie": cookie})
-
-
-def cookie_name(request: Request) -> str:
-    """Name of the login cookie. It contains the port, because browsers send cookies to all servers on a host."""
-    port = request.headers.get("host", "").rpartition(":")[2]
-    return f"gsanet-{port}" if port.isascii() and port.isdecimal() else "gsanet"
+        cookie = f"{_COOKIE}={self._cookie}; Path={self._root}/; HttpOnly; SameSite=Lax{secure}"
+        return RedirectResponse(self._root + (f"{path}?{query}" if query else path), 303, {"set-cookie": cookie})
 
 
 def check_origin(request: Request) -> None:

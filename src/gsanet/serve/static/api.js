@@ -1,6 +1,13 @@
 // Calls of the REST service.
 
+import { serverRoot, setServerRoot } from './store.js';
+
 const MAX_IDS = 200; // of jobs in one request
+
+setServerRoot(new URL('.', location).pathname);
+
+/** The URL for a path of the service, such as /v1/jobs. The browser sends its login only there. */
+export const serverUrl = path => serverRoot() + path.slice(1);
 
 /** Whether the page shows the login form when its login is no longer valid. Otherwise, that counts as no answer. */
 export const login = { showsForm: true };
@@ -16,7 +23,7 @@ function failure(status = 0, text = '') {
 }
 
 async function call(url, options) {
-  const response = await fetch(url, options).catch(() => { throw failure(); });
+  const response = await fetch(serverUrl(url), options).catch(() => { throw failure(); });
   if (!response.ok) throw failure(response.status, await response.text());
   return response;
 }
@@ -46,7 +53,7 @@ export const getMask = async (id, options) => (await call(`/v1/jobs/${id}/masks`
 /** `onProgress` gets the part of the file that is sent, from 0 to 1. `fetch` cannot tell that. */
 export const submitClip = (file, options, onProgress, signal) => new Promise((done, fail) => {
   const request = new XMLHttpRequest();
-  request.open('POST', '/v1/jobs');
+  request.open('POST', serverUrl('/v1/jobs'));
   request.upload.onprogress = ({ loaded, total }) => onProgress(loaded / total);
   request.onerror = () => fail(failure());
   request.onabort = () => fail(signal.reason);

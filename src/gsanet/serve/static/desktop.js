@@ -15,7 +15,7 @@ const POLL = 5; // seconds between two requests. They tell the app that a page i
 export async function connectDesktop(files) {
   const status = await getApp().catch(() => null);
   if (!status) return;
-  login.showsForm = false; // the next start of the app opens a tab, whose cookie also logs this page in
+  login.showsForm = false; // the next start of the app opens a tab, whose login this page then uses
   const saveSettings = () => putSettings(newClipOptions()).catch(() => {});
   if (status.page_settings) showSettings(status.page_settings);
   else if (settings().quality) saveSettings(); // the app has none yet, and takes those of this browser

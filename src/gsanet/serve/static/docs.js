@@ -2,7 +2,7 @@
 
 import { $, element } from './page.js';
 
-const api = await (await fetch('/openapi.json')).json();
+const api = await (await fetch('openapi.json')).json();
 
 /** Text with code in backticks. */
 const prose = text => String(text ?? '').split('`').map((part, i) => (i % 2 ? element('code', { textContent: part }) : part));

@@ -1,6 +1,6 @@
 // Downloads, named by what they are for. The server renders each file with the look that the page shows.
 
-import { deleteJob, finished, getCrops, submitExport } from './api.js';
+import { deleteJob, finished, getCrops, serverUrl, submitExport } from './api.js';
 import { drawContents } from './contents.js';
 import { $, element, notice, pageText, warningsOf } from './page.js';
 import { titleFile } from './title.js';
@@ -162,7 +162,7 @@ export class Downloads {
       });
       this.exports.delete(submitted.id);
       notice('download', warningsOf(done, job.warnings));
-      element('a', { href: done.results[0].url, download: '' }).click();
+      element('a', { href: serverUrl(done.results[0].url), download: '' }).click();
     } catch (error) {
       if (!submitted || this.exports.delete(submitted.id)) notice('download', `The download failed: ${pageText(error.message)}`);
     }

@@ -1,6 +1,6 @@
 // "How it works": optical flow and slot maps of the frame that is shown.
 
-import { finished, submitExport } from './api.js';
+import { finished, serverUrl, submitExport } from './api.js';
 import { $, element } from './page.js';
 
 const CAPTIONS = {
@@ -20,7 +20,7 @@ export async function showMaps(id, time) {
   status.textContent = 'Running the network on this frame.';
   try {
     const job = await finished(await submitExport(id, { format: 'maps', start: time }));
-    const urls = new Map(job.results.map(({ name, url }) => [name.split('.')[0], url]));
+    const urls = new Map(job.results.map(({ name, url }) => [name.split('.')[0], serverUrl(url)]));
     const figures = Object.entries(CAPTIONS).filter(([name]) => urls.has(name)).map(([name, caption]) =>
       element('figure', {}, element('img', { src: urls.get(name), alt: caption }), element('figcaption', { textContent: caption })));
     $('maps-images').replaceChildren(...figures);

@@ -1,5 +1,6 @@
 // Playback: decides which frame is shown, and when. Its buttons, keys, sliders and sound.
 
+import { serverUrl } from './api.js';
 import { $, clock, element, mayAutoplay } from './page.js';
 import { Source, hideSourceFrame, showSourceFrame } from './source.js';
 
@@ -82,7 +83,7 @@ export class Player {
     Object.assign(this, { source, offset, complete, waits: false, corrects: !complete && job.applies_corrections });
     this.position ??= this.chosen[0];
     $('sound').hidden = !preview.sound;
-    if (preview.sound && !audio.src.endsWith(preview.sound)) audio.src = preview.sound;
+    if (preview.sound && !audio.src.endsWith(serverUrl(preview.sound))) audio.src = serverUrl(preview.sound);
     this.#draw();
   }
 

@@ -1,5 +1,6 @@
 // All frames of the uploaded clip. A position counts them from 0; an index counts only the frames of a preview.
 
+import { serverUrl } from './api.js';
 import { $ } from './page.js';
 
 const TOLERANCE = 0.0005; // seconds, as on the server
@@ -45,7 +46,7 @@ export function showSourceFrame(id, time) {
   const image = $('source-image'), load = () => {
     if (wanted && image.complete && image.getAttribute('src') !== wanted) image.src = wanted;
   };
-  wanted = `/v1/jobs/${id}/source/frame?time=${time}`;
+  wanted = serverUrl(`/v1/jobs/${id}/source/frame?time=${time}`);
   image.onload = image.onerror = load;
   load();
   $('source').hidden = false;

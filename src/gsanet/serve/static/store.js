@@ -4,7 +4,7 @@
 import { FORMAT, migrateClip } from './migrations.js';
 
 const CLIP = 'gsanet.clip.'; // and the ID of its first job. A common list would lose clips of tabs that write at the same time.
-const SETTINGS = 'gsanet.settings';
+const SETTINGS = 'gsanet.settings', ROOT = 'gsanet.root';
 
 const parsed = new Map(); // key -> [stored text, value]. The history is read for each frame that is drawn.
 
@@ -28,6 +28,10 @@ function write(key, value) {
     parsed.set(key, [localStorage[key], value]);
   }
 }
+
+/** The path below which the newest login holds. Pages of an earlier start of the server continue with it. */
+export const serverRoot = () => read(ROOT, '/');
+export const setServerRoot = path => write(ROOT, path);
 
 /**
  * A clip is {format, key, name, order, changed, steps, at, replaced, edge, look, deleted}. `steps[at]` is what the editor shows; Undo and Redo
