@@ -16,6 +16,7 @@ from gsanet.results.correct.things import list_things, segment_things
 from gsanet.runtime.load import resolve_device
 from gsanet.segment.networks.detector import Kind
 from gsanet.segment.networks.load import Networks
+from gsanet.segment.networks.own_networks import replaces_packaged_networks
 from gsanet.segment.networks.tracker import FrameFeatures, box_around
 from gsanet.segment.options import Options
 from gsanet.segment.result import result_from_masks
@@ -25,7 +26,7 @@ from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip, Frame
 from gsanet.video.images.io import Mask
 from gsanet.video.open_clip import open_clip
-from gsanet.weights.models import model_for
+from gsanet.weights.models import DEFAULT_MODEL, is_model_name, model_for
 
 _TIMEOUT = 60.0
 """Time limit for one answer, in seconds."""
@@ -62,11 +63,16 @@ class ClickedMasks(AnsweringProcess):
             RequestError: 422, the frame cannot be read, or the network finds no object at the clicks.
         """
         earlier = marks_in_frame(job.preview.corrections_from(), job.preview.views.index(frame))
-        return bytes(self._answer((job.folder, job.clip, frame, correction, earlier, job.free_weights)))
+        return bytes(self._answer((job.folder, job.clip, frame, correction, earlier, _needs_free_networks(job))))
 
     def things(self, job: ServedJob, frame: PreviewFrame) -> Any:
         """The things in a frame (:func:`gsanet.results.correct.things.list_things`)."""
-        return self.ask((job.folder, job.clip, frame, None, (), job.free_weights))
+        return self.ask((job.folder, job.clip, frame, None, (), _needs_free_networks(job)))
+
+
+def _needs_free_networks(job: ServedJob) -> bool:
+    options, is_own = job.settings.options, not is_model_name(job.model or DEFAULT_MODEL)
+    return job.free_weights or (is_own and replaces_packaged_networks(options.refine, options.chosen_matting))
 
 
 def answer_clicks(pipe: Connection, device: str, free_weights: bool = False) -> None:
