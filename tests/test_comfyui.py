@@ -1,18 +1,21 @@
 """The node for ComfyUI, with tensors as ComfyUI passes them. Its progress bar and its Cancel are stand-ins."""
 
+import ast
 import importlib.util
+import shlex
 import sys
 from pathlib import Path
 from types import ModuleType
-from unittest.mock import patch
+from unittest.mock import Mock
 
 import numpy as np
+import psutil
 import pytest
 import torch
 
 import gsanet
+from fake_networks import WITH_FAKE_NETWORKS
 from gsanet.segment.presets import QUALITY
-from gsanet.utils.text_files import parse_toml
 
 pytestmark = pytest.mark.fake_networks
 
@@ -23,55 +26,38 @@ class Stopped(Exception):
     """The user has pressed Cancel."""
 
 
-class Host:
-    """What ComfyUI shows and does while a node runs."""
-
-    def __init__(self):
-        self.total, self.done, self.stop_at = 0, 0, None
-
-    def progress_bar(self, total):
-        self.total = total
-        return self
-
-    def update(self, value):
-        self.done += value
-
-    def check(self):
-        if self.done == self.stop_at:
-            raise Stopped
-
-
 @pytest.fixture
 def host(monkeypatch):
-    host = Host()
+    """What ComfyUI offers to a node."""
+    host = Mock()
     modules = {name: ModuleType(name) for name in ("comfy", "comfy.utils", "comfy.model_management")}
     modules["comfy.utils"].ProgressBar = host.progress_bar
     modules["comfy.model_management"].throw_exception_if_processing_interrupted = host.check
-    modules["comfy.model_management"].get_torch_device = lambda: torch.device("cpu")
     for name, module in modules.items():
         monkeypatch.setitem(sys.modules, name, module)
     return host
 
 
 @pytest.fixture
-def module(host):
-    return load("__init__.py")
-
-
-def load(name):
-    spec = importlib.util.spec_from_file_location("comfyui_node", FOLDER / name)
-    module = importlib.util.module_from_spec(spec)
+def module(host, monkeypatch):
+    """The node, imported as ComfyUI does it."""
+    spec = importlib.util.spec_from_file_location("comfyui_node", FOLDER / "__init__.py")
+    monkeypatch.setitem(sys.modules, spec.name, module := importlib.util.module_from_spec(spec))
     spec.loader.exec_module(module)
     return module
 
 
 @pytest.fixture
-def run(module, monkeypatch):
-    """Calls the node as ComfyUI does: by the names in its class."""
-    segmenter = gsanet.Segmenter.from_pretrained(quality="balanced")
-    monkeypatch.setattr(module, "load_segmenter", lambda quality, device, model: segmenter)
+def run(module, monkeypatch, tmp_path):
+    """Calls the node by the names in its class. The command has fake networks."""
+    (program := tmp_path / "gsanet").write_text(f'#!/bin/sh\nexec {shlex.join(map(str, WITH_FAKE_NETWORKS))} "$@"\n')
+    program.chmod(0o755)
+    (temporary := tmp_path / "temporary").mkdir()
+    monkeypatch.setenv("GSANET_PROGRAM", str(program))
+    monkeypatch.setattr("tempfile.tempdir", str(temporary))
     (node,) = module.NODE_CLASS_MAPPINGS.values()
-    return lambda **inputs: getattr(node(), node.FUNCTION)(quality="balanced", **inputs)
+    yield lambda **inputs: getattr(node(), node.FUNCTION)(quality="balanced", **inputs)
+    assert not any(temporary.iterdir())
 
 
 @pytest.fixture
@@ -79,51 +65,77 @@ def images(tiny_frames):
     return torch.from_numpy(tiny_frames).float() / 255
 
 
+@pytest.mark.process
 def test_outputs_are_those_of_the_stream(run, host, images, tiny_frames):
-    cutout, matte, mask, _ = run(images=images, point="")
-    expected = list(gsanet.Segmenter.from_pretrained(quality="balanced").stream(tiny_frames))
+    """Other nodes give four channels, values slightly above 1, and an empty mask of 64x64 pixels."""
+    beyond = torch.where(images == 1, images + 0.01, images)
+    with_alpha = torch.cat([beyond, torch.zeros(12, 64, 96, 1)], dim=-1)
+    cutout, matte, mask, on_color = run(images=with_alpha, object_mask=torch.zeros(1, 64, 64), color="#ff0000")
     assert cutout.shape == (12, 64, 96, 4) and matte.shape == mask.shape == (12, 64, 96)
-    assert {output.dtype for output in (cutout, matte, mask)} == {torch.float32}
-    assert 0 < mask.mean() < 1
-    for index, frame in enumerate(expected):
-        assert np.array_equal(mask[index].numpy() > 0, frame.mask)
-        assert np.array_equal((cutout[index] * 255).round().byte().numpy(), frame.cutout)
-        assert np.allclose(matte[index].numpy(), frame.matte / 65535, atol=1e-6)
-    assert host.done == host.total == 12
-
-
-def test_the_log_says_if_nothing_was_found(run, images, monkeypatch, caplog):
-    monkeypatch.setattr("gsanet.segment.result.object_mask", lambda values, threshold: np.zeros(values.shape, bool))
-    assert not run(images=images[:2])[2].any() and "no object found in any frame" in caplog.text
-
-
-def test_takes_transparency_and_values_beyond_white(run, images):
-    """Other nodes give four channels, and upscalers give values slightly outside of 0 to 1."""
-    beyond = torch.where(images == images.max(), images + 0.01, images)
-    with_alpha = torch.cat([beyond, torch.ones(12, 64, 96, 1)], dim=-1)
-    assert images.max() == 1 and torch.equal(run(images=with_alpha)[2], run(images=images)[2])
-
-
-def test_cancel_stops_the_node(run, host, images):
-    host.stop_at = 3
-    with pytest.raises(Stopped):
-        run(images=images)
-    assert host.done == 3
+    assert {output.dtype for output in (cutout, matte, mask, on_color)} == {torch.float32}
+    assert beyond.max() > 1 and np.array_equal(mask, gsanet.Segmenter.from_pretrained().segment(tiny_frames))
+    assert 0 < mask.mean() < 1 and (matte - mask).abs().mean() < 0.03
+    assert torch.allclose(cutout[..., 3], matte, atol=1 / 255)
+    assert torch.allclose(cutout[..., :3][matte == 1], images[matte == 1], atol=0.02)
+    transparent, alpha = cutout[..., 3] == 0, cutout[..., 3:]
+    assert transparent.any() and (on_color[transparent] == torch.tensor([1.0, 0, 0])).all()
+    assert torch.allclose(on_color[..., 1:], cutout[..., 1:3] * alpha, atol=1e-6)
+    host.progress_bar.assert_called_once_with(12)
+    host.progress_bar().update_absolute.assert_called_with(12)
 
 
 @pytest.mark.process
-@pytest.mark.parametrize("step", [1, 2], ids=["same size", "half size"])
-@pytest.mark.fake_networks(False)
-def test_follows_the_object_of_a_mask(run, images, step):
+def test_one_empty_image_gives_outputs_and_a_warning(run, caplog):
+    assert [len(output) for output in run(images=torch.zeros(1, 64, 96, 3))] == [1] * 4
+    assert "no object found" in caplog.text
+
+
+@pytest.mark.process
+def test_an_error_of_the_command_is_one_line(run, module, images):
+    with pytest.raises(module.GsanetError, match=r"^gsanet: .*outside the frame.*$"):
+        run(images=images[:2], point="500,500")
+
+
+@pytest.mark.process
+def test_cancel_ends_the_process(run, host, images):
+    before = psutil.Process().children()
+    host.check.side_effect = [*[None] * len(images), Stopped]
+    with pytest.raises(Stopped):
+        run(images=images)
+    assert psutil.Process().children() == before
+
+
+@pytest.mark.process
+def test_the_installed_command_follows_a_smaller_mask(run, images, monkeypatch):
+    monkeypatch.delenv("GSANET_PROGRAM")
+    monkeypatch.setenv("PATH", "")
+    monkeypatch.setenv("PYTHONHOME", "/the/python/of/comfyui")
     drawn = torch.zeros(1, 64, 96)
     drawn[0, 20:44, 10:34] = 1
-    mask = run(images=images, object_mask=drawn[:, ::step, ::step])[2]
-    assert torch.equal(mask[0], drawn[0])
+    mask = run(images=images[:3], object_mask=drawn[:, ::2, ::2], fps=29.97)[2]
+    assert torch.equal(mask[0], drawn[0]) and mask[-1].any()
 
 
-def test_empty_masks_are_ignored(run, images):
-    """ "Load Image" gives an empty mask of 64x64 pixels for an image without transparency."""
-    assert torch.equal(run(images=images, object_mask=torch.zeros(1, 64, 64))[2], run(images=images)[2])
+@pytest.mark.parametrize(
+    ("inputs", "options"),
+    [
+        ({}, {"--model=lite", "--fps=24.0", "--quality=balanced"}),
+        ({"commercial": True, "fps": 16.0, "point": " 3,4@0.5"}, {"--model=free", "--fps=16.0", "--hint=3,4@0.5"}),
+    ],
+)
+def test_inputs_become_options(run, module, images, monkeypatch, inputs, options):
+    monkeypatch.setattr(module, "run", Mock(side_effect=Stopped))
+    with pytest.raises(Stopped):
+        run(images=images, **inputs)
+    assert options <= set(module.run.call_args.args[0])
+
+
+def test_a_wrong_color_and_a_missing_program_are_errors(run, module, images, monkeypatch, tmp_path):
+    with pytest.raises(module.GsanetError, match="'greeen' is no color"):
+        run(images=images, color="greeen")
+    monkeypatch.setenv("GSANET_PROGRAM", str(tmp_path / "missing"))
+    with pytest.raises(module.GsanetError, match="gsanet was not found: install it"):
+        run(images=images)
 
 
 def test_inputs_have_the_names_of_the_arguments(module):
@@ -135,118 +147,13 @@ def test_inputs_have_the_names_of_the_arguments(module):
         assert name in module.NODE_DISPLAY_NAME_MAPPINGS
 
 
-@pytest.mark.parametrize(("inputs", "model"), [({}, "lite"), ({"commercial": True}, "free")])
-def test_commercial_use_chooses_the_model(module, images, inputs, model):
-    with patch.object(gsanet.Segmenter, "from_pretrained", side_effect=Stopped) as load, pytest.raises(Stopped):
-        module.RemoveVideoBackground().segment(images, "fast", **inputs)
-    load.assert_called_once_with(model, quality="fast", device="cpu")
-
-
 def test_qualities_are_presets(module):
     assert set(module.QUALITIES) <= set(QUALITY)
 
 
-def test_on_color_has_three_channels(run, images):
-    cutout, _, _, on_color = run(images=images, color="#ff0000")
-    assert on_color.shape == images.shape
-    transparent, alpha = cutout[..., 3] == 0, cutout[..., 3:]
-    assert transparent.any() and (on_color[transparent] == torch.tensor([1.0, 0, 0])).all()
-    assert torch.allclose(on_color[..., 1:], cutout[..., 1:3] * alpha, atol=1e-6)
-    with pytest.raises(gsanet.GsanetError, match="'greeen' is no color"):
-        run(images=images, color="greeen")
-
-
-def test_times_follow_the_frame_rate(run, images, monkeypatch):
-    rates, stream = [], gsanet.Segmenter.stream
-    monkeypatch.setattr(
-        gsanet.Segmenter, "stream", lambda self, clip, **_: rates.append(clip.fps) or stream(self, clip)
-    )
-    run(images=images[:2])
-    run(images=images[:2], fps=16.0)
-    assert rates == [24, 16]
-
-
-@pytest.mark.parametrize(
-    ("device", "is_usable", "expected"),
-    [
-        ("cuda:1", True, "cuda:1"),
-        ("cuda:0", False, "cpu"),
-        ("mps", True, "mps"),
-        ("cpu", True, "cpu"),
-        ("privateuseone:0", True, "cpu"),
-    ],
-)
-def test_uses_the_device_of_comfyui(module, monkeypatch, caplog, device, is_usable, expected):
-    def from_pretrained(model, quality, device):
-        if device != "cpu" and not is_usable:
-            raise gsanet.GsanetError(f"{device} is not available")
-        return device
-
-    monkeypatch.setattr(gsanet.Segmenter, "from_pretrained", from_pretrained)
-    assert module.load_segmenter("fast", device) == expected
-    assert ("pip install timm" in caplog.text) == (not is_usable)
-
-
-def test_installs_only_what_is_missing(monkeypatch, capsys):
-    """The modules onnxruntime and cv2 come from other packages here, and PyAV is too old."""
-    install, calls = load("install.py"), []
-    versions = {"onnxruntime": None, "opencv-python-headless": None, "tifffile": None, "timm": None, "av": "14.2.0"}
-    version = install.installed_version
-    monkeypatch.setattr(install, "installed_version", lambda name: versions.get(name, version(name)))
-
-    def pip_install(*arguments):
-        calls.append(arguments)
-        if arguments[0] == "--constraint":
-            assert f"numpy=={np.__version__}" in Path(arguments[1]).read_text().split()
-
-    monkeypatch.setattr(install, "pip_install", pip_install)
-    monkeypatch.setattr(install, "build_wheel", lambda checkout, folder: checkout / "built.whl")
-    install.main()
-    assert calls[0] == ("--no-deps", "--force-reinstall", str(FOLDER.resolve().parents[1] / "built.whl"))
-    assert calls[1][0] == "--constraint" and [name.split(">")[0] for name in calls[1][2:]] == ["tifffile", "timm"]
-    assert "av 14.2.0 stays" in capsys.readouterr().out
-
-
-def test_a_copied_folder_installs_the_wheel_in_it(monkeypatch, tmp_path):
-    install = load("install.py")
-    monkeypatch.setattr(install, "FOLDER", tmp_path)
-    monkeypatch.setattr(install, "installed_version", lambda name: None)
-    with pytest.raises(SystemExit, match="put its wheel into"):
-        install.main()
-    (wheel := tmp_path / "gsanet-0.2.0-py3-none-any.whl").touch()
-    assert install.find_source() == wheel
-
-
-@pytest.mark.skipif(sys.platform == "win32", reason="needs a shell script")
-def test_builds_with_a_python_that_ignores_pythonpath(monkeypatch, tmp_path):
-    install, python = load("install.py"), tmp_path / "python"
-    python.write_text(f'#!/bin/sh\nexec "{sys.executable}" -I "$@"\n')
-    python.chmod(0o755)
-    monkeypatch.setattr(sys, "executable", str(python))
-
-    def pip_install(option, target, tool):
-        (package := Path(target, "hatchling")).mkdir(parents=True)
-        (package / "__init__.py").touch()
-        (package / "build.py").write_text("import os\ndef build_wheel(to): os.rename('source', to + '/gsanet-1.whl')")
-
-    monkeypatch.setattr(install, "pip_install", pip_install)
-    (tmp_path / "source").touch()
-    assert install.build_wheel(tmp_path, tmp_path / "first") == tmp_path / "first" / "gsanet-1.whl"
-    with pytest.raises(SystemExit, match="cannot build a wheel"):
-        install.build_wheel(tmp_path, tmp_path / "second")
-
-
-def test_uses_the_program_uv_without_pip(monkeypatch):
-    install = load("install.py")
-    monkeypatch.setattr(install.util, "find_spec", lambda name: None)
-    monkeypatch.setattr(install.shutil, "which", lambda name: f"/bin/{name}")
-    assert install.install_command() == ["/bin/uv", "pip", "install", "--python", sys.executable]
-    monkeypatch.setattr(install.shutil, "which", lambda name: None)
-    with pytest.raises(SystemExit, match="neither pip nor uv"):
-        install.install_command()
-
-
-def test_license_and_build_tool_are_those_of_the_package():
-    node, package = (parse_toml((folder / "pyproject.toml").read_text(), "") for folder in (FOLDER, FOLDER.parents[1]))
-    assert node["project"]["license"]["text"] == package["project"]["license"]
-    assert package["build-system"]["requires"] == [load("install.py").BUILD_TOOL]
+def test_the_node_needs_only_an_older_python_and_the_packages_of_comfyui():
+    trees = [ast.parse(file.read_text(), feature_version=(3, 10)) for file in FOLDER.glob("*.py")]
+    nodes = [node for tree in trees for node in ast.walk(tree)]
+    modules = [alias.name for node in nodes if isinstance(node, ast.Import) for alias in node.names]
+    modules += [node.module for node in nodes if isinstance(node, ast.ImportFrom) and not node.level]
+    assert {name.partition(".")[0] for name in modules} - sys.stdlib_module_names == {"comfy", "numpy", "torch", "PIL"}

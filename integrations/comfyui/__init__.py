@@ -1,46 +1,55 @@
-"""A node for ComfyUI that cuts the subjects out of a video."""
+"""A node for ComfyUI that cuts the subjects out of a video. gsanet runs as another process."""
 
-import logging
-import sys
-from contextlib import closing
-from functools import lru_cache
+import os
+import tempfile
+from collections.abc import Iterable
+from pathlib import Path
 from typing import Any
 
 import numpy as np
 import torch
-from comfy.model_management import get_torch_device, throw_exception_if_processing_interrupted
+from comfy.model_management import throw_exception_if_processing_interrupted
 from comfy.utils import ProgressBar
-from PIL import ImageColor
+from PIL import Image, ImageColor
 
-import gsanet
-from gsanet.results.clip_warnings import with_warnings
+from .command import GsanetError, find_program, run
 
 QUALITIES = ("fast", "balanced", "best")
 DEFAULT_FPS, DEFAULT_COLOR = 24.0, "#00b140"
 
-log = logging.getLogger("gsanet")
+OUTPUTS = {"cutout": 255, "matte": 65535, "masks": 255}
+"""Outputs of the command, each with its largest value."""
 
 
-@lru_cache(maxsize=1)
-def load_segmenter(quality: str, device: str, model: str = "lite") -> gsanet.Segmenter:
-    """The segmenter of the last run, so that the next run with the same settings starts at once.
+def write_images(folder: Path, images: Iterable[tuple[int, np.ndarray]]) -> None:
+    """Writes images of 8 bits into a new *folder*. Each has the index of its frame as its name."""
+    folder.mkdir()
+    for index, image in images:
+        throw_exception_if_processing_interrupted()
+        Image.fromarray(image).save(folder / f"{index:05d}.png", compress_level=1)
 
-    Args:
-        device: of ComfyUI. The CPU replaces one that gsanet cannot use.
-    """
-    if device.startswith(("cuda", "mps")):
-        try:
-            return gsanet.Segmenter.from_pretrained(model, quality=quality, device=device)
-        except gsanet.GsanetError:  # its advice would replace packages that other nodes need
-            log.warning('gsanet runs on the CPU: for %s, run "%s" -m pip install timm', device, sys.executable)
-    return gsanet.Segmenter.from_pretrained(model, quality=quality, device="cpu")
+
+def read_images(folder: Path, count: int, largest: int) -> torch.Tensor:
+    """The images of *count* frames, (T,H,W) or (T,H,W,C), from 0 to 1."""
+    for index in range(count):
+        with Image.open(folder / f"{index:05d}.png") as file:
+            image = torch.from_numpy(np.asarray(file, np.float32) / largest)
+        if index == 0:
+            images = torch.empty(count, *image.shape)
+        images[index] = image
+    return images
+
+
+def to_uint8(image: torch.Tensor) -> np.ndarray:
+    """Upscalers give values slightly outside of 0 to 1."""
+    return (image.float().clamp(0, 1) * 255).round().byte().cpu().numpy()
 
 
 def masks_by_frame(masks: torch.Tensor, size: tuple[int, int]) -> dict[int, np.ndarray]:
     """Index of a frame -> its mask in *size* (H,W), resized bilinearly as in ComfyUI. Empty masks are left out."""
     batch = masks.reshape(-1, 1, *masks.shape[-2:]).float()
     resized = (torch.nn.functional.interpolate(mask[None], size, mode="bilinear")[0, 0] > 0.5 for mask in batch)
-    return {index: mask.cpu().numpy() for index, mask in enumerate(resized) if mask.any()}
+    return {index: to_uint8(mask) for index, mask in enumerate(resized) if mask.any()}
 
 
 class RemoveVideoBackground:
@@ -112,24 +121,30 @@ class RemoveVideoBackground:
         try:
             background = torch.tensor(ImageColor.getrgb(color.strip())[:3]) / 255
         except ValueError:
-            raise gsanet.GsanetError(f"{color!r} is no color: write a name such as white, or #00b140") from None
-        frames = np.stack([(image[..., :3].clamp(0, 1) * 255).round().byte().cpu().numpy() for image in images])
-        count, height, width, _ = frames.shape
-        cutouts, on_color = torch.empty(count, height, width, 4), torch.empty(count, height, width, 3)
-        mattes, masks = torch.empty(count, height, width), torch.empty(count, height, width)
-        drawn = {} if object_mask is None else masks_by_frame(object_mask, (height, width))
-        segmenter = load_segmenter(quality, str(get_torch_device()), "free" if commercial else "lite")
-        clip = gsanet.open_clip(frames, fps=fps)
+            raise GsanetError(f"{color!r} is no color: write a name such as white, or #00b140") from None
+        command = [find_program(), "segment", "frames", "--out=out", "--no-each", f"--save={','.join(OUTPUTS)}"]
+        command += [f"--quality={quality}", f"--fps={fps}", f"--model={'free' if commercial else 'lite'}"]
+        if point.strip():
+            command.append(f"--hint={point.strip()}")
+        count, height, width, _ = images.shape
         progress = ProgressBar(count)
-        stream = segmenter.stream(clip, hint=point.strip() or None, masks=drawn)
-        with closing(with_warnings(stream, clip, segmenter)) as results:
-            for result in results:
+        with tempfile.TemporaryDirectory(prefix="gsanet-comfyui-", ignore_cleanup_errors=True) as name:
+            folder = Path(name)
+
+            def poll() -> None:
                 throw_exception_if_processing_interrupted()
-                cutouts[result.index] = cutout = torch.from_numpy(result.cutout) / 255
-                on_color[result.index] = torch.lerp(background, cutout[..., :3], cutout[..., 3:])
-                mattes[result.index] = torch.from_numpy(result.matte.astype(np.float32)) / 65535
-                masks[result.index] = torch.from_numpy(result.mask)
-                progress.update(1)
+                written = sum(file.endswith(".png") for _, _, files in os.walk(folder / "out") for file in files)
+                progress.update_absolute(min(count, written // len(OUTPUTS)))
+
+            write_images(folder / "frames", enumerate(to_uint8(image[..., :3]) for image in images))
+            if object_mask is not None and (drawn := masks_by_frame(object_mask, (height, width))):
+                write_images(folder / "drawn", drawn.items())
+                command.append("--mask=drawn")
+            run(command, folder, poll)
+            cutouts, mattes, masks = (
+                read_images(folder / "out" / "frames" / kind, count, largest) for kind, largest in OUTPUTS.items()
+            )
+        on_color = torch.lerp(background, cutouts[..., :3], cutouts[..., 3:])
         return cutouts, mattes, masks, on_color
 
 
