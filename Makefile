@@ -38,7 +38,7 @@ $(LIGHT): pyproject.toml constraints.txt | $(BIN)/python
 	touch $(LIGHT)
 
 # torch comes first: resolving everything at once makes pip look at its many builds again and again.
-# The last two, which evaluation and its tests use, ask for older NumPy and OpenCV than they need: taken as they are.
+# Tests compare scores with the last two. They ask for older NumPy and OpenCV than they need: taken as they are.
 $(READY): pyproject.toml constraints.txt | $(BIN)/python
 	$(PIP) torch torchvision
 	$(PIP) -e '.[dev]'

@@ -2,7 +2,6 @@
 
 import json
 import shutil
-import sys
 
 import numpy as np
 import pytest
@@ -156,15 +155,8 @@ def test_missing_images_are_an_error_before_segmentation(segmenter, gt, tmp_path
         benchmark(segmenter, gt, tmp_path / "out", sequences=["horse"])
 
 
-@pytest.mark.parametrize(
-    ("options", "message"),
-    [
-        ({"protocol_name": "vsod"}, r"--protocol vsod needs pysodmetrics: run .*pysodmetrics>="),
-        ({"protocol_name": "davis17-unsupervised", "stability": True}, "stability is measured on whole masks"),
-    ],
-)
-def test_an_impossible_evaluation_fails_before_segmenting(options, message, tiny_model, gt, tmp_path, monkeypatch):
-    monkeypatch.setitem(sys.modules, "py_sod_metrics.sod_metrics", None)
-    with pytest.raises(GsanetError, match=message):
+def test_an_impossible_evaluation_fails_before_segmenting(tiny_model, gt, tmp_path):
+    options = {"protocol_name": "davis17-unsupervised", "stability": True}
+    with pytest.raises(GsanetError, match="stability is measured on whole masks"):
         benchmark(Segmenter(tiny_model, device="cpu", precision="float32"), gt, tmp_path / "out", **options)
     assert not (tmp_path / "out").exists()

@@ -135,8 +135,6 @@ def test_run_loaded_from_json_is_compared_without_images(evaluation, other_evalu
 
 @pytest.mark.parametrize("protocol", ["fbms", "youtube-objects", "vsod"])
 def test_report_of_other_protocols(pred, gt, worse, protocol):
-    if protocol == "vsod":
-        pytest.importorskip("py_sod_metrics", reason="pysodmetrics is not installed (extra eval)")
     runs = [evaluate(folder, gt, protocol_name=protocol) for folder in (pred, worse)]
     page = Page(render(runs))
     assert runs[0].result.headline in page.text

@@ -6,12 +6,16 @@ from pathlib import Path
 import numpy as np
 import pytest
 from discs import LENGTHS, SIZE, truth_masks
+from hypothesis import given
+from hypothesis import strategies as st
+from hypothesis.extra.numpy import array_shapes, arrays
 from PIL import Image
 
 from gsanet.evaluation import evaluate
+from gsanet.evaluation.saliency_measures import measure_saliency
 from gsanet.utils.errors import GsanetError
 
-sod = pytest.importorskip("py_sod_metrics.sod_metrics", reason="pysodmetrics is not installed (extra eval)")
+sod = pytest.importorskip("py_sod_metrics.sod_metrics", reason="pysodmetrics is not installed")
 
 
 def saliency_maps(name):
@@ -63,6 +67,22 @@ def test_scores_agree_with_pysodmetrics(gt, soft):
     overall = evaluate(soft, gt, protocol_name="vsod").result.overall
     for key, value in expected_scores().items():
         assert overall[key] == pytest.approx(value, abs=1e-6), key
+
+
+@pytest.mark.filterwarnings("ignore")
+@given(data=st.data(), shape=array_shapes(min_dims=2, max_dims=2, min_side=2, max_side=9), stretch=st.booleans())
+def test_each_frame_agrees_with_pysodmetrics(data, shape, stretch):
+    saliency, truth = data.draw(arrays(np.uint8, shape)), data.draw(arrays(bool, shape))
+    mae, s, f, e = sod.MAE(), sod.Smeasure(), sod.Fmeasure(), sod.Emeasure()
+    for measure in (mae, s, f, e):
+        measure.step(*((saliency, truth * 255) if stretch else (saliency / 255, truth)), normalize=stretch)
+    scores, curves = measure_saliency(saliency, truth, stretch=stretch)
+    expected = {"S": s.sms[0], "MAE": mae.maes[0], "F_adaptive": f.adaptive_fms[0], "E_adaptive": e.adaptive_ems[0]}
+    if np.isnan(expected["S"]):  # it averages an empty quadrant if the object lies in the last row or column
+        assert 0 <= scores.pop("S") <= 1
+        del expected["S"]
+    assert scores == pytest.approx(expected, abs=1e-9)
+    assert np.allclose(curves["F"], f.changeable_fms[0]) and np.allclose(curves["E"], e.changeable_ems[0])
 
 
 def test_maps_without_stretching_keep_their_values(gt, tmp_path):

@@ -14,7 +14,7 @@ from gsanet.evaluation.find_masks import SequenceFiles, find_predictions, find_t
 from gsanet.evaluation.objects import score_objects
 from gsanet.evaluation.protocols import Protocol, ScoreSettings, choices, protocol
 from gsanet.evaluation.result import Result, Scores, SequenceResult, mean_scores
-from gsanet.evaluation.saliency import curve_scores, saliency_measures
+from gsanet.evaluation.saliency import curve_scores
 from gsanet.evaluation.score_sequence import score_sequence
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.version import __version__
@@ -127,12 +127,10 @@ def require_measurable(rules: Protocol, stability: bool) -> None:
     """Checks the requirements of an evaluation that depend on no file.
 
     Raises:
-        GsanetError: the package of the protocol is missing, or the protocol has no stability.
+        GsanetError: the protocol has no stability.
     """
     if stability and rules.objects:
         raise GsanetError(f"stability is measured on whole masks: choose another protocol than {rules.name}")
-    if rules.saliency:
-        saliency_measures()
 
 
 def _rules(name: str, merge: bool, keep_empty: bool, frames: str) -> Protocol:

@@ -1,9 +1,7 @@
-"""Metrics of video salient object detection: MAE, S, E and F, computed by ``pysodmetrics``."""
+"""Saliency maps of mask files, and the scores of their curves."""
 
-import warnings
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -11,23 +9,6 @@ from numpy.typing import NDArray
 from gsanet.data.mask_file import MaskValues
 from gsanet.evaluation.result import Scores
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.extras import install_hint
-
-
-def saliency_measures() -> tuple[Any, Any, Any, Any]:
-    """Empty F-measure, E-measure, S-measure and MAE, for the frames of one sequence.
-
-    Raises:
-        GsanetError: ``pysodmetrics`` is not installed.
-    """
-    try:
-        with warnings.catch_warnings():
-            warnings.simplefilter("ignore")
-            from py_sod_metrics.sod_metrics import MAE, Emeasure, Fmeasure, Smeasure
-
-            return Fmeasure(), Emeasure(), Smeasure(), MAE()
-    except ImportError:
-        raise GsanetError(f"--protocol vsod needs pysodmetrics: {install_hint('eval')}") from None
 
 
 def curve_scores(curves: Mapping[str, Sequence[float] | NDArray[np.float64]]) -> Scores:

@@ -17,7 +17,8 @@ from gsanet.evaluation.find_masks import SequenceFiles
 from gsanet.evaluation.metrics import boundary_accuracy, region_similarity, statistics, warped_iou
 from gsanet.evaluation.protocols import Protocol, ScoreSettings
 from gsanet.evaluation.result import Scores, SequenceResult, mean_scores
-from gsanet.evaluation.saliency import curve_scores, saliency_map, saliency_measures
+from gsanet.evaluation.saliency import curve_scores, saliency_map
+from gsanet.evaluation.saliency_measures import CURVES, SCORES, measure_saliency
 from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import read_rgb
 from gsanet.video.resize import resize, resize_mask
@@ -96,20 +97,15 @@ def _score_masks(files: SequenceFiles, frames: list[str], settings: ScoreSetting
 
 
 def _score_saliency(files: SequenceFiles, frames: list[str], settings: ScoreSettings) -> SequenceResult:
-    f, e, s, mae = measures = saliency_measures()
-    areas = []
+    measured, areas = [], []
     assumptions: set[str] = set()
     for frame in frames:
         pred, truth, _ = read_pair(files, frame, settings)
-        pair = (pred, truth.mask.astype(np.uint8) * 255) if settings.stretch else (pred / 255.0, truth.mask)
-        for measure in measures:
-            measure.step(*pair, normalize=settings.stretch)
+        measured.append(measure_saliency(pred, truth.mask, stretch=settings.stretch))
         areas.append(float(truth.mask.mean()))
         assumptions.add(truth.assumed)
-    by_frame = {"S": s.sms, "MAE": mae.maes, "F_adaptive": f.adaptive_fms, "E_adaptive": e.adaptive_ems}
-    values = {name: [float(value) for value in series] for name, series in by_frame.items()}
-    by_threshold = {"F": f.changeable_fms, "E": e.changeable_ems}
-    curves = {name: np.array(series, np.float64).mean(axis=0).tolist() for name, series in by_threshold.items()}
+    values = {name: [own.scores[name] for own in measured] for name in SCORES}
+    curves = {name: np.mean([own.curves[name] for own in measured], axis=0).tolist() for name in CURVES}
     summary = {name: float(np.mean(series)) for name, series in values.items()} | curve_scores(curves)
     warnings = [f"{files.name}: {text}" for text in sorted(assumptions - {""})]
     return SequenceResult(files.name, frames, values, summary, areas, curves, warnings=warnings)

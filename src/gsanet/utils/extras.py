@@ -24,7 +24,6 @@ REQUIREMENTS = {
     "mit": (*_TORCH, "segmentation-models-pytorch>=0.6"),
     "sam2": (*_TORCH, "transformers>=5.27"),
     "export": (*_TORCH, "onnx>=1.24", "onnxscript>=0.7"),
-    "eval": ("pysodmetrics>=1.6",),
     "heif": ("pillow-heif>=1.10",),
     "ray": ("ray>=2.61", "fsspec>=2027.1"),
 }
