@@ -17,5 +17,20 @@ import lazy_loader
 # ONNX Runtime 1.29 and later send telemetry from the moment they are imported. Child processes inherit this setting.
 os.environ.setdefault("ORT_DISABLE_TELEMETRY", "1")
 
-# __init__.pyi lists the public names. They are loaded on first use, so ``gsanet --help`` does not import NumPy.
-__getattr__, __dir__, __all__ = lazy_loader.attach_stub(__name__, __file__)
+# The public names are loaded on first use, so ``gsanet --help`` does not import NumPy. __init__.pyi lists them for type
+# checkers. A frozen program lacks that file.
+__getattr__, __dir__, __all__ = lazy_loader.attach(
+    __name__,
+    submod_attrs={
+        "results.clip_file": ["remove", "segment_to_file"],
+        "results.clip_folder": ["segment_to_folder"],
+        "results.render_again": ["render"],
+        "segment.options": ["Options"],
+        "segment.result": ["FrameResult"],
+        "segment.segmenter": ["LiveSegmenter", "Segmenter"],
+        "utils.errors": ["GsanetError"],
+        "utils.version": ["__version__"],
+        "video.open_clip": ["open_clip"],
+        "video.sample_clip": ["sample_clip"],
+    },
+)
