@@ -36,7 +36,9 @@ def test_a_damaged_image_is_one_line_and_leaves_no_process(workers):
 def test_batches_avoid_shared_memory_if_it_is_short(monkeypatch, free_bytes, is_shared):
     # Only a forked process inherits the replaced function.
     fork = {"multiprocessing_context": "fork"}
-    monkeypatch.setattr("gsanet.training.batches.DataLoader", lambda data, **options: DataLoader(data, **options | fork))
+    monkeypatch.setattr(
+        "gsanet.training.batches.DataLoader", lambda data, **options: DataLoader(data, **options | fork)
+    )
     monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=free_bytes))
     sample = Sample(*torch.randint(256, (3, 2, 3, 64, 96), dtype=torch.uint8))
     (batch,) = iterate_batches(SimpleNamespace(dataset=[sample]), [[0]], workers=1)

@@ -8,8 +8,8 @@ from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
+from packaging.specifiers import SpecifierSet
 
-from gsanet.cli.main import EXTRAS
 from gsanet.utils import extras, shell
 
 
@@ -48,8 +48,15 @@ def test_the_advice_names_the_packages_of_each_extra():
             found |= packages(included[1]) if included else {text.partition(">")[0]: text}
         return found
 
-    for extra in EXTRAS:
+    for extra in extras.REQUIREMENTS:
         assert sorted(re.findall(r'"(\S+)"', extras.install_hint(extra))) == sorted(packages(extra).values())
+
+
+def test_the_metadata_allows_only_the_python_that_has_all_wheels():
+    """Otherwise, pip blames a dependency, and does not name the right version."""
+    root = Path(__file__).parents[2]
+    allowed = SpecifierSet(tomllib.loads((root / "pyproject.toml").read_text())["project"]["requires-python"])
+    assert [*allowed.filter(f"3.{minor}" for minor in range(10, 30))] == (root / ".python-version").read_text().split()
 
 
 def test_no_other_module_words_such_advice():
