@@ -77,3 +77,11 @@ def test_settings_and_errors_can_be_pickled():
     with pytest.raises(ConfigError) as caught:
         Settings(0)
     assert str(pickle.loads(pickle.dumps(caught.value))) == str(caught.value)
+
+
+def test_the_name_of_a_file_need_not_be_utf_8():
+    name = b"caf\xe9.png".decode(errors="surrogateescape")
+    settings = parse_config(Settings, {"part": {"name": Path(name)}, "parts": [{"name": name}]})
+    assert settings.part == settings.parts[0] == Part(name) and settings.part.name == name
+    with pytest.raises(ConfigError, match=r"^count should be a valid integer, got .*not UTF-8"):
+        parse_config(Settings, {"count": name})

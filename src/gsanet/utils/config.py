@@ -4,23 +4,36 @@ import functools
 import json
 import os
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import field
 from difflib import get_close_matches
 from typing import Annotated, Any, NamedTuple, dataclass_transform, get_args
 
-from pydantic import ConfigDict, Field, TypeAdapter, ValidationError
+from pydantic import ConfigDict, Field, TypeAdapter, ValidationError, WrapValidator
 from pydantic.dataclasses import dataclass
 from pydantic_core import ErrorDetails
 
 from gsanet.utils.errors import GsanetError
+
+_SURROGATE = re.compile("[\ud800-\udfff]")
+"""Python keeps the bytes of a file name that are not UTF-8 as such characters. Pydantic cannot read them."""
+
+_ESCAPED = "not UTF-8"
+"""Key of the table that takes the place of such a name in JSON."""
+
+
+def _validate_name(value: Any, validate: Callable[[Any], str]) -> str:
+    if isinstance(value, dict) and value.keys() == {_ESCAPED}:
+        value = json.loads(str(value[_ESCAPED]))
+    return value if isinstance(value, str) and _SURROGATE.search(value) else validate(value)
+
 
 PositiveInt = Annotated[int, Field(ge=1)]
 NonNegativeInt = Annotated[int, Field(ge=0)]
 NonNegativeFloat = Annotated[float, Field(ge=0)]
 PositiveFloat = Annotated[float, Field(gt=0)]
 Probability = Annotated[float, Field(ge=0, le=1)]
-Name = Annotated[str, Field(min_length=1)]
+Name = Annotated[str, Field(min_length=1), WrapValidator(_validate_name)]
 
 _RULES = ConfigDict(extra="forbid", strict=True, allow_inf_nan=False, use_attribute_docstrings=True)
 """Strict validation: ``"9"`` and ``true`` are not accepted as numbers."""
@@ -93,11 +106,20 @@ def parse_config[T](kind: type[T], values: Mapping[str, Any]) -> T:
         ConfigError: a name is unknown, or a value has the wrong type or is out of range.
     """
     # In strict mode, pydantic only accepts a list as a tuple if it parses JSON.
-    text = json.dumps(dict(values), default=_plain)
+    plain = json.loads(json.dumps(dict(values), default=_plain))
     try:
-        return TypeAdapter(kind).validate_json(text)
+        return TypeAdapter(kind).validate_json(json.dumps(_escape(plain)))
     except ValidationError as error:
         raise ConfigError(find_problems(error, kind)) from None
+
+
+def _escape(value: Any) -> Any:
+    """A JSON *value* with a table in place of each text that is not UTF-8. A :data:`Name` converts it back."""
+    if isinstance(value, dict):
+        return {key: _escape(item) for key, item in value.items()}
+    if isinstance(value, list):
+        return [*map(_escape, value)]
+    return {_ESCAPED: json.dumps(value)} if isinstance(value, str) and _SURROGATE.search(value) else value
 
 
 def _plain(value: object) -> Any:
