@@ -1,5 +1,7 @@
 """A node for ComfyUI that cuts the subjects out of a video. gsanet runs as another process."""
 
+import json
+import logging
 import os
 import tempfile
 from collections.abc import Iterable
@@ -20,6 +22,8 @@ DEFAULT_FPS, DEFAULT_COLOR = 24.0, "#00b140"
 OUTPUTS = {"cutout": 255, "matte": 65535, "masks": 255}
 """Outputs of the command, each with its largest value."""
 
+log = logging.getLogger("gsanet")
+
 
 def write_images(folder: Path, images: Iterable[tuple[int, np.ndarray]]) -> None:
     """Writes images of 8 bits into a new *folder*. Each has the index of its frame as its name."""
@@ -38,6 +42,14 @@ def read_images(folder: Path, count: int, largest: int) -> torch.Tensor:
             images = torch.empty(count, *image.shape)
         images[index] = image
     return images
+
+
+def log_summary(file: Path) -> None:
+    """Logs the notes and the warnings of a run."""
+    summary = json.loads(file.read_text("utf-8"))
+    for level, name in ((logging.INFO, "notes"), (logging.WARNING, "warnings")):
+        for line in summary.get(name, ()):
+            log.log(level, "gsanet: %s", line)
 
 
 def to_uint8(image: torch.Tensor) -> np.ndarray:
@@ -141,9 +153,9 @@ class RemoveVideoBackground:
                 write_images(folder / "drawn", drawn.items())
                 command.append("--mask=drawn")
             run(command, folder, poll)
-            cutouts, mattes, masks = (
-                read_images(folder / "out" / "frames" / kind, count, largest) for kind, largest in OUTPUTS.items()
-            )
+            results = folder / "out" / "frames"
+            log_summary(results / "summary.json")
+            cutouts, mattes, masks = (read_images(results / kind, count, largest) for kind, largest in OUTPUTS.items())
         on_color = torch.lerp(background, cutouts[..., :3], cutouts[..., 3:])
         return cutouts, mattes, masks, on_color
 

@@ -1,6 +1,5 @@
 """Runs the command gsanet. It has its own Python, so ComfyUI's version and packages do not matter."""
 
-import logging
 import os
 import shutil
 import subprocess
@@ -14,7 +13,8 @@ PROGRAM_VARIABLE = "GSANET_PROGRAM"
 
 _POLL_SECONDS = 0.2
 
-log = logging.getLogger("gsanet")
+_NOTHING_FOUND = 3
+"""Exit code of a run that has written empty masks."""
 
 
 class GsanetError(Exception):
@@ -33,7 +33,7 @@ def find_program() -> str:
 
 
 def run(command: Sequence[str], folder: Path, poll: Callable[[], None]) -> None:
-    """Runs a *command* of gsanet in a *folder*, and logs its warnings.
+    """Runs a *command* of gsanet in a *folder*.
 
     Args:
         poll: called several times a second. If it raises an exception, the process is killed.
@@ -62,8 +62,5 @@ def run(command: Sequence[str], folder: Path, poll: Callable[[], None]) -> None:
             process.wait()
         errors.seek(0)
         lines = errors.read().decode("utf-8", "replace").splitlines()
-    if process.returncode:
+    if process.returncode not in (0, _NOTHING_FOUND):
         raise GsanetError(lines[-1] if lines else f"gsanet ended with the exit code {process.returncode}")
-    for line in lines:
-        if line.startswith("gsanet: "):  # not the progress bar
-            log.warning(line)
