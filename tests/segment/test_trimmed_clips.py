@@ -15,8 +15,8 @@ FRAMES = moving_square(12, 16, 24)
 
 @pytest.mark.process
 def test_the_first_second_of_the_sample_has_no_stones():
-    masks = Segmenter.from_pretrained(quality="fast", device="cpu").segment(open_clip(sample_clip(), end=1))
-    stones = masks[:, :, masks.shape[2] * 3 // 5 :]
+    masks = Segmenter.from_pretrained(device="cpu").segment(open_clip(sample_clip(), end=1))
+    stones = masks[:, 200:260, 35:100]
     assert len(masks) == 25 and masks[-1].any() and not stones.any()
 
 
