@@ -72,7 +72,7 @@ def segment(segmenter: Segmenter, file: Path, seconds: float) -> tuple[list[Mask
 
     with patch("gsanet.segment.engine.cleaning.FlickerVote", RecordedVote):
         results = [own for own in segmenter.stream(open_clip(file, end=seconds)) if own.index in before]
-    return [*before.values()], [*after.values()], results
+    return [before[own.index] for own in results], [after[own.index] for own in results], results
 
 
 def draw_tile(file: Path, result: FrameResult, piece: Mask) -> Image.Image:
