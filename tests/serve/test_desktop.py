@@ -110,7 +110,7 @@ def test_another_server_on_this_machine_gets_no_login(start_app, browser, tiny_c
     page.goto(str(httpx.URL(link).copy_remove_param("token")), wait_until="commit")  # a bookmark still works
     page.wait_for_url("**/login-*/#*")
     wait_until(page, DONE)
-    page.click("footer a")
+    page.dispatch_event("footer a", "click")
     page.get_by_text("/v1/jobs/{id}/exports").first.wait_for()
     page.close()
 
