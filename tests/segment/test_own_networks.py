@@ -1,6 +1,5 @@
 """Own weights without a tracker and a matting network never open the networks for non-commercial use."""
 
-import json
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -51,7 +50,7 @@ def test_prompts_and_ids_use_the_free_networks(own, opened, tiny_frames, changes
 def test_a_correction_uses_the_free_networks(own, opened, short_clip, tmp_path):
     segmenter = Segmenter.from_pretrained(own, device="cpu", **ALONE)
     folder = segment_to_folder(short_clip, tmp_path, segmenter=segmenter, save="masks")
-    assert not opened and not json.loads((folder / "summary.json").read_text()).get("free_weights")
+    assert not opened
     assert not app(["correct", str(folder), "--keep", "80,50"], standalone_mode=False)
     assert opened == {"free"}
 

@@ -57,8 +57,6 @@ class Networks:
     """Says what moves or stands out. Corrections of stored masks need none."""
     model: Model = field(default_factory=lambda: model_for(free_weights=False))
     """Has the networks that the options do not name."""
-    is_borrowed: bool = False
-    """Whether the model only lends networks to prompts and IDs. Its license then says nothing about GSA-Net."""
 
     @classmethod
     def of(cls, gsanet: Runtime, options: Options) -> Networks:
@@ -68,9 +66,9 @@ class Networks:
             GsanetError: the *options* mix weights for commercial use with others.
         """
         own_model, is_free = getattr(gsanet, "networks_of", None), gsanet.config.free_weights
-        is_borrowed = not (own_model or is_free) and replaces_packaged_networks(options.refine, options.chosen_matting)
-        model = own_model or model_for(is_free or is_borrowed)
-        if not is_borrowed:
+        is_alone = not (own_model or is_free) and replaces_packaged_networks(options.refine, options.chosen_matting)
+        model = own_model or model_for(is_free or is_alone)
+        if not is_alone:  # the user's own GSA-Net may have any license
             _check_license(model, options)
         defaults: dict[str, Any] = {"flow_size": gsanet.config.flow_size} if gsanet.config.flow_size else {}
         if options.refine == DEFAULT_MODEL:
@@ -78,7 +76,7 @@ class Networks:
         if not (model.has_packaged_matting or options.chosen_matting or os.environ.get(MATTING_VARIABLE)):
             defaults["matting"] = str(model.matting)
         options = options.with_defaults(**{name: defaults[name] for name in defaults.keys() - options.given.keys()})
-        return cls(options, getattr(gsanet, "chosen_device", gsanet.device), gsanet, model, is_borrowed)
+        return cls(options, getattr(gsanet, "chosen_device", gsanet.device), gsanet, model)
 
     def with_options(self, **changes: Any) -> Networks:
         """The same model with other options."""
@@ -86,13 +84,13 @@ class Networks:
 
     @property
     def free_weights(self) -> bool:
-        """Whether all networks allow commercial use. No packaged network that forbids it may be opened then."""
-        return self.model.commercial_use and not self.is_borrowed
+        """Whether the model allows commercial use. No packaged network that forbids it may be opened then."""
+        return self.model.commercial_use
 
     @property
     def packaged(self) -> Model:
-        """The packaged model with the license of the model. Its networks complete those of the user."""
-        return model_for(self.model.commercial_use)
+        """The packaged model with such a license. Its networks complete those of the user."""
+        return model_for(self.free_weights)
 
     @property
     def config(self) -> GSANetConfig:
