@@ -25,6 +25,7 @@ from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.networks.correction_network import CorrectionNetwork
 from gsanet.segment.networks.dino_tracker import DinoTracker, QuantizedDinoTracker
 from gsanet.segment.networks.image_network import ImageNetwork
+from gsanet.segment.networks.own_networks import replaces_packaged_networks
 from gsanet.segment.networks.tracker import Features, FrameFeatures, Tracker
 from gsanet.segment.options import Options
 from gsanet.segment.propagation.network import PropagationNetwork
@@ -64,8 +65,11 @@ class Networks:
         Raises:
             GsanetError: the *options* mix weights for commercial use with others.
         """
-        model = getattr(gsanet, "networks_of", None) or model_for(gsanet.config.free_weights)
-        _check_license(model, options)
+        own_model, is_free = getattr(gsanet, "networks_of", None), gsanet.config.free_weights
+        is_alone = not (own_model or is_free) and replaces_packaged_networks(options.refine, options.chosen_matting)
+        model = own_model or model_for(is_free or is_alone)
+        if not is_alone:  # the user's own GSA-Net may have any license
+            _check_license(model, options)
         defaults: dict[str, Any] = {"flow_size": gsanet.config.flow_size} if gsanet.config.flow_size else {}
         if options.refine == DEFAULT_MODEL:
             defaults["refine"] = model.tracker_option
