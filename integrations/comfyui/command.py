@@ -13,9 +13,6 @@ PROGRAM_VARIABLE = "GSANET_PROGRAM"
 
 _POLL_SECONDS = 0.2
 
-_NOTHING_FOUND = 3
-"""Exit code of a run that has written empty masks."""
-
 
 class GsanetError(Exception):
     """One line for the user."""
@@ -62,5 +59,5 @@ def run(command: Sequence[str], folder: Path, poll: Callable[[], None]) -> None:
             process.wait()
         errors.seek(0)
         lines = errors.read().decode("utf-8", "replace").splitlines()
-    if process.returncode not in (0, _NOTHING_FOUND):
+    if process.returncode:
         raise GsanetError(lines[-1] if lines else f"gsanet ended with the exit code {process.returncode}")

@@ -22,13 +22,13 @@ def gray(tmp_path):
 
 
 @pytest.mark.parametrize(("out", "written"), [("out", "out/{}/summary.json"), ("{name}.webm", "{}.webm")])
-def test_a_clip_without_an_object_gives_3_and_all_results(gsanet, gray, short_clip, tmp_path, out, written):
+def test_a_clip_without_an_object_gives_a_warning_and_all_results(gsanet, gray, short_clip, tmp_path, out, written):
     code, _, err = gsanet("segment", gray, short_clip, "-o", tmp_path / out)
-    assert code == 3 and err.endswith(f"gsanet: no object was found in {gray}, so all masks are empty\n")
+    assert code == 0 and "no object found" in err
     assert all((tmp_path / written.format(name)).exists() for name in ("gray", "short"))
 
 
-def test_a_failure_wins_over_an_empty_clip_and_the_report_has_both(gsanet, gray, short_clip, tmp_path):
+def test_the_report_names_the_clips_without_an_object(gsanet, gray, short_clip, tmp_path):
     report = tmp_path / "report.json"
     assert gsanet("segment", gray, short_clip, "missing.mp4", "-o", tmp_path / "out", "--report", report)[0] == 1
     clips = json.loads(report.read_text())["clips"]

@@ -14,7 +14,6 @@ from gsanet.utils.startup import stop_signal
 def main() -> None:
     """Runs the command line. The exit code is 1 after an error of the user, 130 after Ctrl-C, 143 after SIGTERM.
 
-    It is 3 if a clip has no object.
     If the reader of stdout has exited (``head``), the command does its work silently, and the exit code is 141.
     """
     protect_standard_streams()
@@ -40,7 +39,7 @@ def _run() -> int | str | None:
     # Imported here: these imports take most of the start, and a missing package is reported below.
     from gsanet.cli.app import app
     from gsanet.cli.commands import register
-    from gsanet.utils.errors import GsanetError
+    from gsanet.utils.errors import GsanetError, Interrupted
     from gsanet.utils.files import DISK_ERRORS
     from gsanet.utils.processes import thread_count
 
@@ -54,7 +53,7 @@ def _run() -> int | str | None:
         app(windows_expand_args=False)  # take[1].jpg is a name. The commands expand patterns that name no file
     except GsanetError as error:
         _print_error(str(error))
-        return error.code
+        return error.code if isinstance(error, Interrupted) else 1
     except ModuleNotFoundError as error:
         message = missing_package(error, sys.argv[1:])
         if message is None:

@@ -19,7 +19,7 @@ from gsanet.cli.help import CUTOUT, FRAMES, MANY_CLIPS, RESULTS
 from gsanet.cli.progress import MAX_NAMES, frame_progress, print_viewers, result_line
 from gsanet.cli.stopping import handle_stop, how_to_continue
 from gsanet.results.render.edits import Edits
-from gsanet.utils.errors import GsanetError, Interrupted, NothingFoundError
+from gsanet.utils.errors import GsanetError, Interrupted
 from gsanet.utils.input_files import check_not_input, protect_inputs
 from gsanet.utils.paths import is_url
 from gsanet.utils.shell import quote_argument
@@ -61,12 +61,7 @@ def segment(
     save: Annotated[str, choice("--save", SAVES, several=True, panel=RESULTS)] = DEFAULT_SAVE,
     resume: Annotated[bool, typer.Option("--resume", rich_help_panel=RESULTS)] = False,
     overwrite: Annotated[bool, typer.Option("--overwrite", rich_help_panel=RESULTS)] = False,
-    background: Annotated[
-        str | None,
-        typer.Option(
-            metavar="WHAT", show_default="white in .mp4 and .jpg; blur for --save composite", rich_help_panel=CUTOUT
-        ),
-    ] = None,
+    background: Annotated[str | None, typer.Option(metavar="WHAT", show_default="blur", rich_help_panel=CUTOUT)] = None,
     keep_location: Annotated[bool, typer.Option("--keep-location", rich_help_panel=RESULTS)] = False,
     preview: Annotated[bool, typer.Option("--preview", rich_help_panel=RESULTS)] = False,
     truth: Annotated[Path | None, typer.Option(metavar="FOLDER", show_default="none", rich_help_panel=RESULTS)] = None,
@@ -85,7 +80,7 @@ def segment(
     """Remove the background from videos and photos, or write their masks.
 
     Masks have the names and the size of the frames. A clip that cannot be read does not stop the others, and the exit
-    code is then 1. It is 3 if no object is found in a clip.
+    code is then 1.
 
     Args:
         clips: Videos, images, folders of either, patterns (*.mp4); also a URL (https://, rtsp://), a camera (0,
@@ -145,8 +140,7 @@ def segment(
             content = None if save == DEFAULT_SAVE else save
             options = {"save": content, "background": background, "overwrite": overwrite, "resume": resume}
             options |= time_range.to_dict()
-            failed, empty = _write_files(clip_specs, Path(out), model, arguments, edits, **options)
-            count = len(clip_specs)
+            failed, count = _write_files(clip_specs, Path(out), model, arguments, edits, **options), len(clip_specs)
         else:
             config = BatchConfig(
                 out=out,
@@ -168,18 +162,15 @@ def segment(
                 raise GsanetError("--truth needs `--save panel`")
             report = batch_run.run(clip_specs, config, time_range, search.missing, preview, edits)
             failed, count = report.failed, len(report.outcomes)
-            empty = [outcome.clip for outcome in report.outcomes if outcome.empty]
     if failed := search.missing + failed:
         raise GsanetError(
             f"{len(failed)} of {len(search.missing) + count} clips failed: {shorten_list(failed, MAX_NAMES)}"
         )
-    if empty:
-        raise NothingFoundError(f"no object was found in {shorten_list(empty, MAX_NAMES)}, so all masks are empty")
 
 
 def _write_files(
     clips: Sequence[ClipSpec], file: Path, model: str, arguments: Mapping[str, Any], edits: Edits, **options: Any
-) -> tuple[list[str], list[str]]:
+) -> list[str]:
     """Segments each clip into a file, and prints the paths of the files.
 
     Args:
@@ -187,14 +178,13 @@ def _write_files(
         options: of :func:`gsanet.segment_to_file`, with ``save``, ``background``, ``overwrite`` and ``resume``.
 
     Returns:
-        The names of the failed clips, whose errors are printed, and of the clips without an object.
+        The names of failed clips. Their errors are printed.
 
     Raises:
         GsanetError: several clips have one path, or the only clip cannot be segmented.
         Interrupted: a signal arrived. Finished files are kept.
     """
     from gsanet.results.clip_file import segment_to_file
-    from gsanet.results.clip_warnings import says_nothing_found
     from gsanet.results.resume.file_journal import was_stopped
     from gsanet.results.resume.provenance import has_file
     from gsanet.results.store.file_names import NAME, FileName, warn_of_typos
@@ -218,20 +208,18 @@ def _write_files(
     if existing and not (options["overwrite"] or options["resume"]):
         exist = "exists" if len(existing) == 1 else "exist"
         raise GsanetError(f"{shorten_list(existing, MAX_NAMES)} {exist} already: --overwrite replaces existing files")
-    failed, empty, advice = [], [], how_to_continue(len(clips), options["overwrite"], options["resume"])
+    failed, advice = [], how_to_continue(len(clips), options["overwrite"], options["resume"])
     segmenter = Segmenter.from_pretrained(model, **arguments)
     options |= edits.given()
     for clip, name in zip(clips, names, strict=True):
         path = Path(name)
         written: list[Path] = []
-        warnings: list[str] = []
-        options |= {"on_file": written.append, "on_warning": warnings.append}
         try:
             with (
                 handle_stop(f"stopped; {path} was not written: {advice}"),
                 frame_progress(path.name) as progress,
             ):
-                segment_to_file(clip, name, segmenter=segmenter, progress=progress, **options)
+                segment_to_file(clip, name, segmenter=segmenter, progress=progress, on_file=written.append, **options)
         except GsanetError as error:
             if len(clips) == 1 or isinstance(error, Interrupted):
                 raise
@@ -239,11 +227,9 @@ def _write_files(
             failed.append(clip.display_name)
         else:
             typer.echo("\n".join(map(str, written)))
-            if any(map(says_nothing_found, warnings)):
-                empty.append(clip.display_name)
     if len(failed) < len(clips):
         print_viewers(file, content, options["background"])
-    return failed, empty
+    return failed
 
 
 @command("gsanet demo", "gsanet demo --quality fast -o out")

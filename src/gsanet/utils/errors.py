@@ -9,20 +9,12 @@ def error_reason(error: BaseException) -> str:
 class GsanetError(Exception):
     """Error that the user can fix. The message says what, where and what to do, in one line.
 
-    The command line prints it without a traceback and exits with :attr:`code`.
+    The command line prints it without a traceback and exits with 1.
     """
-
-    code = 1
 
 
 class RetryableError(GsanetError):
     """Temporary problem, such as a full disk, a network failure or a concurrent run. A later retry can succeed."""
-
-
-class NothingFoundError(GsanetError):
-    """A command has written its results, but all masks of a clip are empty."""
-
-    code = 3
 
 
 class Interrupted(GsanetError):
