@@ -15,6 +15,7 @@ ec5dfeec   0.4.0       the folder of the app, whose jobs stay until the user del
 c9621f02   0.5.0       the journal of a stopped run; the projects of the app
 0388be68   0.6.0       journals of single files and of corrections; projects with marks
 3eb7ed02   0.7.0       jobs with a stopped correction; the GSA-Net of the model ``free``
+65e2c66a   0.8.0       models as folders; journals with a format number
 =========  ==========  ============================================================================================
 
 Each module converts one kind of file. It works on plain values, and never imports the code that uses them.

@@ -1,3 +1,3 @@
 """Version of gsanet, in a module without imports. This avoids circular imports."""
 
-__version__ = "0.8.0"
+__version__ = "0.9.0"

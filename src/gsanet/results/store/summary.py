@@ -120,7 +120,7 @@ class Summary(MaskStatistics, ResultSettings):
     """Indices of the frames whose masks the user gave."""
     has_all_shots: bool = True
     free_weights: bool = False
-    """Whether all networks allow commercial use. Corrections and cut-outs keep such networks."""
+    """Whether the networks beside GSA-Net allow commercial use. Corrections and cut-outs keep such networks."""
     model_lacked_matting: bool = False
     """Whether :attr:`matting` is ``none`` because the model had no such network."""
     device: str
