@@ -77,7 +77,7 @@ def learning_rate(config: StageConfig, step: int) -> float:
     return config.lr_end + (config.lr - config.lr_end) * (1 + math.cos(math.pi * min(1.0, progress))) / 2
 
 
-def make_optimizer(model: nn.Module, config: StageConfig, kind: type[AdamW] = AdamW) -> torch.optim.Optimizer:
+def make_optimizer(model: nn.Module, config: StageConfig) -> torch.optim.Optimizer:
     """Optimizer of a stage. Backbones have a lower learning rate; biases and norm layers have no weight decay."""
     groups: dict[tuple[bool, bool], list[nn.Parameter]] = {}
     for name, parameter in model.named_parameters():
@@ -91,7 +91,7 @@ def make_optimizer(model: nn.Module, config: StageConfig, kind: type[AdamW] = Ad
         }
         for (backbone, decayed), parameters in groups.items()
     ]
-    return kind(settings, lr=config.lr, betas=(0.9, 0.999))
+    return AdamW(settings, lr=config.lr, betas=(0.9, 0.999))
 
 
 def iterate_batches(
