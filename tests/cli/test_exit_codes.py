@@ -22,9 +22,9 @@ def gray(tmp_path):
 
 
 @pytest.mark.parametrize(("out", "written"), [("out", "out/{}/summary.json"), ("{name}.webm", "{}.webm")])
-def test_a_clip_without_an_object_gives_a_warning_and_all_results(gsanet, gray, short_clip, tmp_path, out, written):
-    code, _, err = gsanet("segment", gray, short_clip, "-o", tmp_path / out)
-    assert code == 0 and "no object found" in err
+def test_a_clip_without_an_object_is_no_error(gsanet, gray, short_clip, tmp_path, caplog, out, written):
+    assert gsanet("segment", gray, short_clip, "-o", tmp_path / out)[0] == 0
+    assert "gray.mp4: no object found in any frame" in caplog.text
     assert all((tmp_path / written.format(name)).exists() for name in ("gray", "short"))
 
 

@@ -113,4 +113,4 @@ def test_every_imported_library_has_an_extra():
 def test_every_extra_has_a_library():
     """Exceptions are the extras for developers."""
     project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
-    assert set(project["optional-dependencies"]) - {"dev", "docs", "test"} <= set(EXTRAS)
+    assert set(project["optional-dependencies"]) - {"dev", "docs", "test", "train-networks"} <= set(EXTRAS)
