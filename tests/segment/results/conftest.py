@@ -1,5 +1,6 @@
 """A clip of two rectangles, and a segmenter that knows their masks."""
 
+import signal
 from fractions import Fraction
 
 import numpy as np
@@ -35,3 +36,11 @@ def clip(tmp_path):
         for index in range(4):
             writer.write(np.array([(40, 40, 40), (220, 90, 60), (230, 220, 90)], np.uint8)[object_ids(index)])
     return tmp_path / "clip.mp4"
+
+
+@pytest.fixture
+def ctrl_c():
+    """Lets SIGINT raise a KeyboardInterrupt. A background job of a shell ignores that signal."""
+    previous = signal.signal(signal.SIGINT, signal.default_int_handler)
+    yield
+    signal.signal(signal.SIGINT, previous)

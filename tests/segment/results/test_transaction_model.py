@@ -181,7 +181,7 @@ class ResultFolder(RuleBasedStateMachine):
             assert not lines or np.array_equal(decode_rle(json.loads(lines[index]), *mask.shape), mask)
 
 
-def test_any_order_of_paint_commands_and_stops(tmp_path, tiny_frames, monkeypatch):
+def test_any_order_of_paint_commands_and_stops(tmp_path, tiny_frames, monkeypatch, ctrl_c):
     monkeypatch.setattr("gsanet.segment.networks.load.load_tracker", lambda *_: ClickNetwork())
     run_state_machine_as_test(
         lambda: ResultFolder(tmp_path, tiny_frames[0]), settings=settings(max_examples=10, stateful_step_count=8)

@@ -147,7 +147,7 @@ def test_files_render_in_parallel_and_beside_a_new_output(results, before, tmp_p
     assert render(results, tmp_path / "a.gif").read_bytes() == (tmp_path / "b.gif").read_bytes()
 
 
-@pytest.mark.usefixtures("_working_directory")
+@pytest.mark.usefixtures("_working_directory", "ctrl_c")
 @pytest.mark.parametrize(
     ("moment", "is_done"), [((FRAME, 0), False), ((RENAME, 1), True), (((shutil, "rmtree"), 2), True)]
 )
@@ -160,7 +160,7 @@ def test_a_stopped_undo_says_what_has_happened(results, before, moment, is_done)
     assert shown(results) == [{ADDED, LARGE, SMALL} | (set() if is_done else {OTHER})] * FRAMES
 
 
-@pytest.mark.usefixtures("_working_directory")
+@pytest.mark.usefixtures("_working_directory", "ctrl_c")
 def test_python_gets_its_ctrl_c_after_the_whole_replacement(results, before):
     before(RENAME, lambda: signal.raise_signal(signal.SIGINT), 1)
     with pytest.raises(KeyboardInterrupt):
