@@ -93,7 +93,7 @@ def test_each_loss_runs_on_another_device(library, stage):
 def test_a_stage_continues_the_master_copies_and_a_stop_changes_nothing(free_data, tmp_path, monkeypatch, stage):
     make_run(free_data, tmp_path / "whole").run([stage], MASTER_COPIES)
     with monkeypatch.context() as patch, pytest.raises(Interrupted, match="after step 1 of 2"):
-        patch.setattr(loop.RunLog, "step", lambda *_: os.kill(os.getpid(), signal.SIGINT))
+        patch.setattr(loop.RunLog, "step", lambda *_: os.kill(os.getpid(), signal.SIGTERM))
         make_run(free_data, tmp_path / "stopped").run([stage], MASTER_COPIES)
     make_run(free_data, tmp_path / "stopped").run([stage], MASTER_COPIES)
     for name in NETWORKS:
