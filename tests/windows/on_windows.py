@@ -58,7 +58,7 @@ def test_the_next_run_removes_what_a_killed_one_has_left(out):
     with subprocess.Popen([*GSANET, "segment", sample_clip(), "-o", out, *QUICK]) as process:
         wait_for(lambda: any(Path().glob("out/.*.part")))
         process.kill()
-    segment(sample_clip(), "-o", out, "--end", "0.1")
+    segment(sample_clip(), "-o", out, "--end", "0.1", "--overwrite")  # the killed run may have finished frames
     assert [path.stem for path in Path("out").iterdir()] == ["bunny"]
 
 
