@@ -12,10 +12,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.data.layout import FrameFiles
-from gsanet.data.mask_rules import read_mask_annotation
 from gsanet.utils.types import ImageArray, ProbMap
-from gsanet.video.images.io import read_rgb
 from gsanet.video.resize import resize
 from gsanet.video.writers.video_writer import VideoWriter
 from train_networks.matting.thin_parts import add_thin_parts
@@ -37,13 +34,6 @@ class Layer(NamedTuple):
     """RGB (h,w,3), not multiplied by alpha. Colors continue beyond the object."""
     alpha: ImageArray
     """(h,w), 0 to 255"""
-
-
-def enlarge_object(rng: np.random.Generator, files: FrameFiles, edge: str, unit: float) -> Layer:
-    """Puts the object of an annotated image into the middle of a frame, and renders its edge (:func:`render_edge`)."""
-    assert files.gt is not None
-    image, mask = enlarge_image(read_rgb(files.rgb), read_mask_annotation(files.gt), 0.55, (0.5, 0.5))
-    return render_edge(rng, image, mask, edge, unit)
 
 
 def enlarge_image(
