@@ -8,6 +8,7 @@ from pydantic import Field
 
 from gsanet.results.correct.options import ObjectIds
 from gsanet.results.render.edits import BLUR, ORIGINAL, Edits
+from gsanet.results.store.file_writer import WHITE
 from gsanet.utils.colors import parse_color
 from gsanet.utils.config import NonNegativeFloat, PositiveFloat, config_dataclass, parse_config
 from gsanet.utils.errors import GsanetError
@@ -72,7 +73,7 @@ def export_options(
         GsanetError: an option is unknown or has a wrong value.
     """
     values = with_behind(values, behind)
-    implied = {"background": "#ffffff"} if values.get("format") in _OPAQUE else {}
+    implied = {"background": WHITE} if values.get("format") in _OPAQUE else {}
     if behind:
         implied = {"background": ORIGINAL}
     if values.get("blur") is not None:

@@ -38,7 +38,7 @@ CONTENTS = ("cutout", "overlay", "composite", "masks", "matte")
 
 _MATTES = ("masks", "matte")
 
-_WHITE = "#ffffff"
+WHITE = "#ffffff"
 """Background in formats without transparency. A file or folder named ``white`` would replace the name of the color."""
 
 
@@ -75,7 +75,7 @@ class FileWriter:
         self._clip, self._edits, self._fps = clip, edits, fps
         self.content = content = choose_content(path, save, background, edits)
         if save is None and background is None and content == "composite":
-            background = _WHITE
+            background = WHITE
         self.name = FileName.parse(file, clip.name)
         warn_of_typos(file)
         self._existing = existing = self.name.existing()

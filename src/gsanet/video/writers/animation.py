@@ -15,6 +15,7 @@ from gsanet.video.images.io import encode_image
 from gsanet.video.resize import limit_size, limited_size
 from gsanet.video.writers.frame_writer import FrameWriter
 from gsanet.video.writers.metadata import comment_as_exif
+from gsanet.video.writers.photo import LARGEST
 
 _PALETTE_SIDE = 256
 """Long side of the grid of pixels from which the palette of a GIF frame is chosen."""
@@ -32,7 +33,7 @@ class AnimationWriter(FrameWriter):
         plays: how often it is shown; 0 for forever.
     """
 
-    largest = 16_383
+    largest = LARGEST["WEBP"]
     """Maximum width and height in pixels. Larger frames are scaled down."""
 
     alpha = True
