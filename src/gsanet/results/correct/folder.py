@@ -29,7 +29,7 @@ from gsanet.results.store.find_results import find_results
 from gsanet.results.store.folder_locks import lock_folders
 from gsanet.results.store.folder_transaction import OnCommit
 from gsanet.results.store.stored_masks import FROM_OBJECTS, find_masks
-from gsanet.results.store.stored_results import Rewritten, StoredResults
+from gsanet.results.store.stored_results import PendingResults, StoredResults
 from gsanet.results.store.summary import Summary
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.own_networks import replaces_packaged_networks
@@ -194,7 +194,7 @@ class _Outputs:
         progress: Progress | None,
         watch: Callable[[FrameResult], None] | None = None,
         outdated: Sequence[Path] = (),
-    ) -> AbstractContextManager[Rewritten]:
+    ) -> AbstractContextManager[PendingResults]:
         """As :meth:`StoredResults.rewrite`."""
         return self.stored.rewrite(
             results, self._kinds, self._background, self._edits, progress, watch, protected=protected,
@@ -218,7 +218,7 @@ def _with_corrections(
 @contextmanager
 def _write_corrected(
     outputs: _Outputs, store: FolderStore, summary: Summary, painted: Set[int], progress: Progress
-) -> Iterator[Rewritten]:
+) -> Iterator[PendingResults]:
     """Writes all results with the changes in a *store*. The *summary* names the corrected frames."""
     stored, doubtful, mended = outputs.stored, DoubtfulFrames(), set[int]()
     corrected = {stored.clip.index_of(name) for name in summary.corrected}
@@ -238,9 +238,9 @@ def _write_corrected(
     protected = [stored.mask_files[index][1] for index in painted if not store.has_changed(index)]
     with (
         closing(store.with_changes(replace(stored, summary=summary).read(stored.clip), on_change)) as results,
-        outputs.write(results, protected, progress, add_doubt) as rewritten,
+        outputs.write(results, protected, progress, add_doubt) as pending,
     ):
-        _, new, written = rewritten
+        _, new, written = pending
         if written.ids is not None:  # the masks do not show the objects that were not chosen
             others = [item for item in summary.ids or () if not item["picked"]]
             written.ids = sorted((*others, *written.ids), key=lambda item: item["id"])
@@ -252,7 +252,7 @@ def _write_corrected(
             setattr(new, name, getattr(summary, name) if value is None else value)
         new.matting_file = written.matting_file or new.matting_file
         new.warnings = _warnings(stored, new)
-        yield rewritten
+        yield pending
 
 
 def _old_doubt(summary: Summary, result: FrameResult) -> Run | None:

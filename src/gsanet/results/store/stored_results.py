@@ -48,7 +48,7 @@ from gsanet.weights.models import DEFAULT_MODEL
 from gsanet.weights.packaged import MATTING_VARIABLE
 
 
-class Rewritten(NamedTuple):
+class PendingResults(NamedTuple):
     """New outputs, before they replace the old ones."""
 
     folder: Path
@@ -239,7 +239,7 @@ class StoredResults:
         outdated: Collection[Path] = (),
         overwrite: bool = False,
         on_commit: OnCommit | None = None,
-    ) -> Iterator[Rewritten]:
+    ) -> Iterator[PendingResults]:
         """Writes the outputs *kinds* into the locked folder, in one transaction. All other files stay.
 
         Args:
@@ -276,7 +276,7 @@ class StoredResults:
                     for kind in {"frames", "yolo"} - {*kinds}:
                         copy_tree(self.folder / kind, new / kind)
             summary.crop_box = list(box) if box else summary.crop_box
-            yield Rewritten(new, summary, writer.summary.statistics())
+            yield PendingResults(new, summary, writer.summary.statistics())
             write_summary(new, summary)
 
     def _summary_with(self, kinds: Sequence[str], background: str | None, edits: Edits) -> Summary:

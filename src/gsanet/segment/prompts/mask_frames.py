@@ -17,7 +17,7 @@ from gsanet.video.inputs.name_patterns import CLOUD_COPY, FROM_ONE, FROM_ZERO, L
 from gsanet.video.open_clip import may_be_image, open_clip
 from gsanet.video.trim import index_at, parse_time
 
-_ROUNDING = 0.001
+_TIMESTAMP_TOLERANCE = 0.001
 """Seconds by which a container may round the time of a frame."""
 
 
@@ -55,7 +55,7 @@ def frame_index(clip: Clip, time: float | None) -> int:
     if index != clip.length:
         return index
     last = next(clip.frames_at([index - 1]), None)
-    if last is None or time > last.time + 1 / clip.fps + _ROUNDING:
+    if last is None or time > last.time + 1 / clip.fps + _TIMESTAMP_TOLERANCE:
         raise GsanetError(f"{clip.path or clip.name} ends before {time:g} s")
     return last.index
 

@@ -29,7 +29,7 @@ _MAX_LENGTH = 2000
 """Characters of a field. JPEG has 64 kB for all of them."""
 
 
-class _Field(NamedTuple):
+class _FieldNames(NamedTuple):
     """The names of a field in each kind of metadata."""
 
     xmp: str
@@ -39,9 +39,9 @@ class _Field(NamedTuple):
 
 
 _FIELDS = (
-    _Field("dc:title", 5, "Title", Base.XPTitle),
-    _Field("dc:creator", 80, "Author", Base.XPAuthor),
-    _Field("dc:rights", 116, "Copyright", None),
+    _FieldNames("dc:title", 5, "Title", Base.XPTitle),
+    _FieldNames("dc:creator", 80, "Author", Base.XPAuthor),
+    _FieldNames("dc:rights", 116, "Copyright", None),
 )
 
 
@@ -49,13 +49,13 @@ def credits_as_xmp(image: Image.Image) -> bytes:
     """An XMP packet with the credits of an *image*. Empty if it has none."""
     elements = []
     for field in _FIELDS:
-        if texts := next(filter(None, (_cleaned(stored) for stored in _stored_texts(image, field))), None):
+        if texts := next(filter(None, (_escape_for_xml(stored) for stored in _stored_texts(image, field))), None):
             if field.xmp == "dc:creator":
                 value = f"<rdf:Seq>{''.join(f'<rdf:li>{text}</rdf:li>' for text in texts)}</rdf:Seq>"
             else:  # the other texts are translations
                 value = f'<rdf:Alt><rdf:li xml:lang="x-default">{texts[0]}</rdf:li></rdf:Alt>'
             elements.append(f"<{field.xmp}>{value}</{field.xmp}>")
-    if dates := _cleaned([date for name in _DATES for date in _xmp_texts(image, name)]):
+    if dates := _escape_for_xml([date for name in _DATES for date in _xmp_texts(image, name)]):
         elements.append(f"<{_DATES[0]}>{dates[0]}</{_DATES[0]}>")
     if not elements:
         return b""
@@ -69,14 +69,14 @@ def is_panorama(image: Image.Image) -> bool:
     return bool(_xmp_texts(image, "GPano:ProjectionType"))
 
 
-def _stored_texts(image: Image.Image, field: _Field) -> Iterator[list[str]]:
+def _stored_texts(image: Image.Image, field: _FieldNames) -> Iterator[list[str]]:
     """Yields the texts of a *field* in each kind of metadata, the most reliable first."""
     chunks = getattr(image, "text", {})  # also reads the metadata behind the pixels of a PNG
     yield _xmp_texts(image, field.xmp)
     yield [chunks.get(field.png, "")]
     with suppress(SyntaxError, OSError, TypeError, ValueError):  # damaged
         stored = (IptcImagePlugin.getiptcinfo(cast("ImageFile", image)) or {}).get((2, field.iptc)) or []
-        yield [_decoded(text) for text in (stored if isinstance(stored, list) else [stored]) if text]
+        yield [_decode_iptc(text) for text in (stored if isinstance(stored, list) else [stored]) if text]
     with suppress(SyntaxError, TypeError, ValueError):
         yield [bytes(image.getexif().get(field.windows or 0, b"")).decode("utf-16-le")]
 
@@ -94,7 +94,7 @@ def _xmp_texts(image: Image.Image, name: str) -> list[str]:
     return [text for text in texts if text.strip()]
 
 
-def _decoded(text: bytes) -> str:
+def _decode_iptc(text: bytes) -> str:
     """A text of IPTC. Old programs write Latin-1."""
     try:
         return text.decode()
@@ -102,7 +102,7 @@ def _decoded(text: bytes) -> str:
         return text.decode("latin-1")
 
 
-def _cleaned(texts: list[str]) -> list[str]:
+def _escape_for_xml(texts: list[str]) -> list[str]:
     """The *texts* that are not empty, as content of XML."""
     joined = "\0".join(texts)[:_MAX_LENGTH]
     printable = ("".join(filter(str.isprintable, " ".join(text.split()))) for text in joined.split("\0"))
