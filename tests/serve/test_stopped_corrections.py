@@ -69,6 +69,12 @@ def test_it_continues_after_its_finished_frames(queue, source, stop, correct, op
         submit(queue, job)
 
 
+def test_it_names_the_objects_that_it_has_yet_to_remove(queue, source, stop, correct):
+    assert queue.status(submit(queue, source, removed=[4])).removing == [4]
+    stopped = stop(source, 5, time=0.5, removed=[4])
+    assert [queue.status(job).removing for job in (stopped, correct(stopped))] == [[4], []]
+
+
 def test_a_part_continues_after_several_stops(queue, source, stop, correct):
     first = stop(source, 1, time=0.25, hint=[(62, 30)])
     second = stop(first, 8)

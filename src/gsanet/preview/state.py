@@ -1,11 +1,11 @@
 """The state of a preview: its frames, and the corrections that their masks follow."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from gsanet.preview.correct.marked_shots import MarkedShot
-from gsanet.preview.correct.unfinished import Unfinished
+from gsanet.preview.correct.unfinished import Unfinished, WaitingStep
 from gsanet.preview.frames import PreviewFrame, PreviewPosition
 from gsanet.results.correct.options import Steps
 
@@ -50,6 +50,15 @@ class PreviewState:
     def uncorrected(self) -> list[range]:
         """The runs of frames that a running or stopped correction has not finished."""
         return self.unfinished.frames_left(self.drafts or self.views) if self.unfinished else []
+
+    @property
+    def removing(self) -> list[int]:
+        """IDs of the objects that a running or stopped correction has yet to remove."""
+        work = self.unfinished
+        if self.drafts:  # before its first report, the job has not planned its new corrections
+            waiting = tuple(WaitingStep(step, False) for _, step in self.corrections[self.applied :])
+            work = replace(work, waiting=waiting)
+        return work.removed_ids(self.drafts or self.views) if work else []
 
     def corrections_from(self, first: int = 0) -> Steps:
         """The corrections with the present indices of their frames, counted from the frame *first*."""

@@ -8,7 +8,7 @@ from typing import NamedTuple
 import numpy as np
 
 from gsanet.preview.frames import PreviewFrame
-from gsanet.preview.shots import shot_ranges
+from gsanet.preview.shots import ids_in, shot_ranges
 from gsanet.results.correct.directions import Directions
 from gsanet.results.correct.options import Correction
 
@@ -67,6 +67,12 @@ class Unfinished:
             left[self.run_frames(times) :] = True
         borders = np.flatnonzero(np.diff(left, prepend=False, append=False))
         return [range(start, stop) for start, stop in borders.reshape(-1, 2).tolist()]
+
+    def removed_ids(self, frames: Sequence[PreviewFrame]) -> list[int]:
+        """IDs of the objects that the work has yet to remove from the *frames*."""
+        steps = [*([self.begun] if self.directions else []), *(step for step, _ in self.waiting)]
+        left = ids_in(frames[index] for run in self.frames_left(frames) for index in run)
+        return sorted(left & {id for step in steps for id in step.removed})
 
 
 def count_until(times: Sequence[float], time: float) -> int:

@@ -77,6 +77,9 @@ class JobStatus(BaseModel):
     part: tuple[float, float | None] = Field(description="The options `start` and `end`, in seconds.")
     applies_corrections: bool = Field(description="Whether the job changes the masks of an earlier one.")
     can_stop: bool = Field(description="Whether `stop` would end the job with its finished frames.")
+    removing: list[int] = Field(
+        description="IDs of the objects that a running or stopped correction has yet to remove."
+    )
     corrections: list[Correction] = Field(description="All corrections that the masks follow, the oldest first.")
     uncorrected: list[tuple[int, int]] = Field(
         description="First and last number of each run of frames that a running or stopped correction has not finished."

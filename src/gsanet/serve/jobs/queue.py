@@ -199,6 +199,7 @@ class JobQueue:
                 unreadable=isinstance(job, UnreadableJob),
                 can_stop=job.can_stop,
                 applies_corrections=job.applies_corrections,
+                removing=job.preview.removing,
                 corrections=job.corrections,
                 uncorrected=[(run[0], run[-1]) for run in job.preview.uncorrected],
             )
