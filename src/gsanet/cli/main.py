@@ -17,12 +17,10 @@ def main() -> None:
     If the reader of stdout has exited (``head``), the command does its work silently, and the exit code is 141.
     """
     protect_standard_streams()
-    stop_signal.is_done = False
     try:
         code = _run() or _print_code()
     except (KeyboardInterrupt, Exception) as error:
-        # Libraries replace a KeyboardInterrupt that reaches them inside an import or a callback.
-        if not stop_signal.code and not isinstance(error, KeyboardInterrupt):
+        if not stop_signal.has_caused(error):
             show_without_console(f"{type(error).__name__}: {error}")
             raise
         code = stop_signal.code or 130

@@ -4,7 +4,7 @@ import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from gsanet.utils.errors import Interrupted
+from gsanet.utils.errors import GsanetError, Interrupted
 from gsanet.utils.processes import handle_interrupts
 from gsanet.utils.startup import stop_signal
 
@@ -35,7 +35,11 @@ def handle_stop(message: str) -> Iterator[None]:
     with handle_interrupts(_stop_streams):
         try:
             yield
-        except KeyboardInterrupt:
+        except GsanetError:
+            raise
+        except (KeyboardInterrupt, Exception) as error:
+            if not stop_signal.has_caused(error):
+                raise
             raise Interrupted(message, stop_signal.code or 130) from None
 
 

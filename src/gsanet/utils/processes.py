@@ -96,7 +96,7 @@ def handle_interrupts(finish: Callable[[], bool]) -> Iterator[StopSignal]:
     if threading.current_thread() is not threading.main_thread():
         yield StopSignal()
         return
-    stop_signal.code, stop_signal.finish = 0, finish
+    stop_signal.code, stop_signal.is_done, stop_signal.finish = 0, False, finish
     previous_handlers = {}
     for number in SIGNALS:
         if signal.getsignal(number) != signal.SIG_IGN:

@@ -54,6 +54,13 @@ class StopSignal:
             os.write(2, b"gsanet: stopped\n")
         os._exit(self.code)
 
+    def has_caused(self, error: BaseException) -> bool:
+        """Whether *error* comes from a signal.
+
+        Libraries replace a ``KeyboardInterrupt`` that reaches them inside an import, a callback or a lock.
+        """
+        return bool(self) or isinstance(error, KeyboardInterrupt)
+
     def install(self) -> None:
         """Use this handler if the process is the command line. Ignored signals (``nohup``) stay ignored."""
         if not _is_command_line():

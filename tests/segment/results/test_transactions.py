@@ -156,8 +156,22 @@ def test_a_stopped_undo_says_what_has_happened(results, before, moment, is_done)
         correct_results(results, keep=[point(place)])
     before(moment[0], lambda: signal.raise_signal(signal.SIGINT), moment[1])
     code, output = run_command("correct", results, "--undo")
-    assert (code, "is as it was" in output) == ((0, False) if is_done else (130, True))
+    assert (code, "is as it was" in output) == ((0, False) if is_done else (130, True)), output
     assert shown(results) == [{ADDED, LARGE, SMALL} | (set() if is_done else {OTHER})] * FRAMES
+
+
+@pytest.mark.usefixtures("ctrl_c")
+def test_a_stop_that_a_library_turns_into_an_error_says_the_same(results, before):
+    def stop():
+        try:
+            signal.raise_signal(signal.SIGINT)
+        except KeyboardInterrupt:
+            raise RuntimeError("cannot release un-acquired lock") from None
+
+    correct_results(results, keep=[point(ADDED)])
+    before(LOCK, stop)
+    code, output = run_command("correct", results, "--undo")
+    assert code == 130 and "is as it was" in output
 
 
 @pytest.mark.usefixtures("_working_directory", "ctrl_c")
