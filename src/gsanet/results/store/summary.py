@@ -1,4 +1,4 @@
-"""The ``summary.json`` of a result folder: its format, its reader and its writer. docs/outputs.md describes it."""
+"""The ``summary.json`` of a result folder: its format, its reader and its writer (docs/result-folders.md)."""
 
 import json
 from pathlib import Path
