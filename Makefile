@@ -5,7 +5,7 @@
 #   make fast       the quick tests: files, images, videos, datasets, scores and the engine
 #   make test-light the tests without PyTorch, in build/light: CI runs them on Windows and macOS
 #   make quality    score the masks of all clips with labels, and compare them with the stored run
-#   make results    print the tables of docs/results.md; make performance prints those of docs/performance.md
+#   make results    print the scores of the manual and of benchmarks; make performance prints the times
 #   make installer  build the installer for Windows into dist; make test-windows tests it under Wine
 #   make docs       build the site with the manual and the Python API into build/site
 #   make dist       build the wheel, the installer and the site of a release into dist

@@ -1,4 +1,4 @@
-"""Effect of each correction of the published code: the measurements for the table in docs/paper.md.
+"""Effect of each correction of the published code: the measurements for the table in README.md.
 
     python -m benchmarks.paper.corrections [--weights FILE]
 

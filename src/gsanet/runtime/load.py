@@ -113,7 +113,7 @@ def load_runtime(
         runtime: ``torch``, ``onnx`` or ``auto``. ``auto`` is PyTorch with ``gsanet[torch]`` and a GPU. It is
             also PyTorch if ONNX Runtime does not support the device, the precision or the structure of the model.
             Otherwise it is ONNX Runtime, which starts in a tenth of the time and is about as fast on a CPU
-            (docs/performance.md).
+            (docs/gpus.md).
 
     Raises:
         GsanetError: the weights do not exist, or this runtime cannot run them here.
