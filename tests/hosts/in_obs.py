@@ -20,7 +20,7 @@ SETTINGS = {
     "buffering_mb": 0,
     "ffmpeg_options": "probesize=32 analyzeduration=0",
 }
-"""Those of docs/editors.md."""
+"""Those of docs/live.md."""
 
 
 def wait_for(condition):
