@@ -8,7 +8,9 @@ from unittest.mock import patch
 
 import httpx
 import pytest
+from page_helpers import DONE, open_job, seek, wait_until
 from serve_client import LIMITS, post, start_server, wait_for_job
+from two_shots import FPS, FRAMES, HOLD, PROGRAM, write_clip
 
 from fake_networks import WITH_FAKE_NETWORKS
 from gsanet import sample_clip
@@ -121,6 +123,42 @@ def write_rabbit(path, end, side=640):
         for frame in open_clip(sample_clip(), start=1.6, end=end):
             writer.write(limit_size(frame.image, side))
     return path
+
+
+@pytest.fixture(scope="package")
+def two_shots_temp(tmp_path_factory):
+    return tmp_path_factory.mktemp("server")
+
+
+@pytest.fixture(scope="package")
+def two_shots_address(two_shots_temp):
+    """Of a server whose networks tell the boxes of the clip with two shots apart."""
+    process, url = start_server(temp=two_shots_temp, program=PROGRAM)
+    yield url
+    process.terminate()
+    process.wait()
+
+
+@pytest.fixture
+def hold(two_shots_temp):
+    """Lets the jobs of that server wait after a number of frames, or never."""
+    yield lambda frames: (two_shots_temp / HOLD).write_text(str(frames or ""))
+    (two_shots_temp / HOLD).unlink(missing_ok=True)
+
+
+@pytest.fixture
+def open_two_shots(page, client, tmp_path):
+    """Opens the clip of two shots, with its first frames cut out."""
+
+    def open(frames=FRAMES):
+        options = {"size": 160, "flow": "dis-fast", "flow_size": 160, "end": frames / FPS}
+        id = post(client, write_clip(tmp_path / "two.mp4"), options, preview=(None, "true")).json()["id"]
+        wait_for_job(client, id)
+        open_job(page, id)
+        wait_until(page, DONE)
+        seek(page, 0)
+
+    return open
 
 
 @pytest.fixture

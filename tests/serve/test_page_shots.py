@@ -3,7 +3,6 @@
 from io import BytesIO
 
 import av
-import httpx
 import numpy as np
 import pytest
 from page_helpers import (
@@ -14,7 +13,6 @@ from page_helpers import (
     download,
     drag,
     drop,
-    open_job,
     point,
     run,
     seek,
@@ -22,95 +20,22 @@ from page_helpers import (
     wait_until,
 )
 from PIL import Image
-from serve_client import post, start_server, wait_for_job, write_square_clip
-from two_shots import CUT, FPS, FRAMES, HOLD, PROGRAM, SIZE, boxes_in, center, read_masks, write_clip
+from serve_client import write_square_clip
+from two_shots import CUT, write_clip
+from two_shots_page import FIRST, downloaded, expected, mark, opens_another_job, place, remove, trim
 
 pytestmark = pytest.mark.process
 
-FIRST, SECOND = {"red", "green"}, {"blue", "yellow"}
 CORNER = 0.02, 0.02
 
 
 @pytest.fixture(scope="module")
-def temp(tmp_path_factory):
-    return tmp_path_factory.mktemp("server")
+def address(two_shots_address):
+    return two_shots_address
 
 
-@pytest.fixture(scope="module")
-def address(temp):
-    process, url = start_server(temp=temp, program=PROGRAM)
-    yield url
-    process.terminate()
-    process.wait()
-
-
-@pytest.fixture
-def hold(temp):
-    """Lets jobs wait after a number of frames, or never."""
-    yield lambda frames: (temp / HOLD).write_text(str(frames or ""))
-    (temp / HOLD).unlink(missing_ok=True)
-
-
-@pytest.fixture
-def open_clip(page, client, tmp_path):
-    """Opens the clip with its first frames cut out."""
-
-    def open(frames=FRAMES):
-        options = {"size": 160, "flow": "dis-fast", "flow_size": 160, "end": frames / FPS}
-        id = post(client, write_clip(tmp_path / "two.mp4"), options, preview=(None, "true")).json()["id"]
-        wait_for_job(client, id)
-        open_job(page, id)
-        wait_until(page, DONE)
-        seek(page, 0)
-
-    return open
-
-
-def place(name, index=0):
-    x, y = center(name, index)
-    return x / SIZE[1], y / SIZE[0]
-
-
-def downloaded(page):
-    """The boxes in each downloaded mask, by the number of its frame."""
-    masks = read_masks(download(page, "masks").path().read_bytes())
-    return {index: boxes_in(mask, index) for index, mask in masks.items()}
-
-
-def expected(first, second=SECOND, frames=range(FRAMES)):
-    return {index: first if index < CUT else second for index in frames}
-
-
-def remove(page, name):
-    """Clicks the thumbnail of a box of the first shot."""
-    preview = httpx.get(httpx.URL(page.url).join(f"/v1/jobs/{httpx.URL(page.url).fragment}/preview")).json()
-    objects = zip(preview["frames"][0][4], preview["boxes"][0], strict=True)
-    (id,) = (id for id, (x, _, width, _) in objects if x < center(name, 0)[0] < x + width)
-    page.click(f"#objects [aria-label='Object {id}']")
-
-
-def mark(page, button, name):
-    page.click(button)
-    point(page, place(name))
-
-
-def opens_another_job(page, action):
-    before = page.evaluate("location.hash")
-    action()
-    wait_until(page, f"location.hash !== '{before}' && {DONE}")
-
-
-def trim(page, first, last):
-    """Moves both handles before a job starts."""
-    script = """ends => ['part-start', 'part-end'].forEach((id, side) => {
-        const handle = Object.assign(document.getElementById(id), { value: ends[side] });
-        for (const type of ['input', 'change']) handle.dispatchEvent(new Event(type));
-    })"""
-    page.evaluate(script, [first, last])
-
-
-def test_each_new_run_keeps_the_removal_and_the_other_shot(page, open_clip):
-    open_clip()
+def test_each_new_run_keeps_the_removal_and_the_other_shot(page, open_two_shots):
+    open_two_shots()
     remove(page, "green")
     for action in (lambda: page.click("#separate"), lambda: page.click("#again")):
         opens_another_job(page, action)
@@ -122,8 +47,8 @@ def test_each_new_run_keeps_the_removal_and_the_other_shot(page, open_clip):
     assert downloaded(page) == expected({"red", "cyan"})
 
 
-def test_something_else_replaces_only_its_shot_also_after_a_stop(page, open_clip, hold):
-    open_clip()
+def test_something_else_replaces_only_its_shot_also_after_a_stop(page, open_two_shots, hold):
+    open_two_shots()
     mark(page, "#replace", "red")
     run(page, "#apply")
     assert downloaded(page) == expected({"red"})
@@ -143,8 +68,8 @@ def test_something_else_replaces_only_its_shot_also_after_a_stop(page, open_clip
     assert downloaded(page) == expected({"cyan"})
 
 
-def test_cancel_keeps_the_edits_and_returns_to_the_marks(page, open_clip, hold):
-    open_clip()
+def test_cancel_keeps_the_edits_and_returns_to_the_marks(page, open_two_shots, hold):
+    open_two_shots()
     mark(page, "#correct", "cyan")
     hold(2)
     page.click("#apply")
@@ -161,10 +86,13 @@ def test_cancel_keeps_the_edits_and_returns_to_the_marks(page, open_clip, hold):
     for _ in range(3):
         page.click("#undo")
     assert page.input_value("#title-text") == "Boxes" and not page.is_checked("#outline")
+    for _ in range(3):  # the title, the removed object and the click
+        page.click("#undo")
+    assert page.is_disabled("#undo"), "the canceled job leaves no step"
 
 
-def test_corrections_hold_in_wider_and_in_distant_parts(page, open_clip):
-    open_clip(2)
+def test_corrections_hold_in_wider_and_in_distant_parts(page, open_two_shots):
+    open_two_shots(2)
     remove(page, "green")
     mark(page, "#correct", "cyan")
     run(page, "#apply")
@@ -173,8 +101,8 @@ def test_corrections_hold_in_wider_and_in_distant_parts(page, open_clip):
         assert downloaded(page) == expected({"red", "cyan"}, frames=range(first, last + 1))
 
 
-def test_the_line_names_missing_and_empty_frames_and_the_license(page, open_clip, hold):
-    open_clip(4)
+def test_the_line_names_missing_and_empty_frames_and_the_license(page, open_two_shots, hold):
+    open_two_shots(4)
     assert page.inner_text("#contents") == "For non-commercial use only (CC BY-NC 4.0)."
     hold(2)
     page.locator("#part-end").fill("13")
@@ -197,8 +125,8 @@ def test_the_line_names_missing_and_empty_frames_and_the_license(page, open_clip
     assert downloaded(page) == expected(set()) and "0 to 6 are empty" in page.inner_text("#contents")
 
 
-def test_a_failed_correction_returns_to_its_marks(page, open_clip):
-    open_clip(3)
+def test_a_failed_correction_returns_to_its_marks(page, open_two_shots):
+    open_two_shots(3)
     remove(page, "green")
     page.click("#correct")
     page.click("#tool-remove")
@@ -245,10 +173,10 @@ def test_each_failed_file_is_named_with_its_cause(page, tmp_path):
     assert "truncated" in page.locator("#jobs li", has_text="half.jpg").inner_text()
 
 
-def test_an_animated_background_moves_as_in_the_download(page, open_clip, tmp_path):
+def test_an_animated_background_moves_as_in_the_download(page, open_two_shots, tmp_path):
     red, blue = (Image.new("RGB", (32, 20), color) for color in ("#ff0000", "#0000ff"))
     red.save(tmp_path / "bg.gif", save_all=True, append_images=[blue], duration=200, loop=0)
-    open_clip(6)
+    open_two_shots(6)
     page.set_input_files("#background-file", tmp_path / "bg.gif")
     wait_for_colors(page, [[255, 0, 0]], CORNER)
     with av.open(str(download(page, "full").path())) as video:
@@ -260,8 +188,8 @@ def test_an_animated_background_moves_as_in_the_download(page, open_clip, tmp_pa
     assert Image.open(download(page, "png").path()).getpixel((1, 1))[:3] == tuple(*colors(page, CORNER))
 
 
-def test_defaults_follow_the_clip_and_its_title(page, open_clip, tmp_path):
-    open_clip(2)
+def test_defaults_follow_the_clip_and_its_title(page, open_two_shots, tmp_path):
+    open_two_shots(2)
     page.fill("#title-text", "Boxes")
     assert page.is_checked("[value=original]")
     page.check("#tint")
@@ -278,8 +206,8 @@ def test_defaults_follow_the_clip_and_its_title(page, open_clip, tmp_path):
     assert page.input_value("#format") == "prores"
 
 
-def test_back_leaves_a_deleted_clip_deleted(page, open_clip):
-    open_clip(2)
+def test_back_leaves_a_deleted_clip_deleted(page, open_two_shots):
+    open_two_shots(2)
     page.click("#jobs [aria-label^=Delete]")
     page.wait_for_selector("#welcome")
     with page.expect_navigation():

@@ -3,6 +3,7 @@
 import { serverRoot, setServerRoot } from './store.js';
 
 const MAX_IDS = 200; // of jobs in one request
+const RETRY = 1; // seconds after a request without an answer
 
 setServerRoot(new URL('.', location).pathname);
 
@@ -30,6 +31,22 @@ async function call(url, options) {
 
 const json = async (url, options) => (await call(url, options)).json();
 
+/** Repeats a `request()` until the server answers, as after a restart, or until a `signal` aborts it. */
+export async function whenAnswered(request, signal) {
+  for (;;) {
+    signal?.throwIfAborted();
+    try {
+      return await request();
+    } catch (error) {
+      if (error.status !== 0) throw error;
+    }
+    await wait(RETRY);
+  }
+}
+
+/** The answer to a request that changes nothing. The page keeps it, so the lack of an answer must not count as one. */
+const query = (url, options) => whenAnswered(() => call(url, options && form(options, {})));
+
 function form(options, files) {
   const data = new FormData();
   data.append('options', JSON.stringify(options));
@@ -44,12 +61,12 @@ export async function getJobs(ids) {
   for (let i = 0; i < ids.length; i += MAX_IDS) jobs.push(...await json(`/v1/jobs?id=${ids.slice(i, i + MAX_IDS).map(encodeURIComponent).join('&id=')}`));
   return jobs;
 }
-export const getCrops = (id, options) => json(`/v1/jobs/${id}/crops`, form(options, {}));
+export const getCrops = async (id, options) => (await query(`/v1/jobs/${id}/crops`, options)).json();
 export const getPreview = (id, after) => json(`/v1/jobs/${id}/preview?after=${after}`);
 export const getSource = id => json(`/v1/jobs/${id}/source`);
-export const getThings = (id, time) => json(`/v1/jobs/${id}/things`, form({ time }, {}));
-export const getShotThings = (id, time) => json(`/v1/jobs/${id}/things?time=${time}`);
-export const getMask = async (id, options) => (await call(`/v1/jobs/${id}/masks`, form(options, {}))).blob();
+export const getThings = async (id, time) => (await query(`/v1/jobs/${id}/things`, { time })).json();
+export const getShotThings = async (id, time) => (await query(`/v1/jobs/${id}/things?time=${time}`)).json();
+export const getMask = async (id, options) => (await query(`/v1/jobs/${id}/masks`, options)).blob();
 /** `onProgress` gets the part of the file that is sent, from 0 to 1. `fetch` cannot tell that. */
 export const submitClip = (file, options, onProgress, signal) => new Promise((done, fail) => {
   const request = new XMLHttpRequest();

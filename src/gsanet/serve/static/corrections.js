@@ -1,14 +1,14 @@
 // Corrections: a click or a stroke changes the mask of the frame that is shown, which the server returns at once. "Apply" makes
 // the marks of all frames hold for their shots, in a new job. The page sends only what the person did. The server knows the shots and earlier marks.
 
-import { deleteJob, getMask, submitCorrection } from './api.js';
+import { isDone } from './actions.js';
+import { getMask, submitCorrection } from './api.js';
 import { Brush } from './brush.js';
 import { UNEDITED } from './compositor.js';
 import { Gestures } from './gestures.js';
 import { bindKeys } from './keys.js';
 import { $, clock, element, notice } from './page.js';
 import { decodeMask } from './preview.js';
-import { stepOf } from './store.js';
 import { Tools } from './tools.js';
 import { Zoom, placeAt } from './zoom.js';
 
@@ -22,6 +22,7 @@ const HINTS = {
   correct: 'Choose Keep or Remove. Then click a part, or paint with the brush.',
   replace: 'Click the person or thing that you want, or paint it with the brush.',
   more: 'Mark more, here or in other frames.',
+  sending: 'Starting your correction.',
   nothing: 'Nothing was found there. Click its middle.',
   kept: 'This place is kept already. Choose Remove to drop it, or the brush for details.',
   removed: 'This place is removed already. Choose Keep to add it, or the brush for details.',
@@ -49,8 +50,7 @@ export class Corrections {
     const brush = new Brush(editor, tools, strokes => this.#add(strokes));
     const gestures = new Gestures(isActive, { tools, zoom, brush, player: editor.player }, position => this.#click(...placeAt(position)));
     Object.assign(this, { tools, zoom, brush, gestures });
-    $('correct').onclick = () => this.begin('correct');
-    $('replace').onclick = () => this.begin('replace');
+    for (const mode of ['correct', 'replace']) $(mode).onclick = () => editor.actions.addInEditor(() => this.begin(mode));
     $('compare').onchange = () => this.draw();
     $('brush-fills').onchange = () => this.#refill();
     $('discard').onclick = () => this.#discard();
@@ -130,6 +130,7 @@ export class Corrections {
   /** Returns to the result. Undo brings the clicks back. */
   #discard() {
     if (!this.active) return;
+    this.editor.actions.cancel();
     this.#setMode(null);
     if (this.#clicks.length) this.editor.history.add({ clicks: [] }); else this.editor.showStep();
   }
@@ -148,9 +149,11 @@ export class Corrections {
 
   /** Adds marks as one step. */
   #add(marks) {
-    const clicks = [...this.#clicks, ...marks];
-    if (fitsOneRequest(clicks)) this.editor.history.add({ clicks, replaces: this.mode === 'replace' });
-    else notice('action', 'This correction cannot take more marks. Click "Apply to the clip", and then mark more.');
+    this.editor.actions.addInEditor(() => {
+      const clicks = [...this.#clicks, ...marks];
+      if (fitsOneRequest(clicks)) this.editor.history.add({ clicks, replaces: this.mode === 'replace' });
+      else notice('action', 'This correction cannot take more marks. Click "Apply to the clip", and then mark more.');
+    });
   }
 
   /** Gives the last stroke the new choice of Fill, if its frame is shown. */
@@ -204,26 +207,14 @@ export class Corrections {
   }
 
   /** Opens a job with these options and without the removed objects, as a new step. */
-  async #submit(options) {
-    const { editor, editor: { history } } = this, current = () => JSON.stringify({ ...history.step, edits: null, part: null }), step = current();
-    notice('action');
-    this.sending = true;
-    editor.draw();
-    try {
-      const job = await submitCorrection(editor.id, { ...options, removed: editor.objects.removed });
-      if (step === current()) history.add(stepOf(job.id));
-      else await deleteJob(job.id); // the person has changed the marks or the clip since
-    } catch (error) {
-      notice('action', error.message);
-    }
-    this.sending = false;
-    if (editor.id) editor.draw();
+  #submit(options) {
+    this.editor.actions.submit((id, removed) => submitCorrection(id, { ...options, removed }), { isReady: isDone, name: JSON.stringify(options) });
   }
 
   /** Draws the tools and the marks on the time line. */
   draw() {
-    const { job, preview, player } = this.editor, clicks = this.#clicks;
-    $('pointing-hint').textContent = HINTS[this.advice ?? (clicks.length ? 'more' : this.mode ?? 'correct')];
+    const { job, preview, player, actions } = this.editor, clicks = this.#clicks;
+    $('pointing-hint').textContent = HINTS[actions.count ? 'sending' : this.advice ?? (clicks.length ? 'more' : this.mode ?? 'correct')];
     const applied = (job?.corrections ?? []).filter(correction => marksOf(correction).length);
     const frames = [...new Set([...applied, ...clicks].map(({ time }) => preview.indexAt(time)))].sort((a, b) => a - b);
     const shown = job?.state === 'done' ? frames : [], places = `${shown} ${shown.map(index => player.percent(index))}`;
@@ -253,7 +244,7 @@ export class Corrections {
     $('clicks').classList.toggle('active', active);
     $('clicks').replaceChildren(...applied.map(click => ring(click, 'applied')), ...clicks.map(click => ring(click, asked ? 'asked' : '')));
     this.brush.showPending(marks.slice(this.answers.get(this.#time)?.count).filter(isStroke));
-    $('apply').disabled = !this.#clicks.length || asked || !job || this.sending;
+    $('apply').disabled = !this.#clicks.length || asked || !job || this.editor.actions.count > 0;
     this.#ask();
   }
 }

@@ -57,7 +57,8 @@ function showSpace({ bytes, folder }) {
 }
 
 async function quit(files) {
-  const { downloads } = files.editor;
+  const { actions, downloads } = files.editor;
+  if (actions.areUnfinished && !confirm('Some of your changes have not started. Quitting cancels them. Quit now?')) return;
   if (downloads.running.size && !confirm('A download is not ready. Quitting cancels it. Quit now?')) return;
   await downloads.cancel();
   const { busy, changed } = await getApp();

@@ -1,5 +1,6 @@
 // The editor: shows one job, and connects its playback, its look, its objects and its downloads.
 
+import { Actions, haveSameIds } from './actions.js';
 import { getSource, stopJob } from './api.js';
 import { Compositor } from './compositor.js';
 import { Corrections } from './corrections.js';
@@ -10,15 +11,13 @@ import { Look } from './look.js';
 import { showMaps } from './maps.js';
 import { Objects } from './objects.js';
 import { Overview } from './overview.js';
-import { $, addsFrames, causeOf, element, mayAutoplay, notice, progressText, warningsOf } from './page.js';
+import { $, addsFrames, causeOf, element, isOver, mayAutoplay, notice, progressText, warningsOf } from './page.js';
 import { Placement } from './placement.js';
 import { Player } from './player.js';
 import { Preview } from './preview.js';
 import { Source } from './source.js';
 import { Things } from './things.js';
 import { Trim } from './trim.js';
-
-export const isOver = job => !['waiting', 'running'].includes(job.state);
 
 export class Editor {
   /** `files` is the list of files, which opens jobs here. */
@@ -27,7 +26,8 @@ export class Editor {
     this.id = null; // of the open job; a file that is uploaded has none yet
     this.job = null; // its last status
     this.compositor = new Compositor($('canvas'));
-    this.history = new History(() => this.showStep(), () => this.showClip());
+    this.actions = new Actions(this);
+    this.history = new History(this.actions, () => this.showStep(), () => this.showClip());
     this.player = new Player(frame => this.#showFrame(frame), () => this.overview.draw());
     this.overview = new Overview(this);
     this.trim = new Trim(this);
@@ -87,12 +87,16 @@ export class Editor {
   reload() { this.#load(true); }
 
   #load(replaces) {
-    const { id } = this.history.step;
+    const { id } = this.history.step, status = this.files.statuses.get(id);
+    const continues = replaces && status?.can_stop && haveSameIds(this.files.statuses.get(this.id), status);
     this.preview?.pause();
     Object.assign(this, { id, preview: new Preview(id), job: null, isUnreadable: false, replaces });
     this.corrections.open();
     this.player.open(this.preview, replaces && Boolean(this.source));
-    this.objects.update(this.preview);
+    if (!continues) { // otherwise, the next click would find no buttons
+      this.objects.update(this.preview);
+      this.things.clear();
+    }
     notice('download');
     $('maps').open = false;
     $('maps-images').replaceChildren();
@@ -102,6 +106,9 @@ export class Editor {
 
   /** Whether the open job changes. */
   get follows() { return this.id && !this.isUnreadable && !(this.job && isOver(this.job)); }
+
+  /** Whether a change of the person has not become a job yet. */
+  get isSending() { return this.actions.count > 0 || this.trim.isSettling; }
 
   /** Shows the new status of the open job, and the frames that are ready. */
   async update(job) {
@@ -117,7 +124,7 @@ export class Editor {
     this.compositor.frameHeight = job.height;
     this.trim.draw();
     this.player.update(source, job, isOver(job));
-    this.objects.update(preview);
+    if (preview.length || isOver(job)) this.objects.update(preview);
     const click = this.history.step.clicks.at(-1);
     if (click && preview.length) this.player.seek(preview.indexAt(click.time));
     if (!preview.length && !this.replaces) $('editor').style.setProperty('--aspect', job.width / job.height);
@@ -135,7 +142,7 @@ export class Editor {
 
   /** Returns to the masks and marks before a job that is canceled or has failed. Returns whether there are any. */
   withdraw(job) {
-    const keepsIds = id => JSON.stringify(this.files.statuses.get(id)?.options) === JSON.stringify(job.options); // a new run has other IDs
+    const keepsIds = id => haveSameIds(this.files.statuses.get(id), job);
     const returns = this.history.withdraw(step => step.id === job.id, keepsIds);
     if (returns && job.error) notice('action', `${job.name}: ${causeOf(job)}`);
     return returns;
@@ -151,37 +158,35 @@ export class Editor {
 
   /** Shows the progress of the job or upload, and the tools that have an effect now. */
   draw() {
-    const { job, original, corrections: { active, sending }, files: { shownUpload } } = this;
+    const { job, original, isSending, corrections: { active }, files: { shownUpload } } = this;
     const isImage = job ? job.media === 'image' : Boolean(original?.type.startsWith('image/'));
-    const over = Boolean(job) && isOver(job), hasImage = this.preview.length > 0 || this.replaces;
+    const over = Boolean(job) && isOver(job) && !isSending, hasImage = this.preview.length > 0 || this.replaces;
     if ($('editor').hidden) $('first-column').append($('results'));
     $('welcome').hidden = true;
     $('editor').hidden = false;
-    $('editor').dataset.state = job?.state ?? (this.isUnreadable ? 'failed' : 'waiting');
+    $('editor').dataset.state = isSending ? 'sending' : job?.state ?? (this.isUnreadable ? 'failed' : 'waiting');
     document.title = job ? `${job.name} - gsanet` : original?.name ?? 'gsanet';
     if (!hasImage) $('canvas').hidden = true;
     $('progress').hidden = active || over || this.isUnreadable;
     $('pointing').hidden = !active;
     $('downloads').hidden = active || !over;
     $('downloads').inert = over && !this.trim.covered;
-    $('cancel').textContent = addsFrames(job) ? 'Stop' : 'Cancel';
+    const status = this.files.statuses.get(this.id); // a new job has it before its preview
+    $('cancel').textContent = addsFrames(status) ? 'Stop' : 'Cancel';
     $('stop-correction').hidden = !(job?.can_stop && job.applies_corrections && job.progress.frames);
-    $('cancel').disabled = !job && !shownUpload;
+    $('cancel').disabled = !status && !shownUpload;
     $('cut-out').inert = $('look').inert = active || !hasImage;
     $('timeline').inert = $('transport').inert = !this.source;
     $('work').style.visibility = this.source ? '' : 'hidden';
-    $('corrections').inert = $('backdrop-choice').inert = job?.state !== 'done' || Boolean(sending);
+    $('corrections').inert = $('backdrop-choice').inert = job?.state !== 'done';
     for (const part of ['timeline', 'work', 'previous', 'play', 'next', 'overview-toggle', 'position']) $(part).hidden = isImage;
     $('again').hidden = job?.options.quality === 'best' || (isImage && job?.corrections.length > 0); // its only mask would stay
     $('again-commercial').hidden = !job || job.model === 'free' || !$('commercial').checked;
     const backdrop = job?.options.backdrop ?? 'auto', isColor = backdrop.startsWith('#');
-    if (!sending) $('backdrop').value = isColor ? 'named' : backdrop;
-    if (isColor && !sending) $('backdrop-color').value = backdrop;
+    if (!isSending) $('backdrop').value = isColor ? 'named' : backdrop;
+    if (isColor && !isSending) $('backdrop-color').value = backdrop;
     $('backdrop-color').hidden = !isColor;
-    const { frames, total } = job?.progress ?? {}, done = shownUpload?.sent ?? (total && frames / total);
-    if (done == null) $('bar').removeAttribute('value'); else $('bar').value = done;
-    const uploading = done < 1 ? `Uploading ${original?.name}, ${Math.round(100 * done)} %` : `Checking ${original?.name}`;
-    $('progress-text').textContent = job ? progressText(job) : shownUpload ? uploading : 'Reading the file';
+    this.#drawProgress();
     this.history.draw();
     this.trim.draw();
     if (job) this.player.drawTimeline(job.uncorrected);
@@ -190,6 +195,16 @@ export class Editor {
     this.placement.draw();
     this.downloads.draw();
     this.overview.draw();
+  }
+
+  #drawProgress() {
+    const { job, original, isSending, actions: { count }, files: { shownUpload } } = this, isRunning = Boolean(job) && !isOver(job);
+    const { frames, total } = isRunning ? job.progress : {}, done = shownUpload?.sent ?? (total && frames / total);
+    if (done == null) $('bar').removeAttribute('value'); else $('bar').value = done;
+    const uploading = done < 1 ? `Uploading ${original?.name}, ${Math.round(100 * done)} %` : `Checking ${original?.name}`;
+    const waiting = count ? `. ${count} more change${count > 1 ? 's follow' : ' follows'}` : '';
+    const starting = isSending ? 'Starting your change' : shownUpload ? uploading : 'Reading the file';
+    $('progress-text').textContent = isRunning ? progressText(job) + waiting : starting;
   }
 
   /** Shows a file itself until the server has it; nothing if the browser cannot read it. */

@@ -2,8 +2,7 @@
 
 import { deleteJob, getJobs, getLimits, stopJob, submitClip, wait } from './api.js';
 import { backgroundFiles } from './background_files.js';
-import { isOver } from './editor.js';
-import { $, addsFrames, causeOf, clearNotices, duration, element, notice, pageText, progressText } from './page.js';
+import { $, addsFrames, causeOf, clearNotices, duration, element, isOver, notice, pageText, progressText } from './page.js';
 import { newClipOptions } from './settings.js';
 import { change, clip, clipOfJob, clips, forget, jobsOf, remember } from './store.js';
 
@@ -17,7 +16,6 @@ export class Files {
     this.uploads = []; // {file, sent, abort}, newest first
     this.lastUpload = Promise.resolve();
     this.statuses = new Map(); // of jobs, by ID
-    this.uploaded = new Set(); // IDs of the jobs that this page has started with a file
     this.noAnswer = 'The server does not answer. Trying again.';
     this.rows = new Map(); // of the list, by upload or key of a clip
     addEventListener('beforeunload', event => { if (this.uploads.length) event.preventDefault(); });
@@ -48,7 +46,7 @@ export class Files {
       if (file.size > size * 1e6) throw new Error(`it is larger than ${size} MB, which this server takes.`);
       const job = await this.#submit(upload, { ...newClipOptions(), end: seconds }); // the handles choose another part
       remember(job);
-      this.uploaded.add(job.id);
+      this.statuses.set(job.id, job);
       if (open || $('editor').hidden) this.open(job.id, file);
     } catch (error) {
       if (!signal.aborted) notice(upload, `${file.name}: ${pageText(error.message)}`);
@@ -119,12 +117,13 @@ export class Files {
     this.poll?.();
   }
 
-  /** Stops what the person waits for: an upload, or a job. Finished frames, earlier results, marks and edits stay. */
+  /** Stops what the person waits for: an upload, a job, and the changes that follow it. Finished frames, earlier results, marks and edits stay. */
   cancel() {
-    const { job, history, trim } = this.editor;
+    const { editor, editor: { history, trim } } = this, job = this.statuses.get(editor.id);
+    trim.cancelChanges();
     if (this.shownUpload) this.shownUpload.abort.abort();
     else if (addsFrames(job)) trim.stop();
-    else if (job && !this.editor.withdraw(job)) this.#delete(history.key);
+    else if (job && !isOver(job) && !editor.withdraw(job)) this.#delete(history.key);
   }
 
   /** Returns to the welcome page. */
@@ -139,15 +138,17 @@ export class Files {
     const { editor } = this, ids = [...new Set(clips().flatMap(({ steps }) => steps.map(({ id }) => id)))];
     if (!ids.length) return;
     try {
-      const before = this.statuses;
-      this.statuses = new Map((await getJobs(ids)).map(job => [job.id, job]));
+      const jobs = await getJobs(ids), before = new Map(this.statuses);
+      for (const id of ids) this.statuses.delete(id); // a job that was submitted meanwhile stays
+      for (const job of jobs) this.statuses.set(job.id, job);
       this.#reportFailures(before);
-      if (this.wasAway && editor.follows) { // a new server may have other frames
-        editor.reload();
+      if (this.wasAway && editor.id && (editor.follows || editor.job?.state !== this.statuses.get(editor.id)?.state)) {
+        editor.reload(); // a new server may have other frames
         editor.showStep(); // its clicks stay in view
       }
       this.wasAway = false;
       if (editor.follows && this.statuses.has(editor.id)) await editor.update(this.statuses.get(editor.id));
+      editor.actions.resume();
       notice('server');
       await this.removeDeleted(UNDO_SECONDS);
     } catch (error) {
@@ -168,7 +169,7 @@ export class Files {
   /** Names each clip that is not open, if its job has failed since the statuses `before`. */
   #reportFailures(before) {
     for (const { key, steps, at, deleted } of clips()) {
-      const job = this.statuses.get(steps[at].id), wasRunning = before.has(job?.id) ? !isOver(before.get(job.id)) : this.uploaded.has(job?.id);
+      const job = this.statuses.get(steps[at].id), wasRunning = before.has(job?.id) && !isOver(before.get(job.id));
       if (job?.state !== 'failed' || deleted || key === this.editor.history.key) notice(key);
       else if (wasRunning) notice(key, `${job.name}: ${causeOf(job)}`);
     }
@@ -184,6 +185,7 @@ export class Files {
   /** Marks a clip as deleted, and stops its job. Its files stay for a while, so that Undo can bring it back. */
   #delete(key) {
     const { steps, at } = clip(key), { id } = steps[at], { editor } = this;
+    editor.trim.cancelChanges(key);
     if (addsFrames(this.statuses.get(id))) (editor.job?.id === id ? editor.trim.stop() : stopJob(id)).catch(() => {});
     change(key, { deleted: Date.now() });
     if (key === editor.history.key) this.close();

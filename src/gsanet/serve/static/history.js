@@ -6,16 +6,18 @@ import { change, clip, stepOf } from './store.js';
 
 export class History {
   /** `onStep()` shows the current step. `onClip()` shows all of the clip, after another tab has changed it. */
-  constructor(onStep, onClip) {
-    this.onStep = onStep;
+  constructor(actions, onStep, onClip) {
+    Object.assign(this, { actions, onStep });
     this.key = null; // of the open clip
-    $('undo').onclick = () => this.#move(-1);
-    $('redo').onclick = () => this.#move(1);
+    const move = by => actions.add(key => this.#move(by, key));
+    $('undo').onclick = () => move(-1);
+    $('redo').onclick = () => move(1);
     addEventListener('keydown', event => {
       const key = event.key?.toLowerCase();
       if (!(event.ctrlKey || event.metaKey) || !['z', 'y'].includes(key) || !this.key) return;
+      if (event.target.matches('input[type=text]')) return; // the browser undoes the typing
       event.preventDefault();
-      this.#move(key === 'y' || event.shiftKey ? 1 : -1);
+      move(key === 'y' || event.shiftKey ? 1 : -1);
     });
     addEventListener('storage', () => { if (clip(this.key)) onClip(); });
   }
@@ -42,6 +44,13 @@ export class History {
     if (clip(this.key)) this.#end([...steps.slice(0, at), { ...steps[at], ...changes }]);
   }
 
+  /** Adds the step of a job that was submitted in the step with an `index`. The steps since then follow it, with the new job. */
+  insertJob(id, index, key) {
+    const { steps, at } = clip(key), first = Math.min(index, at);
+    const withJob = step => ({ ...step, ...stepOf(id), removed: step.removed.filter(object => !steps[first].removed.includes(object)) });
+    this.#end([...steps.slice(0, first + 1), ...steps.slice(first, at + 1).map(withJob)], key);
+  }
+
   /** Gives all steps of the job with an ID another job, which is in `changes`. Undo does not return to the first one. */
   replaceJob(id, changes, key = this.key) {
     if (!clip(key)) return;
@@ -62,23 +71,23 @@ export class History {
     const allRemoved = step => [...new Set([...removed, ...(keepsIds(id) ? step.removed : [])])];
     const changed = steps.map(step => (isWrong(step) ? { ...step, id, shorter, clicks, replaces, removed: allRemoved(step) } : step));
     const work = i => JSON.stringify([changed[i].part, changed[i].edits, changed[i].removed]);
-    const hasEffect = (_, i) => !isWrong(steps[i]) || work(i) !== work(i - 1);
+    const hasEffect = (_, i) => !isWrong(steps[i]) || (i > first && work(i) !== work(i - 1));
     this.#store(changed.filter(hasEffect), changed.slice(0, at + 1).filter(hasEffect).length - 1);
     return true;
   }
 
   draw() {
     const { steps, at } = this.clip;
-    $('undo').disabled = !at;
+    $('undo').disabled = !at && !this.actions.count;
     $('redo').disabled = at === steps.length - 1;
   }
 
-  #move(by) {
-    const { steps, at } = this.clip;
+  #move(by, key) {
+    const { steps, at } = clip(key);
     if (!steps[at + by]) return;
-    this.keep({ at: at + by });
+    change(key, { at: at + by });
     notice('action');
-    this.onStep();
+    if (key === this.key) this.onStep();
   }
 
   #end(steps, key = this.key) { this.#store(steps, steps.length - 1, key); }

@@ -8,10 +8,10 @@ export const SIDE = 96; // of a small image, in pixels
 export class Objects {
   constructor(editor) {
     const { compositor, history, player, things } = editor, canvas = $('canvas');
-    Object.assign(this, { compositor, history, ids: [] });
+    Object.assign(this, { editor, compositor, history, ids: [] });
     const at = event => { // the object that a click changes; 0 if the click plays or pauses
       const id = compositor.objectAt(...placeOf(event));
-      return (player.playing && editor.job?.media !== 'image') || this.#isLast(id) ? 0 : id;
+      return (player.playing && editor.job?.media !== 'image') || this.#isLast(id) || this.#removing.includes(id) ? 0 : id;
     };
     canvas.onpointermove = event => {
       const thing = things.at(...placeOf(event));
@@ -30,11 +30,20 @@ export class Objects {
     };
   }
 
-  /** Shows which objects the current step removes. */
+  /** Shows which objects the current step and its job remove. */
   showStep() {
-    this.compositor.removed = new Set(this.history.step.removed);
-    this.#press();
+    this.compositor.removed = new Set([...this.history.step.removed, ...this.#removing]);
+    this.ids.forEach((id, i) => {
+      const isFinal = this.#removing.includes(id), title = isFinal ? 'The correction removes this object. Undo brings it back' : '';
+      Object.assign($('objects').children[i], { ariaPressed: String(!this.compositor.removed.has(id)), disabled: isFinal, title });
+    });
+    $('separate').hidden = !this.kept?.length || this.preview.length < 2 || this.removed.every(id => this.#removing.includes(id));
+    $('again').disabled = this.kept?.length === 0;
+    this.compositor.draw();
   }
+
+  /** IDs of the objects that an unfinished correction removes. */
+  get #removing() { return this.editor.files.statuses.get(this.history.step.id)?.removing ?? []; }
 
   /** IDs of the objects that are not removed; undefined for all. */
   get kept() {
@@ -58,7 +67,7 @@ export class Objects {
     }
     Object.assign(this, { ids, preview });
     ids.forEach((id, i) => this.#drawBestView($('objects').children[i], id));
-    this.#press();
+    this.showStep();
   }
 
   /** Replaces the image of a button if its object has a better view by now. */
@@ -72,13 +81,6 @@ export class Objects {
     } catch {
       button.view = null; // it works without its image
     }
-  }
-
-  #press() {
-    this.ids.forEach((id, i) => { $('objects').children[i].ariaPressed = String(!this.compositor.removed.has(id)); });
-    $('separate').hidden = !this.kept?.length || this.preview.length < 2;
-    $('again').disabled = this.kept?.length === 0;
-    this.compositor.draw();
   }
 
   #point(id) {

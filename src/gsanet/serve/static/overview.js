@@ -70,7 +70,7 @@ export class Overview {
     const { corrections, job, player } = this.editor;
     this.close();
     player.seek(index);
-    if (job?.state !== 'done' || corrections.sending) return;
+    if (job?.state !== 'done' || this.editor.isSending) return;
     corrections.begin(corrections.mode ?? 'correct');
     this.#returns = true;
   }

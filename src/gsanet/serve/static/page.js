@@ -64,6 +64,8 @@ export function clock(seconds) {
   return `${minutes}:${(seconds - 60 * minutes).toFixed(2).padStart(5, '0')}`;
 }
 
+export const isOver = job => !['waiting', 'running'].includes(job.state);
+
 /** Whether a job is cutting out new frames. Its part may change meanwhile. */
 export const addsFrames = job => Boolean(job?.can_stop) && !job.applies_corrections;
 

@@ -48,6 +48,8 @@ export const clip = key => read(CLIP + key);
 export const clips = () => [...new Set([...Object.keys(localStorage), ...parsed.keys()])]
   .filter(key => key.startsWith(CLIP)).map(key => read(key)).filter(Boolean).sort((a, b) => b.order - a.order);
 
+export const currentStep = key => clip(key)?.steps[clip(key).at];
+
 export const jobsOf = ({ steps, replaced = [] }) => [...new Set([...steps.map(({ id }) => id), ...replaced])];
 
 export const clipOfJob = id => clips().find(own => own.key === id || jobsOf(own).includes(id));

@@ -20,6 +20,13 @@ export class Things {
     this.editor = editor;
     this.lists = new Map(); // key of a frame or a shot -> its things
     this.listed = []; // things of the shot whose buttons are shown
+    this.clicked = new Set(); // things whose job has not finished
+  }
+
+  /** Removes the buttons. Otherwise, they stay until a corrected shot has its own, so that more things can be chosen. */
+  clear() {
+    this.listed = [];
+    $('things').replaceChildren();
   }
 
   get #shotKey() {
@@ -38,11 +45,14 @@ export class Things {
     if (this.key !== this.#frameKey) this.point();
     this.key = this.#frameKey;
     this.#ask();
-    const listed = (this.lists.get(this.#shotKey) ?? []).filter(thing => !this.#isChosen(thing)); // an object has one image
+    const { follows, isSending, player, preview } = this.editor, shot = preview.shots[player.index] ?? this.shot;
+    const ofShot = this.lists.get(this.#shotKey) ?? (shot === this.shot ? this.listed : []);
+    this.shot = shot;
+    if (!follows && !isSending) this.clicked.clear();
+    const listed = ofShot.filter(thing => !this.#isChosen(thing) && !this.clicked.has(thing)); // an object has one image
     const isSame = listed.length === this.listed.length && listed.every((thing, i) => thing === this.listed[i]);
     if (!isSame) $('things').replaceChildren(...listed.map(({ button }) => button));
     this.listed = listed;
-    $('things').inert = Boolean(this.editor.corrections.sending);
   }
 
   /** The thing at a place of the canvas, from 0 to 1 in both directions. */
@@ -77,9 +87,9 @@ export class Things {
   }
 
   toggle(thing) {
-    const { corrections } = this.editor;
     this.point();
-    if (!corrections.sending) corrections.setThing(thing, !this.#isChosen(thing));
+    this.clicked.add(thing);
+    this.editor.corrections.setThing(thing, !this.#isChosen(thing));
   }
 
   #isChosen({ object }) { return object > 0 && !this.editor.compositor.removed.has(object); }

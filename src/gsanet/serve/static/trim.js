@@ -2,8 +2,8 @@
 
 import { getLimits, stopJob, submitPart } from './api.js';
 import { bindKeys } from './keys.js';
-import { $, addsFrames, clock, countUncorrected, duration, notice } from './page.js';
-import { changeSettings, clip, settings, stepOf } from './store.js';
+import { $, addsFrames, clock, countUncorrected, duration, isOver, notice } from './page.js';
+import { changeSettings, currentStep, settings } from './store.js';
 
 const SETTLE = 1000; // milliseconds for which the handles must rest before the job changes
 const LONG = 60; // seconds of work from which the page offers Fast
@@ -18,7 +18,6 @@ export class Trim {
     this.editor = editor;
     this.maxSeconds = Infinity;
     this.timers = new Map(); // key of a clip -> its timer for the next job
-    this.requests = Promise.resolve();
     getLimits().then(limits => { this.maxSeconds = limits.max_seconds; }, () => {});
     for (const [side, input] of [$('part-start'), $('part-end')].entries()) {
       input.oninput = () => this.#move(side, Number(input.value));
@@ -49,15 +48,26 @@ export class Trim {
 
   get #ofJob() { return this.editor.source.partOf(this.editor.job.part); }
 
+  /** Whether the handles have moved, and the job is about to follow them. */
+  get isSettling() { return this.timers.has(this.editor.history.key); }
+
+  /** Ends the changes of a clip that have not become a job yet. */
+  cancelChanges(key = this.editor.history.key) {
+    this.#cancelTimer(key);
+    this.editor.actions.cancel(key);
+    if (key && key === this.editor.history.key) this.editor.draw();
+  }
+
   /** Ends the open job. Its finished frames stay, and so do the handles. */
   async stop() {
-    const { editor, editor: { history, id } } = this;
-    this.#cancelTimer(history.key);
-    this.#pin();
+    const { editor, editor: { id } } = this;
+    this.cancelChanges();
+    if (editor.job) this.#pin();
     const job = await stopJob(id).catch(error => notice('action', error.message));
     if (!job || editor.id !== id) return;
-    const [first, last] = editor.source.partOf(job.part);
     editor.reload(); // with its sound
+    if (!editor.source) return;
+    const [first, last] = editor.source.partOf(job.part);
     editor.player.goTo(Math.max(first, Math.min(last, editor.player.position)));
   }
 
@@ -68,7 +78,7 @@ export class Trim {
 
   /** Draws the handles, the expected time and the buttons. */
   draw() {
-    const { job, source, player, follows, history, corrections } = this.editor;
+    const { job, source, player, follows, isSending, corrections } = this.editor;
     if (!job) return;
     const { part, part: [first, last] } = this, missing = count(part) - this.covered;
     for (const [side, input] of [$('part-start'), $('part-end')].entries()) {
@@ -80,15 +90,15 @@ export class Trim {
     $('part').style.setProperty('--to', `${100 * (last + 1) / source.length}%`);
     $('part-only').parentElement.hidden = count(part) === source.length;
     player.chosen = part;
-    this.editor.downloads.drawContents();
     const left = addsFrames(job) ? this.#unfinished : missing, seconds = left / this.#speed;
     const uncorrected = follows ? 0 : countUncorrected(job);
     const work = uncorrected ? `. Correction stopped, ${uncorrected} to go` : left ? `. ${left} to go, about ${duration(seconds)}` : '';
     $('part-text').textContent = `${clock(source.seconds(first))} to ${clock(source.seconds(last + 1))}, ${count(part)} frames${work}`;
     $('part').inert = corrections.active;
-    const isBusy = corrections.active || corrections.sending || this.sending || this.dragged || this.timers.has(history.key);
+    const isBusy = corrections.active || isSending || this.dragged;
     $('continue').hidden = !(missing || uncorrected) || follows || isBusy;
     $('faster').hidden = seconds < LONG || job.options.quality === 'fast' || (follows && !addsFrames(job)) || isBusy;
+    this.editor.downloads.drawContents();
   }
 
   /** Frames of the part that the running job lacks. Frames before its first finished one reach the preview all at once. */
@@ -109,7 +119,7 @@ export class Trim {
     const { history, player, source, job } = this.editor;
     if (!job) return;
     if (!this.dragged) { // after Stop, only Continue starts the work again
-      this.startsJob = this.#cancelTimer(history.key) || this.sending || addsFrames(job) || (job.state === 'done' && this.covered === count(this.part));
+      this.startsJob = this.#cancelTimer(history.key) || this.editor.isSending || addsFrames(job) || this.covered === count(this.part);
     }
     let [first, last] = side ? [Math.min(this.part[0], position), position] : [position, Math.max(this.part[1], position)];
     while (first < last && source.seconds(last + 1) - source.seconds(first) > this.maxSeconds) {
@@ -127,13 +137,21 @@ export class Trim {
     if (!part || !job) return;
     this.#pin();
     history.add({ part });
-    const differs = this.sending || (addsFrames(job) ? `${part}` !== `${this.#ofJob}` : this.covered < count(part)), { options } = this;
-    if (!this.startsJob || !differs) return;
-    this.timers.set(key, setTimeout(() => {
-      this.timers.delete(key);
-      if (`${currentStep(key)?.part}` === `${part}`) this.#submit(key, options); // unless it was undone
-    }, SETTLE));
-    this.draw();
+    const { options } = this;
+    if (this.startsJob && !this.#fits(job, part)) {
+      this.timers.set(key, setTimeout(() => {
+        this.timers.delete(key);
+        if (`${currentStep(key)?.part}` === `${part}`) this.#submit(key, options); // unless it was undone
+        else if (key === history.key) this.editor.draw();
+      }, SETTLE));
+    }
+    this.editor.draw();
+  }
+
+  /** Whether a part needs no other job. A request that is under way may change the frames of the open one. */
+  #fits(job, part) {
+    if (this.editor.actions.count) return false;
+    return addsFrames(job) ? `${part}` === `${this.#ofJob}` : this.covered === count(part);
   }
 
   /** Stores the part in the steps that take it from their job, whose frames are about to change. */
@@ -148,22 +166,9 @@ export class Trim {
     return this.timers.delete(key);
   }
 
-  /** Replaces the job of a clip by one with these options, after earlier requests. The person may open another clip meanwhile. */
-  async #submit(key, options) {
-    this.sending = true;
-    this.draw();
-    const request = this.requests = this.requests.then(() => this.#send(key, options)).catch(error => notice('action', error.message));
-    await request;
-    this.sending = request !== this.requests;
-    this.draw();
-  }
-
-  async #send(key, options) {
-    const { id, removed } = currentStep(key), job = await submitPart(id, { ...options, removed }), { history } = this.editor;
-    notice('action');
-    if (job.progress.frames) history.replaceJob(id, { id: job.id, shorter: id }, key); // Undo would lose the added frames
-    else history.add(stepOf(job.id), key);
+  /** Replaces the job of a clip by one with these options. A running correction ends first. */
+  #submit(key, options) {
+    const isReady = job => Boolean(job) && (isOver(job) || !job.applies_corrections);
+    this.editor.actions.submit((id, removed) => submitPart(id, { ...options, removed }), { key, isReady });
   }
 }
-
-const currentStep = key => clip(key)?.steps[clip(key).at];
