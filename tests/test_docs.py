@@ -129,6 +129,21 @@ def test_options_outside_of_commands_exist(page):
         assert option in known or f'"{option}"' in scripts, f"{name_of(page)}: no command has {option}"
 
 
+@pytest.mark.parametrize(
+    ("headline", "page", "row"),
+    [
+        (r"\[the default\]\S+ \| (\S+)", "results.md", "`balanced`, the default"),
+        (r"`--model free` \| (\S+)", "results.md", "`balanced` with `--model free`"),
+        (r"as published \| (\S+)", "paper.md", "RAFT flow"),
+        (r"`base`\]\S+ alone \| (\S+)", "paper.md", "384×672, DIS flow"),
+        (r"\[(\S+) minutes\]", "performance.md", "1920×1080 | none"),
+    ],
+)
+def test_headline_figures_are_those_of_the_pages(headline, page, row):
+    (figure,) = re.findall(headline, (ROOT / "README.md").read_text(encoding="utf-8"))
+    assert f"{row} | {figure} |" in (ROOT / "docs" / page).read_text(encoding="utf-8")
+
+
 def test_extras_exist():
     project = (ROOT / "pyproject.toml").read_text()
     extras = re.findall(r"^([a-z]+) = \[", project.partition("[project.optional-dependencies]")[2], re.M)

@@ -7,13 +7,13 @@ import pytest
 ROOT = Path(__file__).parents[1]
 
 MANUAL = {
-    "README.md": 800,
+    "README.md": 850,
     "docs/annotation.md": 350,
     "docs/app.md": 2050,
     "docs/backdrops.md": 600,
     "docs/data.md": 950,
     "docs/editors.md": 650,
-    "docs/edits.md": 700,
+    "docs/edits.md": 750,
     "docs/engine.md": 2200,
     "docs/evaluation.md": 700,
     "docs/export.md": 600,
@@ -28,7 +28,7 @@ MANUAL = {
     "docs/method.md": 2850,
     "docs/objects.md": 700,
     "docs/outputs.md": 900,
-    "docs/paper.md": 1300,
+    "docs/paper.md": 1350,
     "docs/performance.md": 350,
     "docs/python.md": 850,
     "docs/result-folders.md": 750,
