@@ -8,7 +8,7 @@ import inspect
 import re
 from collections.abc import Callable
 from pathlib import Path
-from typing import Annotated, Any, Literal, cast, get_args, get_origin
+from typing import Annotated, Any, Literal, get_args, get_origin
 
 import typer
 
@@ -209,7 +209,7 @@ def _default_text(name: str, default: Any) -> str | bool:
             return "on" if value else "off"
         return ",".join(f"{item:.3g}" for item in value) if isinstance(value, tuple) else str(value)
 
-    presets = cast("dict[str, dict[str, Any]]", PRESETS).items()
+    presets = [(name, dict(preset.options)) for name, preset in PRESETS.items()]
     values = {quality: text(changes.get(name, default)) for quality, changes in presets}
     usual = values[DEFAULT_QUALITY]
     others = [

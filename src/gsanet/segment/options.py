@@ -311,14 +311,14 @@ class Options:
         return self._copy(values, *self._given)
 
     @property
-    def is_fast(self) -> bool:
-        """Whether the preset is ``fast``. It gives bulky objects fewer pixels, and has no matting network."""
-        return self._given[0] == "fast"
+    def quality(self) -> Quality | None:
+        """The preset that these options come from, if there is one."""
+        return self._given[0]
 
     @property
     def chosen_matting(self) -> str | None:
         """The option ``matting``. With the preset ``fast``, it is ``none`` unless the user chooses a network."""
-        is_left_out = self.is_fast and not os.environ.get(MATTING_VARIABLE)
+        is_left_out = self.quality == "fast" and not os.environ.get(MATTING_VARIABLE)
         return self.matting or ("none" if is_left_out else None)
 
     @property

@@ -1,6 +1,7 @@
 """The presets of ``--quality``."""
 
 from collections.abc import Mapping
+from dataclasses import dataclass
 from typing import Any
 
 from gsanet.model.config import GSANetConfig
@@ -9,22 +10,53 @@ from gsanet.utils.errors import GsanetError
 from gsanet.weights.models import DEFAULT_MODEL, packaged_models
 from gsanet.weights.packaged import find_sam2
 
+
+@dataclass(frozen=True)
+class Preset:
+    """The values of some options, and the settings that no option shows."""
+
+    options: OptionChanges
+    tolerance: float = 1
+    """Factor on the errors that need a key frame, and on the longest times between key frames."""
+    samples: tuple[float, ...] = (2, 4, 8, 16, 32)
+    """Seconds ahead at which single frames are sampled, if the choice of subjects is in doubt."""
+    link_scale: float = 5 / 7
+    """Side of the coarse flow between frames, relative to ``flow_size``. By default, it has half the pixels."""
+    propagation_scales: tuple[float, float] = (0.6, 0.6)
+    """Side of the propagation network's input, relative to the tracker's: for a bulky object, and for thin limbs."""
+    warps: tuple[int, int] = (10, 3)
+    """Largest color error of a cell, of 255, at which a frame gets the warped last map, and such frames in a row.
+
+    The second limit is needed because colors do not show the motion of a dark object before a dark wall.
+    """
+    keeps_images: bool = False
+    """Whether large frames wait with their images, and are decoded only once. A matting network needs this memory."""
+    live_waits: bool = True
+    """Whether each step of a live session waits for the large networks by default."""
+
+
 _SUBJECTS: OptionChanges = {"scales": (6 / 7,), "keyframe_interval": 8, "refine": DEFAULT_MODEL}
 """What the choice of subjects depends on. All presets with a tracker share it. Each model puts in its own tracker."""
 
-QUALITY: dict[Quality, OptionChanges] = {
-    "fast": {**_SUBJECTS, "keyframe_overlap": 0.75, "refine_size": 280},
-    "balanced": {**_SUBJECTS, "keyframe_overlap": 0.75},
-    "best": {**_SUBJECTS, "keyframe_overlap": 0.87, "refine_size": 476},
-    "plain": {"keyframes": False, "smooth": False, "clean": False, "backdrop": NO_BACKDROP},
+QUALITY: dict[Quality, Preset] = {
+    "fast": Preset(
+        {**_SUBJECTS, "keyframe_overlap": 0.75, "refine_size": 280},
+        tolerance=2,
+        samples=(2, 8, 32),
+        link_scale=1 / 2,
+        propagation_scales=(0.48, 0.75),
+        warps=(40, 2),
+        keeps_images=True,
+        live_waits=False,
+    ),
+    "balanced": Preset({**_SUBJECTS, "keyframe_overlap": 0.75}),
+    "best": Preset({**_SUBJECTS, "keyframe_overlap": 0.87, "refine_size": 476}),
+    "plain": Preset({"keyframes": False, "smooth": False, "clean": False, "backdrop": NO_BACKDROP}),
 }
-"""Options of each preset.
+"""From ``fast`` to ``best``, the tracker and the propagation network see more pixels, and key frames come more often.
 
-From ``fast`` to ``best``, the tracker and the propagation network see more pixels. ``best`` has more key frames.
-``fast`` has fewer, and no matting network.
-Other sizes of GSA-Net's input, mirrored frames and flow in both directions gain nothing.
-
-``plain``: the protocol of the paper, with one forward pass per frame at the model's size and no post-processing."""
+``fast`` has no matting network. ``plain`` is the protocol of the paper: GSA-Net alone, at the model's size.
+"""
 
 DEFAULT_QUALITY: Quality = "balanced"
 
@@ -39,6 +71,11 @@ def evaluation_preset(config: GSANetConfig, model: str = DEFAULT_MODEL) -> Quali
     return DEFAULT_QUALITY if has_own_tracker and not config.square else "plain"
 
 
+def preset_of(options: Options) -> Preset:
+    """The preset that the *options* come from. Without one, they have the settings of the default."""
+    return QUALITY[options.quality or DEFAULT_QUALITY]
+
+
 def preset(quality: Quality | None, changes: Mapping[str, Any]) -> Options:
     """The options of a preset (:data:`DEFAULT_QUALITY` if None), with some fields changed (:meth:`Options.change`).
 
@@ -48,7 +85,7 @@ def preset(quality: Quality | None, changes: Mapping[str, Any]) -> Options:
     quality = quality or DEFAULT_QUALITY
     if quality not in QUALITY:
         raise GsanetError(f"unknown quality {quality!r}: choose one of {', '.join(QUALITY)}")
-    options: dict[str, Any] = {**QUALITY[quality]}
+    options: dict[str, Any] = {**QUALITY[quality].options}
     if changes.get("size") is not None:  # the scale of a preset does not change an explicit size
         options.pop("scales", None)
     if find_sam2(changes.get("refine") or DEFAULT_MODEL):

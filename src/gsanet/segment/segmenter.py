@@ -23,7 +23,7 @@ from gsanet.segment.engine.private_pipeline import PrivatePipeline, check_privat
 from gsanet.segment.gpu_check import start_check, uses_verdicts
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.options import OptionChanges, Options, Quality
-from gsanet.segment.presets import preset
+from gsanet.segment.presets import preset, preset_of
 from gsanet.segment.prompts.guidance import follow_prompts, run_pipeline
 from gsanet.segment.result import FrameResult
 from gsanet.segment.resume_point import ResumePoint
@@ -241,7 +241,7 @@ class Segmenter:
                 raise GsanetError("a private session never waits: leave out slots and wait")
             check_private(options)
             wait = False
-        elif slots or options.choice or (wait is None and not options.is_fast):
+        elif slots or options.choice or (wait is None and preset_of(options).live_waits):
             wait = True
         return LiveSegmenter(self.runtime, options, check_fps(fps), slots, wait, private)
 

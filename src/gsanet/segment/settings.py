@@ -1,4 +1,4 @@
-"""The tuned constants of the engine. ``make quality`` judges a change of one."""
+"""The tuned constants that all presets share. ``make quality`` judges a change of one."""
 
 from dataclasses import dataclass
 
@@ -13,8 +13,6 @@ class EngineSettings:
 
     A frame with a loose piece or a hole waits a third as long.
     """
-    samples: tuple[float, ...] = (2, 4, 8, 16, 32)
-    """Times ahead at which single frames are sampled, if the choice is in doubt. ``fast`` takes every other one."""
     nearly_sure: float = 4.0
     """Later frames vote on a thing whose mean logit is less than this below 0."""
     still: float = 0.7
@@ -27,8 +25,6 @@ class EngineSettings:
     """Smallest area of unreliable flow that needs a key frame, relative to the objects and the tolerance."""
     lost_flow: float = 1.2
     """Unreliable share of a link that makes its frame a candidate for a key frame, relative to the tolerance."""
-    fast_tolerance: float = 2.0
-    """Factor on the tolerance, ``longest_distance`` and ``longest_choice`` with the preset ``fast``."""
     longest_distance: float = 2.0
     """Time from one key frame to the next, at most."""
     longest_choice: float = 4.0
@@ -37,19 +33,8 @@ class EngineSettings:
     """Share of the frame above which objects do not raise ``new_area``, if all people or animals are wanted."""
     longest_skip: int = 4
     """Intervals from one key frame to the next, at most, if the user sets the interval or maps are only warped."""
-    propagation_scale: float = 0.6
-    """Side of the propagation network's input, relative to that of the tracker."""
-    fast_propagation_scales: tuple[float, float] = (0.48, 0.75)
-    """``propagation_scale`` of the preset ``fast``: for a bulky object, and for one with thin limbs."""
     thickness: float = 56
-    """Within ``fast_propagation_scales``, an object is scaled to about this mean thickness in pixels."""
-    warps: tuple[int, int] = (10, 3)
-    """Largest color error of a cell, of 255, at which a frame gets the warped last map, and such frames in a row.
-
-    The second limit is needed because colors do not show the motion of a dark object before a dark wall.
-    """
-    fast_warps: tuple[int, int] = (40, 2)
-    """``warps`` of the preset ``fast``, and of a camera."""
+    """Within the ``propagation_scales`` of its preset, an object is scaled to about this mean thickness in pixels."""
     max_doubt: float = 0.32
     """Expected error of the propagation network at which all of a mask is uncertain, relative to its area."""
     similar_area: float = 0.25
@@ -66,6 +51,8 @@ class EngineSettings:
     """Long side of the links. They only find cuts, and say roughly where the objects of a key frame have gone."""
     camera_sides: tuple[int, int] = (112, 224)
     """Side of the propagation network's input on a slow machine, and on a fast one."""
+    camera_warps: tuple[int, int] = (40, 2)
+    """As :attr:`gsanet.segment.presets.Preset.warps`."""
     camera_load: float = 0.7
     """Share of the time between two frames that the propagation should take."""
     same_mask: float = 0.85

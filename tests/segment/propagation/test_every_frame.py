@@ -61,7 +61,9 @@ class Oracle(Follower):
 
 
 def link_frames(clip, options):
-    return compute_flow(clip, (), ZeroFlow(options.flow_size), FlowLinker(lookahead=False), image_side=None, lazy=True)
+    return compute_flow(
+        clip, (), ZeroFlow(options.flow_size), FlowLinker(lookahead=False), image_side=None, link_side=320
+    )
 
 
 def bundled():

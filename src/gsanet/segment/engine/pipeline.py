@@ -177,7 +177,6 @@ class Pipeline(ABC):
             linker,
             image_side=self._image_side,
             brighten=self.plan.refines,
-            lazy=self.plan.coarse_links,
             link_side=self.plan.link_side,
             distinct=self._given_frames,
         )

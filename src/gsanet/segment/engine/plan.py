@@ -6,6 +6,7 @@ from gsanet.flow.dis import DIS_METHODS
 from gsanet.segment.motion.keyframes import WINDOW
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.options import InputView, Options
+from gsanet.segment.presets import preset_of
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.limits import MAX_REFINE_SIDE
 from gsanet.video.clip import Clip
@@ -48,10 +49,8 @@ class EnginePlan:
     tracker_side: int
     propagation_sides: tuple[int, int]
     """Of the propagation network's input: for a bulky object, and for one with thin limbs."""
-    coarse_links: bool
-    """Whether only key frames get exact flow."""
     link_side: int | None
-    """Long side of the coarse flow between frames. None: it has half the pixels of the exact flow."""
+    """Long side of the coarse flow between frames. None: all frames get exact flow, and not only key frames."""
 
     # Key frames
     online: bool
@@ -132,13 +131,13 @@ def make_plan(networks: Networks, clip: Clip, *, has_prompts: bool = False, wait
     """
     clip = source_of(networks, clip, has_prompts=has_prompts)
     options = options_for(networks.options, clip, waits=waits)
-    is_fast, online, fps = options.is_fast, options.online, float(clip.fps)
+    preset, online, fps = preset_of(options), options.online, float(clip.fps)
     tracks = has_prompts or uses_tracker(networks, clip)
     propagates = tracks and networks.propagation is not None
     with_ids = has_prompts or options.choice is not None
     views = options.views(clip.height, clip.width, networks.config)
     side = options.refine_size or _tracker_side(options, clip, networks)
-    bulky, thin = SETTINGS.fast_propagation_scales if is_fast else (SETTINGS.propagation_scale,) * 2
+    bulky, thin = preset.propagation_scales
     interval, counts_seconds = _regular_interval(options, fps), propagates and "keyframe_interval" not in options.given
     schedule = _schedule(options, fps, interval, counts_seconds=counts_seconds, with_ids=with_ids)
     votes_on_flicker = options.clean and options.refine and not online  # without the tracker, smoothing does this job
@@ -149,24 +148,21 @@ def make_plan(networks: Networks, clip: Clip, *, has_prompts: bool = False, wait
         views=tuple(views),
         tracker_side=side,
         propagation_sides=(round(bulky * side), round(thin * side)),
-        # Maps that are warped need exact flow, but a camera cannot wait for it.
-        coarse_links=options.flow in DIS_METHODS and (propagates or not waits),
-        link_side=SETTINGS.camera_link_side if propagates and not waits else _link_side(options, with_ids=with_ids),
+        link_side=_link_side(options, propagates=propagates, waits=waits, with_ids=with_ids),
         online=online,
         interval=interval,
         id_interval=options.keyframe_interval,
         counts_seconds=counts_seconds,
         schedule=schedule if tracks and options.sparse and not online else None,
         second_pass=tracks and not online and clip.length != 1,
-        # The preset fast has no matting network, and spends that memory to decode each frame once.
-        keeps_images=is_fast and SETTINGS.lookahead * fps <= WINDOW,
+        keeps_images=preset.keeps_images and SETTINGS.lookahead * fps <= WINDOW,
         kind=options.kind,
         searches_tiles=options.kind is not None and waits,
         separates_subjects=options.choice is not None,
         lookahead=0 if online else SETTINGS.lookahead,
-        samples=() if online else SETTINGS.samples[:: 2 if is_fast else 1],
+        samples=() if online else preset.samples,
         max_doubt=1 - options.keyframe_overlap,
-        warps=SETTINGS.fast_warps if is_fast else SETTINGS.warps,
+        warps=preset.warps,
         with_ids=with_ids,
         threshold=options.threshold,
         smooths=options.smooth and not (options.refine or tracks),
@@ -194,7 +190,7 @@ def _regular_interval(options: Options, fps: float) -> int:
 
 
 def _schedule(options: Options, fps: float, interval: int, *, counts_seconds: bool, with_ids: bool) -> Schedule:
-    factor = SETTINGS.fast_tolerance if options.is_fast else 1
+    factor = preset_of(options).tolerance
     longest_in_time = max(1, round(factor * SETTINGS.longest_distance * fps / interval))
     return Schedule(
         first_distance=1 if with_ids else 2,  # objects may cross while the subjects of a shot are chosen
@@ -205,8 +201,10 @@ def _schedule(options: Options, fps: float, interval: int, *, counts_seconds: bo
     )
 
 
-def _link_side(options: Options, *, with_ids: bool) -> int | None:
-    """Fine links tell similar objects apart where they cross."""
-    if with_ids:
-        return options.flow_size
-    return options.flow_size // 2 if options.is_fast else None
+def _link_side(options: Options, *, propagates: bool, waits: bool, with_ids: bool) -> int | None:
+    if options.flow not in DIS_METHODS or (waits and not propagates):  # warped maps need exact flow
+        return None
+    if propagates and not waits:
+        return SETTINGS.camera_link_side
+    # Fine links tell similar objects apart where they cross.
+    return options.flow_size if with_ids else round(preset_of(options).link_scale * options.flow_size)

@@ -30,6 +30,7 @@ from gsanet.segment.motion.neighbors import (
     with_neighbors,
 )
 from gsanet.segment.options import FlowKey, InputView, Options
+from gsanet.segment.presets import Preset
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.threads import checkpoint
 from gsanet.utils.timing import timed
@@ -90,9 +91,6 @@ class ComputedFlow:
 
 
 _LINK_FLOW = ComputedFlow({"": DISFlow("link")}, 0, causal=False)
-
-_LINK_SCALE = 5 / 7
-"""Side of the images for coarse links, relative to :attr:`FlowSource.size`. They have half as many pixels."""
 
 
 class ZeroFlow:
@@ -183,7 +181,6 @@ def compute_flow(
     only: Container[int] | None = None,
     image_side: int | None = 0,
     brighten: bool = False,
-    lazy: bool = False,
     link_side: int | None = None,
     distinct: Container[int] = (),
 ) -> Generator[FrameState]:
@@ -194,11 +191,10 @@ def compute_flow(
         only: indices of the frames to yield. The others only serve as neighbors.
         image_side: as for :meth:`FrameInfo.of`.
         brighten: whether to brighten dark frames.
-        lazy: compute the flow of the *views* only when it is used, and coarser flow for the links.
-        link_side: long side of such links, at most. By default, they have half the pixels of the flow.
+        link_side: long side of coarse flow for the links. With it, the *views* get their flow only when it is used.
         distinct: as for :func:`with_neighbors`.
     """
-    defers_images = lazy and image_side is None  # the frame keeps its image anyway
+    defers_images = link_side is not None and image_side is None  # the frame keeps its image anyway
     sizes = [] if defers_images else [view.size for view in views]
     for frame in with_neighbors(frames, source.lookahead, source.size, sizes, image_side, distinct):
         checkpoint()
@@ -208,9 +204,9 @@ def compute_flow(
         with timed("flow"):
             if brighten:
                 frame = brighten_neighbors(frame)
-            if lazy:
+            if link_side is not None:
                 flows: Mapping[FlowKey, Flow] = _LazyFlows(source, frame)
-                coarse = limit_neighbors(frame, link_side or round(_LINK_SCALE * source.size))
+                coarse = limit_neighbors(frame, link_side)
                 link = None if linker is None else linker(coarse, backward=_coarse_flow(coarse))
             else:
                 flows = {key: source(frame, key) for key in dict.fromkeys(view.flow_key for view in views)}
@@ -225,8 +221,8 @@ def compute_flow(
 def find_shots(clip: Clip, flow_size: int) -> Iterator[range]:
     """Yields the frame indices of each shot. It runs no network. *flow_size* is the option of this name."""
     starts, end = deque([0]), 0
-    shot = 0
-    for frame in compute_flow(clip, (), ZeroFlow(flow_size), FlowLinker(lookahead=False), brighten=True, lazy=True):
+    shot, linker, side = 0, FlowLinker(lookahead=False), round(Preset.link_scale * flow_size)
+    for frame in compute_flow(clip, (), ZeroFlow(flow_size), linker, brighten=True, link_side=side):
         if frame.shot > shot:
             starts.append(frame.info.index)
         elif frame.shot < shot:  # the last cut was a flash

@@ -98,7 +98,8 @@ def _encode_keyframe(
     """For a key *frame* with its map. It was *shown* with that of the *earlier* propagator."""
     if network is None or not object_mask(probability).any():
         return LateKeyframe(probability)
-    propagator = earlier or Propagator(network, MaskedImage(frame.image, probability), side, warps=SETTINGS.fast_warps)
+    warps = SETTINGS.camera_warps
+    propagator = earlier or Propagator(network, MaskedImage(frame.image, probability), side, warps=warps)
     mask = object_mask(resize(probability, shown.probability.shape[:2]))
     confirms = iou_at_least(mask, object_mask(shown.probability), SETTINGS.same_mask)
     return LateKeyframe(probability, propagator.with_past_keyframe(frame, probability, side), confirms)
