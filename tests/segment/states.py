@@ -16,12 +16,18 @@ from gsanet.segment.networks.tracker import INPUT_SIDE
 SHAPE = (24, 40)
 
 
-def frame_state(index, link=None, *, found=None, probability=None, is_keyframe=True, size=(1, 1)):
-    """A frame after its full-frame pass or after its last prediction."""
+def frame_state(index, link=None, *, found=None, is_keyframe=True, size=(1, 1)):
+    """A frame in which GSA-Net has *found* a map."""
     info = FrameInfo(index, index / 25, f"{index:05d}", size)
     state = FrameState(info, None, link, is_keyframe=is_keyframe)
-    state.saliency, state.probability = found, probability
+    state.saliency = found
     return state
+
+
+def finished_frame(index, link, probability, reduced, **fields):
+    """A frame with its final map."""
+    info = FrameInfo(index, index / 25, f"{index:05d}", reduced.shape[:2])
+    return FrameState(info, None, link, reduced=reduced, probability=probability, **fields)
 
 
 def square(left, size=SHAPE):

@@ -20,7 +20,7 @@ from gsanet.runtime.load import has_free_weights
 from gsanet.runtime.onnx.export import export_weights
 from gsanet.runtime.onnx.graph import observe_calls
 from gsanet.runtime.onnx.verdicts import graphs_of
-from gsanet.segment.engine.open_pipeline import open_pipeline
+from gsanet.segment.engine.tracking_pipeline import TrackingPipeline
 from gsanet.segment.gpu_check import sample_calls
 from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.networks.tracker import FrameFeatures
@@ -180,15 +180,15 @@ def test_its_gsanet_runs_alone(changes):
 
 def test_its_gsanet_takes_the_features_of_the_detector(segmenter, monkeypatch):
     clip, calls = gsanet.open_clip([next(sample_results()).image]), []
-    pipeline = open_pipeline(segmenter.networks, clip, threads=False)
+    pipeline = TrackingPipeline(segmenter.networks, clip, threads=False)
     tracker = segmenter.networks.tracker
     monkeypatch.setattr(tracker, "features", encode := Mock(wraps=tracker.features))
     with observe_calls(calls.append):
-        (frame,) = pipeline.find(clip)
+        (frame,) = pipeline.keyframes()
         assert FrameFeatures.of(frame, tracker).things
     others = [call.graph.name for call in calls if call.graph.name != "tracker encoder"]  # tests cache that one
     assert encode.call_count == 1 and others == ["GSA-Net after DINOv2", "detector"]
-    (with_own_encoder,) = segmenter.runtime([frame.get_inputs().full_frame(pipeline.plan.views[0])], [])
+    (with_own_encoder,) = segmenter.runtime([frame.get_inputs().full_frame(pipeline.plan.view)], [])
     assert region_similarity(frame.saliency > 0.5, with_own_encoder.probability > 0.5) > 0.85
 
 

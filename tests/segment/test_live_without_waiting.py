@@ -14,9 +14,9 @@ from gsanet.evaluation import region_similarity
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.live import BUFFERED, Waiting, follow_camera
 from gsanet.segment.motion.frames import FrameState
+from gsanet.segment.motion.keyframes import mark_keyframes
 from gsanet.segment.motion.links import FlowLinker
 from gsanet.segment.motion.neighbors import with_neighbors
-from gsanet.segment.motion.planning import plan_frames
 from gsanet.video.readers.memory import QueueClip
 
 FPS = 20
@@ -50,7 +50,7 @@ def follow(clip, network, find=iter, interval=1, waiting=Waiting.SHOTS):
     linker = FlowLinker(lookahead=False)
     frames = (FrameState(own.info, None, linker(own), reduced=own.current) for own in with_neighbors(clip, False, 160))
     return follow_camera(
-        plan_frames(frames, interval, online=True), find, network, plan_for(Options()), None, FPS, waiting
+        mark_keyframes(frames, interval, online=True), find, network, plan_for(Options()), None, FPS, waiting
     )
 
 
@@ -135,7 +135,7 @@ def test_the_large_networks_rest_until_a_key_frame_is_due(instant_keyframes):
 @pytest.mark.fake_networks
 def test_results_have_their_own_frame_and_shot(tiny_runtime):
     images = [moving_square(index, seed=index // 2)[0] for index in range(4)]
-    with Segmenter(tiny_runtime, refine=None).live(wait=False) as live:
+    with Segmenter(tiny_runtime).live(wait=False) as live:
         results = [*map(live.step, images)]
     assert [result.shot for result in results] == [0, 0, 1, 1]
     np.testing.assert_array_equal([result.image for result in results], images)
@@ -143,7 +143,7 @@ def test_results_have_their_own_frame_and_shot(tiny_runtime):
 
 @pytest.mark.fake_networks
 def test_each_frame_has_its_own_flow(tiny_runtime):
-    with Segmenter(tiny_runtime, refine=None).live(wait=False) as live:
+    with Segmenter(tiny_runtime).live(wait=False) as live:
         still, right, left = (live.step(moving_square(index)[0]).flow.astype(int) for index in (0, 3, 0))
     assert np.abs(right - still).mean() > 30 and np.abs(right - left).mean() > 30
 
@@ -161,14 +161,14 @@ def test_an_error_of_the_network_reaches_the_step():
 
 @pytest.mark.parametrize(
     ("quality", "options", "has_thread"),
-    [("fast", {}, True), ("fast", {"wait": True}, False), ("fast", {"slots": True}, False), ("plain", {}, False)],
+    [("fast", {}, True), ("fast", {"wait": True}, False), ("fast", {"slots": True}, False), ("best", {}, False)],
 )
 @pytest.mark.fake_networks
 def test_only_fast_does_not_wait_by_default(tiny_runtime, tiny_frames, quality, options, has_thread):
     def is_running():
         return any(thread.name.startswith("gsanet-live") for thread in threading.enumerate())
 
-    with Segmenter(tiny_runtime, quality=quality, refine=None).live(**options) as live:
+    with Segmenter(tiny_runtime, quality=quality).live(**options) as live:
         assert [live.step(image).index for image in tiny_frames[:3]] == [0, 1, 2]
         assert is_running() == has_thread
     assert not is_running()

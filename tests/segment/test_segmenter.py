@@ -117,7 +117,7 @@ def test_single_image_has_one_view(gsanet_alone, tiny_frames):
     """An image has no motion, so another flow method or direction would repeat the same view."""
     options = Options(flow="dis+dis-fast", flow_directions="both")
     views = [
-        len(open_pipeline(Networks.of(gsanet_alone.runtime, options), ArrayClip(tiny_frames[:count])).plan.views)
+        len(open_pipeline(Networks.of(gsanet_alone.runtime, options), ArrayClip(tiny_frames[:count])).views)
         for count in (1, 2)
     ]
     assert views == [1, 3]
@@ -130,7 +130,7 @@ def test_single_image_has_one_view(gsanet_alone, tiny_frames):
 
 def test_views_are_averaged(gsanet_alone, tiny_frames):
     def probability(**options):
-        results = gsanet_alone.stream(tiny_frames[:3], keyframes=False, smooth=False, clean=False, **options)
+        results = gsanet_alone.stream(tiny_frames[:3], smooth=False, clean=False, **options)
         return np.stack([result.low_res_probability for result in results])
 
     averaged = probability(scales=(1.0, 1.5))

@@ -13,7 +13,7 @@ import cv2
 import numpy as np
 
 from gsanet import Segmenter, open_clip
-from gsanet.segment.engine.open_pipeline import open_pipeline
+from gsanet.segment.engine.tracking_pipeline import TrackingPipeline
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.networks.detector import Detection
 from gsanet.utils.masks import THRESHOLD, object_mask, weighted_mean
@@ -101,6 +101,4 @@ def box_of(detection: Detection) -> Box:
 
 def key_frames(segmenter: Segmenter, images: list[ImageArray]) -> list[FrameState]:
     """The key frames among the *images*, with the saliency and the flow that the engine gives them."""
-    clip = open_clip(images)
-    pipeline = open_pipeline(segmenter.networks, clip, threads=False)
-    return [frame for frame in pipeline.find(clip) if frame.is_keyframe]
+    return list(TrackingPipeline(segmenter.networks, open_clip(images), threads=False).keyframes())

@@ -105,7 +105,7 @@ class Options:
 
     Both sides for a square model. None: the size of the model."""
     flow: Annotated[str, BeforeValidator(_as_text)] = "dis-sharp"
-    """Method of optical flow; dis+raft-small averages both.
+    """Method of optical flow. With --refine none, dis+raft-small averages both.
 
     A name in :data:`gsanet.flow.methods.METHODS`, several with ``+`` between them, ``none``, or a folder of precomputed
     flow (:class:`gsanet.segment.motion.flow_source.FlowFolder`)."""
@@ -121,18 +121,19 @@ class Options:
     online: bool = False
     """Use past frames only, as with a live camera. Otherwise the whole clip helps each frame."""
     flip: bool = False
-    """Average each mask with that of the mirrored frame."""
+    """Average each mask with that of the mirrored frame. Only with --refine none or --quality plain."""
     scales: Annotated[tuple[Scale, ...], Field(min_length=1, strict=False)] = (1.0,)
-    """Run the network on each frame at several sizes, as multiples of --size, and average: 0.75,1,1.25."""
+    """Size of GSA-Net's input, as a multiple of --size. With --refine none or --quality plain, several are averaged:
+    0.75,1,1.25."""
     flow_directions: Literal["forward", "both"] = "forward"
     """Neighboring frames to which flow is computed.
 
-    ``both`` adds a view with the flow to the previous frame, by the first of several methods."""
+    If GSA-Net runs alone, ``both`` adds a view with the flow to the previous frame, by the first of several methods."""
 
     keyframes: bool = True
     """Run the large networks on key frames only, and a small one on the others: much faster.
 
-    With ``online``, this needs the tracker (:mod:`gsanet.segment.engine.shot`)."""
+    This needs the tracker (:mod:`gsanet.segment.engine.shot`). GSA-Net alone runs on every frame."""
     keyframe_interval: Annotated[int, Field(ge=2, le=32)] = 4
     """Every N-th frame is a key frame: the networks run on it, unless the scene is quiet.
 
@@ -283,13 +284,20 @@ class Options:
 
     def warn_without_effect(self) -> None:
         """Logs a warning for each option that the user gave and that has no effect."""
-        follows = self.has_prompts or self.choice is not None  # with the tracker, also without ``refine``
+        tracks = bool(self.refine or self.has_prompts)
+        follows = tracks or self.choice is not None  # IDs need the tracker, also without ``refine``
+        is_dense = not (self.keyframes if tracks else follows)
         reasons = {
-            "smooth": (self.refine or self.has_prompts) and "with the tracker",
-            "refine_size": not (self.refine or follows) and "without the tracker",
-            "keyframe_interval": not self.sparse and "without key frames",
-            "keyframe_overlap": not (self.sparse or follows) and "without key frames",
-            "flow_directions": self.flow == "none" and self.flow_directions == "both" and "without flow",
+            "smooth": tracks and "with the tracker",
+            "flip": tracks and self.flip and "with the tracker",
+            "scales": tracks and len(self.scales) > 1 and "with the tracker, except for its first value",
+            "flow": tracks and len(self.methods) > 1 and "with the tracker, except for its first method",
+            "flow_directions": self.flow_directions == "both"
+            and ("without flow" if self.flow == "none" else tracks and "with the tracker"),
+            "refine_size": not follows and "without the tracker",
+            "keyframes": not tracks and self.keyframes and "without the tracker",
+            "keyframe_interval": is_dense and "without key frames",
+            "keyframe_overlap": is_dense and "without key frames",
             "mask_start": (isinstance(self.masks, Mapping) or not self.masks) and "without mask files",
         }
         for name in self._given[1]:
@@ -325,11 +333,6 @@ class Options:
     def has_prompts(self) -> bool:
         """Whether the user has shown the object in some frames, so that it is followed from there."""
         return bool(len(self.masks) or self.exclude)
-
-    @property
-    def sparse(self) -> bool:
-        """Whether the large networks run on key frames only."""
-        return self.keyframes and (self.refine is not None or not self.online)
 
     @property
     def choice(self) -> ObjectChoice | None:

@@ -5,9 +5,7 @@ import pytest
 from states import plan_for
 
 from gsanet.segment.engine.cleaning import Cleaner
-from gsanet.segment.engine.shot import run_shots
 from gsanet.segment.motion.frames import FlowLink, FrameInfo, FrameState
-from gsanet.utils.errors import GsanetError
 
 SIZE, LENGTH, RADIUS = (60, 160), 20, 8
 WALL = np.random.default_rng(0).integers(0, 120, (*SIZE, 3), np.uint8)
@@ -30,8 +28,10 @@ def clip(masks, truths=(BODY,) * LENGTH, pan=0, **fields):
         yield FrameState(info, None, link, reduced=image, probability=np.float32(mask), **fields)
 
 
-def remove_flicker(frames, online=False):
-    return run_shots(frames, lambda: Cleaner(plan_for(removes_specks=False, flicker_radius=RADIUS)), online=online)
+def remove_flicker(frames):
+    cleaner = Cleaner(plan_for(removes_specks=False, flicker_radius=RADIUS))
+    for frame in frames:
+        yield from cleaner.step(frame, is_last=frame.info.index == LENGTH - 1)
 
 
 def cleaned(frames):
@@ -83,26 +83,17 @@ def test_the_masks_of_a_user_stay():
     np.testing.assert_array_equal(cleaned(clip(masks, from_user=True)), masks)
 
 
-def test_another_shot_does_not_vote():
+def test_a_piece_stays_without_frames_that_vote_against_it():
     masks = flashing(PIECE, [18, 19])
-    frames = [*clip(masks)]
-    frames[18].link = None
-    np.testing.assert_array_equal(cleaned(frames), masks)
+    np.testing.assert_array_equal(cleaned([*clip(masks)][18:]), masks[18:])
 
 
 def test_only_a_frame_with_a_piece_waits():
     frames = iter([*clip(flashing(PIECE, [1]))])
-    results = remove_flicker(frames, online=True)  # does not read ahead for the end of the shot
+    results = remove_flicker(frames)
     unread = [frames.__length_hint__() for _ in zip(range(2), results, strict=False)]
     assert unread == [LENGTH - 1, LENGTH - 2 - RADIUS]
 
 
-def test_waiting_frames_come_before_an_error():
-    def damaged():
-        yield from clip(flashing(PIECE, [18]))
-        raise GsanetError("damaged")
-
-    frames = []
-    with pytest.raises(GsanetError, match="damaged"):
-        frames.extend(remove_flicker(damaged()))
-    assert len(frames) == LENGTH
+def test_the_last_frame_releases_those_that_wait():
+    assert len(cleaned(clip(flashing(PIECE, [18])))) == LENGTH

@@ -38,7 +38,7 @@ def test_parallel_frames_use_one_thread_each(gsanet_alone, tiny_frames, set_torc
     hook = gsanet_alone.runtime.model.register_forward_hook(
         lambda *_: seen.append((threading.current_thread().name, torch.get_num_threads()))
     )
-    gsanet_alone.segment(tiny_frames, keyframe_overlap=1)
+    gsanet_alone.segment(tiny_frames)
     hook.remove()
     assert len(seen) == len(tiny_frames)
     assert {(name.rpartition("_")[0], threads) for name, threads in seen} == {("gsanet-worker", 1)}
@@ -89,7 +89,7 @@ def test_parallel_frames_change_no_mask(tiny_runtime, tiny_frames):
             torch.set_num_threads(threads)
             segmenter = Segmenter(tiny_runtime)
             assert segmenter.runtime.workers == threads
-            results.append([r.probability for r in segmenter.stream(tiny_frames, flip=True)])
+            results.append([r.probability for r in segmenter.stream(tiny_frames)])
             assert torch.get_num_threads() == threads
         # All threads encode the references together, so their sums are rounded differently.
         np.testing.assert_allclose(results[1], results[0], atol=1e-4)

@@ -7,7 +7,7 @@ from states import SHAPE, frame_state, moving, plan_for, square
 from gsanet import Options
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.shot import follow
-from gsanet.segment.motion.planning import plan_frames
+from gsanet.segment.motion.keyframes import mark_keyframes
 
 SPEED = 1
 
@@ -99,7 +99,7 @@ def test_frames_before_an_error_are_kept():
 
 def test_masks_follow_from_past_key_frames_when_no_frame_may_wait():
     follower, read = WholeSquare(), []
-    planned = plan_frames(clip(10, cuts=(0, 6)), 4, online=True)
+    planned = mark_keyframes(clip(10, cuts=(0, 6)), 4, online=True)
     for index, (_, probability) in enumerate(run((read.append(x) or x for x in planned), follower, online=True)):
         assert len(read) == index + 1
         np.testing.assert_array_equal(probability > 0.5, square(4 + SPEED * index) > 0.5)

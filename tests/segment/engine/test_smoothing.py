@@ -3,7 +3,7 @@
 import cv2
 import numpy as np
 import pytest
-from states import frame_state
+from states import finished_frame
 
 from gsanet.flow.warping import invert_flow, photometric_similarity, warp
 from gsanet.segment.engine.smoothing import LOOKAHEAD, smooth_over_time
@@ -16,7 +16,7 @@ from gsanet.segment.result import FrameResult
 from gsanet.segment.segmenter import Segmenter
 from gsanet.video.clip import Frame
 from gsanet.video.open_clip import open_clip
-from gsanet.video.resize import limit_size, limited_size
+from gsanet.video.resize import limit_size
 from tiny import TINY
 
 STEP = 3
@@ -55,9 +55,9 @@ def _result(index, frame, probability):
 
 
 def _smooth(frames, maps, links, lookahead=LOOKAHEAD):
-    size = limited_size(frames[0].shape[:2], 448)
-    states = (frame_state(i, links[i], probability=np.asarray(maps[i], np.float32)) for i in range(len(frames)))
-    smoothed = smooth_over_time(states, size, lookahead)
+    reduced = limit_size(frames[0], 448)
+    states = (finished_frame(i, links[i], np.float32(maps[i]), reduced) for i in range(len(frames)))
+    smoothed = smooth_over_time(states, lookahead)
     return [_result(state.info.index, frames[state.info.index], state.probability) for state in smoothed]
 
 
@@ -97,9 +97,9 @@ def test_frames_come_in_order_with_little_delay(count):
         nonlocal read
         for read in range(count):
             link = FlowLink(zero_flow, confidence, zero_flow, confidence) if read else None
-            yield frame_state(read, link, probability=confidence * 0.2)
+            yield finished_frame(read, link, confidence * 0.2, np.zeros((32, 48, 3), np.uint8))
 
-    for expected, state in enumerate(smooth_over_time(results(), (32, 48))):
+    for expected, state in enumerate(smooth_over_time(results())):
         assert state.info.index == expected
         assert read - expected <= (2 * LOOKAHEAD - 1 if expected else LOOKAHEAD)
         assert state.probability == pytest.approx(0.2)

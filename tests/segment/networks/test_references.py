@@ -1,15 +1,15 @@
 """Reference frames."""
 
+from contextlib import closing
 from types import SimpleNamespace
 
 import numpy as np
 import pytest
 
 from gsanet.runtime.interface import NetworkInput
-from gsanet.segment.engine.open_pipeline import open_pipeline
+from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
 from gsanet.segment.motion.frames import FrameInfo, FrameState
-from gsanet.segment.networks.load import Networks
-from gsanet.segment.networks.references import OnlineReferenceBank, reference_indices
+from gsanet.segment.networks.references import PastReferences, clip_references, reference_indices
 from gsanet.segment.options import Options
 from gsanet.segment.segmenter import Segmenter
 from gsanet.video import ArrayClip
@@ -29,6 +29,10 @@ def frame_at(index):
     return FrameState(FrameInfo(index, 0, "", (1, 1)), inputs)
 
 
+def runtime_with(encode, count):
+    return SimpleNamespace(encode_references=encode, config=SimpleNamespace(references=count))
+
+
 def test_online_references_are_spread_over_the_past():
     encoded = []
 
@@ -36,13 +40,11 @@ def test_online_references_are_spread_over_the_past():
         encoded.extend(int(item.rgb[0, 0, 0]) for item in inputs)
         return [encoded[-1]]
 
-    bank = OnlineReferenceBank([None], 4, encode)
+    past = PastReferences(runtime_with(encode, 4), ["view"])
     for index in range(200):
-        (features,) = bank(frame_at(index))
-        indices = bank.indices
+        indices = past.add(frame_at(index))["view"]
         assert indices[0] == 0 and indices[-1] <= index
         assert len(indices) <= 4
-        assert features == indices
         steps = set(np.diff(indices))
         assert len(steps) <= 1
         if index >= 4:
@@ -66,7 +68,7 @@ def counted(tiny_model, monkeypatch):
 
 @pytest.mark.fake_networks
 def test_references_are_encoded_once_per_video(tiny_model, tiny_frames, counted):
-    segmenter = Segmenter(tiny_model, Options(), precision="float32", keyframes=False)
+    segmenter = Segmenter(tiny_model, Options(), precision="float32")
     counted.clear()  # from the run that fuses the layers
     segmenter.segment(tiny_frames)
     assert counted == [1, 1, 1], "a CPU encodes them one at a time"
@@ -78,6 +80,7 @@ def test_references_are_encoded_once_per_video(tiny_model, tiny_frames, counted)
     assert counted == [1, 1]
 
 
+@pytest.mark.fake_networks
 @pytest.mark.parametrize(("refine", "passes"), [(None, 1), ("lite", 0)])
 def test_references_are_read_in_one_pass_unless_a_tracker_follows(tiny_runtime, tiny_frames, refine, passes):
     class CountingClip(ArrayClip):
@@ -90,8 +93,8 @@ def test_references_are_read_in_one_pass_unless_a_tracker_follows(tiny_runtime, 
 
     frames = np.concatenate([tiny_frames, tiny_frames[::-1]])
     clip = CountingClip(frames)
-    pipeline = open_pipeline(Networks.of(tiny_runtime, Options(refine=refine)), clip)
-    assert len(next(pipeline.find(clip)).references) == passes
+    with closing(Segmenter(tiny_runtime, Options(refine=refine)).stream(clip)) as results:
+        next(results)
     assert clip.fetched == passes
 
 
@@ -100,14 +103,8 @@ def test_reference_has_the_same_inputs_as_its_frame(tiny_runtime, tiny_frames):
     encoded = []
     network = tiny_runtime
 
-    class Recording:
-        def __call__(self, pictures):
-            inputs = list(pictures)
-            encoded.extend(inputs)
-            return network.encode_references(inputs)
-
-    from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
-    from gsanet.segment.networks.references import build_reference_bank
+    def record(inputs):
+        encoded.extend(inputs)
 
     for count in (3, 5):
         encoded.clear()
@@ -115,7 +112,7 @@ def test_reference_has_the_same_inputs_as_its_frame(tiny_runtime, tiny_frames):
         options = Options(flow_directions="both")
         views = options.views(64, 96, network.config)
         flow_source = open_flow_source(options, clip)
-        build_reference_bank(clip, views, flow_source, count, Recording())
+        clip_references(runtime_with(record, count), views, clip, flow_source)
         frames = list(compute_flow(clip, views, flow_source))
         expected = [frames[i].get_inputs().full_frame(view) for view in views for i in reference_indices(5, count)]
         assert len(encoded) == len(expected) == 2 * count

@@ -8,7 +8,7 @@ from follow_network import SIZE, Network, moving_square, overlap, square_at
 from PIL import Image
 
 from gsanet import open_clip
-from gsanet.segment.engine.pipeline import Pipeline
+from gsanet.segment.engine.tracking_pipeline import TrackingPipeline
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.saliency import StoredSaliency
 from gsanet.segment.networks.tracker import INPUT_SIDE
@@ -67,7 +67,7 @@ def find_too_much(clip):
 def results_of(frames, found=lambda index: np.zeros(SIZE, np.float32), **options):
     """The function *found* of a frame's index takes the place of GSA-Net."""
     networks = Networks(Options(keyframe_interval=2, refine_size=INPUT_SIDE, **options))
-    with patch.object(Pipeline, "_open_saliency", return_value=StoredSaliency(found, range(100))):
+    with patch.object(TrackingPipeline, "_open_saliency", return_value=StoredSaliency(found, range(100))):
         return [*guidance.follow_prompts(networks, open_clip(frames))]
 
 

@@ -13,9 +13,8 @@ from gsanet.evaluation import region_similarity
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.shot import follow
 from gsanet.segment.motion.flow_source import ZeroFlow, compute_flow
-from gsanet.segment.motion.keyframes import continue_flow
+from gsanet.segment.motion.keyframes import continue_flow, mark_keyframes
 from gsanet.segment.motion.links import FlowLinker
-from gsanet.segment.motion.planning import plan_frames
 from gsanet.segment.networks.load import load_propagation_network, load_tracker
 from gsanet.segment.propagation.live_propagator import LivePropagator
 from gsanet.segment.settings import SETTINGS
@@ -72,7 +71,7 @@ def bundled():
 
 def segment(frames, oracle, online=False, overlap=0):
     options = Options(keyframe_interval=8, keyframe_overlap=overlap, online=online)
-    states = plan_frames(link_frames(open_clip(frames), options), 8, online=online)
+    states = mark_keyframes(link_frames(open_clip(frames), options), 8, online=online)
     return np.array(
         [
             [frame.maps[id] > 0.5 for id in sorted(frame.maps)]
@@ -146,7 +145,7 @@ def test_an_object_gets_its_map_in_the_frames_before_its_first_key_frame():
 
     frames, truth, _ = waving()
     options = Options(keyframe_interval=8, keyframe_overlap=0)
-    states = plan_frames(link_frames(open_clip(frames), options), 8)
+    states = mark_keyframes(link_frames(open_clip(frames), options), 8)
     first, *_, before, last = (frame.maps for frame in follow(states, Replacing(truth), plan_for(options), bundled()))
     assert ([*first], [*last]) == ([0], [1])
     assert region_similarity(before[1] > 0.5, truth[-2, 1] > 0) > 0.9
@@ -235,6 +234,6 @@ def test_an_object_that_enters_far_from_its_place_in_the_key_frame_is_found_at_o
 def test_only_key_frames_wait_with_the_confidence_of_their_flow():
     frames, masks, _ = waving()
     options = Options(keyframe_interval=4)
-    states = plan_frames(link_frames(open_clip(frames), options), 4)
+    states = mark_keyframes(link_frames(open_clip(frames), options), 4)
     _, *later = follow(states, Oracle(masks), plan_for(options), bundled())
     assert [frame.info.index for frame in later if frame.link.backward_confidence is not None] == [4, 8]

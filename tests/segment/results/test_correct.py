@@ -477,5 +477,5 @@ def test_a_correction_has_the_plan_of_the_first_run(short_clip, tmp_path, monkey
     write_mask(job.folder / "masks" / "00000.png", np.eye(64, 96, dtype=bool))
     correct_results(job.folder)
     used = json.loads(json.dumps(asdict(plans[0])))
-    for name in ("views", "tracker_side", "propagation_sides", "interval", "max_doubt", "warps"):
+    for name in ("view", "tracker_side", "propagation_sides", "interval", "max_doubt", "warps"):
         assert used[name] == stored[name]

@@ -34,9 +34,9 @@ class Cleaner:
 
 def finish_frame(frame: FrameState, plan: EnginePlan) -> FrameState:
     """Gives a *frame* the joined map of its objects, and frees what its result does not need."""
-    objects = [*frame.maps.values()] or [np.zeros(plan.views[0].size, np.float32)]
+    objects = [*frame.maps.values()] or [np.zeros(plan.view.size, np.float32)]
     frame.maps = frame.maps if plan.with_ids else {}
-    frame.render_flow = frame.get_inputs().flow_renderer(plan.views[0])
+    frame.render_flow = frame.get_inputs().flow_renderer(plan.view)
     frame.finish(np.max(objects, axis=0) if frame.is_given else join_objects(objects))
     return frame
 

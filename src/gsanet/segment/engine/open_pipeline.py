@@ -10,6 +10,8 @@ from gsanet.segment.networks.load import Networks
 from gsanet.video.clip import Clip
 
 
-def open_pipeline(networks: Networks, clip: Clip, **arguments: Any) -> Pipeline:
-    """The pipeline for the *networks*. Other *arguments* and errors as for :class:`Pipeline`."""
-    return (TrackingPipeline if uses_tracker(networks, clip) else PaperPipeline)(networks, clip, **arguments)
+def open_pipeline(networks: Networks, clip: Clip, *, wait: bool | None = True, **arguments: Any) -> Pipeline:
+    """The pipeline for the *networks*. Arguments and errors as for :class:`Pipeline`. GSA-Net alone always waits."""
+    if uses_tracker(networks, clip):
+        return TrackingPipeline(networks, clip, wait=wait, **arguments)
+    return PaperPipeline(networks, clip, **arguments)

@@ -1,60 +1,75 @@
-"""The pipeline of the paper: the map of GSA-Net is the result. It serves ``plain`` and ``--refine none``."""
+"""GSA-Net alone, as in the paper: frames, flow, references, network, mask (docs/method.md).
 
-from collections.abc import Iterable, Iterator
+It serves ``plain`` and ``--refine none``. GSA-Net runs on every frame, once for each scale, mirror and flow.
+"""
+
+from collections.abc import Generator, Iterable, Sequence
 from contextlib import closing
-from dataclasses import replace
+from functools import cached_property, partial
+from itertools import batched
 
-from gsanet.segment.engine.cleaning import Cleaner, finish_frame
-from gsanet.segment.engine.follower import Follower
-from gsanet.segment.engine.frame_by_frame import FrameByFrame
+import numpy as np
+
+from gsanet.runtime.interface import Prediction
+from gsanet.segment.engine.cleaning import finish_frame
 from gsanet.segment.engine.pipeline import FrameStream, Pipeline
-from gsanet.segment.engine.shot import Shot, follow, run_shots
-from gsanet.segment.engine.smoothing import LOOKAHEAD, smooth_over_time
-from gsanet.segment.engine.subject_follower import SubjectFollower
-from gsanet.segment.engine.subjects import SubjectChoice
+from gsanet.segment.engine.postprocessing import postprocess
 from gsanet.segment.motion.frames import FrameState
-from gsanet.segment.motion.planning import plan_frames
-from gsanet.segment.networks.references import (
-    assign_references,
-)
-from gsanet.video.resize import limited_size, resize
+from gsanet.segment.networks.references import PastReferences, References, clip_references
+from gsanet.segment.options import InputView
+from gsanet.segment.result import FrameResult
+from gsanet.utils.threads import DeferredErrors, parallel_map
+from gsanet.utils.timing import timed
+from gsanet.utils.types import ProbMap
+from gsanet.video.resize import resize
 
 
 class PaperPipeline(Pipeline):
-    """GSA-Net sees reference frames, and its maps may be smoothed. A network for single images replaces both."""
+    """The map of GSA-Net is the result."""
+
+    @cached_property
+    def views(self) -> list[InputView]:
+        """The inputs of GSA-Net for one frame."""
+        return self.options.views(self.clip.height, self.clip.width, self.networks.config)
+
+    def run(self) -> Generator[FrameResult]:
+        frames = self._frames_with_flow(self.views, forward_links=self.options.smooth and not self.options.online)
+        with closing(frames), closing(self._segment(frames)) as segmented:
+            yield from self._results(postprocess(segmented, self.networks, self.plan))
 
     def _segment(self, frames: Iterable[FrameState]) -> FrameStream:
-        plan = self.plan
-        with closing(self._follow(frames) if self._wait else self._follow_camera(frames)) as followed:
-            frames = (finish_frame(frame, plan) for frame in followed)
-            if plan.smooths:
-                size = limited_size((self.clip.height, self.clip.width), self.flow_source.size)
-                frames = smooth_over_time(frames, size, 0 if plan.online else LOOKAHEAD)
-            if plan.separates_subjects:
-                frames = self._with_objects(frames)
-            yield from run_shots(frames, lambda: Cleaner(plan), online=plan.flicker_radius is None)
+        """Runs GSA-Net on all *frames*. Several batches may be in progress."""
+        source = DeferredErrors(frames)
+        if self.options.online:
+            past = PastReferences(self._runtime, self.views)
+            tasks = (partial(self._predict, [frame], past.add(frame)) for frame in source)
+        else:
+            references = clip_references(self._runtime, self.views, self.clip, self.flow_source)
+            tasks = (partial(self._predict, batch, references) for batch in batched(source, self._batch, strict=False))
+        limit_threads = partial(self._runtime.limit_threads, self._workers)
+        with closing(parallel_map(tasks, self._workers, limit_threads)) as batches:
+            for batch in batches:
+                yield from batch
+        source.raise_deferred()
 
-    def _follower(self) -> Follower:
-        return FrameByFrame(self._saliency.find, self.networks.image_refiner)
+    @timed("network")
+    def _predict(self, frames: Sequence[FrameState], references: References) -> Sequence[FrameState]:
+        """Gives each of the *frames* the mean map of its views, and the slot maps of the first view."""
+        predictions = []
+        for view in self.views:
+            with timed("prepare"):
+                inputs = [frame.get_inputs().full_frame(view) for frame in frames]
+            predictions.append(self._runtime(inputs, references[view], bool(self._slots) and view == self.views[0]))
+        for frame, own in zip(frames, zip(*predictions, strict=True), strict=True):
+            frame.maps, frame.slots = {1: _average(own, self.views)}, own[0].slots
+        return [finish_frame(frame, self.plan) for frame in frames]
 
-    def _find(self, frames: Iterable[FrameState]) -> FrameStream:
-        if not self.plan.refines:
-            frames = assign_references(frames, self._references)
-        return self._saliency.predict_frames(frames)
 
-    def _follow(self, frames: Iterable[FrameState]) -> FrameStream:
-        with closing(self._find(frames)) as found:
-            yield from follow(found, self._follower(), self.plan, None)
-
-    def _with_objects(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
-        """Gives IDs to the objects in the final maps, with the tracker. These maps stay as they are."""
-        tracker, size = self.networks.tracker, self.plan.views[0].size
-        frames = (replace(frame, saliency=resize(frame.get_probability(), size)) for frame in frames)
-        frames = plan_frames(frames, self.plan.id_interval)
-        follower = SubjectFollower(tracker, self.plan.tracker_side, with_ids=True)
-
-        def new_shot() -> Shot:
-            return Shot(follower, self.plan, self.networks.propagation, choice=SubjectChoice(tracker, self.plan))
-
-        for interval in run_shots(frames, new_shot, online=self.plan.online):
-            yield from (replace(frame, predicted_iou=None) for frame in interval)
+@timed("resize")
+def _average(predictions: Sequence[Prediction], views: Sequence[InputView]) -> ProbMap:
+    """The mean map of the *views* of a frame, at the size of the largest one."""
+    size = max((view.size for view in views), key=lambda size: size[0] * size[1])
+    total = np.zeros(size, np.float32)
+    for (probability, _), view in zip(predictions, views, strict=True):
+        total += resize(probability[:, ::-1] if view.mirrored else probability, size)
+    return total / np.float32(len(views))

@@ -35,17 +35,12 @@ class Schedule:
 class EnginePlan:
     """The networks, sizes and tolerances of one run. Sides are in pixels."""
 
-    # Networks
-    refines: bool
-    """Whether another network follows GSA-Net."""
-    propagates: bool
-    """Whether the propagation network segments every frame. Otherwise, maps are warped along the flow."""
     gsanet_chooses: bool
     """Whether GSA-Net's map says what the object is. Otherwise, the subjects are chosen among the detections."""
 
     # Sizes
-    views: tuple[InputView, ...]
-    """The inputs of GSA-Net for one frame."""
+    view: InputView
+    """The input of GSA-Net. Only if it runs alone, it may have others, too."""
     tracker_side: int
     propagation_sides: tuple[int, int]
     """Of the propagation network's input: for a bulky object, and for one with thin limbs."""
@@ -57,8 +52,6 @@ class EnginePlan:
     """Whether no frame waits for a later one."""
     interval: int
     """Frames from one regular key frame to the next."""
-    id_interval: int
-    """Frames from one run of the tracker to the next, if it only adds IDs to the maps of GSA-Net."""
     counts_seconds: bool
     """Whether the longest distance between key frames is a time, and not a number of intervals."""
     schedule: Schedule | None
@@ -88,7 +81,6 @@ class EnginePlan:
     # Results
     with_ids: bool
     threshold: float
-    smooths: bool
     removes_specks: bool
     flicker_radius: int | None
     """Frames on each side that vote on a loose piece or a hole. None without a vote."""
@@ -135,25 +127,23 @@ def make_plan(networks: Networks, clip: Clip, *, has_prompts: bool = False, wait
     tracks = has_prompts or uses_tracker(networks, clip)
     propagates = tracks and networks.propagation is not None
     with_ids = has_prompts or options.choice is not None
-    views = options.views(clip.height, clip.width, networks.config)
     side = options.refine_size or _tracker_side(options, clip, networks)
     bulky, thin = preset.propagation_scales
-    interval, counts_seconds = _regular_interval(options, fps), propagates and "keyframe_interval" not in options.given
+    sparse = tracks and options.keyframes
+    interval = _regular_interval(options, fps) if sparse else 1
+    counts_seconds = propagates and "keyframe_interval" not in options.given
     schedule = _schedule(options, fps, interval, counts_seconds=counts_seconds, with_ids=with_ids)
     votes_on_flicker = options.clean and options.refine and not online  # without the tracker, smoothing does this job
     return EnginePlan(
-        refines=bool(options.refine),
-        propagates=propagates,
         gsanet_chooses=options.kind is None and networks.gsanet_chooses,
-        views=tuple(views),
+        view=options.views(clip.height, clip.width, networks.config)[0],
         tracker_side=side,
         propagation_sides=(round(bulky * side), round(thin * side)),
         link_side=_link_side(options, propagates=propagates, waits=waits, with_ids=with_ids),
         online=online,
         interval=interval,
-        id_interval=options.keyframe_interval,
         counts_seconds=counts_seconds,
-        schedule=schedule if tracks and options.sparse and not online else None,
+        schedule=schedule if sparse and not online else None,
         second_pass=tracks and not online and clip.length != 1,
         keeps_images=preset.keeps_images and SETTINGS.lookahead * fps <= WINDOW,
         kind=options.kind,
@@ -165,7 +155,6 @@ def make_plan(networks: Networks, clip: Clip, *, has_prompts: bool = False, wait
         warps=preset.warps,
         with_ids=with_ids,
         threshold=options.threshold,
-        smooths=options.smooth and not (options.refine or tracks),
         removes_specks=options.clean,
         flicker_radius=min(WINDOW // 2, round(SETTINGS.lookahead / 3 * fps)) if votes_on_flicker else None,
         backdrop=options.backdrop,
@@ -183,8 +172,6 @@ def _tracker_side(options: Options, clip: Clip, networks: Networks) -> int:
 
 def _regular_interval(options: Options, fps: float) -> int:
     """Unless the user sets the interval, a high frame rate adds no key frames."""
-    if not options.sparse:
-        return 1
     factor = 1 if "keyframe_interval" in options.given else max(1, round(fps / _USUAL_FPS))
     return min(WINDOW, factor * options.keyframe_interval)
 

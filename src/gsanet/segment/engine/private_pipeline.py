@@ -32,5 +32,5 @@ class PrivatePipeline(TrackingPipeline):
     def _follow_camera(self, frames: Iterable[FrameState]) -> FrameStream:
         chooses = self.plan.gsanet_chooses and not (self._choice and self._choice.kind is not None)
         follower = PrivateFollower(self._tracker, self.plan.tracker_side, self._saliency.find, self._choice, chooses)
-        fps = float(self.clip.fps)
-        return follow_camera(frames, iter, follower, self.plan, self._propagation, fps, Waiting.NONE, hides_room=True)
+        network, fps = self.networks.propagation, float(self.clip.fps)
+        return follow_camera(frames, iter, follower, self.plan, network, fps, Waiting.NONE, hides_room=True)

@@ -3,7 +3,6 @@
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator
 from itertools import chain, islice, pairwise
-from typing import Protocol
 
 from gsanet.flow.warping import AccumulatedFlow
 from gsanet.segment.engine.cleaning import Cleaner, finish_frame
@@ -143,19 +142,12 @@ class Shot:
         return self._cleaner.step(finish_frame(frame, self._plan), is_last=is_last) if self._cleaner else [frame]
 
 
-class ShotStage[Output](Protocol):
-    """Has the state of one shot."""
-
-    def step(self, frame: FrameState, *, is_last: bool) -> Iterable[Output]:
-        """Takes the next frame."""
-
-
-def run_shots[Output](
-    frames: Iterable[FrameState], new_shot: Callable[[], ShotStage[Output]], *, online: bool = False
-) -> Generator[Output]:
+def run_shots(
+    frames: Iterable[FrameState], new_shot: Callable[[], Shot], *, online: bool = False
+) -> Generator[Interval]:
     """Passes the *frames* through their shots. *online*, no frame waits, so no shot needs to know its end."""
     source = DeferredErrors(frames)
-    shot: ShotStage[Output] | None = None
+    shot: Shot | None = None
     for frame, is_last in ((frame, False) for frame in source) if online else _with_ends(source):
         if shot is None or frame.link is None:
             shot = new_shot()

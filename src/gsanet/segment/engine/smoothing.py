@@ -42,14 +42,11 @@ class _PendingFrame(NamedTuple):
     """Average of :attr:`current` and the maps before it."""
 
 
-def smooth_over_time(
-    frames: Iterable[FrameState], size: tuple[int, int], lookahead: int = LOOKAHEAD
-) -> Iterator[FrameState]:
+def smooth_over_time(frames: Iterable[FrameState], lookahead: int = LOOKAHEAD) -> Iterator[FrameState]:
     """Replaces the probability map of each frame by the temporal average.
 
     Args:
         frames: in order, with their links.
-        size: (h,w) of the flow in the links.
         lookahead: minimum number of later frames, up to a shot cut or the end. The links need forward flow then. With
             0 only earlier frames count, and no frame waits.
     """
@@ -60,7 +57,7 @@ def smooth_over_time(
     for frame in source:
         finished = []
         with timed("smooth"):
-            current = resize(frame.get_probability(), size)
+            current = resize(frame.get_probability(), frame.get_reduced().shape[:2])
             if frame.link is None:
                 finished += _add_future(pending, len(pending))
                 average = current

@@ -1,16 +1,18 @@
 """The pipeline in which the tracker follows objects: those that a user shows, or else the subjects of each shot."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Generator, Iterable, Iterator, Sequence
 from contextlib import ExitStack, closing, suppress
 from dataclasses import replace
-from functools import partial
+from functools import cached_property, partial
 from itertools import chain, groupby
+from math import inf
 from typing import Any
 
 import numpy as np
 
 from gsanet.segment.engine.cleaning import Cleaner, finish_frame
 from gsanet.segment.engine.first_pass import FirstPass
+from gsanet.segment.engine.live import Waiting, follow_camera
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, Role
 from gsanet.segment.engine.pipeline import FrameStream, Pipeline
 from gsanet.segment.engine.plan import source_of
@@ -21,12 +23,13 @@ from gsanet.segment.engine.shot import Shot, follow, run_shots
 from gsanet.segment.engine.subject_follower import SubjectFollower
 from gsanet.segment.engine.subjects import SubjectChoice
 from gsanet.segment.motion.frames import FrameInfo, FrameState, ObjectMaps, Reread
-from gsanet.segment.motion.keyframes import WINDOW, window_length
+from gsanet.segment.motion.keyframes import WINDOW, mark_keyframes, window_length
 from gsanet.segment.motion.large_frames import NETWORK_SIDE, reread_images
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.recognition import Appearance
-from gsanet.segment.networks.references import assign_references, sample_frames
-from gsanet.segment.networks.saliency import average_saliency
+from gsanet.segment.networks.references import clip_references, sample_frames
+from gsanet.segment.networks.saliency import SaliencyPredictor, StoredSaliency, average_saliency
+from gsanet.segment.result import FrameResult
 from gsanet.segment.resume_point import ResumePoint
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.threads import prefetch
@@ -36,12 +39,23 @@ from gsanet.video.queues import queue_depth
 
 
 class TrackingPipeline(Pipeline):
-    """Follows the objects of the *prompts* where these hold. Other arguments as for :class:`Pipeline`."""
+    """Follows the objects of the *prompts* where these hold. Other arguments as for :class:`Pipeline`.
 
-    def __init__(self, networks: Networks, clip: Clip, prompts: Prompts | None = None, **arguments: Any) -> None:
+    Args:
+        saliency: takes the place of GSA-Net.
+    """
+
+    def __init__(
+        self,
+        networks: Networks,
+        clip: Clip,
+        prompts: Prompts | None = None,
+        saliency: StoredSaliency | None = None,
+        **arguments: Any,
+    ) -> None:
         self._prompts, self._given_frames = prompts, prompts.frames if prompts else ()
         super().__init__(networks, clip, **arguments)
-        self._tracker = networks.tracker
+        self._saliency, self._tracker = saliency or self._open_saliency(), networks.tracker
         self._used_ids += prompts.ids if prompts else ()
         self._objects = ObjectManager(self._used_ids)
         if self.resume and self.plan.separates_subjects:
@@ -50,16 +64,56 @@ class TrackingPipeline(Pipeline):
         self._last_maps: ObjectMaps = {}
         """Of the user's objects in the last frame. A click in the next frame corrects them."""
 
+    def _open_saliency(self) -> SaliencyPredictor:
+        features = self.networks.detector_features if self.networks.shares_encoder else None
+        return SaliencyPredictor(self._runtime, self.plan.view, self._slots, self._workers, features)
+
+    @cached_property
+    def _subject_saliency(self) -> SaliencyPredictor | StoredSaliency:
+        """Finds the subjects. With some models, reference frames show GSA-Net what else is in the clip."""
+        saliency, plan = self._saliency, self.plan
+        votes = self.networks.uses_references and plan.kind is None and not plan.online
+        if not votes or isinstance(saliency, StoredSaliency):
+            return saliency
+        references = clip_references(self._runtime, [plan.view], self._source, self.flow_source)
+        return replace(saliency, references=references[plan.view])
+
+    def run(self) -> Generator[FrameResult]:
+        with closing(self._frames_with_flow([self.plan.view])) as frames, closing(self._segment(frames)) as segmented:
+            yield from self._results(self._until_end(segmented))
+
+    def keyframes(self) -> FrameStream:
+        """The regular key frames, with their saliency. Training reads them."""
+        frames = mark_keyframes(self._frames_with_flow([self.plan.view]), self.plan.interval, online=self.plan.online)
+        return (frame for frame in self._saliency.predict_frames(frames) if frame.is_keyframe)
+
+    def _until_end(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
+        """The *frames* of the clip, without the later ones of its source."""
+        last = inf if self._source is self.clip else (self.clip.length or 0) - 1
+        for frame in frames:
+            if frame.info.index <= last:
+                yield frame
+            if frame.info.index >= last:
+                return
+
     def _follower(self) -> SubjectFollower:
         side, with_ids, chooses = self.plan.tracker_side, self.plan.separates_subjects, self.plan.gsanet_chooses
         return SubjectFollower(self._tracker, side, with_ids=with_ids, objects=self._objects, gsanet_chooses=chooses)
 
     def _segment(self, frames: Iterable[FrameState]) -> FrameStream:
+        """All *frames*, finished and clean."""
+        frames = mark_keyframes(frames, self.plan.interval, online=self.plan.online)
         if not self._wait:
             yield from self._finish_each(self._follow_camera(frames))
             return
         with reread_images(self._source, self._start) as reread:
             yield from self._follow_sections(self._with_stored_mask(frames), reread)
+
+    def _follow_camera(self, frames: Iterable[FrameState]) -> FrameStream:
+        """Gives all *frames* their maps. The key frames are segmented in another thread."""
+        waiting = Waiting.FILES if self._wait is None else Waiting.SHOTS
+        find, fps = self._find_subjects, float(self.clip.fps)
+        return follow_camera(frames, find, self._follower(), self.plan, self.networks.propagation, fps, waiting)
 
     def _finish_each(self, frames: FrameStream) -> FrameStream:
         """Finishes and cleans *frames* that wait for no later ones."""
@@ -87,12 +141,10 @@ class TrackingPipeline(Pipeline):
 
     def _follow_subjects(self, frames: Iterable[FrameState], reread: Reread) -> FrameStream:
         """The shots schedule, choose and track in another thread. They revise, propagate and clean in this one."""
-        plan = self.plan
-        if self.networks.uses_references and plan.kind is None and not plan.online:
-            frames = assign_references(frames, self._references)
+        plan, saliency = self.plan, self._subject_saliency
         with ExitStack() as stack:
-            if plan.schedule is None or self._has_all_slots:  # otherwise, the scheduler runs GSA-Net
-                frames = stack.enter_context(closing(self._find(frames)))
+            if plan.schedule is None or self._slots is True:  # otherwise, the scheduler runs GSA-Net
+                frames = stack.enter_context(closing(saliency.predict_frames(frames)))
             intervals = run_shots(frames, partial(self._new_shot, self._follower(), reread), online=plan.online)
             stack.callback(intervals.close)
             if self._threads and not self.clip.live:
@@ -101,13 +153,13 @@ class TrackingPipeline(Pipeline):
             yield from chain.from_iterable(intervals)
 
     def _new_shot(self, follower: SubjectFollower, reread: Reread) -> Shot:
-        plan, tracker, find = self.plan, self._tracker, self._saliency.find
+        plan, tracker, find = self.plan, self._tracker, self._subject_saliency.find
         return Shot(
             SecondPass(tracker, plan.tracker_side, gsanet_chooses=plan.gsanet_chooses)
             if plan.second_pass
             else follower,
             plan,
-            self._propagation,
+            self.networks.propagation,
             scheduler=KeyframeScheduler(follower, find, plan.interval, plan.schedule) if plan.schedule else None,
             choice=self._new_choice(),
             # FFmpeg never frees the buffers of the most frames that have waited.
@@ -157,19 +209,19 @@ class TrackingPipeline(Pipeline):
             first = replace(first, link=None, is_keyframe=True, is_given=True, predicted_iou=1.0)
         if not (maps and prompts.is_followed(index)):
             finished = (replace(frame, is_keyframe=False, maps=maps) for frame in chain([first], rest))
-            yield from self._find(finished)  # for the slot maps
+            yield from self._saliency.predict_frames(finished)  # for the slot maps
             return
         first.saliency = self._saliency.find(first)
         self._prompt_follower = PromptFollower([*maps], self._tracker, prompts.memory(first), self.plan.tracker_side)
         if self.plan.online:  # as at the start of a shot, the propagation network needs a key frame after the first
             rest = (frame if number else replace(frame, is_keyframe=True) for number, frame in enumerate(rest))
         # All regular key frames stay. A small part that the user has corrected would hardly change the agreement.
-        with closing(self._find(chain([first], rest))) as found:
-            yield from follow(found, self._prompt_follower, self.plan, self._propagation)
+        with closing(self._saliency.predict_frames(chain([first], rest))) as found:
+            yield from follow(found, self._prompt_follower, self.plan, self.networks.propagation)
 
     def _find_subjects(self, frames: Iterable[FrameState]) -> Iterator[FrameState]:
         choice = None
-        for frame in self._find(frames):
+        for frame in self._saliency.predict_frames(frames):
             self._prepare(frame)
             if frame.link is None:
                 choice = self._new_choice()
@@ -184,7 +236,8 @@ class TrackingPipeline(Pipeline):
         last = (source.length or 0) - 2
         indices = {min(last, after.index + round(seconds * self.clip.fps)) for seconds in times}
         later = sorted(index for index in indices if index > after.index)
-        frames = sample_frames(source, later, self.plan.views, self.flow_source, image_side=NETWORK_SIDE, brighten=True)
+        views = [self.plan.view]
+        frames = sample_frames(source, later, views, self.flow_source, image_side=NETWORK_SIDE, brighten=True)
         with suppress(GsanetError):  # the pipeline reports a damaged frame when it gets there
             for frame in frames:
                 frame.saliency = self._saliency.find(frame)

@@ -9,16 +9,12 @@ from numpy.typing import NDArray
 
 from gsanet.flow.color_wheel import Flow
 from gsanet.flow.warping import AccumulatedFlow
-from gsanet.runtime.interface import Reference
 from gsanet.segment.motion.camera import CameraTracker
 from gsanet.segment.motion.inputs import FrameInputs
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.clip import Frame
 from gsanet.video.color.yuv import Pixels, YuvImage, as_rgb, reduce_quickly, resized_rgb
 from gsanet.video.resize import limited_size, resize
-
-type References = Sequence[Sequence[Reference]]
-"""The encoded reference frames, for each view."""
 
 type ObjectMaps = dict[int, ProbMap]
 """The map (h,w) of each object in a frame, by its ID. All have one size. An absent object may have none."""
@@ -121,7 +117,6 @@ class FrameState:
     """False for the first frame of a shot, online. Its object is a guess, and is not remembered."""
     stored_mask: NDArray[np.uint16] | None = None
     """Object IDs (H,W), if a stopped run has ended with this frame. Its objects continue."""
-    references: References = ()
     saliency: ProbMap | None = None
     """What GSA-Net finds, if it was asked."""
     foreground: ProbMap | None = None
@@ -216,4 +211,4 @@ class FrameState:
         self.inputs = self.saliency = self.subjects = self.frame_difference = self.to_keyframe = None
         self.first_maps, self.neighbors = {}, {}
         self.foreground = self.features = self._camera = self.next_keyframe = None
-        self.references = self.detections = ()
+        self.detections = ()

@@ -1,6 +1,7 @@
-"""Intervals between key frames."""
+"""The regular key frames of a clip, and the intervals between key frames."""
 
 import math
+from collections.abc import Iterable, Iterator
 
 from gsanet.flow.warping import AccumulatedFlow
 from gsanet.segment.motion.frames import FlowLink, FrameState
@@ -10,6 +11,25 @@ WINDOW = 32
 
 _LARGE_WINDOW, _LARGE_FRAME = 16, 1280 * 720
 """Fewer frames wait if they have more pixels, to save memory."""
+
+
+def mark_keyframes(frames: Iterable[FrameState], interval: int, *, online: bool = False) -> Iterator[FrameState]:
+    """Marks the regular key frames. :mod:`gsanet.segment.engine.scheduler` skips some of them.
+
+    One frame of each interval and the first frame of each shot are key frames. They depend only on frame indices and
+    shot cuts, wherever in the clip *frames* begin.
+
+    Args:
+        online: the first frame of a shot shows no motion, so the second one is a key frame, too.
+    """
+    previous_block = -1
+    has_motion = True
+    for frame in frames:
+        block = frame.info.index // interval
+        frame.is_keyframe = block != previous_block or frame.link is None or not has_motion
+        frame.shows_motion = has_motion = not (online and frame.link is None)
+        previous_block = block
+        yield frame
 
 
 def window_length(oldest: FrameState, long_start: bool = True) -> int:

@@ -1,4 +1,4 @@
-"""Replaces the propagation network where a run opens no packaged weights, and for GSA-Net alone."""
+"""Replaces the propagation network where a run opens no packaged weights."""
 
 import cv2
 import numpy as np
