@@ -17,8 +17,8 @@ import numpy as np
 from PIL import Image, ImageDraw
 
 from gsanet import FrameResult, Segmenter, open_clip
-from gsanet.segment.engine.flicker import FlickerVote
-from gsanet.segment.motion.frames import FrameState
+from gsanet.segment.engine.flicker import remove_flicker
+from gsanet.segment.motion.frames import FinishedFrame
 from gsanet.utils.masks import dilated, large_components
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize_mask
@@ -61,16 +61,15 @@ def segment(segmenter: Segmenter, file: Path, seconds: float) -> tuple[list[Mask
     before: dict[int, Mask] = {}
     after: dict[int, Mask] = {}
 
-    def record(frames: Iterable[FrameState], masks: dict[int, Mask]) -> Iterator[FrameState]:
+    def record(frames: Iterable[FinishedFrame], masks: dict[int, Mask]) -> Iterator[FinishedFrame]:
         for frame in frames:
             masks[frame.info.index] = frame.probability > segmenter.options.threshold
             yield frame
 
-    class RecordedVote(FlickerVote):
-        def step(self, frame: FrameState, *, is_last: bool) -> Iterator[FrameState]:
-            return record(super().step(*record([frame], before), is_last=is_last), after)
+    def recorded_vote(frames: Iterable[FinishedFrame], radius: int, threshold: float) -> Iterator[FinishedFrame]:
+        return record(remove_flicker(record(frames, before), radius, threshold), after)
 
-    with patch("gsanet.segment.engine.cleaning.FlickerVote", RecordedVote):
+    with patch("gsanet.segment.engine.tracking_pipeline.remove_flicker", recorded_vote):
         results = [own for own in segmenter.stream(open_clip(file, end=seconds)) if own.index in before]
     return [before[own.index] for own in results], [after[own.index] for own in results], results
 

@@ -31,7 +31,7 @@ RULES = (
         "{reaches_in(object_mask(probability)) for probability in living} ==",
         "False",
     ),
-    Rule("withdrawn votes", "engine.subjects:_KeyFrame.withdraw_votes", "max(0, vote)", "0"),
+    Rule("withdrawn votes", "engine.subjects:_VotedFrame.withdraw_votes", "max(0, vote)", "0"),
     Rule(
         "two sightings",
         f"{_CHOICE}.choose",
@@ -116,7 +116,7 @@ RULES = (
         f"{_SCHEDULER}.schedule",
         "self._is_uncertain(",
         "False",
-        "value or self._has_new_content(frame, {})",
+        "value or self._has_new_content(candidate, {})",
     ),
     Rule("lost flow", f"{_SCHEDULER}.schedule", "self._is_lost(", "False"),
     Rule("new content", f"{_SCHEDULER}._has_new_content", "bool(np.mean(", "False"),
@@ -124,8 +124,8 @@ RULES = (
     Rule("doubtful frame", "engine.every_frame:Interpolator._step", "all((propagator.doubt", "True"),
     # Cleaning
     Rule("seams", "engine.cleaning:join_objects", "np.where(between", "total"),
-    Rule("specks", "engine.cleaning:Cleaner.step", "without_specks(", "frame.probability"),
-    Rule("flicker vote", "engine.flicker:FlickerVote.step", "_clean(", "frame.probability"),
+    Rule("specks", "engine.cleaning:finish_frame", "remove_specks(", "part"),
+    Rule("flicker vote", "engine.flicker:_ShotVote.release", "_clean(", "frame.probability"),
     Rule("round logo", "backdrop.pictures:round_picture_with_title", "eroded(disk, 1)", "None", "value is None"),
     # Private sessions
     Rule("timeout", f"{_PRIVATE}.step", "time - self._chosen_at[item] >", "False"),

@@ -9,25 +9,22 @@ from gsanet import Options, open_clip
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.plan import make_plan
 from gsanet.segment.engine.shot import Shot, run_shots
-from gsanet.segment.motion.frames import FlowLink, FrameInfo, FrameState
+from gsanet.segment.motion.frames import FinishedFrame, FlowLink, FrameInfo, FrameState
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.tracker import INPUT_SIDE
 
 SHAPE = (24, 40)
 
 
-def frame_state(index, link=None, *, found=None, is_keyframe=True, size=(1, 1)):
-    """A frame in which GSA-Net has *found* a map."""
-    info = FrameInfo(index, index / 25, f"{index:05d}", size)
-    state = FrameState(info, None, link, is_keyframe=is_keyframe)
-    state.saliency = found
-    return state
+def frame_state(index, link=None, *, found=None, is_keyframe=True):
+    """A gray frame. In a key frame, GSA-Net has *found* a map."""
+    frame = FrameState(FrameInfo(index, index / 25, f"{index:05d}", (1, 1)), np.full((*SHAPE, 3), 128, np.uint8), link)
+    return frame.as_keyframe(saliency=found) if is_keyframe else frame
 
 
-def finished_frame(index, link, probability, reduced, **fields):
+def finished_frame(index, link, probability, reduced):
     """A frame with its final map."""
-    info = FrameInfo(index, index / 25, f"{index:05d}", reduced.shape[:2])
-    return FrameState(info, None, link, reduced=reduced, probability=probability, **fields)
+    return FinishedFrame(FrameInfo(index, index / 25, "", reduced.shape[:2]), reduced, link, probability, None)
 
 
 def square(left, size=SHAPE):

@@ -188,7 +188,7 @@ def test_its_gsanet_takes_the_features_of_the_detector(segmenter, monkeypatch):
         assert FrameFeatures.of(frame, tracker).things
     others = [call.graph.name for call in calls if call.graph.name != "tracker encoder"]  # tests cache that one
     assert encode.call_count == 1 and others == ["GSA-Net after DINOv2", "detector"]
-    (with_own_encoder,) = segmenter.runtime([frame.get_inputs().full_frame(pipeline.plan.view)], [])
+    (with_own_encoder,) = segmenter.runtime([frame.inputs.full_frame(pipeline.plan.view)], [])
     assert region_similarity(frame.saliency > 0.5, with_own_encoder.probability > 0.5) > 0.85
 
 

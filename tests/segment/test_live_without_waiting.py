@@ -48,7 +48,7 @@ class SlowNetwork(Follower):
 def follow(clip, network, find=iter, interval=1, waiting=Waiting.SHOTS):
     """The frames of a live clip with their maps, which are warped between key frames."""
     linker = FlowLinker(lookahead=False)
-    frames = (FrameState(own.info, None, linker(own), reduced=own.current) for own in with_neighbors(clip, False, 160))
+    frames = (FrameState(own.info, own.current, linker(own)) for own in with_neighbors(clip, False, 160))
     return follow_camera(
         mark_keyframes(frames, interval, online=True), find, network, plan_for(Options()), None, FPS, waiting
     )

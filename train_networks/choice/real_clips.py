@@ -14,7 +14,7 @@ import numpy as np
 
 from gsanet import Segmenter, open_clip
 from gsanet.segment.engine.tracking_pipeline import TrackingPipeline
-from gsanet.segment.motion.frames import FrameState
+from gsanet.segment.motion.frames import Keyframe
 from gsanet.segment.networks.detector import Detection
 from gsanet.utils.masks import THRESHOLD, object_mask, weighted_mean
 from gsanet.utils.types import ImageArray, ProbMap
@@ -99,6 +99,6 @@ def box_of(detection: Detection) -> Box:
     return np.rint(1000 * corners / (detection.probability.shape[::-1] * 2)).astype(np.float32)
 
 
-def key_frames(segmenter: Segmenter, images: list[ImageArray]) -> list[FrameState]:
+def key_frames(segmenter: Segmenter, images: list[ImageArray]) -> list[Keyframe]:
     """The key frames among the *images*, with the saliency and the flow that the engine gives them."""
     return list(TrackingPipeline(segmenter.networks, open_clip(images), threads=False).keyframes())

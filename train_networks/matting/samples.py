@@ -9,7 +9,7 @@ from numpy.random import Generator
 from numpy.typing import NDArray
 
 from gsanet.flow.dis import DISFlow
-from gsanet.segment.motion.frames import FrameInfo, FrameState
+from gsanet.segment.motion.frames import FrameInfo, Keyframe
 from gsanet.segment.networks.load import load_propagation_network, load_tracker
 from gsanet.segment.networks.tracker import Tracker
 from gsanet.segment.propagation.network import PropagationNetwork
@@ -91,11 +91,11 @@ def draw_pair(library: Library, network: Tracker, propagation: PropagationNetwor
     truths = render_target(rng, clip, {0, 1, 2, key_time})
     first, keyframe = (segment_keyframe(rng, network, truths[time]) for time in (0, key_time))
     propagator = Propagator(propagation, first, int(rng.choice(PROPAGATION_SIDES)))
-    propagator.set_keyframe(_frame_state(keyframe.image), keyframe.probability)
+    propagator.set_keyframe(_as_frame(keyframe.image), keyframe.probability)
     rows = []
     for time in (1, 2):
         image, alpha = truths[time]
-        found = resize(propagator.finish_keyframe() if time == key_time else propagator.step(_frame_state(image)), SIZE)
+        found = resize(propagator.finish_keyframe() if time == key_time else propagator.step(_as_frame(image)), SIZE)
         if not is_same_object(found, alpha):  # edges do not mend a wrong object
             found = np.asarray(cv2.GaussianBlur(alpha, (0, 0), 2), np.float32)
         rows.append((image, cv2.convertScaleAbs(found, alpha=255), cv2.convertScaleAbs(alpha, alpha=255)))
@@ -103,8 +103,8 @@ def draw_pair(library: Library, network: Tracker, propagation: PropagationNetwor
     return FramePair(images, probabilities, alphas, clip.is_composite)
 
 
-def _frame_state(image: ImageArray) -> FrameState:
-    return FrameState(FrameInfo(0, 0, "", SIZE, image), None)
+def _as_frame(image: ImageArray) -> Keyframe:
+    return Keyframe(FrameInfo(0, 0, "", SIZE, image), image)
 
 
 def random_crop(rng: Generator, pair: FramePair, size: tuple[int, int]) -> Crop:

@@ -2,8 +2,9 @@
 
 import numpy as np
 import pytest
+from states import SHAPE, frame_state, plan_for
 
-from gsanet.segment.engine.cleaning import join_objects, remove_specks
+from gsanet.segment.engine.cleaning import finish_frame, join_objects, remove_specks
 from gsanet.segment.segmenter import Segmenter
 
 SIZE = (60, 90)
@@ -73,3 +74,13 @@ def test_only_the_seam_between_two_objects_is_filled():
     left[:, 100:300], left[:, 200:202], right[:180, 302:400], right[180:, 312:400] = 1, 0, 1, 1
     joined = join_objects([left, right])
     assert joined[:180, 202:400].all() and not joined[:, 200:202].any() and not joined[180:, 300:312].any()
+
+
+@pytest.mark.parametrize(
+    ("from_user", "is_given", "stays"), [(False, False, False), (True, False, True), (True, True, True)]
+)
+def test_a_small_object_of_a_user_is_no_speck(from_user, is_given, stays):
+    large, small = np.zeros((2, *SHAPE), np.float32)
+    large[:, :20] = small[5, 30] = 1
+    frame = frame_state(0).as_keyframe(maps={1: large, 2: small}, is_given=is_given)
+    assert (finish_frame(frame, plan_for(), from_user=from_user).probability[5, 30] > 0.5) == stays

@@ -8,7 +8,7 @@ from movers import texture
 
 from gsanet.segment.engine.evidence import Evidence
 from gsanet.segment.engine.subject_features import subject_features
-from gsanet.segment.motion.frames import FrameInfo, FrameState
+from gsanet.segment.motion.frames import FrameInfo, Keyframe
 from gsanet.segment.motion.inputs import FrameInputs
 from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.options import FlowKey
@@ -21,7 +21,7 @@ def evidence(camera, left):
     image, found = texture(0, SIZE, 0, 160), np.zeros(SIZE, np.float32)
     image[50:110, left : left + 60], found[50:110, left : left + 60] = texture(1, (60, 60), 100, 255), 1
     info = FrameInfo(0, 0, "", SIZE, np.roll(image, camera, 1))
-    return Evidence(FrameState(info, None, saliency=np.roll(found, camera, 1)), SimpleNamespace(detect=lambda _: []))
+    return Evidence(Keyframe(info, None, saliency=np.roll(found, camera, 1)), SimpleNamespace(detect=lambda _: []))
 
 
 def test_only_the_motion_against_the_room_counts():
@@ -39,7 +39,7 @@ def motion_votes(flows, in_pixels=True):
         subject_weights={"motion": 1},
     )
     info = FrameInfo(0, 0, "", SIZE, texture(0, SIZE, 0, 160))
-    return Evidence(FrameState(info, FrameInputs({}, flows, in_pixels), saliency=maps.max(0)), network).votes
+    return Evidence(Keyframe(info, None, inputs=FrameInputs({}, flows, in_pixels), saliency=maps.max(0)), network).votes
 
 
 def test_a_thing_that_the_camera_follows_moves_and_the_room_does_not():
@@ -82,7 +82,7 @@ def test_a_scrap_that_gsanet_finds_does_not_lower_a_vote(score, vote):
         subject_weights={"other_found": -1},
     )
     info = FrameInfo(0, 0, "", SIZE, texture(0, SIZE, 0, 160))
-    assert Evidence(FrameState(info, None, saliency=other), network).votes[0] == pytest.approx(vote, abs=0.01)
+    assert Evidence(Keyframe(info, None, saliency=other), network).votes[0] == pytest.approx(vote, abs=0.01)
 
 
 def vote_beside_a_sharp_square(found):
@@ -95,7 +95,7 @@ def vote_beside_a_sharp_square(found):
         detect=lambda _: [Detection(person, Kind.PERSON, 0.9, 0), Detection(square, Kind.OTHER, 0.9, 0)],
         subject_weights={"sharpness_beside_main": 1},
     )
-    frame = FrameState(FrameInfo(0, 0, "", SIZE, image), None, saliency=found(person, square))
+    frame = Keyframe(FrameInfo(0, 0, "", SIZE, image), None, saliency=found(person, square))
     return Evidence(frame, network).votes[0]
 
 

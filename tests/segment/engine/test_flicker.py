@@ -1,11 +1,14 @@
 """Loose pieces and holes that show for a few frames."""
 
+from dataclasses import replace
+
 import numpy as np
 import pytest
-from states import plan_for
+from states import finished_frame
 
-from gsanet.segment.engine.cleaning import Cleaner
-from gsanet.segment.motion.frames import FlowLink, FrameInfo, FrameState
+from gsanet.segment.engine.flicker import remove_flicker
+from gsanet.segment.motion.frames import FlowLink
+from gsanet.utils.errors import GsanetError
 
 SIZE, LENGTH, RADIUS = (60, 160), 20, 8
 WALL = np.random.default_rng(0).integers(0, 120, (*SIZE, 3), np.uint8)
@@ -19,23 +22,16 @@ def box(left, top=20, side=8):
 BODY, PIECE, HOLE = box(10, 10, 40), box(90), box(25)
 
 
-def clip(masks, truths=(BODY,) * LENGTH, pan=0, **fields):
+def clip(masks, truths=(BODY,) * LENGTH, pan=0):
     """Frames in which the networks have found the *masks*. The subject is bright."""
     for time, (mask, truth) in enumerate(zip(masks, truths, strict=True)):
         image = np.where(truth[..., None], np.uint8(230), np.roll(WALL, pan * time, 1))
         link = FlowLink(np.full((*SIZE, 2), (-pan, 0), np.float32), np.ones(SIZE, np.float32)) if time else None
-        info = FrameInfo(time, time / 25, "", SIZE)
-        yield FrameState(info, None, link, reduced=image, probability=np.float32(mask), **fields)
-
-
-def remove_flicker(frames):
-    cleaner = Cleaner(plan_for(removes_specks=False, flicker_radius=RADIUS))
-    for frame in frames:
-        yield from cleaner.step(frame, is_last=frame.info.index == LENGTH - 1)
+        yield finished_frame(time, link, np.float32(mask), image)
 
 
 def cleaned(frames):
-    return [frame.probability > 0.5 for frame in remove_flicker(frames)]
+    return [frame.probability > 0.5 for frame in remove_flicker(frames, RADIUS, 0.5)]
 
 
 def flashing(piece, times):
@@ -62,7 +58,7 @@ def test_a_flash_is_removed_where_the_subject_drags_the_flow():
 def test_the_soft_rim_of_a_piece_goes_with_it():
     frames = [*clip(flashing(PIECE, [9]))]
     frames[9].probability[box(88, 18, 12) & ~PIECE] = 0.4
-    np.testing.assert_array_equal([*remove_flicker(frames)][9].probability, BODY)
+    np.testing.assert_array_equal([*remove_flicker(frames, RADIUS, 0.5)][9].probability, BODY)
 
 
 REAL = {
@@ -78,22 +74,26 @@ def test_what_the_images_show_stays(masks):
     np.testing.assert_array_equal(cleaned(clip(masks, masks)), masks)
 
 
-def test_the_masks_of_a_user_stay():
-    masks = flashing(PIECE | HOLE, [9])
-    np.testing.assert_array_equal(cleaned(clip(masks, from_user=True)), masks)
-
-
-def test_a_piece_stays_without_frames_that_vote_against_it():
+def test_another_shot_does_not_vote():
     masks = flashing(PIECE, [18, 19])
-    np.testing.assert_array_equal(cleaned([*clip(masks)][18:]), masks[18:])
+    frames = [*clip(masks)]
+    frames[18] = replace(frames[18], link=None)
+    np.testing.assert_array_equal(cleaned(frames), masks)
 
 
 def test_only_a_frame_with_a_piece_waits():
     frames = iter([*clip(flashing(PIECE, [1]))])
-    results = remove_flicker(frames)
+    results = remove_flicker(frames, RADIUS, 0.5)
     unread = [frames.__length_hint__() for _ in zip(range(2), results, strict=False)]
     assert unread == [LENGTH - 1, LENGTH - 2 - RADIUS]
 
 
-def test_the_last_frame_releases_those_that_wait():
-    assert len(cleaned(clip(flashing(PIECE, [18])))) == LENGTH
+def test_waiting_frames_come_before_an_error():
+    def damaged():
+        yield from clip(flashing(PIECE, [18]))
+        raise GsanetError("damaged")
+
+    frames = []
+    with pytest.raises(GsanetError, match="damaged"):
+        frames.extend(remove_flicker(damaged(), RADIUS, 0.5))
+    assert len(frames) == LENGTH

@@ -7,7 +7,7 @@ from states import moving
 
 from gsanet.segment.engine.objects import ObjectMemory
 from gsanet.segment.engine.prompt_follower import KnownFrame, PromptFollower
-from gsanet.segment.motion.frames import FrameInfo, FrameState
+from gsanet.segment.motion.frames import FrameInfo, Keyframe
 from gsanet.segment.networks.tracker import FULL_FRAME, ScoredMap
 
 IMAGE = np.zeros((*SIZE, 3), np.uint8)
@@ -25,7 +25,7 @@ HERE, THERE = square(20), square(100)
 def frame(index, found=None, **fields):
     """Key frames are 0.2 seconds apart."""
     info = FrameInfo(index, index / 5, "", SIZE, IMAGE)
-    return FrameState(info, None, moving(0) if index else None, saliency=None if found is None else found[0], **fields)
+    return Keyframe(info, None, moving(0) if index else None, saliency=None if found is None else found[0], **fields)
 
 
 def with_prompt(network, known):

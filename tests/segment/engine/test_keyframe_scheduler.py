@@ -11,6 +11,7 @@ from gsanet.segment.engine.first_pass import FirstPass
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.plan import Schedule
 from gsanet.segment.engine.scheduler import KeyframeScheduler
+from gsanet.segment.motion.frames import Keyframe
 from gsanet.segment.networks.load import Networks
 
 
@@ -34,10 +35,7 @@ class Forgetful(FirstPass):
 
 
 def clip(count, cuts=(0,)):
-    frames = [frame_state(i, None if i in cuts else moving(0), is_keyframe=i % 4 == 0) for i in range(count)]
-    for frame in frames:
-        frame.reduced = np.full((*SHAPE, 3), 128, np.uint8)
-    return frames
+    return [frame_state(i, None if i in cuts else moving(0), is_keyframe=False) for i in range(count)]
 
 
 def schedule(frames, follower=None, large_area=1):
@@ -52,7 +50,7 @@ def schedule(frames, follower=None, large_area=1):
     def new_shot():
         return empty_shot(scheduler=KeyframeScheduler(follower, find, 4, limits), first_pass=Forgetful(follower, None))
 
-    return [frame.info.index for frame in through_shots(frames, new_shot) if frame.is_keyframe], found
+    return [frame.info.index for frame in through_shots(frames, new_shot) if getattr(frame, "first_maps", None)], found
 
 
 def test_the_distance_grows_and_subjects_are_chosen_again_after_four_seconds():
@@ -88,7 +86,7 @@ def test_distances_count_in_seconds_unless_the_user_sets_the_interval(monkeypatc
     keyframes = []
 
     def record(_, frames, ends_shot):
-        keyframes.extend(frame.info.index for frame in frames if frame.is_keyframe)
+        keyframes.extend(frame.info.index for frame in frames if isinstance(frame, Keyframe))
         return ()
 
     monkeypatch.setattr("gsanet.segment.engine.shot.Shot._segment", record)

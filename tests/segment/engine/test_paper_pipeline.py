@@ -65,7 +65,7 @@ def test_error_of_the_network_ends_the_stream(red_segmenter, changes, first_fail
     assert not [thread for thread in set(threading.enumerate()) - earlier if thread.name.startswith("gsanet")]
 
 
-@pytest.mark.parametrize("refine", [None])
+@pytest.mark.parametrize("refine", [None, "lite"])
 def test_slots_and_batches_change_no_mask(red_segmenter, refine):
     clip = red_square(10, 2)
     expected = [result.probability for result in red_segmenter.stream(clip, refine=refine)]

@@ -9,7 +9,7 @@ import pytest
 from fake_networks import FakeTracker
 from gsanet import GsanetError, Options, Segmenter, open_clip
 from gsanet.segment.engine.private_follower import PrivateFollower
-from gsanet.segment.motion.frames import FrameInfo, FrameState
+from gsanet.segment.motion.frames import FrameInfo, Keyframe
 from gsanet.segment.networks.detector import Detection, Kind
 
 SIZE = (144, 256)
@@ -54,7 +54,7 @@ def shown(keyframes, object=None, light=lambda _: 1, only=None, detections=()):
         for own in things:
             image = np.where(own.map[..., None], np.roll(texture(own.look), own.x, 1), image)
         image = cv2.convertScaleAbs(image, alpha=light(index))
-        frame = FrameState(FrameInfo(index, index, "", SIZE, image), None, reduced=image)
+        frame = Keyframe(FrameInfo(index, index, "", SIZE, image), image)
         maps = follower.step(frame) if index else follower.start_shot(frame)
         results.append([own for own in things if maps and maps[1][own.map > 0].mean() > 0.5])
     return results

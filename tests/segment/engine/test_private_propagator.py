@@ -29,7 +29,7 @@ def columns(probability):
 
 def frame(image, *, is_cut=False, time=0):
     link = None if is_cut else SimpleNamespace(backward=STILL)
-    return SimpleNamespace(link=link, info=SimpleNamespace(index=0, time=time), get_reduced=lambda: image)
+    return SimpleNamespace(link=link, info=SimpleNamespace(index=0, time=time), reduced=image)
 
 
 def add_keyframe(propagator, probability, *, confirms=False):

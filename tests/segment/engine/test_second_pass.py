@@ -9,7 +9,7 @@ from gsanet.segment.engine.first_pass import FirstPass
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.second_pass import SecondPass
 from gsanet.segment.engine.shot import Shot
-from gsanet.segment.motion.frames import FrameInfo, FrameState
+from gsanet.segment.motion.frames import FrameInfo, FrameState, Keyframe
 from gsanet.segment.networks.tracker import FULL_FRAME, EncodedCrop, ScoredMap, Tracker
 
 WHOLE, SCRAP = square(8), square(26)
@@ -48,7 +48,7 @@ def clip(count, cuts=(0,), interval=8):
     for index in range(count):
         info = FrameInfo(index, index / 25, "", SHAPE, np.full((*SHAPE, 3), index, np.uint8))
         link = None if index in cuts else moving(0)
-        yield FrameState(info, None, link, is_keyframe=link is None or index % interval == 0)
+        yield (Keyframe if link is None or index % interval == 0 else FrameState)(info, None, link)
 
 
 def new_shot(first_maps, network):

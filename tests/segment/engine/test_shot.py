@@ -99,7 +99,7 @@ def test_frames_before_an_error_are_kept():
 
 def test_masks_follow_from_past_key_frames_when_no_frame_may_wait():
     follower, read = WholeSquare(), []
-    planned = mark_keyframes(clip(10, cuts=(0, 6)), 4, online=True)
+    planned = mark_keyframes(clip(10, cuts=(0, 6), interval=100), 4, online=True)
     for index, (_, probability) in enumerate(run((read.append(x) or x for x in planned), follower, online=True)):
         assert len(read) == index + 1
         np.testing.assert_array_equal(probability > 0.5, square(4 + SPEED * index) > 0.5)

@@ -6,7 +6,7 @@ from follow_network import SIZE, Network, overlap
 from states import moving
 
 from gsanet.segment.engine.subject_follower import SubjectFollower
-from gsanet.segment.motion.frames import DetectedSubject, FrameInfo, FrameState
+from gsanet.segment.motion.frames import DetectedSubject, FrameInfo, Keyframe
 from gsanet.segment.networks.tracker import ScoredMap
 
 RED, GREEN, BLUE = (255, 0, 0), (0, 255, 0), (0, 0, 255)
@@ -63,7 +63,7 @@ def frame(index, things, subjects=(), *, found=None, is_cut=False, **fields):
     detections = [DetectedSubject(mask.astype(np.float32), True) for mask in subjects]
     link = None if is_cut or not index else moving(0)
     info = FrameInfo(index, index / 5, "", SIZE, image)
-    return FrameState(info, None, link, saliency=found, detections=detections, subjects=chosen, **fields)
+    return Keyframe(info, None, link, saliency=found, detections=detections, subjects=chosen, **fields)
 
 
 def follow(*frames, network=None, with_ids=True):

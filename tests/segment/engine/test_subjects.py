@@ -11,7 +11,7 @@ from states import SHAPE, empty_shot, moving, plan_for, square, through_shots
 from gsanet.migrations.tracker import SUBJECT_WEIGHTS
 from gsanet.runtime.onnx.metadata import subject_weights_file
 from gsanet.segment.engine.subjects import SubjectChoice
-from gsanet.segment.motion.frames import FrameInfo, FrameState
+from gsanet.segment.motion.frames import FrameInfo, Keyframe
 from gsanet.segment.networks.detector import Detection, Kind, detect
 from gsanet.segment.networks.dino_tracker import DinoTracker
 from gsanet.segment.networks.recognition import Appearance
@@ -47,7 +47,7 @@ def decide(things, found, lookahead=1.0, kind=None, cuts=(0,), samples=True, ima
     """The key frames with their detections. They are a quarter of a second apart."""
     images = images or [*map(draw, things)]
     frames = [
-        FrameState(FrameInfo(t, t / 4, "", SHAPE, image), None, None if t in cuts else moving(0), saliency=probability)
+        Keyframe(FrameInfo(t, t / 4, "", SHAPE, image), None, None if t in cuts else moving(0), saliency=probability)
         for t, (image, probability) in enumerate(zip(images, found, strict=True))
     ]
     known = {id(image): own for image, own in zip(images, things, strict=True)}
@@ -160,7 +160,7 @@ def test_background_beside_a_subject_is_left_out_if_it_is_found_only_once():
 
 def test_few_frames_wait_in_slow_motion():
     read = []
-    frames = (FrameState(FrameInfo(t, t / 240, "", SHAPE), None, moving(0) if t else None) for t in range(240))
+    frames = (Keyframe(FrameInfo(t, t / 240, "", SHAPE), None, moving(0) if t else None) for t in range(240))
     shot = empty_shot(choice=SubjectChoice(None, plan_for()))
     next(chosen for frame in frames for chosen in shot.step(read.append(frame) or frame, is_last=False))
     assert len(read) < 50

@@ -1,6 +1,5 @@
 """Masks between keyframes."""
 
-from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -9,6 +8,7 @@ from states import empty_shot, frame_state, moving, plan_for, square
 
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.shot import follow, run_shots
+from gsanet.segment.motion.frames import Keyframe
 from gsanet.segment.motion.keyframes import mark_keyframes
 from gsanet.segment.options import Options
 from gsanet.segment.segmenter import Segmenter
@@ -93,6 +93,6 @@ def test_options_set_the_number_of_key_frames(tiny_runtime):
 
 def test_each_interval_and_each_shot_begin_with_a_keyframe():
     """Frames without a link to the frame before are the first of a shot."""
-    frames = [SimpleNamespace(info=SimpleNamespace(index=i), link=None if i in (2, 6) else "") for i in range(2, 12)]
+    frames = [frame_state(i, None if i in (2, 6) else moving(0), is_keyframe=False) for i in range(2, 12)]
     planned = list(mark_keyframes(frames, interval=4))
-    assert [frame.info.index for frame in planned if frame.is_keyframe] == [2, 4, 6, 8]
+    assert [frame.info.index for frame in planned if isinstance(frame, Keyframe)] == [2, 4, 6, 8]

@@ -2,7 +2,6 @@
 
 from dataclasses import replace
 
-import numpy as np
 import pytest
 from follow_network import Network
 
@@ -32,9 +31,8 @@ def test_an_earlier_crop_serves_a_similar_one(tiny_frames, box, side, is_reused)
     assert crop.box == (BOX if is_reused else box)
 
 
-def test_features_stay_with_a_frame_and_its_copies_until_it_is_finished(tiny_frames):
+def test_features_stay_with_a_frame_and_its_copies(tiny_frames):
     frame, network = FrameState(FrameInfo(0, 0, "", tiny_frames[0].shape[:2], tiny_frames[0]), None), Network()
     features = FrameFeatures.of(frame, network)
     assert FrameFeatures.of(replace(frame), network) is features
-    frame.finish(np.zeros((1, 1), np.float32))
-    assert frame.features is None
+    assert FrameFeatures.of(frame.as_keyframe(), network) is features

@@ -26,7 +26,7 @@ def test_references_are_evenly_spread():
 def frame_at(index):
     image = np.full((1, 1, 3), index, np.uint8)
     inputs = SimpleNamespace(full_frame=lambda view: NetworkInput(image, image))
-    return FrameState(FrameInfo(index, 0, "", (1, 1)), inputs)
+    return FrameState(FrameInfo(index, 0, "", (1, 1)), image, inputs=inputs)
 
 
 def runtime_with(encode, count):
@@ -114,7 +114,7 @@ def test_reference_has_the_same_inputs_as_its_frame(tiny_runtime, tiny_frames):
         flow_source = open_flow_source(options, clip)
         clip_references(runtime_with(record, count), views, clip, flow_source)
         frames = list(compute_flow(clip, views, flow_source))
-        expected = [frames[i].get_inputs().full_frame(view) for view in views for i in reference_indices(5, count)]
+        expected = [frames[i].inputs.full_frame(view) for view in views for i in reference_indices(5, count)]
         assert len(encoded) == len(expected) == 2 * count
         for first, second in zip(encoded, expected, strict=True):
             np.testing.assert_array_equal(first.rgb, second.rgb)

@@ -180,9 +180,9 @@ def with_late_keyframe(frames, first, late):
     states, propagator = [*link_frames(open_clip(frames), Options())], LivePropagator(bundled(), 1e-3, 0.5)
     propagator.side = SETTINGS.camera_sides[1]
     propagator.step(states[0])
-    propagator.renew(propagator.start_keyframe()(states[0], first.astype(np.float32)), None)
+    propagator.renew(propagator.start_keyframe()(states[0].as_keyframe(), first.astype(np.float32)), None)
     propagator.step(states[1])
-    keyframe = propagator.start_keyframe()(states[1], late.astype(np.float32))
+    keyframe = propagator.start_keyframe()(states[1].as_keyframe(), late.astype(np.float32))
     *_, before = map(propagator.step, states[2:4])
     propagator.renew(keyframe, continue_flow(states[2].link.backward, states[3].link))
     return [cv2.resize(own, (WIDTH, HEIGHT)) > 0.5 for own in (before, propagator.step(states[4]))]
@@ -216,7 +216,7 @@ def test_a_faster_machine_gets_finer_maps(monkeypatch):
         propagator = LivePropagator(bundled(), 30, 0.5)
         for state, masks in zip(link_frames(open_clip(frames[:3]), Options()), truth, strict=False):
             probability = propagator.step(state)
-            propagator.renew(propagator.start_keyframe()(state, masks.any(0).astype(np.float32)), None)
+            propagator.renew(propagator.start_keyframe()(state.as_keyframe(), masks.any(0).astype(np.float32)), None)
         return probability
 
     assert last_map(0.002).size > 3 * last_map(0.1).size

@@ -1,14 +1,13 @@
-"""Joins the objects of a frame into one map, and removes its seams, specks, small holes and flicker."""
+"""Joins the objects of a frame into one map, and removes its seams, specks and small holes."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 
 import cv2
 import numpy as np
 
-from gsanet.segment.engine.flicker import FlickerVote
 from gsanet.segment.engine.plan import EnginePlan
-from gsanet.segment.motion.frames import FrameState
+from gsanet.segment.motion.frames import FinishedFrame, FrameState, Keyframe
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import bounding_box, dilated, label_components, object_mask
 from gsanet.utils.timing import timed
@@ -18,27 +17,18 @@ _SEAM = 1 / 320
 """Half the width of a seam, relative to the long side."""
 
 
-class Cleaner:
-    """Cleans the finished frames of one shot as far as the *plan* says."""
-
-    def __init__(self, plan: EnginePlan) -> None:
-        self._plan = plan
-        self._vote = None if plan.flicker_radius is None else FlickerVote(plan.flicker_radius, plan.threshold)
-
-    def step(self, frame: FrameState, *, is_last: bool) -> Iterable[FrameState]:
-        """Adds the next frame, and returns the frames that are clean. No other frame votes on the objects of a user."""
-        if self._plan.removes_specks:
-            frame = replace(frame, probability=without_specks(frame, self._plan.threshold))  # rule "specks"
-        return self._vote.step(frame, is_last=is_last) if self._vote and not frame.from_user else [frame]
-
-
-def finish_frame(frame: FrameState, plan: EnginePlan) -> FrameState:
-    """Gives a *frame* the joined map of its objects, and frees what its result does not need."""
+def finish_frame(frame: FrameState, plan: EnginePlan, *, from_user: bool = False) -> FinishedFrame:
+    """A *frame* with one clean map of its objects. That of a prompt holds exactly."""
     objects = [*frame.maps.values()] or [np.zeros(plan.view.size, np.float32)]
-    frame.maps = frame.maps if plan.with_ids else {}
-    frame.render_flow = frame.get_inputs().flow_renderer(plan.view)
-    frame.finish(np.max(objects, axis=0) if frame.is_given else join_objects(objects))
-    return frame
+    if isinstance(frame, Keyframe) and frame.is_given:
+        probability = np.max(objects, axis=0)
+    else:
+        parts = objects if from_user else [join_objects(objects)]  # a small object of the user is no speck
+        if plan.removes_specks:
+            parts = [remove_specks(part, plan.threshold) for part in parts]  # rule "specks"
+        probability = join_objects(parts)
+    finished, maps = frame.finish(probability, plan.view), frame.maps if plan.with_ids else {}
+    return replace(finished, predicted_iou=frame.predicted_iou, maps=maps, from_user=from_user)
 
 
 def join_objects(maps: Sequence[ProbMap]) -> ProbMap:
@@ -51,15 +41,6 @@ def join_objects(maps: Sequence[ProbMap]) -> ProbMap:
     between = np.sum(surroundings, axis=0, dtype=np.uint16) > 1
     closed = cv2.morphologyEx(total, cv2.MORPH_CLOSE, np.ones((2 * radius + 1,) * 2, np.uint8))
     return np.where(between, closed, total)  # rule "seams"
-
-
-def without_specks(frame: FrameState, threshold: float) -> ProbMap:
-    """The map (h,w) of a finished frame without specks and small holes. That of a prompt holds exactly."""
-    if frame.is_given:
-        return frame.get_probability()
-    if frame.from_user and frame.maps:  # a small object of the user is no speck beside a large one
-        return join_objects([remove_specks(probability, threshold) for probability in frame.maps.values()])
-    return remove_specks(frame.get_probability(), threshold)
 
 
 @timed("smooth")

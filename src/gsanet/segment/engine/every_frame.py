@@ -7,7 +7,7 @@ import numpy as np
 
 from gsanet.segment.engine.follower import Follower, separate_objects
 from gsanet.segment.engine.plan import EnginePlan
-from gsanet.segment.motion.frames import FrameState, ObjectMaps
+from gsanet.segment.motion.frames import FrameState, Keyframe, ObjectMaps
 from gsanet.segment.propagation.background import MaskedImage
 from gsanet.segment.propagation.flow_propagator import FlowPropagator
 from gsanet.segment.propagation.network import PropagationNetwork
@@ -25,27 +25,33 @@ class Interpolator:
         self._follower, self._plan, self._network = follower, plan, network
         self._last_iou: float | None = None
 
-    def propagate(self, frames: deque[FrameState], key_maps: ObjectMaps | None) -> Iterator[FrameState]:
-        """Removes each of the next *frames* from the queue, and yields it with its maps.
+    def propagate(self, frames: deque[FrameState], keyframe: Keyframe, maps: ObjectMaps) -> Iterator[FrameState]:
+        """Yields the next *frames* with their maps, and then the *keyframe* after them. The queue is emptied.
 
         Args:
-            key_maps: the follower's maps of the last frame. Without them, only the last key frame is known.
+            maps: the follower's maps of the key frame.
         """
-        last = frames[-1]
-        if key_maps is not None and last.link:
-            self._set_keyframe(last, key_maps)
+        if keyframe.link:
+            self._set_keyframe(keyframe, maps)
         while frames:
-            checkpoint()
-            frame = frames.popleft()
-            if key_maps is None or frame is not last:
-                frame.predicted_iou = self._last_iou if key_maps is None else last.predicted_iou
-                frame.maps = self._step(frame)
-            else:
-                frame.maps = self._finish_keyframe(frame, key_maps) if frame.link else self._start(frame, key_maps)
-            self._last_iou = frame.predicted_iou
-            yield frame
+            yield self._add_maps(frames.popleft(), keyframe.predicted_iou)
+        checkpoint()
+        keyframe.maps = self._finish_keyframe(keyframe, maps) if keyframe.link else self._start(keyframe, maps)
+        self._last_iou = keyframe.predicted_iou
+        yield keyframe
 
-    def _start(self, frame: FrameState, maps: ObjectMaps) -> ObjectMaps:
+    def extrapolate(self, frame: FrameState) -> FrameState:
+        """The next *frame* with its maps, if it cannot wait for a key frame."""
+        return self._add_maps(frame, self._last_iou)
+
+    def _add_maps(self, frame: FrameState, predicted_iou: float | None) -> FrameState:
+        checkpoint()
+        frame.predicted_iou = predicted_iou  # the follower replaces it if it checks the frame
+        frame.maps = self._step(frame)
+        self._last_iou = frame.predicted_iou
+        return frame
+
+    def _start(self, frame: Keyframe, maps: ObjectMaps) -> ObjectMaps:
         """Begins a shot. If the next key frame has maps, it takes the place of the frame before this one."""
         following = frame.next_keyframe
         later = following if self._network and following and following.first_maps else None
@@ -59,7 +65,7 @@ class Interpolator:
         self._set_keyframe(frame, maps)
         return self._finish_keyframe(frame, maps)
 
-    def _finish_keyframe(self, frame: FrameState, maps: ObjectMaps) -> ObjectMaps:
+    def _finish_keyframe(self, frame: Keyframe, maps: ObjectMaps) -> ObjectMaps:
         """Segments the key frame with these *maps*. An object without a map has left since the last one."""
         self._propagators, self._last = {id: self._propagators[id] for id in maps}, frame.info
         return self._separate({id: propagator.finish_keyframe() for id, propagator in self._propagators.items()})
@@ -75,7 +81,7 @@ class Interpolator:
         corrected = self._follower.segment_between(frame, maps)
         return self._separate({id: self._propagators[id].correct(corrected.get(id, 0 * maps[id])) for id in maps})
 
-    def _set_keyframe(self, frame: FrameState, maps: ObjectMaps) -> None:
+    def _set_keyframe(self, frame: Keyframe, maps: ObjectMaps) -> None:
         self._size = next((probability.shape[:2] for probability in maps.values()), self._size)
         nothing = np.zeros(self._size, np.float32)
         for id in maps.keys() - self._propagators.keys():

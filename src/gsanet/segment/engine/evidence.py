@@ -11,7 +11,7 @@ from gsanet.flow.dis import DISFlow
 from gsanet.flow.warping import color_similarity, photometric_similarity
 from gsanet.segment.engine.association import only_hands
 from gsanet.segment.engine.subject_features import subject_features
-from gsanet.segment.motion.frames import FrameState
+from gsanet.segment.motion.frames import Keyframe
 from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.networks.recognition import Appearance
 from gsanet.segment.networks.tiled_detection import detect_with_tiles
@@ -30,7 +30,7 @@ class Evidence:
         small_kind: the kind of which small things are searched, too.
     """
 
-    def __init__(self, frame: FrameState, network: Tracker, small_kind: int | None = None) -> None:
+    def __init__(self, frame: Keyframe, network: Tracker, small_kind: int | None = None) -> None:
         assert frame.saliency is not None
         checkpoint()
         self.info, self.time = replace(frame.info, image=None), frame.info.time
@@ -41,7 +41,7 @@ class Evidence:
         size = (self.saliency.shape[0], self.saliency.shape[1])
         self.image = resize(frame.image, size)
         self._appearances: dict[int, Appearance] = {}
-        self._network, flow = network, frame.inputs.computed_flow() if frame.inputs else None
+        self._network, flow = network, frame.inputs.computed_flow()
         self.features = subject_features(self.things, self.saliency, self.image, flow) if self.things else {}
         self.votes = np.zeros(len(self.things))
         for name, values in self.features.items():  # a feature without a weight has no vote
@@ -82,7 +82,7 @@ class Evidence:
         best = similarity(number)
         return best >= minimum and all(similarity(rival) <= best for rival in range(len(other.things)))
 
-    def overlap(self, other: FrameState) -> float:
+    def overlap(self, other: Keyframe) -> float:
         """The share of this frame that the optical flow finds in an *other* one."""
         image = resize(other.image, (self.image.shape[0], self.image.shape[1]))
         return float(photometric_similarity(self.image, image, DISFlow()(self.image, image)).mean())

@@ -7,7 +7,7 @@ import numpy as np
 
 from gsanet.segment.engine.cleaning import join_objects
 from gsanet.segment.engine.follower import Follower, Hint
-from gsanet.segment.motion.frames import FrameState, ObjectMaps, Remembered
+from gsanet.segment.motion.frames import FrameState, Keyframe, ObjectMaps, Remembered
 from gsanet.segment.motion.keyframes import window_length
 from gsanet.segment.networks.crops import on_grid
 from gsanet.segment.networks.tracker import MARGIN, FrameFeatures, Tracker, box_around
@@ -29,28 +29,28 @@ class FirstPass:
         self._follower, self._network, self._long_start = follower, network, long_start
         self._remembered: Remembered = {}
 
-    def track(self, frame: FrameState) -> None:
+    def track(self, frame: Keyframe) -> None:
         """Sets the first maps of the next key frame."""
         if not frame.is_confirmed:
             frame.first_maps = self._follower.step(frame) if frame.link else self._follower.start_shot(frame)
         self._remembered[frame.info.index] = self._remember(frame)
 
-    def holds(self, frame: FrameState, count: int) -> bool:
-        """Whether the oldest of *count* tracked frames waits for later key frames."""
-        return frame.is_keyframe and not frame.is_confirmed and count <= window_length(frame, self._long_start)
+    def holds(self, frame: Keyframe, count: int) -> bool:
+        """Whether a key *frame*, the oldest of *count* tracked frames, waits for later key frames."""
+        return not frame.is_confirmed and count <= window_length(frame, self._long_start)
 
-    def release(self, frame: FrameState, later: Iterable[FrameState]) -> None:
+    def release(self, frame: Keyframe, later: Iterable[FrameState]) -> None:
         """Gives a key frame the memory of the nearest ones. Forgets those that the *later* frames do not need."""
         index, remembered = frame.info.index, self._remembered
         if frame.link is None:
-            frame.next_keyframe = next((other for other in later if other.is_keyframe), None)
+            frame.next_keyframe = next((other for other in later if isinstance(other, Keyframe)), None)
         nearest = sorted(remembered, key=lambda other: abs(other - index))[: SETTINGS.remembered + 1]
         frame.neighbors = {other: remembered[other] for other in nearest}
         for earlier in [other for other in remembered if other <= index][: -SETTINGS.remembered]:
             del remembered[earlier]
 
     @timed("refine")
-    def _remember(self, frame: FrameState) -> dict[int, Any]:
+    def _remember(self, frame: Keyframe) -> dict[int, Any]:
         """The objects of a key frame, in a crop around their finished masks. The first crop serves if it fits."""
         if not (maps := visible_maps(frame)):
             return {}
@@ -64,6 +64,6 @@ class FirstPass:
         return {UNION_ID: together} | {id: self._network.remember(crop, crop.take(maps[id])) for id in maps}
 
 
-def visible_maps(frame: FrameState) -> ObjectMaps:
+def visible_maps(frame: Keyframe) -> ObjectMaps:
     """The first maps of a key frame, without those of lost objects."""
     return {id: probability for id, probability in frame.first_maps.items() if not Hint(probability).is_lost}

@@ -6,6 +6,7 @@ frame votes. So no frame votes against a ball that is too fast for the flow, a h
 
 from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from itertools import pairwise
 from typing import NamedTuple
 
@@ -15,10 +16,11 @@ from numpy.typing import NDArray
 
 from gsanet.flow.color_wheel import Flow
 from gsanet.flow.warping import COLOR_DIFFERENCE
-from gsanet.segment.motion.frames import FrameState
+from gsanet.segment.motion.frames import FinishedFrame
 from gsanet.segment.motion.keyframes import window_length
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import distance_to, label_components, object_mask
+from gsanet.utils.threads import DeferredErrors
 from gsanet.utils.timing import timed
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import Mask
@@ -42,37 +44,53 @@ class _Voter(NamedTuple):
     """The median of that flow, (2,)."""
 
     @classmethod
-    def of(cls, frame: FrameState) -> _Voter:
-        """Of a finished frame."""
-        image = frame.get_reduced()
-        levels = cv2.convertScaleAbs(cv2.resize(frame.get_probability(), image.shape[1::-1]), alpha=255)
+    def of(cls, frame: FinishedFrame) -> _Voter:
+        """Of a *frame* before this cleaning."""
+        image = frame.reduced
+        levels = cv2.convertScaleAbs(cv2.resize(frame.probability, image.shape[1::-1]), alpha=255)
         flow = frame.link.backward_flow if frame.link else np.zeros((1, 1, 2), np.float32)
         return cls(image, levels, flow, np.median(flow[::16, ::16], axis=(0, 1)))
 
 
-class FlickerVote:
-    """Cleans the maps of one shot. A frame with a loose piece or a hole waits for up to *radius* later ones."""
+def remove_flicker(frames: Iterable[FinishedFrame], radius: int, threshold: float) -> Iterator[FinishedFrame]:
+    """Cleans the maps of the *frames*. One with a loose piece or a hole waits for up to *radius* later ones."""
+    source, vote = DeferredErrors(frames), _ShotVote(radius, threshold)
+    for frame in source:
+        if frame.link is None:
+            yield from vote.release(has_ended=True)
+            vote = _ShotVote(radius, threshold)
+        vote.add(frame)
+        yield from vote.release(has_ended=False)
+    yield from vote.release(has_ended=True)
+    source.raise_deferred()
+
+
+class _ShotVote:
+    """The frames of one shot that vote, and those that wait."""
 
     def __init__(self, radius: int, threshold: float) -> None:
         self._radius, self._threshold = radius, threshold
         self._voters: deque[_Voter] = deque(maxlen=2 * radius + 1)
-        self._waiting: deque[tuple[FrameState, bool]] = deque()
+        self._waiting: deque[tuple[FinishedFrame, bool]] = deque()
         """Frames, and whether each has a loose piece or a hole."""
 
-    def step(self, frame: FrameState, *, is_last: bool) -> Iterator[FrameState]:
-        """Adds the next finished frame, and yields the frames that need no further vote."""
+    def add(self, frame: FinishedFrame) -> None:
+        """Adds the next frame."""
         self._voters.append(_Voter.of(frame))
-        self._waiting.append((frame, _has_small_outline(object_mask(frame.get_probability(), self._threshold))))
+        self._waiting.append((frame, _has_small_outline(object_mask(frame.probability, self._threshold))))
+
+    def release(self, *, has_ended: bool) -> Iterator[FinishedFrame]:
+        """Yields the frames that need no further vote."""
         while self._waiting:
             frame, has_pieces = self._waiting[0]
             later = min(self._radius, window_length(frame) // 3)  # these frames wait with their images
-            if has_pieces and not is_last and len(self._waiting) <= later:
+            if has_pieces and not has_ended and len(self._waiting) <= later:
                 return
             if has_pieces and len(self._voters) > 1:
                 voters, position = [*self._voters], len(self._voters) - len(self._waiting)
                 past, future = voters[position::-1][: self._radius + 1], voters[position:]
                 # Rule "flicker vote"
-                frame.probability = _clean(frame.get_probability(), self._threshold, past, future)
+                frame = replace(frame, probability=_clean(frame.probability, self._threshold, past, future))
             self._waiting.popleft()
             yield frame
 

@@ -9,7 +9,7 @@ import numpy as np
 
 from gsanet.data.prompts import less_certain
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, Role
-from gsanet.segment.motion.frames import FrameState, ObjectMaps
+from gsanet.segment.motion.frames import FrameState, Keyframe, ObjectMaps
 from gsanet.segment.networks.crops import on_grid, touches_crop_edge
 from gsanet.segment.networks.tracker import (
     INPUT_SIDE,
@@ -40,11 +40,11 @@ class Follower(Protocol):
     input_side: int = INPUT_SIDE
     """Of the tracker's input (:meth:`Tracker.encode`)."""
 
-    def start_shot(self, frame: FrameState) -> ObjectMaps:
+    def start_shot(self, frame: Keyframe) -> ObjectMaps:
         """Maps of the first frame of a shot."""
         return self.step(frame)
 
-    def step(self, frame: FrameState) -> ObjectMaps:
+    def step(self, frame: Keyframe) -> ObjectMaps:
         """Maps of the next key frame, which has the flow to the last one."""
 
     def segment_between(self, frame: FrameState, expected: ObjectMaps) -> ObjectMaps:
@@ -180,7 +180,8 @@ class ObjectFollower(Follower):
             else:
                 found = self._network.predict(crop._replace(detected=hint.detected), crop.take(hint.mask), (), memory)
             if self._gsanet_chooses:
-                shown = crop.take(hint.mask if frame.saliency is None else frame.saliency)
+                saliency = frame.saliency if isinstance(frame, Keyframe) else None
+                shown = crop.take(hint.mask if saliency is None else saliency)
                 # Rule "added parts"
                 found = found._replace(probability=found.probability * ~added_parts(found.probability, shown))
             if hint.reach is not None:
@@ -198,7 +199,7 @@ class ObjectFollower(Follower):
         frame.predicted_iou = _predicted_iou({item: objects[item]._replace(probability=maps[item]) for item in maps})
         return {item: crop.paste(probability, size) for item, probability in maps.items()}
 
-    def _finish_keyframe(self, frame: FrameState, segmented: CropPrediction) -> MapsByObject:
+    def _finish_keyframe(self, frame: Keyframe, segmented: CropPrediction) -> MapsByObject:
         """Like :meth:`_finish`. The frame joins the memory of each object that is visible in it."""
         crop, maps = segmented.crop, self._finish(frame, segmented)
         for item, probability in maps.items():

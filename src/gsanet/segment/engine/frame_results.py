@@ -8,7 +8,7 @@ from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.engine.plan import EnginePlan
 from gsanet.segment.engine.separate_things import SeparateThings
 from gsanet.segment.label_images import Ids, label_pixels
-from gsanet.segment.motion.frames import FrameInfo, FrameState
+from gsanet.segment.motion.frames import FinishedFrame, FrameInfo
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.options import NO_BACKDROP
 from gsanet.segment.result import FrameResult, list_objects, no_image
@@ -18,7 +18,7 @@ from gsanet.video.resize import resize_mask
 
 
 def frame_results(
-    frames: Iterable[FrameState],
+    frames: Iterable[FinishedFrame],
     networks: Networks,
     plan: EnginePlan,
     used_ids: Iterable[int],
@@ -43,8 +43,7 @@ def frame_results(
         if frame.link is None:
             finder.start_shot(stored.shot_backdrop if stored else None)
             separate.start_shot()
-        assert frame.render_flow is not None
-        keyed = KeyedFrame(frame.get_probability())
+        keyed = KeyedFrame(frame.probability)
         if frame.info.image is not None and not frame.from_user:
             keyed = finder.key(frame.info.image, keyed.probability, frame.info.alpha)
         maps = frame.maps if frame.from_user else separate.renumber(frame.maps)

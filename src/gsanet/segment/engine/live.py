@@ -17,7 +17,7 @@ from gsanet.segment.engine.cleaning import join_objects
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.plan import EnginePlan
 from gsanet.segment.engine.private_propagator import PrivatePropagator
-from gsanet.segment.motion.frames import FlowLink, FrameState
+from gsanet.segment.motion.frames import FlowLink, FrameState, Keyframe
 from gsanet.segment.motion.keyframes import continue_flow
 from gsanet.segment.propagation.live_propagator import LateKeyframe, LivePropagator
 from gsanet.segment.propagation.network import PropagationNetwork
@@ -31,7 +31,7 @@ BUFFERED = 6
 _EARLY = 0.75
 """A frame is early if it comes within this share of its time after the one before. The rate of a camera varies."""
 
-type Find = Callable[[Iterable[FrameState]], Iterator[FrameState]]
+type Find = Callable[[Iterable[Keyframe]], Iterator[Keyframe]]
 """Says what the subjects of key frames are. It yields each one before it reads the next."""
 
 
@@ -99,7 +99,7 @@ def follow_camera(
             if plan.counts_seconds and not is_file:
                 is_due |= frame.link is None or frame.info.time >= keyframes.next_time
             else:
-                is_due |= frame.is_keyframe
+                is_due |= isinstance(frame, Keyframe)
             is_due |= propagator.doubt >= plan.max_doubt
             if is_due and not keyframes.is_busy:
                 keyframes.submit(frame)
@@ -116,7 +116,7 @@ class _KeyframeThread:
 
     def __init__(self, find: Find, follower: Follower, propagator: LivePropagator) -> None:
         self._follower, self._propagator = follower, propagator
-        self._to_find: deque[FrameState] = deque()
+        self._to_find: deque[Keyframe] = deque()
         self._found = find(iter(self._to_find.popleft, None))
         self._pool = ThreadPoolExecutor(1, "gsanet-live")
         self._task: Future[tuple[LateKeyframe, float | None]] | None = None
@@ -141,7 +141,7 @@ class _KeyframeThread:
     def submit(self, frame: FrameState) -> None:
         """Starts on the last *frame* of the propagator. It gets a copy of its image, on which the user may draw."""
         link, flow = (None, None) if self._has_cut else (frame.link, self._flow)
-        keyframe = replace(frame, is_keyframe=True, link=link, to_keyframe=flow)
+        keyframe = frame.as_keyframe(link=link, to_keyframe=flow)
         frame.info = replace(frame.info, image=deepcopy(frame.info.image))
         self._task = self._pool.submit(self._segment, keyframe, self._propagator.start_keyframe())
         self._time, self.next_time = frame.info.time, np.inf
@@ -164,9 +164,9 @@ class _KeyframeThread:
         self._pool.shutdown()
 
     def _segment(
-        self, frame: FrameState, encode: Callable[[FrameState, ProbMap], LateKeyframe]
+        self, frame: Keyframe, encode: Callable[[Keyframe, ProbMap], LateKeyframe]
     ) -> tuple[LateKeyframe, float | None]:
-        nothing = np.zeros(frame.get_reduced().shape[:2], np.float32)
+        nothing = np.zeros(frame.reduced.shape[:2], np.float32)
         with keyframe_threads():
             self._to_find.append(frame)
             frame = next(self._found)

@@ -5,16 +5,16 @@ It serves ``plain`` and ``--refine none``. GSA-Net runs on every frame, once for
 
 from collections.abc import Generator, Iterable, Sequence
 from contextlib import closing
+from dataclasses import replace
 from functools import cached_property, partial
 from itertools import batched
 
 import numpy as np
 
 from gsanet.runtime.interface import Prediction
-from gsanet.segment.engine.cleaning import finish_frame
-from gsanet.segment.engine.pipeline import FrameStream, Pipeline
+from gsanet.segment.engine.pipeline import Pipeline
 from gsanet.segment.engine.postprocessing import postprocess
-from gsanet.segment.motion.frames import FrameState
+from gsanet.segment.motion.frames import FinishedFrame, FrameState
 from gsanet.segment.networks.references import PastReferences, References, clip_references
 from gsanet.segment.options import InputView
 from gsanet.segment.result import FrameResult
@@ -37,7 +37,7 @@ class PaperPipeline(Pipeline):
         with closing(frames), closing(self._segment(frames)) as segmented:
             yield from self._results(postprocess(segmented, self.networks, self.plan))
 
-    def _segment(self, frames: Iterable[FrameState]) -> FrameStream:
+    def _segment(self, frames: Iterable[FrameState]) -> Generator[FinishedFrame]:
         """Runs GSA-Net on all *frames*. Several batches may be in progress."""
         source = DeferredErrors(frames)
         if self.options.online:
@@ -53,16 +53,17 @@ class PaperPipeline(Pipeline):
         source.raise_deferred()
 
     @timed("network")
-    def _predict(self, frames: Sequence[FrameState], references: References) -> Sequence[FrameState]:
+    def _predict(self, frames: Sequence[FrameState], references: References) -> list[FinishedFrame]:
         """Gives each of the *frames* the mean map of its views, and the slot maps of the first view."""
         predictions = []
         for view in self.views:
             with timed("prepare"):
-                inputs = [frame.get_inputs().full_frame(view) for frame in frames]
+                inputs = [frame.inputs.full_frame(view) for frame in frames]
             predictions.append(self._runtime(inputs, references[view], bool(self._slots) and view == self.views[0]))
-        for frame, own in zip(frames, zip(*predictions, strict=True), strict=True):
-            frame.maps, frame.slots = {1: _average(own, self.views)}, own[0].slots
-        return [finish_frame(frame, self.plan) for frame in frames]
+        return [
+            replace(frame.finish(_average(own, self.views), self.views[0]), slots=own[0].slots)
+            for frame, own in zip(frames, zip(*predictions, strict=True), strict=True)
+        ]
 
 
 @timed("resize")

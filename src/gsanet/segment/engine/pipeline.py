@@ -10,7 +10,7 @@ from gsanet.runtime.interface import Runtime
 from gsanet.segment.engine.frame_results import frame_results
 from gsanet.segment.engine.plan import make_plan, options_for, source_of
 from gsanet.segment.motion.flow_source import compute_flow, open_flow_source
-from gsanet.segment.motion.frames import FrameInfo, FrameState
+from gsanet.segment.motion.frames import FinishedFrame, FrameInfo, FrameState
 from gsanet.segment.motion.keyframes import WINDOW, window_length
 from gsanet.segment.motion.large_frames import NETWORK_SIDE, frames_from, reread_images
 from gsanet.segment.motion.links import FlowLinker
@@ -114,7 +114,7 @@ class Pipeline(ABC):
         depth = max(1, min(2 * self._batch, queue_depth("decoded", self.clip)))
         return prefetch(frames, depth, CLOSE_TIMEOUT if self.clip.live else None)
 
-    def _results(self, frames: Iterable[FrameState]) -> Iterator[FrameResult]:
+    def _results(self, frames: Iterable[FinishedFrame]) -> Iterator[FrameResult]:
         with (
             reread_images(self.clip, self._start) if self._reread_images else nullcontext(self._kept_image) as image_of
         ):
@@ -133,7 +133,7 @@ class Pipeline(ABC):
         return info.image if self._image_side is None else None
 
 
-def _trim_heap(frame: FrameState) -> FrameState:
+def _trim_heap(frame: FinishedFrame) -> FinishedFrame:
     if frame.info.index % _TRIM_INTERVAL == 0 and window_length(frame) < WINDOW:
         give_back_freed_memory()
     return frame

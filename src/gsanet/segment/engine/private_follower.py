@@ -15,7 +15,7 @@ from gsanet.segment.engine.follower import add_maps
 from gsanet.segment.engine.objects import ClipObject, Role
 from gsanet.segment.engine.subject_follower import SubjectFollower
 from gsanet.segment.motion.camera import CameraTracker
-from gsanet.segment.motion.frames import DetectedSubject, FrameState, ObjectMaps
+from gsanet.segment.motion.frames import DetectedSubject, Keyframe, ObjectMaps
 from gsanet.segment.networks.detector import Detection, Kind, find_living
 from gsanet.segment.networks.tracker import FrameFeatures, Tracker
 from gsanet.segment.object_choice import ObjectChoice
@@ -27,7 +27,7 @@ from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize
 
 
-class _Keyframe(NamedTuple):
+class _Snapshot(NamedTuple):
     """A reduced key frame (h,w,3), with all detected people and animals."""
 
     image: ImageArray
@@ -38,7 +38,7 @@ class _Keyframe(NamedTuple):
         """Their map (h,w)."""
         return _sum_maps([thing.probability for thing in self.living], self.image.shape[:2])
 
-    def changes_since(self, last: _Keyframe, foreground: ProbMap) -> Mask:
+    def changes_since(self, last: _Snapshot, foreground: ProbMap) -> Mask:
         """The pixels (h,w) that have changed, unless the camera's motion explains it, or somebody has uncovered them.
 
         Args:
@@ -63,15 +63,15 @@ class PrivateFollower(SubjectFollower):
         self,
         network: Tracker,
         input_side: int,
-        find: Callable[[FrameState], ProbMap],
+        find: Callable[[Keyframe], ProbMap],
         choice: ObjectChoice | None,
         gsanet_chooses: bool = False,
     ) -> None:
         super().__init__(network, input_side, gsanet_chooses=gsanet_chooses)
         self._find, self._choice, self._kind = find, choice, choice.kind if choice else None
 
-    def start_shot(self, frame: FrameState) -> ObjectMaps:
-        self._last: _Keyframe | None = None
+    def start_shot(self, frame: Keyframe) -> ObjectMaps:
+        self._last: _Snapshot | None = None
         self._had_motion = False
         self._had_rival = False
         """Whether the largest subject was ever chosen among several."""
@@ -80,8 +80,8 @@ class PrivateFollower(SubjectFollower):
         self._chosen_at: dict[ClipObject, float] = {}
         return super().start_shot(frame)
 
-    def step(self, frame: FrameState) -> ObjectMaps:
-        time, size = frame.info.time, frame.get_reduced().shape[:2]
+    def step(self, frame: Keyframe) -> ObjectMaps:
+        time, size = frame.info.time, frame.reduced.shape[:2]
         frame.detections = self._choose(frame)
         frame.foreground = frame.subjects = _sum_maps([subject.probability for subject in frame.detections], size)
         chosen = object_mask(frame.subjects)
@@ -95,12 +95,12 @@ class PrivateFollower(SubjectFollower):
         self._chosen_at = {item: self._chosen_at.get(item, time) for item in self._objects}
         return maps
 
-    def _choose(self, frame: FrameState) -> list[DetectedSubject]:
-        size, kind = frame.get_reduced().shape[:2], self._kind
+    def _choose(self, frame: Keyframe) -> list[DetectedSubject]:
+        size, kind = frame.reduced.shape[:2], self._kind
         things = FrameFeatures.of(frame, self._network).things
         living = [thing for thing in things if thing.kind != Kind.OTHER and thing.score >= SETTINGS.candidate]
         living = [thing._replace(probability=resize(thing.probability, size)) for thing in living]
-        now = _Keyframe(frame.get_reduced(), living)
+        now = _Snapshot(frame.reduced, living)
         last, self._last = self._last or now, now
         changed = now.changes_since(last, now.covered)
         followed = [object_mask(resize(item.probability, size)) for item in self._objects if item.role is Role.LIVING]
@@ -130,7 +130,7 @@ class PrivateFollower(SubjectFollower):
             return [self._without_neighbor(frame, subject) for subject in largest] if self._had_rival else largest
         return subjects
 
-    def _without_neighbor(self, frame: FrameState, subject: DetectedSubject) -> DetectedSubject:
+    def _without_neighbor(self, frame: Keyframe, subject: DetectedSubject) -> DetectedSubject:
         """Limits a detection to the followed subject, if it has much more. The detector joins people who touch."""
         size, mask = subject.probability.shape[:2], object_mask(subject.probability)
         for item in self._objects:
@@ -142,7 +142,7 @@ class PrivateFollower(SubjectFollower):
                     return subject._replace(probability=subject.probability * near)
         return subject
 
-    def _moving_things(self, frame: FrameState, now: _Keyframe, last: _Keyframe) -> list[DetectedSubject]:
+    def _moving_things(self, frame: Keyframe, now: _Snapshot, last: _Snapshot) -> list[DetectedSubject]:
         """The pieces of GSA-Net's map that move. It does not run if nothing has changed."""
         if _changed_pixels(now.image, last.image).mean() < SETTINGS.lost:
             return []

@@ -12,7 +12,7 @@ import numpy as np
 from gsanet.flow.warping import AccumulatedFlow
 from gsanet.segment.backdrop.parts import MaskParts
 from gsanet.segment.backdrop.surface import difference, largest_channel
-from gsanet.segment.motion.frames import FrameState
+from gsanet.segment.motion.frames import FrameState, Keyframe
 from gsanet.segment.propagation.background import MaskedImage, match_exposure
 from gsanet.segment.propagation.live_propagator import LateKeyframe, LivePropagator
 from gsanet.segment.settings import SETTINGS
@@ -79,7 +79,7 @@ class PrivatePropagator(LivePropagator):
             self._room = None
         return self._room.hide(self._last.image, probability) if self._room and probability.any() else probability
 
-    def start_keyframe(self) -> Callable[[FrameState, ProbMap], LateKeyframe]:
+    def start_keyframe(self) -> Callable[[Keyframe, ProbMap], LateKeyframe]:
         self._shown, self._keyframe_time = self._last, self._time
         return super().start_keyframe()
 

@@ -1,7 +1,6 @@
 """Follows the objects that a user has shown."""
 
 from collections.abc import Container, Iterable, Sequence
-from dataclasses import replace
 from typing import NamedTuple, Protocol
 
 import numpy as np
@@ -11,7 +10,7 @@ from gsanet.segment.engine.cleaning import join_objects
 from gsanet.segment.engine.follower import CropPrediction, Hint, Hints, ObjectFollower, Predictions
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, Role
 from gsanet.segment.label_images import label_pixels
-from gsanet.segment.motion.frames import FrameState, ObjectMaps
+from gsanet.segment.motion.frames import FrameState, Keyframe, ObjectMaps
 from gsanet.segment.networks.recognition import Appearance
 from gsanet.segment.networks.tracker import FULL_FRAME, INPUT_SIDE, MARGIN, EncodedCrop, Tracker, box_around
 from gsanet.segment.settings import SETTINGS
@@ -62,7 +61,7 @@ class Prompts(Protocol):
     def apply(self, frame: FrameState, followed: ObjectMaps) -> ObjectMaps:
         """The exact maps (H,W) of the next *frame* with a prompt. Clicks correct its *followed* maps."""
 
-    def memory(self, frame: FrameState) -> list[KnownFrame]:
+    def memory(self, frame: Keyframe) -> list[KnownFrame]:
         """The frames that show the objects after :meth:`apply`. The first one is that *frame*."""
 
 
@@ -111,7 +110,7 @@ class PromptFollower(ObjectFollower):
             remember = self._network.remember_given if item.role is Role.GIVEN else self._network.remember
             item.memory.given.append(remember(crop, crop.take(probability)))
 
-    def start_shot(self, frame: FrameState) -> ObjectMaps:
+    def start_shot(self, frame: Keyframe) -> ObjectMaps:
         if not self._has_started:
             self._has_started, frame.predicted_iou = True, 1.0
             if frame.shot:
@@ -131,13 +130,13 @@ class PromptFollower(ObjectFollower):
     def step_from(self, frame: FrameState, before: ObjectMaps) -> ObjectMaps:
         """Like :meth:`step`, for any frame whose previous frame has the maps *before*."""
         if frame.link is None:
-            return self.start_shot(frame)
+            return self.start_shot(frame.as_keyframe())
         for item in self._given:
             item.probability = resize(before[item.id], item.probability.shape[:2])
-        return self.step(replace(frame, to_keyframe=frame.link.backward))
+        return self.step(frame.as_keyframe(to_keyframe=frame.link.backward))
 
     @timed("refine")
-    def step(self, frame: FrameState) -> ObjectMaps:
+    def step(self, frame: Keyframe) -> ObjectMaps:
         frame.from_user = True  # the propagator reads this
         last = {item: frame.from_keyframe(item.probability) for item in self._objects}
         hints = {item: Hint(probability) for item, probability in last.items()}

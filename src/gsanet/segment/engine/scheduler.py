@@ -15,7 +15,7 @@ from gsanet.flow.warping import AccumulatedFlow, photometric_similarity
 from gsanet.segment.engine.association import around, share_in
 from gsanet.segment.engine.plan import Schedule
 from gsanet.segment.engine.subject_follower import SubjectFollower
-from gsanet.segment.motion.frames import FrameState, ObjectMaps
+from gsanet.segment.motion.frames import FrameState, Keyframe, ObjectMaps
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import THRESHOLD, object_mask
 from gsanet.utils.types import ProbMap
@@ -32,7 +32,7 @@ class KeyframeScheduler:
     """
 
     def __init__(
-        self, follower: SubjectFollower, find: Callable[[FrameState], ProbMap], interval: int, limits: Schedule
+        self, follower: SubjectFollower, find: Callable[[Keyframe], ProbMap], interval: int, limits: Schedule
     ) -> None:
         self._follower, self._find, self._interval, self._limits = follower, find, interval, limits
         self._max_error = SETTINGS.disagreement * limits.tolerance
@@ -41,6 +41,8 @@ class KeyframeScheduler:
         self._max_lost = SETTINGS.lost_flow * limits.tolerance
         self._distance = min(limits.first_distance, limits.longest_distance)
         """Intervals from the last key frame to the next one."""
+        self._block = -1
+        """Number of the interval of the last frame."""
         self._has_agreed = False
         self._pending: deque[int] = deque()
         """The distance of each key frame that waits for the follower, in intervals."""
@@ -49,24 +51,24 @@ class KeyframeScheduler:
         self._foreground = np.zeros((1, 1), np.float32)
         """Map of all objects in the last key frame. Until the follower has segmented it, this is an estimate."""
 
-    def schedule(self, frame: FrameState, flow: AccumulatedFlow | None, *, is_last: bool) -> None:
-        """Decides whether the next *frame* is a key frame. If so, it is confirmed, or gets its saliency.
+    def schedule(self, frame: FrameState, flow: AccumulatedFlow | None, *, is_last: bool) -> FrameState:
+        """The next *frame*, as a key frame if one is needed. That one is confirmed, or has its saliency.
 
         Args:
             flow: to the last key frame.
         """
+        block, candidate = frame.info.index // self._interval, frame.as_keyframe(to_keyframe=flow)
+        is_regular, self._block = block != self._block, block
         if frame.link is None or flow is None:
             self._first_index = self._key_index = frame.info.index
-            frame.is_keyframe = True
-        elif frame.is_keyframe or is_last or self._is_lost(frame.link.backward):  # rule "lost flow"
-            frame.to_keyframe = flow
-            is_needed = self._is_due(frame, is_last) or self._is_uncertain(flow)  # rule "unreliable flow"
-            frame.is_keyframe = is_needed or self._has_new_content(frame, {})
-        if frame.is_keyframe:
-            self._add_keyframe(frame)
-        frame.is_skipped = not (frame.is_keyframe or is_last)
+            return self._add_keyframe(candidate)
+        if is_regular or is_last or self._is_lost(frame.link.backward):  # rule "lost flow"
+            is_needed = self._is_due(candidate, is_last) or self._is_uncertain(flow)  # rule "unreliable flow"
+            if is_needed or self._has_new_content(candidate, {}):
+                return self._add_keyframe(candidate)
+        return frame
 
-    def adapt(self, frame: FrameState) -> None:
+    def adapt(self, frame: Keyframe) -> None:
         """Doubles the distance if the first maps of a key frame are as expected, and halves it otherwise."""
         maps, distance = frame.first_maps, self._pending.popleft()
         agrees = self._error(frame, maps) < self._max_error
@@ -77,10 +79,10 @@ class KeyframeScheduler:
             self._foreground = _union(maps.values(), next(iter(maps.values()), self._foreground).shape)
         self._maps = maps
 
-    def _intervals_until(self, frame: FrameState) -> int:
+    def _intervals_until(self, frame: Keyframe) -> int:
         return frame.info.index // self._interval - self._key_index // self._interval
 
-    def _is_due(self, frame: FrameState, is_last: bool) -> bool:
+    def _is_due(self, frame: Keyframe, is_last: bool) -> bool:
         """Each shot has at least two key frames, so that the tracker can correct GSA-Net."""
         return self._intervals_until(frame) >= self._distance or (is_last and self._key_index == self._first_index)
 
@@ -96,10 +98,10 @@ class KeyframeScheduler:
         objects = object_mask(resize(self._foreground, unreliable.shape[:2]))
         return max(float(unreliable.mean()), share_in(around(objects), unreliable)) > self._max_lost
 
-    def _has_new_content(self, frame: FrameState, maps: ObjectMaps) -> bool:
+    def _has_new_content(self, frame: Keyframe, maps: ObjectMaps) -> bool:
         """Whether the flow fails to explain a *frame* by the last key frame, beside the objects and these *maps*."""
-        assert self._key_image is not None and frame.to_keyframe is not None
-        images, size = [frame.get_reduced(), self._key_image], frame.get_reduced().shape[:2]
+        assert frame.to_keyframe is not None
+        images, size = [frame.reduced, self._key_image], frame.reduced.shape[:2]
         if (table := brightness_table(images[0])) is not None:
             images = [cv2.LUT(image, table) for image in images]
         changed = photometric_similarity(images[0], images[1], resize_flow(frame.to_keyframe.flow, size)) < THRESHOLD
@@ -108,7 +110,7 @@ class KeyframeScheduler:
         area = min(float(object_mask(before).mean()), self._limits.large_area)  # rule "small newcomer"
         return bool(np.mean(changed & ~around(objects)) > self._max_change * area)  # rule "new content"
 
-    def _add_keyframe(self, frame: FrameState) -> None:
+    def _add_keyframe(self, frame: Keyframe) -> Keyframe:
         """Tries the tracker alone. GSA-Net runs if there is something to decide, and later stages then run, too."""
 
         def is_expected(maps: ObjectMaps) -> bool:
@@ -116,15 +118,16 @@ class KeyframeScheduler:
 
         is_settled = self._has_agreed and not self._pending and frame.info.time < self._next_choice
         if is_settled and (maps := self._follower.track(frame, is_expected)):
-            frame.first_maps, frame.saliency, frame.is_confirmed = maps, None, True
+            frame.first_maps, frame.is_confirmed = maps, True
         else:
             frame.saliency = self._find(frame)
             self._foreground = _union([frame.saliency, frame.from_keyframe(self._foreground)], frame.saliency.shape)
             self._next_choice: float = frame.info.time + self._limits.longest_choice
         self._pending.append(max(1, self._intervals_until(frame)))
         self._key_index, self._key_image = frame.info.index, frame.reduced
+        return frame
 
-    def _error(self, frame: FrameState, maps: ObjectMaps) -> float:
+    def _error(self, frame: Keyframe, maps: ObjectMaps) -> float:
         """One minus the lowest IoU of the *maps* of a key frame: with the last ones, or as predicted.
 
         The last maps count warped or as they are. The flow drifts while a talker gestures and stays in place.

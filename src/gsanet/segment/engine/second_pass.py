@@ -13,7 +13,7 @@ from gsanet.segment.engine.first_pass import UNION_ID, visible_maps
 from gsanet.segment.engine.follower import Hint, ObjectFollower
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, ObjectMemory, Role
 from gsanet.segment.label_images import label_pixels
-from gsanet.segment.motion.frames import FrameState, ObjectMaps, Remembered
+from gsanet.segment.motion.frames import Keyframe, ObjectMaps, Remembered
 from gsanet.segment.networks.tracker import Tracker
 from gsanet.utils.timing import timed
 from gsanet.utils.types import ProbMap
@@ -30,7 +30,7 @@ class SecondPass(ObjectFollower):
         super().__init__(ObjectManager(), network, input_side, gsanet_chooses=gsanet_chooses)
 
     @timed("refine")
-    def step(self, frame: FrameState) -> ObjectMaps:
+    def step(self, frame: Keyframe) -> ObjectMaps:
         self._objects, maps = _remembered_objects(frame.neighbors), visible_maps(frame)
         if not maps and frame.next_keyframe:  # the first pass may have missed the objects, so the memory searches them
             nothing = {id: 0 * probability for id, probability in frame.next_keyframe.first_maps.items()}

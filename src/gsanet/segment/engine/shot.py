@@ -5,17 +5,17 @@ from collections.abc import Callable, Generator, Iterable, Iterator
 from itertools import chain, islice, pairwise
 
 from gsanet.flow.warping import AccumulatedFlow
-from gsanet.segment.engine.cleaning import Cleaner, finish_frame
 from gsanet.segment.engine.every_frame import Interpolator
 from gsanet.segment.engine.first_pass import FirstPass
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.plan import EnginePlan
 from gsanet.segment.engine.scheduler import KeyframeScheduler
 from gsanet.segment.engine.subjects import SubjectChoice
-from gsanet.segment.motion.frames import FrameState, ObjectMaps
-from gsanet.segment.motion.keyframes import continue_flow, window_length
+from gsanet.segment.motion.frames import FrameState, Keyframe, ObjectMaps, Reread
+from gsanet.segment.motion.keyframes import WINDOW, continue_flow, window_length
 from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.utils.threads import DeferredErrors
+from gsanet.video.color.yuv import YuvImage
 
 type Interval = Iterator[FrameState]
 """Consecutive frames with their maps, which are computed while it is read."""
@@ -27,8 +27,9 @@ class Shot:
     Args:
         follower: gives the final maps of the key frames. After a *first_pass*, it is the second pass.
         network: without it, maps are warped along the flow.
-        cleaner: without it, the frames are not finished, and have only the maps of their objects.
-        prepare: called with each frame as soon as it is known whether it is a key frame.
+        scheduler: chooses the key frames. Without it, they arrive as such.
+        prepare: called with each key frame before it votes.
+        reread: with it, a large frame between key frames waits without its image.
     """
 
     def __init__(
@@ -40,10 +41,10 @@ class Shot:
         scheduler: KeyframeScheduler | None = None,
         choice: SubjectChoice | None = None,
         first_pass: FirstPass | None = None,
-        cleaner: Cleaner | None = None,
-        prepare: Callable[[FrameState], None] = lambda frame: None,
+        prepare: Callable[[Keyframe], None] = lambda frame: None,
+        reread: Reread | None = None,
     ) -> None:
-        self._plan, self._network = plan, network
+        self._plan, self._network, self._reread = plan, network, reread
         self._scheduler, self._choice, self._first_pass, self._prepare = scheduler, choice, first_pass, prepare
         self._frames: deque[FrameState] = deque()
         self._tracked = 0
@@ -54,55 +55,54 @@ class Shot:
         """From the newest frame to the last key frame."""
 
         # Only the thread that reads the intervals uses these.
-        self._follower, self._interpolator, self._cleaner = follower, Interpolator(follower, plan, network), cleaner
+        self._follower, self._interpolator = follower, Interpolator(follower, plan, network)
         self._key_maps: ObjectMaps = {}
 
     def step(self, frame: FrameState, *, is_last: bool) -> Iterator[Interval]:
         """Adds the next frame, and yields the intervals that no longer wait. Another thread may read them, in order."""
+        frame = self._schedule(frame, is_last)
         self._frames.append(frame)
-        self._schedule(frame, is_last)
         for chosen in self._choose(frame, is_last):
             self._track(chosen)
             while frames := self._release(has_ended=is_last and chosen is frame):
                 yield self._segment(frames, ends_shot=is_last and not self._frames)
 
-    def _segment(self, frames: deque[FrameState], ends_shot: bool) -> Interval:
-        key_maps = self._revise(frames[-1], ends_shot)
-        for frame in self._interpolator.propagate(frames, key_maps):
-            yield from self._clean(frame, is_last=ends_shot and not frames)
-
-    def _schedule(self, frame: FrameState, is_last: bool) -> None:
-        """Decides whether a *frame* is a key frame. If it ends an interval, it gets its flow to the last key frame."""
+    def _schedule(self, frame: FrameState, is_last: bool) -> FrameState:
+        """The *frame*, or the key frame that it becomes."""
         self._flow = continue_flow(self._flow, frame.link)
         if self._scheduler:
-            self._scheduler.schedule(frame, self._flow, is_last=is_last)
-        if frame.is_keyframe or is_last:
+            frame = self._scheduler.schedule(frame, self._flow, is_last=is_last)
+        if isinstance(frame, Keyframe):
             frame.to_keyframe, self._flow = self._flow, None
-        else:
-            self._release_flow(frame)
-        self._prepare(frame)
+            self._prepare(frame)
+        elif not is_last:
+            self._save_memory(frame)
+        return frame
 
-    def _release_flow(self, frame: FrameState) -> None:
-        """Saves memory while a *frame* waits for its key frame. Only warped maps need the confidence of its link."""
-        frame.to_keyframe = None
-        if self._network and frame.link:
+    def _save_memory(self, frame: FrameState) -> None:
+        """Frees what a *frame* does not need while it waits for its key frame."""
+        if self._network and frame.link:  # only warped maps need the confidence
             frame.link = frame.link._replace(backward_confidence=None)
+        if self._reread and window_length(frame) < WINDOW and isinstance(frame.pixels, YuvImage):  # RGB takes too long
+            frame.release_image(self._reread)
 
     def _choose(self, newest: FrameState, is_last: bool) -> Iterator[FrameState]:
         """Counts the votes of the *newest* frame. Yields the frames that now have enough votes, with their subjects."""
         if self._choice is None:
             yield newest
             return
-        self._choice.vote(newest)
+        if isinstance(newest, Keyframe):
+            self._choice.vote(newest)
         waiting = deque(islice(self._frames, self._tracked, None))
         while waiting and (is_last or self._choice.can_choose(waiting)):
-            self._choice.choose(waiting[0])
-            yield waiting.popleft()
+            if isinstance(frame := waiting.popleft(), Keyframe):
+                self._choice.choose(frame)
+            yield frame
 
     def _track(self, frame: FrameState) -> None:
         """Runs the first pass on a key frame. Its maps set the distance to the next key frame."""
         self._tracked += 1
-        if self._first_pass and frame.is_keyframe:
+        if self._first_pass and isinstance(frame, Keyframe):
             self._first_pass.track(frame)
             if self._scheduler:
                 self._scheduler.adapt(frame)
@@ -112,34 +112,34 @@ class Shot:
         frames = deque(self._frames.popleft() for _ in range(self._count_ready(has_ended)))
         self._tracked -= len(frames)
         self._left += len(frames)
-        if frames and frames[-1].is_keyframe:
+        if frames and isinstance(last := frames[-1], Keyframe):
             self._left = 0
             if self._first_pass:
-                self._first_pass.release(frames[-1], islice(self._frames, self._tracked))
+                self._first_pass.release(last, islice(self._frames, self._tracked))
         return frames
 
     def _count_ready(self, has_ended: bool) -> int:
         """An interval ends with a key frame, or with the shot. A frame that cannot wait for these leaves alone."""
         for count, frame in enumerate(islice(self._frames, self._tracked), start=1):
-            if frame.is_keyframe:
+            if isinstance(frame, Keyframe):
                 is_held = self._first_pass and self._first_pass.holds(frame, self._left + self._tracked)
                 return 0 if is_held and not has_ended else count
             if self._plan.online or count >= window_length(frame):
                 return 1
         return self._tracked if has_ended else 0
 
-    def _revise(self, frame: FrameState, ends_shot: bool) -> ObjectMaps | None:
-        """The follower's maps of the last *frame* of an interval. None if this frame has left alone."""
-        if frame.is_keyframe:
-            self._key_maps = self._follower.step(frame) if frame.link else self._follower.start_shot(frame)
-            return self._key_maps
-        if ends_shot:
-            expected = {id: frame.from_keyframe(probability) for id, probability in self._key_maps.items()}
-            return self._follower.segment_between(frame, expected)
-        return None
-
-    def _clean(self, frame: FrameState, is_last: bool) -> Iterable[FrameState]:
-        return self._cleaner.step(finish_frame(frame, self._plan), is_last=is_last) if self._cleaner else [frame]
+    def _segment(self, frames: deque[FrameState], ends_shot: bool) -> Interval:
+        """Revises the key frame at the end of the *frames*, and propagates its maps."""
+        if isinstance(last := frames.pop(), Keyframe):
+            self._key_maps = self._follower.step(last) if last.link else self._follower.start_shot(last)
+        elif ends_shot:  # the last frame takes the place of a key frame
+            last = last.as_keyframe(to_keyframe=self._flow)
+            expected = {id: last.from_keyframe(probability) for id, probability in self._key_maps.items()}
+            self._key_maps = self._follower.segment_between(last, expected)
+        else:  # it has left alone
+            yield self._interpolator.extrapolate(last)
+            return
+        yield from self._interpolator.propagate(frames, last, self._key_maps)
 
 
 def run_shots(

@@ -6,13 +6,14 @@ where the flow leads to another color, as at motion boundaries and occlusions. T
 """
 
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from itertools import pairwise
 from typing import NamedTuple
 
 import numpy as np
 
 from gsanet.flow.warping import warp
-from gsanet.segment.motion.frames import FrameState
+from gsanet.segment.motion.frames import FinishedFrame
 from gsanet.utils.threads import DeferredErrors
 from gsanet.utils.timing import timed
 from gsanet.utils.types import ProbMap
@@ -35,14 +36,14 @@ less, and more than three score the same."""
 class _PendingFrame(NamedTuple):
     """A frame that waits for later ones."""
 
-    frame: FrameState
+    frame: FinishedFrame
     current: ProbMap
     """Its map, resized to the size of the flow."""
     average: ProbMap
     """Average of :attr:`current` and the maps before it."""
 
 
-def smooth_over_time(frames: Iterable[FrameState], lookahead: int = LOOKAHEAD) -> Iterator[FrameState]:
+def smooth_over_time(frames: Iterable[FinishedFrame], lookahead: int = LOOKAHEAD) -> Iterator[FinishedFrame]:
     """Replaces the probability map of each frame by the temporal average.
 
     Args:
@@ -57,7 +58,7 @@ def smooth_over_time(frames: Iterable[FrameState], lookahead: int = LOOKAHEAD) -
     for frame in source:
         finished = []
         with timed("smooth"):
-            current = resize(frame.get_probability(), frame.get_reduced().shape[:2])
+            current = resize(frame.probability, frame.reduced.shape[:2])
             if frame.link is None:
                 finished += _add_future(pending, len(pending))
                 average = current
@@ -75,7 +76,7 @@ def smooth_over_time(frames: Iterable[FrameState], lookahead: int = LOOKAHEAD) -
     source.raise_deferred()
 
 
-def _add_future(pending: list[_PendingFrame], count: int) -> list[FrameState]:
+def _add_future(pending: list[_PendingFrame], count: int) -> list[FinishedFrame]:
     """Removes the first *count* pending frames, and averages them with the frames after them."""
     if not pending:
         return []
@@ -88,9 +89,10 @@ def _add_future(pending: list[_PendingFrame], count: int) -> list[FrameState]:
         weight = FUTURE_WEIGHT * link.forward_confidence
         changes.append((waiting.average + weight * warped) / (1 + weight) - waiting.current)
         future = _blend(waiting.current, warped, PAST_WEIGHT, link.forward_confidence)
-    finished = [waiting.frame for waiting in pending[:count]]
-    for frame, change in zip(finished, reversed(changes), strict=False):
-        frame.probability = _add_change(frame.get_probability(), change)
+    finished = [
+        replace(frame, probability=_add_change(frame.probability, change))
+        for (frame, _, _), change in zip(pending[:count], reversed(changes), strict=False)
+    ]
     del pending[:count]
     return finished
 

@@ -17,7 +17,7 @@ from gsanet.segment.engine.association import (
 from gsanet.segment.engine.follower import Hint, MapsByObject, ObjectFollower, Predictions, compete
 from gsanet.segment.engine.objects import ClipObject, ObjectManager, Role
 from gsanet.segment.label_images import Ids, visible_ids
-from gsanet.segment.motion.frames import FrameState, ObjectMaps
+from gsanet.segment.motion.frames import Keyframe, ObjectMaps
 from gsanet.segment.networks.recognition import Appearance
 from gsanet.segment.networks.tracker import (
     INPUT_SIDE,
@@ -59,14 +59,14 @@ class SubjectFollower(ObjectFollower):
         self._last_found = 0.0
         """Time of the last key frame in which a subject was found."""
 
-    def start_shot(self, frame: FrameState) -> ObjectMaps:
+    def start_shot(self, frame: Keyframe) -> ObjectMaps:
         for item in self._objects:
             self._objects.retire(item)
         if frame.stored_mask is not None:
             self._restore(frame, frame.stored_mask)
         return self.step(frame)
 
-    def _restore(self, frame: FrameState, ids: Ids) -> None:
+    def _restore(self, frame: Keyframe, ids: Ids) -> None:
         """Continues the objects that a stopped run has stored for this *frame*, by their *ids* (H,W)."""
         features = FrameFeatures.of(frame, self._network)
         box = box_around([(ids > 0).astype(np.float32)], (), features.size, MARGIN)
@@ -78,13 +78,13 @@ class SubjectFollower(ObjectFollower):
         self._last_found = frame.info.time
 
     @timed("refine")
-    def step(self, frame: FrameState) -> ObjectMaps:
+    def step(self, frame: Keyframe) -> ObjectMaps:
         maps = self._segment_keyframe(frame)
         self._identify(frame, maps)
         return self._by_id(maps)
 
     @timed("refine")
-    def track(self, frame: FrameState, accept: Callable[[ObjectMaps], bool]) -> ObjectMaps | None:
+    def track(self, frame: Keyframe, accept: Callable[[ObjectMaps], bool]) -> ObjectMaps | None:
         """Like :meth:`step` with the tracker alone. None, and no change, if an object is lost or *accept* refuses."""
         expected = {item: frame.from_keyframe(item.probability) for item in self._objects}
         hints = {item: Hint.from_map(item, probability) for item, probability in expected.items()}
@@ -97,7 +97,7 @@ class SubjectFollower(ObjectFollower):
             item.last_seen = self._last_found = frame.info.time
         return self._by_id(self._finish_keyframe(frame, segmented))
 
-    def _segment_keyframe(self, frame: FrameState) -> MapsByObject:
+    def _segment_keyframe(self, frame: Keyframe) -> MapsByObject:
         """The map of each object in a key frame."""
         found = frame.get_foreground()
         expected = {item: frame.from_keyframe(resize(item.probability, found.shape[:2])) for item in self._objects}
@@ -122,7 +122,7 @@ class SubjectFollower(ObjectFollower):
         return self._finish_keyframe(frame, segmented._replace(objects=followed))
 
     def _predict_keyframe(
-        self, frame: FrameState, crop: EncodedCrop, expected: MapsByObject
+        self, frame: Keyframe, crop: EncodedCrop, expected: MapsByObject
     ) -> tuple[Predictions, Masks]:
         """Segments the followed objects and the new ones. Also returns the region of each subject that was found."""
         foreground, detections = object_mask(frame.get_foreground()), frame.detections
@@ -161,7 +161,7 @@ class SubjectFollower(ObjectFollower):
         may_stay = any(found.iou >= SETTINGS.certain or item.role is Role.LIVING for item, found in recalled.items())
         return not may_stay or time - self._last_found >= SETTINGS.searched
 
-    def _end_objects(self, frame: FrameState, objects: Predictions, regions: Masks) -> None:
+    def _end_objects(self, frame: Keyframe, objects: Predictions, regions: Masks) -> None:
         """Hides the *objects* that were not found, if they are unsure. Stops following those that are gone.
 
         While no subject is found, the search for all objects goes on.
@@ -182,7 +182,7 @@ class SubjectFollower(ObjectFollower):
             elif time - item.last_seen >= SETTINGS.searched:
                 self._objects.retire(item)
 
-    def _identify(self, frame: FrameState, maps: MapsByObject) -> None:
+    def _identify(self, frame: Keyframe, maps: MapsByObject) -> None:
         """Gives IDs to the new subjects in the *maps* of a key frame, the largest one first."""
         if not self._with_ids:
             return
@@ -196,7 +196,7 @@ class SubjectFollower(ObjectFollower):
         return item.id if self._with_ids else 1
 
 
-def _subject_hint(frame: FrameState, item: ClipObject, region: Mask) -> Hint:
+def _subject_hint(frame: Keyframe, item: ClipObject, region: Mask) -> Hint:
     """What was found and chosen in the *region* (h,w) of a subject.
 
     A thing does not get the detector's map, which would leave out a hand or a person that it has missed.
@@ -228,7 +228,7 @@ def _drop_loose_pieces(found: ScoredMap, detected: ProbMap, difference: ProbMap 
     return found._replace(probability=found.probability * (distance_to(loose) >= distance_to(kept)))
 
 
-def _without_belongings(frame: FrameState, mask: Mask) -> Mask:
+def _without_belongings(frame: Keyframe, mask: Mask) -> Mask:
     """The part of a subject's *mask* (h,w) that its detection shows, if it has one. Belongings change between shots."""
     things = [resize(thing.probability, mask.shape[:2]) for thing in frame.detections]
     detected = mask & np.any([object_mask(probability) for probability in things], axis=0)
@@ -240,7 +240,7 @@ def _follows_flow(expected: Sequence[Mask], foreground: Mask) -> bool:
     return len(expected) == 1 and bool(foreground.any()) and iou_at_least(expected[0], foreground, SETTINGS.same_object)
 
 
-def _plan_crop(frame: FrameState, expected: MapsByObject) -> tuple[list[ProbMap], Maps | None]:
+def _plan_crop(frame: Keyframe, expected: MapsByObject) -> tuple[list[ProbMap], Maps | None]:
     """The maps that the crop of a key frame covers, and those that are nearly final. The frame may have none."""
     found, foreground = frame.get_foreground(), object_mask(frame.get_foreground())
     known = [found, *(thing.probability for thing in frame.detections)]

@@ -18,7 +18,7 @@ from gsanet.segment.backdrop.surface import border_of
 from gsanet.segment.engine.association import around, lacks_parts, match_masks, share_in
 from gsanet.segment.engine.evidence import Evidence
 from gsanet.segment.engine.plan import EnginePlan
-from gsanet.segment.motion.frames import DetectedSubject, FrameInfo, FrameState
+from gsanet.segment.motion.frames import DetectedSubject, FrameInfo, FrameState, Keyframe
 from gsanet.segment.motion.links import CUT
 from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.networks.tracker import Tracker
@@ -31,7 +31,7 @@ from gsanet.video.resize import resize, resize_mask
 _MAX_WAITING = 48
 """Frames that wait with their images. Without a limit, slow motion would take gigabytes."""
 
-type Sampler = Callable[[FrameInfo, Sequence[float]], Iterable[FrameState]]
+type Sampler = Callable[[FrameInfo, Sequence[float]], Iterable[Keyframe]]
 """Returns the frames that are these seconds after a frame, with what GSA-Net finds in them."""
 
 
@@ -80,7 +80,7 @@ class Votes:
         return self.apart > max(1, self.count / 2)
 
 
-class _KeyFrame(NamedTuple):
+class _VotedFrame(NamedTuple):
     """A key frame, and the votes for each of its things."""
 
     evidence: Evidence
@@ -103,8 +103,8 @@ class SubjectChoice:
     def __init__(self, network: Tracker, plan: EnginePlan, sample: Sampler = lambda *_: ()) -> None:
         self._network, self._plan, self._kind, self._sample = network, plan, plan.kind, sample
         self._keeps_decisions = plan.kind is None and plan.lookahead > 0  # online, the first have too little evidence
-        self._recent: deque[_KeyFrame] = deque(maxlen=2)
-        self._undecided: dict[int, _KeyFrame] = {}
+        self._recent: deque[_VotedFrame] = deque(maxlen=2)
+        self._undecided: dict[int, _VotedFrame] = {}
         """The key frames between :meth:`vote` and :meth:`choose`, by their index."""
         self._flow: AccumulatedFlow | None = None
         """From the last key frame to the last one with votes, if they differ."""
@@ -113,10 +113,8 @@ class SubjectChoice:
         self._samples: list[Evidence] = []
         self._sampled = -np.inf
 
-    def vote(self, frame: FrameState) -> None:
-        """Counts the votes of the next frame, if it is a key frame with saliency."""
-        if not frame.is_keyframe:
-            return
+    def vote(self, frame: Keyframe) -> None:
+        """Counts the votes of the next key frame, if it has saliency."""
         self._flow = frame.to_keyframe.then(self._flow) if frame.to_keyframe else None
         if frame.saliency is None:
             return
@@ -129,7 +127,7 @@ class SubjectChoice:
             votes.count += 1
             votes.apart += len(_separate_pieces(thing)) > 1
         self._clearest = [max([*self._clearest, evidence], key=lambda seen: seen.strength)]
-        self._recent.append(_KeyFrame(evidence, linked))
+        self._recent.append(_VotedFrame(evidence, linked))
         self._undecided[frame.info.index], self._flow = self._recent[-1], None
 
     def can_choose(self, waiting: Sequence[FrameState]) -> bool:
@@ -144,7 +142,7 @@ class SubjectChoice:
         in_doubt = (votes for thing, votes in things if thing.kind != Kind.OTHER or votes.score > -SETTINGS.nearly_sure)
         return all(now - votes.since >= lookahead for votes in in_doubt)
 
-    def _link_things(self, frame: FrameState, things: Sequence[Detection]) -> list[Votes]:
+    def _link_things(self, frame: Keyframe, things: Sequence[Detection]) -> list[Votes]:
         """For each of the *things* in the next key frame, the votes of the thing that the flow leads to it."""
         known: dict[int, Votes] = {}
         before = [*zip(self._recent[-1].evidence.things, self._recent[-1].votes, strict=True)] if self._recent else []
@@ -160,8 +158,8 @@ class SubjectChoice:
         has_subject = any(_is_owner(things[number], votes) for number, votes in known.items())
         return [known.get(number) or Votes(frame.info.time, has_subject) for number in range(len(things))]
 
-    def choose(self, frame: FrameState) -> None:
-        """Sets the subjects of a frame that has voted. Passers-by and known background leave its foreground."""
+    def choose(self, frame: Keyframe) -> None:
+        """Sets the subjects of a key frame that has voted. Passers-by and known background leave its foreground."""
         if (key := self._undecided.pop(frame.info.index, None)) is None:
             return
         evidence, neighbor = key.evidence, self._neighbor(key.evidence)

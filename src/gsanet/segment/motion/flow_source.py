@@ -215,7 +215,7 @@ def compute_flow(
         if defers_images and frame.info.image is not None:
             images = _LazyImages(frame.info.image, reduced, brighten)
         inputs = FrameInputs(images, flows, source.in_pixels)
-        yield FrameState(frame.info, inputs, link, frame.duplicates, linker.shot if linker else 0, reduced=reduced)
+        yield FrameState(frame.info, reduced, link, inputs, frame.duplicates, linker.shot if linker else 0)
 
 
 def find_shots(clip: Clip, flow_size: int) -> Iterator[range]:

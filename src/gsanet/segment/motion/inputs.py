@@ -1,7 +1,7 @@
 """Images for GSA-Net: RGB and optical flow."""
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from typing import NamedTuple
 
@@ -47,11 +47,11 @@ class FrameInputs:
     The network inputs are made from them on demand: with key frames, many frames never need one.
     """
 
-    images: Mapping[tuple[int, int], ImageArray]
+    images: Mapping[tuple[int, int], ImageArray] = field(default_factory=dict)
     """The frame at the size (h,w) of each view."""
-    flows: Mapping[FlowKey, Flow]
+    flows: Mapping[FlowKey, Flow] = field(default_factory=dict)
     """Flow of the full frame, each (h,w,2) of any size. It may be computed at its first use."""
-    flow_in_pixels: bool
+    flow_in_pixels: bool = True
     """As :attr:`gsanet.segment.motion.flow_source.FlowSource.in_pixels`."""
 
     def full_frame(self, view: InputView) -> NetworkInput:

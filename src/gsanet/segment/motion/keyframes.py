@@ -4,7 +4,7 @@ import math
 from collections.abc import Iterable, Iterator
 
 from gsanet.flow.warping import AccumulatedFlow
-from gsanet.segment.motion.frames import FlowLink, FrameState
+from gsanet.segment.motion.frames import FinishedFrame, FlowLink, FrameState
 
 WINDOW = 32
 """Frames that may wait for the next key frame with their images. Regular key frames are never further apart."""
@@ -14,25 +14,22 @@ _LARGE_WINDOW, _LARGE_FRAME = 16, 1280 * 720
 
 
 def mark_keyframes(frames: Iterable[FrameState], interval: int, *, online: bool = False) -> Iterator[FrameState]:
-    """Marks the regular key frames. :mod:`gsanet.segment.engine.scheduler` skips some of them.
+    """Makes key frames of the first frame of each shot, and of one frame in each *interval*.
 
-    One frame of each interval and the first frame of each shot are key frames. They depend only on frame indices and
-    shot cuts, wherever in the clip *frames* begin.
+    They depend only on frame indices and shot cuts, wherever in the clip *frames* begin.
 
     Args:
         online: the first frame of a shot shows no motion, so the second one is a key frame, too.
     """
-    previous_block = -1
-    has_motion = True
+    previous_block, has_motion = -1, True
     for frame in frames:
         block = frame.info.index // interval
-        frame.is_keyframe = block != previous_block or frame.link is None or not has_motion
-        frame.shows_motion = has_motion = not (online and frame.link is None)
-        previous_block = block
-        yield frame
+        is_keyframe = block != previous_block or frame.link is None or not has_motion
+        previous_block, has_motion = block, not (online and frame.link is None)
+        yield frame.as_keyframe(shows_motion=has_motion) if is_keyframe else frame
 
 
-def window_length(oldest: FrameState, long_start: bool = True) -> int:
+def window_length(oldest: FrameState | FinishedFrame, long_start: bool = True) -> int:
     """Number of frames that may wait, from the *oldest* one on. With a *long_start*, a shot begins with the most."""
     is_large = math.prod(oldest.info.size) > _LARGE_FRAME
     return _LARGE_WINDOW if is_large and (oldest.link or not long_start) else WINDOW

@@ -28,7 +28,7 @@ def clip_references(runtime: Runtime, views: Sequence[InputView], clip: Clip, fl
     indices = reference_indices(clip.length or 0, runtime.config.references)
     if not indices or clip.length == 1:
         return dict.fromkeys(views, ())
-    inputs = [frame.get_inputs() for frame in sample_frames(clip, indices, views, flow_source)]
+    inputs = [frame.inputs for frame in sample_frames(clip, indices, views, flow_source)]
     return {view: runtime.encode_references(frame.full_frame(view) for frame in inputs) for view in views}
 
 
@@ -50,7 +50,7 @@ class PastReferences:
             self._stride *= 2
             self._frames = {other: encoded for other, encoded in self._frames.items() if other % self._stride == 0}
         if index % self._stride == 0:
-            self._frames[index] = {view: encode([frame.get_inputs().full_frame(view)]) for view in self._views}
+            self._frames[index] = {view: encode([frame.inputs.full_frame(view)]) for view in self._views}
         return {view: [encoded[view][0] for encoded in self._frames.values()] for view in self._views}
 
 

@@ -8,12 +8,12 @@ from typing import Literal
 import numpy as np
 
 from gsanet.runtime.interface import Reference, Runtime
-from gsanet.segment.motion.frames import FrameState
+from gsanet.segment.motion.frames import FrameState, Keyframe
 from gsanet.segment.networks.tracker import Features
 from gsanet.segment.options import InputView
 from gsanet.utils.threads import parallel_map
 from gsanet.utils.timing import timed
-from gsanet.utils.types import ProbMap
+from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.resize import resize
 
 StoredMaps = Callable[[int], ProbMap | None]
@@ -35,11 +35,11 @@ class SaliencyPredictor:
     references: Sequence[Reference] = ()
     """Without them, each frame is its own reference."""
 
-    def predict_frames(self, frames: Iterable[FrameState]) -> Generator[FrameState]:
-        """Sets the saliency of the key frames, and of those that need slot maps."""
+    def predict_frames[Frame: FrameState](self, frames: Iterable[Frame]) -> Generator[Frame]:
+        """Sets the saliency of the key frames, and the slot maps of all frames that need them."""
         return self._parallel((partial(self._complete, frame) for frame in frames), queued=1)
 
-    def find(self, frame: FrameState) -> ProbMap:
+    def find(self, frame: Keyframe) -> ProbMap:
         """The saliency of a frame. GSA-Net runs now, if it has not been asked before."""
         if frame.saliency is not None:
             return frame.saliency
@@ -49,16 +49,18 @@ class SaliencyPredictor:
     def _parallel[Result](self, tasks: Iterable[Callable[[], Result]], queued: int = 0) -> Generator[Result]:
         return parallel_map(tasks, self.workers, partial(self.runtime.limit_threads, self.workers), queued)
 
-    def _complete(self, frame: FrameState) -> FrameState:
-        if frame.saliency is None and (frame.is_keyframe or self.slots is True):
-            frame.saliency = self._predict(frame)
+    def _complete[Frame: FrameState](self, frame: Frame) -> Frame:
+        if isinstance(frame, Keyframe):
+            frame.saliency = self._predict(frame) if frame.saliency is None else frame.saliency
+        elif self.slots is True:
+            self._predict(frame)
         return frame
 
     @timed("network")
     def _predict(self, frame: FrameState) -> ProbMap:
         """Also sets the slot maps of the *frame*."""
         with timed("prepare"):
-            inputs, slots = [frame.get_inputs().full_frame(self.view)], bool(self.slots)
+            inputs, slots = [frame.inputs.full_frame(self.view)], bool(self.slots)
         if self.features is None:
             (prediction,) = self.runtime(inputs, self.references, slots)
         else:
@@ -75,21 +77,21 @@ class StoredSaliency:
     indices: range
     """The index in these results of each frame of the run."""
 
-    def find(self, frame: FrameState) -> ProbMap:
+    def find(self, frame: Keyframe) -> ProbMap:
         """The stored map of a frame. It is empty if there is none."""
         probability = self.read(self.indices[frame.info.index])
         return np.zeros((1, 1), np.float32) if probability is None else probability
 
-    def predict_frames(self, frames: Iterable[FrameState]) -> Generator[FrameState]:
+    def predict_frames[Frame: FrameState](self, frames: Iterable[Frame]) -> Generator[Frame]:
         """Sets the saliency of the key frames."""
         for frame in frames:
-            if frame.is_keyframe and frame.saliency is None:
+            if isinstance(frame, Keyframe) and frame.saliency is None:
                 frame.saliency = self.find(frame)
             yield frame
 
 
-def average_saliency(frame: FrameState, find: Callable[[FrameState], ProbMap]) -> None:
+def average_saliency(frame: Keyframe, find: Callable[[ImageArray], ProbMap]) -> None:
     """Averages what GSA-Net has found in a key frame with the map of another network that needs no motion."""
-    if frame.is_keyframe and frame.saliency is not None:
-        other = find(frame)
+    if frame.saliency is not None:
+        other = find(frame.image)
         frame.saliency = np.mean([resize(frame.saliency, (other.shape[0], other.shape[1])), other], axis=0)

@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 
 from gsanet.segment.engine.prompt_follower import KnownFrame, Prompts
 from gsanet.segment.label_images import label_pixels
-from gsanet.segment.motion.frames import FrameState, ObjectMaps
+from gsanet.segment.motion.frames import FrameState, Keyframe, ObjectMaps
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.tracker import Click, FrameFeatures
 from gsanet.segment.prompts.clicks import apply_clicks, warn_of_missed_clicks
@@ -89,7 +89,7 @@ class UserPrompts(Prompts):
         ids = self._result_ids
         return dict(zip(ids, _to_maps(mask, ids), strict=True))
 
-    def memory(self, frame: FrameState) -> list[KnownFrame]:
+    def memory(self, frame: Keyframe) -> list[KnownFrame]:
         first, *others = self._known
         is_lost = frame.stored_mask is not None and not first.mask.any()  # what is found may be the object
         found = None if is_lost else frame.saliency

@@ -4,7 +4,7 @@ import cv2
 import numpy as np
 
 from gsanet.flow.warping import AccumulatedFlow
-from gsanet.segment.motion.frames import FrameState
+from gsanet.segment.motion.frames import FrameState, Keyframe
 from gsanet.utils.masks import object_mask
 from gsanet.utils.timing import timed
 from gsanet.utils.types import ProbMap
@@ -33,7 +33,7 @@ class FlowPropagator:
         self._flow: AccumulatedFlow | None = None
         """From the last frame to that of the source. Each further warp would blur the map."""
 
-    def set_keyframe(self, frame: FrameState, probability: ProbMap) -> None:
+    def set_keyframe(self, frame: Keyframe, probability: ProbMap) -> None:
         """Sets the key frame of the next frames. If it lies ahead, it shows how far the warped map will drift."""
         self._key_index, self._key_map = frame.info.index, probability
         if (steps := frame.info.index - self._index) > 1:

@@ -11,7 +11,7 @@ from typing import NamedTuple
 import numpy as np
 
 from gsanet.flow.warping import AccumulatedFlow
-from gsanet.segment.motion.frames import FrameState
+from gsanet.segment.motion.frames import FrameState, Keyframe
 from gsanet.segment.propagation.background import MaskedImage
 from gsanet.segment.propagation.flow_propagator import FlowPropagator
 from gsanet.segment.propagation.network import PropagationNetwork
@@ -57,14 +57,14 @@ class LivePropagator:
     def step(self, frame: FrameState) -> ProbMap:
         """Map (h,w) of the next frame. It is empty until its shot has a key frame with an object."""
         if frame.link is None or self._propagator is None:
-            self._propagator, probability = None, np.zeros(frame.get_reduced().shape[:2], np.float32)
+            self._propagator, probability = None, np.zeros(frame.reduced.shape[:2], np.float32)
         else:
             started, probability = perf_counter(), self._propagator.step(frame)
             self._seconds.append(perf_counter() - started)
-        self._index, self._last = frame.info.index, MaskedImage(frame.get_reduced(), probability)
+        self._index, self._last = frame.info.index, MaskedImage(frame.reduced, probability)
         return probability
 
-    def start_keyframe(self) -> Callable[[FrameState, ProbMap], LateKeyframe]:
+    def start_keyframe(self) -> Callable[[Keyframe, ProbMap], LateKeyframe]:
         """Makes the last frame a key frame. Another thread calls the returned function with its map."""
         if self._seconds:  # the time grows with the area
             self.side = int(np.clip(self.side * math.sqrt(self._budget / fmean(self._seconds)), *SETTINGS.camera_sides))
@@ -92,7 +92,7 @@ def _encode_keyframe(
     earlier: Propagator | None,
     shown: MaskedImage,
     side: int,
-    frame: FrameState,
+    frame: Keyframe,
     probability: ProbMap,
 ) -> LateKeyframe:
     """For a key *frame* with its map. It was *shown* with that of the *earlier* propagator."""

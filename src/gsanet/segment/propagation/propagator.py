@@ -9,7 +9,7 @@ import numpy as np
 from gsanet.flow.resize import resize_flow
 from gsanet.flow.warping import warp
 from gsanet.runtime.onnx.graph import Features
-from gsanet.segment.motion.frames import FlowLink, FrameState
+from gsanet.segment.motion.frames import FlowLink, FrameState, Keyframe
 from gsanet.segment.presets import Preset
 from gsanet.segment.propagation.background import MaskedImage, update_plate
 from gsanet.segment.propagation.inputs import Alignment, Context
@@ -74,7 +74,7 @@ class Propagator:
         self._memory: KeyframeMemory | None = None
 
     @timed("propagate")
-    def set_keyframe(self, frame: FrameState, probability: ProbMap) -> None:
+    def set_keyframe(self, frame: Keyframe, probability: ProbMap) -> None:
         """Sets the key frame of the next frames. Offline, it is the last of them."""
         self._side = int(np.clip(SETTINGS.thickness * _slenderness(probability), *self._side_limits))
         size = self._choose_size(frame.pixels, probability)
@@ -155,7 +155,7 @@ class Propagator:
         self._plate, self._warps_left = update_plate(self._context.plate, self._last), self._max_warps
         return self._last.probability
 
-    def with_past_keyframe(self, frame: FrameState, probability: ProbMap, side: int) -> Propagator:
+    def with_past_keyframe(self, frame: Keyframe, probability: ProbMap, side: int) -> Propagator:
         """A copy with a new *side*, whose memory and plate have this key frame. Another thread may use the original."""
         renewed = copy(self)
         renewed._side_limits = side, side
