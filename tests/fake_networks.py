@@ -18,15 +18,15 @@ from gsanet.segment import result, segmenter
 from gsanet.segment.matting.network import CELL, INPUTS, open_matting
 from gsanet.segment.networks import load
 from gsanet.segment.networks.crops import crop_input_size
-from gsanet.segment.networks.load import load_propagation_network, load_tracker
+from gsanet.segment.networks.load import load_propagation, load_tracker
 from gsanet.segment.networks.tracker import INPUT_SIDE, EncodedCrop, Tracker
 from gsanet.utils import worker_process
 from gsanet.utils.startup import stop_signal
 from gsanet.video.resize import resize
 from gsanet.weights.file_hash import hash_weights
 from gsanet.weights.header import read_config
-from gsanet.weights.models import DEFAULT_MODEL
 from gsanet.weights.packaged import find_weights
+from real_networks import LITE
 from waiting import wait_until
 
 WITH_FAKE_NETWORKS = [sys.executable, __file__]
@@ -94,7 +94,7 @@ class FakeTracker(Tracker):
         return probability
 
 
-_fake_gsanet = cache(FakeGSANet)
+_fake_gsanet, _fake_tracker = cache(FakeGSANet), cache(FakeTracker)
 
 
 def _load_runtime(model="lite", runtime="auto", device="auto", precision="auto"):
@@ -102,23 +102,23 @@ def _load_runtime(model="lite", runtime="auto", device="auto", precision="auto")
     return _fake_gsanet() if is_default else load_runtime(model, runtime, device, precision)
 
 
-def _load_tracker(refine=None, device="cpu", side=None, packaged=DEFAULT_MODEL):
-    return FakeTracker() if (refine or packaged) == DEFAULT_MODEL else load_tracker(refine, device, side, packaged)
+def _load_tracker(files, devices):
+    return _fake_tracker() if files == LITE.tracker else load_tracker(files, devices)
 
 
-def _load_propagation(tracker, *arguments):
-    return None if isinstance(tracker, FakeTracker) else load_propagation_network(tracker, *arguments)
+def _load_propagation(files, device):
+    return None if files == LITE.propagation else load_propagation(files, device)
 
 
-def _open_matting(name, device):
-    return FakeMatting() if name == DEFAULT_MODEL else open_matting(name, device)
+def _open_matting(file, device):
+    return FakeMatting() if file == LITE.matting else open_matting(file, device)
 
 
 def use_fake_networks(on):
     """Replaces each network that the options leave at its default. Flow takes the place of the propagation network."""
     segmenter.load_runtime = _load_runtime if on else load_runtime
     load.load_tracker = _load_tracker if on else load_tracker
-    load.load_propagation_network = _load_propagation if on else load_propagation_network
+    load.load_propagation = _load_propagation if on else load_propagation
     result.open_matting = _open_matting if on else open_matting
 
 

@@ -8,8 +8,9 @@ Networks without a master copy keep their files.
 import argparse
 import warnings
 from collections.abc import Iterable, Sequence
+from dataclasses import replace
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 import torch
 from torch import Tensor, nn
@@ -17,13 +18,13 @@ from torch import Tensor, nn
 from gsanet.model.mask_refiner import MaskRefiner
 from gsanet.runtime.onnx import export_refiner
 from gsanet.runtime.onnx.export_refiner import save_graph
-from gsanet.runtime.onnx.metadata import part_file
 from gsanet.runtime.onnx.trace import export_module
 from gsanet.segment.matting import network as matting
 from gsanet.segment.propagation import network as propagation
 from gsanet.segment.propagation.inputs import CHANNELS
 from gsanet.segment.propagation.memory import CELLS
 from gsanet.utils.files import atomic_write
+from gsanet.weights.models import Model, PropagationFiles, TrackerFiles, packaged_model
 from train_networks.checkpoint import Checkpoints
 from train_networks.command import run_command
 from train_networks.detector.network import FEATURES
@@ -32,15 +33,28 @@ from train_networks.tracker.network import CONFIG
 from train_networks.training_data import TRAINING_DATA
 
 
-def exported_files(folder: Path, model: str) -> dict[str, Path]:
-    """The ONNX file of each network of a *model* in a *folder*. The engine finds two of them beside the tracker."""
-    tracker = folder / f"{model}.refiner.onnx"
-    return {
-        "tracker": tracker,
-        "detector": part_file(tracker, "things"),
-        "propagation": part_file(tracker, "propagation"),
-        "matting": folder / "matting.onnx",
+def exported_model(folder: Path, name: str) -> Model:
+    """The packaged model with this *name*, with the networks that this module writes into a *folder*."""
+    stem = folder.absolute() / f"{name}.refiner"
+    return replace(
+        packaged_model(name),
+        tracker=TrackerFiles(
+            Path(f"{stem}.onnx"), detector=Path(f"{stem}.things.onnx"), choice=Path(f"{stem}.things.json")
+        ),
+        propagation=PropagationFiles(Path(f"{stem}.propagation.encoder.onnx"), Path(f"{stem}.propagation.onnx")),
+        matting=stem.with_name("matting.onnx"),
+    )
+
+
+def file_of(model: Model, network: str) -> Path:
+    """The ONNX file of a *network* that a stage trains."""
+    files = {
+        "tracker": model.tracker.decoder,
+        "detector": model.tracker.detector,
+        "propagation": model.propagation.decoder if model.propagation else None,
+        "matting": model.matting,
     }
+    return cast(Path, files[network])
 
 
 def export_networks(checkpoints: Checkpoints, names: Iterable[str], folder: Path) -> None:
@@ -49,13 +63,13 @@ def export_networks(checkpoints: Checkpoints, names: Iterable[str], folder: Path
     Raises:
         GsanetError: a master copy is damaged, or belongs to another model. No file has changed then.
     """
-    networks, files = {name: checkpoints.load(name) for name in names}, exported_files(folder, checkpoints.model)
+    networks, model = {name: checkpoints.load(name) for name in names}, exported_model(folder, checkpoints.model)
     for name, network in networks.items():
-        if name == "propagation":
+        if name == "propagation" and model.propagation:
             encoder = FrozenEncoder(TRAINING_DATA[checkpoints.model].propagation_backbone())
-            export_propagation_encoder(encoder, part_file(files[name], "encoder"))
-        _EXPORTS[name](network, files[name])
-        print(f"exported {files[name]}", flush=True)
+            export_propagation_encoder(encoder, model.propagation.encoder)
+        _EXPORTS[name](network, file := file_of(model, name))
+        print(f"exported {file}", flush=True)
 
 
 def export_detector(detector: nn.Module, file: Path) -> None:

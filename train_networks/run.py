@@ -9,16 +9,15 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from gsanet.runtime.onnx.weights import find_encoder
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import atomic_write, make_folder, write_text
 from gsanet.utils.locks import hold_lock
-from gsanet.weights.models import MODEL_FILE, packaged_model
+from gsanet.weights.models import packaged_model
 from train_networks import held_out
 from train_networks.checkpoint import NETWORKS, Checkpoints
 from train_networks.choice.fit import fit_choice
 from train_networks.device import open_fabric
-from train_networks.export import export_networks, exported_files
+from train_networks.export import export_networks, exported_model, file_of
 from train_networks.loop import Objective, Trainer
 from train_networks.matting.objective import VALIDATION_CROPS, MattingObjective
 from train_networks.matting.samples import render_crops
@@ -47,7 +46,8 @@ class Run:
     def __init__(self, data: TrainingData, out: Path, recipe: Recipe) -> None:
         self._data, self._out, self._recipe = data, out, recipe
         self._checkpoints = Checkpoints(out / "checkpoints", recipe.run.model)
-        self._files = exported_files(out / "weights", recipe.run.model)
+        self._model = replace(exported_model(out / "weights", recipe.run.model), folder=out.absolute())
+        self._weights = self._model.tracker.decoder.parent
         self._fabric = open_fabric(recipe.run.device)
         workers = default_workers() if recipe.run.workers is None else recipe.run.workers
         self._pool = Pool(workers, pins_memory=self._fabric.device.type == "cuda")
@@ -83,35 +83,35 @@ class Run:
         self._export(needed=["tracker"])
         library, sets = self._data.for_propagation(), {}
         for name, videos in held_out.read_videos(self._data.folder).items():
-            render = partial(render_held_out, videos, packaged_model(self._recipe.run.model).tracker)
+            render = partial(render_held_out, videos, packaged_model(self._recipe.run.model).tracker.decoder)
             sets[name] = Clips.stack(self._pool.draw(render, _VALIDATION_SEED, range(settings.validation)), device)
         encoder = FrozenEncoder(self._data.propagation_backbone()).to(device).eval()
         self._train(
-            PropagationObjective(library, self._files["tracker"], encoder, sets, self._fabric.autocast), settings
+            PropagationObjective(library, self._model.tracker.decoder, encoder, sets, self._fabric.autocast), settings
         )
 
     def matting(self) -> None:
         """Trains the matting network, on the maps of the propagation network."""
-        settings, tracker = self._recipe.matting, self._files["tracker"]
+        settings, model = self._recipe.matting, self._model
         self._export(needed=["tracker", "propagation"])
         library, numbers = self._data.library, range(-(-settings.validation // VALIDATION_CROPS))
-        rendered = self._pool.draw(partial(render_crops, library, tracker, VALIDATION_CROPS), _VALIDATION_SEED, numbers)
+        rendered = self._pool.draw(partial(render_crops, library, model, VALIDATION_CROPS), _VALIDATION_SEED, numbers)
         clips = Clips.stack(rendered, self._fabric.device)
-        self._train(MattingObjective(library, tracker, settings.uses, clips), settings)
+        self._train(MattingObjective(library, model, settings.uses, clips), settings)
 
     def choice(self) -> None:
         """Fits the weights that choose the subjects among the detections."""
         self._export(needed=["tracker", "detector"])
         run, clips = self._recipe.run, self._recipe.choice.clips
-        fit_choice(self._data, run.model, self._files["tracker"], Pool(self._pool.workers), clips, run.seed)
+        fit_choice(self._data, self._model, Pool(self._pool.workers), clips, run.seed)
 
     def manifest(self) -> None:
         """Writes the recipe, the licenses and the hashes of all files, and one log of all stages."""
         self._export(needed=NETWORKS)
-        files = sorted([*self._checkpoints.folder.iterdir(), *self._files["tracker"].parent.iterdir()])
-        inputs = [self._data.labels, find_encoder(self._files["tracker"]), *self._data.files]
+        files = sorted([*self._checkpoints.folder.absolute().iterdir(), *self._weights.iterdir()])
+        inputs = [self._data.labels, self._model.tracker.encoder, *self._data.files]
         manifest = {
-            "files": {file.relative_to(self._out).as_posix(): sha256(file) for file in files},
+            "files": {file.relative_to(self._model.folder).as_posix(): sha256(file) for file in files},
             "inputs": {file.name: sha256(file) for file in inputs},
             "licenses": self._data.licenses(),
             "recipe": asdict(self._recipe),
@@ -137,12 +137,12 @@ class Run:
         names = self._checkpoints.names()
         if missing := [name for name in needed if name not in names]:
             raise GsanetError(f"{self._checkpoints.file(missing[0])} does not exist: train it, or give --pretrained")
-        outdated = [name for name in names if _is_newer(self._checkpoints.file(name), self._files[name])]
-        export_networks(self._checkpoints, outdated, self._files["tracker"].parent)
+        outdated = [name for name in names if _is_newer(self._checkpoints.file(name), file_of(self._model, name))]
+        export_networks(self._checkpoints, outdated, self._weights)
         if len(names) == len(NETWORKS):
-            tracker, matting = (self._files[name].relative_to(self._out) for name in ("tracker", "matting"))
-            model = replace(packaged_model(self._recipe.run.model), tracker=tracker, matting=matting)
-            write_text(self._out / MODEL_FILE, json.dumps(asdict(model), indent=2, default=str) + "\n")
+            tracker = self._model.tracker
+            is_fitted = tracker.choice is not None and tracker.choice.is_file()
+            replace(self._model, tracker=tracker if is_fitted else replace(tracker, choice=None)).write()
 
 
 def _is_newer(source: Path, result: Path) -> bool:

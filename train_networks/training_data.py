@@ -12,7 +12,7 @@ from gsanet.model.backbone import Backbone, build_backbone
 from gsanet.utils.errors import GsanetError
 from gsanet.weights.checkpoint import load_model
 from gsanet.weights.imagenet import load_imagenet
-from gsanet.weights.models import packaged_files
+from gsanet.weights.models import packaged_model
 from train_networks.choice.real_clips import CHOICES, ClipWithBoxes, ClipWithMasks, davis_clips, read_choices
 from train_networks.clips.free_library import open_free_library
 from train_networks.clips.library import Library, Reader, davis_videos
@@ -131,7 +131,7 @@ class FreeData(TrainingData):
 
     labels = COMMITTED.with_name("free_labels.jsonl.xz")
     # The choice learns from its GSA-Net.
-    files = (CREDITS, VIDEO_NAMES, *packaged_files("free*.safetensors"))
+    files = (CREDITS, VIDEO_NAMES, *sorted(packaged_model("free").folder.glob("*.safetensors")))
 
     @cached_property
     def records(self) -> list[Record]:

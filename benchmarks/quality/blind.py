@@ -15,6 +15,7 @@ import io
 import random
 import sys
 from collections.abc import Iterable
+from dataclasses import astuple
 from itertools import permutations
 from pathlib import Path
 from string import ascii_uppercase
@@ -34,7 +35,7 @@ from gsanet.utils.text_files import read_text
 from gsanet.video.clip import DEFAULT_FPS
 from gsanet.video.images.io import write_image
 from gsanet.video.resize import limited_size
-from gsanet.weights.models import find_model
+from gsanet.weights.models import PACKAGED_ENCODER, find_model
 
 CLIPS = HERE / "blind_clips.tsv"
 FRAMES, LONG_SIDE = 48, 640
@@ -84,10 +85,11 @@ def reduction_of(video: bytes) -> Reduction:
 
 
 def weights_hash(name: str) -> str:
-    """Hash of a model's GSA-Net, its matting network, and its tracker with the networks beside it."""
+    """Hash of all networks of a model."""
     if (model := find_model(name)) is None:
         raise GsanetError(f"{name} is no model: pass the name of a packaged model, or the folder of a model")
-    files = [model.gsanet, model.matting, *sorted(model.tracker.parent.glob(f"{model.tracker.stem}.*"))]
+    others = {*astuple(model.tracker), *(astuple(model.propagation) if model.propagation else ())}
+    files = filter(None, [model.gsanet, model.matting, *sorted(others - {None, PACKAGED_ENCODER})])
     return hashlib.sha256(b"".join(file.read_bytes() for file in files)).hexdigest()
 
 

@@ -35,7 +35,7 @@ RIGHT_PART, MAX_LOSS = 90, 1
 OUTLINE = 2
 """Pixels around the part that belong neither to it nor to the rest."""
 
-_NO_MATTES = CutoutFields(matting="none", free_weights=False, device="cpu", backdrop_choice=NO_BACKDROP)
+_NO_MATTES = CutoutFields(matting=None, device="cpu", backdrop_choice=NO_BACKDROP)
 """No score needs the edges of a cut-out."""
 
 

@@ -9,12 +9,12 @@ from gsanet.evaluation.benchmark import open_segmenter
 from gsanet.runtime.onnx.session import OnnxSession
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.shell import quote_argument
-from gsanet.weights.packaged import find_refiner
+from gsanet.weights.packaged import check_onnx_file
 
 NAME = "my $HOME"
 
 
-@pytest.mark.parametrize("load", [OnnxSession.open, find_refiner])
+@pytest.mark.parametrize("load", [OnnxSession.open, check_onnx_file])
 def test_export(load, tiny_weights, tmp_path):
     file = shutil.copy(tiny_weights, tmp_path / f"{NAME}.safetensors")
     with pytest.raises(GsanetError) as caught:

@@ -12,8 +12,9 @@ from pathlib import Path
 import numpy as np
 
 from gsanet.segment.motion.inputs import CropBox
-from gsanet.segment.networks.load import load_refinement_network
+from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.tracker import Click
+from gsanet.segment.options import Options
 
 HERE = Path(__file__).parent
 WITHOUT_MEMORY, WITH_PARTS = HERE / "ed6623d/tracker/mine.onnx", HERE / "2815c0c9/tracker/mine.onnx"
@@ -29,14 +30,14 @@ INCOMPLETE = (SQUARE & (np.arange(64) >= 28)[:, None]).astype(np.float32)
 
 def predict(file: Path, clicks: Sequence[Click] = (), *, remember: bool = False) -> np.ndarray:
     """The map (64,64) of a tracker for the incomplete square. With *remember*, its memory has the whole one."""
-    tracker = load_refinement_network(str(file))
+    tracker = Networks(Options(refine=file)).tracker
     crop = tracker.encode(IMAGE, CropBox(0, 1, 0, 1), 84)
     memory = [tracker.remember(crop, crop.take(SQUARE.astype(np.float32)))] if remember else []
     return crop.paste(tracker.segment(crop, crop.take(INCOMPLETE), clicks, memory), SQUARE.shape)
 
 
 CASES = {
-    "without_memory": lambda: load_refinement_network(str(WITHOUT_MEMORY))(IMAGE, INCOMPLETE),
+    "without_memory": lambda: Networks(Options(refine=WITHOUT_MEMORY)).image_refiner(IMAGE, INCOMPLETE),
     "mask": lambda: predict(WITH_PARTS),
     "memory": lambda: predict(WITH_PARTS, remember=True),
     "click": lambda: predict(WITH_PARTS, [Click(32, 22)]),

@@ -10,9 +10,9 @@ from typer.testing import CliRunner
 from gsanet.cli.app import app
 from gsanet.runtime.onnx.graph import Graph
 from gsanet.segment.motion.inputs import CropBox
-from gsanet.segment.networks.load import load_refinement_network
 from gsanet.training.config import load_config
 from gsanet.utils.text_files import parse_toml
+from real_networks import open_refinement
 
 HERE = Path(__file__).parent
 RELEASES = ("ed6623d", "2815c0c9")
@@ -50,7 +50,7 @@ def test_the_export_predicts_like_that_of_its_release(tmp_path):
 def test_a_run_without_a_memory_is_exported_as_a_tracker_that_predicts_as_before(tmp_path):
     register_encoder()
     gsanet("export", HERE / "ed6623d/runs/refiner/best.safetensors", "-o", tmp_path / "mine.onnx")
-    tracker = load_refinement_network(str(tmp_path / "mine.onnx"))
+    tracker = open_refinement(str(tmp_path / "mine.onnx"))
     crop = tracker.encode(IMAGE, CropBox(0, 1, 0, 1), 84)
     mask = crop.take(INCOMPLETE)
     (expected,) = Graph.open(WITHOUT_MEMORY, 1).run(None, {"rgb": crop.rgb[None], "mask": mask[None]})

@@ -83,7 +83,7 @@ def test_norm_without_its_own_convolution_is_kept():
 
 def test_fused_network_has_the_same_outputs(tiny_model):
     before = {name: value.clone() for name, value in tiny_model.state_dict().items()}
-    network = TorchRuntime(tiny_model, "cpu", "float32")
+    network = TorchRuntime(tiny_model, precision="float32")
     assert not any(isinstance(m, nn.BatchNorm2d) for m in network.model.modules())
     assert tiny_model.state_dict().keys() == before.keys()
     assert all(torch.equal(value, before[name]) for name, value in tiny_model.state_dict().items())
@@ -107,14 +107,14 @@ def test_fused_transformer_has_the_same_outputs():
         references = m.encode_references(images[None, 1:], images[None, 1:])
         return m(images[:1], images[:1].flip(-1), references).logits
 
-    fused = TorchRuntime(model, "cpu", "float32").model
+    fused = TorchRuntime(model, precision="float32").model
     with torch.inference_mode():
         torch.testing.assert_close(run(fused), run(model), atol=1e-4, rtol=1e-3)
 
 
 def test_first_layers_compute_in_float32(tiny_model):
     """Autocast would round their inputs, also if their weights are in float32."""
-    network = TorchRuntime(tiny_model, "cpu", "bfloat16")
+    network = TorchRuntime(tiny_model, precision="bfloat16")
     conv, x = network.model.rgb.backbone.encoder.conv_stem, torch.randn(1, 3, 64, 64)
     with torch.inference_mode():
         expected = conv(x)

@@ -6,10 +6,9 @@ import pytest
 from gsanet import open_clip, sample_clip
 from gsanet.runtime.onnx.int8_encoder import multiply_in_int8
 from gsanet.runtime.onnx.providers import new_session
-from gsanet.runtime.onnx.weights import find_encoder
 from gsanet.segment.networks.merged_patches import single_patches
 from gsanet.video.resize import resize
-from gsanet.weights.packaged import find_refiner
+from gsanet.weights.models import PACKAGED_ENCODER
 from gsanet.weights.protobuf import parse_model
 
 pytestmark = pytest.mark.process
@@ -19,7 +18,7 @@ SIZE = (112, 196)
 
 @pytest.fixture(scope="module")
 def encoder():
-    return find_encoder(find_refiner("lite")).read_bytes()
+    return PACKAGED_ENCODER.read_bytes()
 
 
 def features(content, threads=1):

@@ -10,30 +10,30 @@ import torch
 import gsanet
 from gsanet import open_clip
 from gsanet.runtime import torch_refiner
+from gsanet.runtime.devices import Devices
 from gsanet.runtime.onnx.metadata import REFINER_KEY
 from gsanet.runtime.torch_refiner import TorchSession, open_refiner
 from gsanet.segment.networks import load as refinement
 from gsanet.segment.networks.dino_tracker import DinoTracker
-from gsanet.segment.networks.load import load_refinement_network
+from gsanet.segment.networks.load import load_tracker
 from gsanet.segment.networks.merged_patches import single_patches
 from gsanet.segment.networks.tracker import FULL_FRAME, Click, FrameFeatures
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import iou_at_least
-from gsanet.weights.packaged import find_refiner
+from gsanet.weights.models import TrackerFiles
 from gsanet.weights.protobuf import parse_model, read_metadata
+from real_networks import LITE
 
 ASSETS = Path(gsanet.__file__).parent / "assets"
 
-FILE = find_refiner("lite")
+FILE = LITE.tracker.decoder
 
 
 @pytest.fixture
 def on_gpu(monkeypatch):
     """Opens the packaged network as on a GPU, but computes on the CPU."""
     monkeypatch.setattr(torch_refiner, "open_refiner", lambda file, device: open_refiner(file, "cpu"))
-    refinement._open_network.cache_clear()
-    yield lambda device: load_refinement_network("lite", device)
-    refinement._open_network.cache_clear()
+    return lambda device: load_tracker.__wrapped__(LITE.tracker, Devices(torch=device))
 
 
 @pytest.mark.process
@@ -70,7 +70,7 @@ def test_masks_are_those_of_onnx_runtime(on_gpu, monkeypatch, in_float32):
 
 
 def test_patches_that_share_a_token_have_the_same_features():
-    encoder = open_refiner(FILE, "cpu")[1]._module
+    encoder = open_refiner(LITE.tracker, "cpu")[1]._module
     rgb = np.random.default_rng(0).integers(0, 256, (1, 28, 84, 3), np.uint8)
     image = torch_refiner.normalize(torch.from_numpy(rgb).permute(0, 3, 1, 2), encoder.model.config)
     single = single_patches((28, 84))
@@ -100,4 +100,4 @@ def test_files_of_earlier_releases_need_a_new_export(tmp_path):
     old = tmp_path / "old.onnx"
     old.write_bytes(model.SerializeToString())
     with pytest.raises(GsanetError, match="export it again"):
-        open_refiner(old, "cpu")
+        open_refiner(TrackerFiles(old), "cpu")

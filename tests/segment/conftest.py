@@ -14,7 +14,7 @@ def tiny_runtime(tiny_model):
     """The tiny model in float32, opened once. Do not change it; it is shared."""
     from gsanet.runtime.torch_runtime import TorchRuntime
 
-    return TorchRuntime(tiny_model, "cpu", "float32")
+    return TorchRuntime(tiny_model, precision="float32")
 
 
 @pytest.fixture

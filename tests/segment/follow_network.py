@@ -7,6 +7,7 @@ import numpy as np
 from gsanet.segment.networks.dino_tracker import DinoTracker
 from gsanet.segment.networks.tracker import Tracker
 from gsanet.video.resize import resize
+from real_networks import LITE
 
 SIZE = (96, 160)
 TROUSERS = (20, 20, 230)
@@ -18,7 +19,7 @@ class Network(DinoTracker):
     predict, remember_given = Tracker.predict, Tracker.remember_given
 
     def __init__(self):
-        super().__init__(None, SimpleNamespace(device="cpu"))
+        super().__init__(None, SimpleNamespace(device="cpu"), LITE.tracker)
 
     def features(self, rgb, merged):
         return np.ones((rgb.shape[0] // 14, rgb.shape[1] // 14, 2), np.float32)
@@ -43,7 +44,7 @@ class CompletingTracker(DinoTracker):
             is_blue = np.abs(inputs["rgb"].astype(int) - TROUSERS).max(-1) < 50
             return [((inputs["mask"] > 0.501) | is_blue).astype(np.float32)]
 
-        super().__init__(SimpleNamespace(run=run), SimpleNamespace(device="cpu"))
+        super().__init__(SimpleNamespace(run=run), SimpleNamespace(device="cpu"), LITE.tracker)
 
     def features(self, rgb, merged):
         colors = resize(rgb, (rgb.shape[0] // 14, rgb.shape[1] // 14)) * np.float32(np.pi / 255)

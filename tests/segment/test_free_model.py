@@ -80,9 +80,7 @@ run("segment photo.png -o exported.png --model exported")
 with gsanet.Segmenter.from_pretrained("free", quality="fast", refine_size={SIDE}).live() as live:
     result = live.step(next(iter(gsanet.open_clip("photo.png"))).image)
 assert result.matte.any()
-with pytest.raises(gsanet.GsanetError):  # this is the copy
-    result.copy_with(free_weights=False, matting=None).matte
-with pytest.raises(gsanet.GsanetError, match="choose the model free"):
+with pytest.raises(gsanet.GsanetError, match="choose the model free"):  # this is the copy
     gsanet.Segmenter.from_pretrained()
 assert "torch" not in sys.modules
 """
@@ -174,7 +172,9 @@ def test_it_finds_the_rabbit_of_the_sample(runtime):
 def test_its_gsanet_runs_alone(changes):
     expected, segmenter = next(sample_results()), Segmenter.from_pretrained("free", **changes)
     (result,) = segmenter.stream(expected.image, slots=True)
-    assert segmenter.options.refine is None and result.free_weights and len(result.slots) == 6
+    assert (
+        segmenter.options.refine is None and result.matting == packaged_model("free").matting and len(result.slots) == 6
+    )
     assert region_similarity(result.mask, expected.mask) > 0.7
 
 
@@ -215,7 +215,7 @@ def test_sam2_starts_from_the_free_networks(segmenter, tmp_path):
     networks = segmenter.with_options(refine=str(save_sam2(tmp_path))).networks
     assert networks.tracker._dino is segmenter.networks.tracker
     assert networks.propagation is segmenter.networks.propagation is not None
-    assert networks.matting_fields["free_weights"]
+    assert networks.matting_fields["matting"] == packaged_model("free").matting
 
 
 def test_key_frames_with_and_without_detections_can_be_compared(segmenter, tiny_frames, monkeypatch):

@@ -1,6 +1,5 @@
 """Own weights without a tracker and a matting network never open the networks for non-commercial use."""
 
-from pathlib import Path
 from types import SimpleNamespace
 
 import numpy as np
@@ -28,11 +27,11 @@ def own(tmp_path_factory):
 def opened(monkeypatch):
     """The names of the files of all trackers and propagation networks that are asked for."""
     names = set()
-    for name in ("_open_network", "_open_propagation"):
+    for name in ("load_tracker", "load_propagation"):
         original = getattr(load, name)
 
         def recording(file, device, original=original):
-            names.add(Path(file).name.partition(".")[0])
+            names.add(file.decoder.name.partition(".")[0])
             return original(file, device)
 
         monkeypatch.setattr(load, name, recording)
@@ -64,4 +63,4 @@ def test_clicks_on_the_page_use_the_free_networks(model, is_free, tmp_path, monk
 
 def test_other_runs_keep_their_networks(own):
     for model, changes in (("lite", ALONE), (own, {"refine": None}), (own, {"matting": "none"})):
-        assert Segmenter.from_pretrained(model, device="cpu", **changes).networks.packaged.name == "lite"
+        assert Segmenter.from_pretrained(model, device="cpu", **changes).networks.model.name == "lite"

@@ -12,11 +12,11 @@ import gsanet
 from gsanet import Segmenter, open_clip
 from gsanet.cli.app import app
 from gsanet.evaluation import region_similarity
-from gsanet.segment.networks.load import load_tracker
 from gsanet.segment.networks.tracker import Click, FrameFeatures
 from gsanet.segment.presets import preset
 from gsanet.segment.prompts.clicks import apply_clicks
 from gsanet.video import VideoWriter
+from real_networks import open_tracker
 
 pytestmark = pytest.mark.process
 
@@ -74,7 +74,7 @@ def test_a_click_on_a_shoe_takes_the_whole_person_and_a_kind_takes_only_its_own(
     assert region_similarity(people | animals, label == 255) > 0.85 and region_similarity(people, animals) < 0.05
     (frame,), (rows, columns) = clip.frames_at([0]), np.nonzero(cv2.erode(people.view(np.uint8), np.ones((11, 11))))
     clicked = apply_clicks(
-        FrameFeatures(load_tracker(), frame.image), np.zeros_like(label, np.uint16), [Click(columns[-1], rows[-1])]
+        FrameFeatures(open_tracker(), frame.image), np.zeros_like(label, np.uint16), [Click(columns[-1], rows[-1])]
     )
     assert region_similarity(clicked > 0, people) > 0.8
 

@@ -108,7 +108,7 @@ def test_no_network_runs_without_a_reader(tiny_frames):
 
 def test_the_last_frame_after_an_error_has_only_the_background(tiny_clip):
     clip, segmenter, sent = open_clip(tiny_clip), MagicMock(), []
-    result = result_from_masks(next(iter(clip)), np.ones((64, 96), np.float32)).copy_with(matting="none")
+    result = result_from_masks(next(iter(clip)), np.ones((64, 96), np.float32))
     segmenter.live.return_value = nullcontext(Mock(step=Mock(side_effect=[result, GsanetError("no network")])))
     with pytest.raises(GsanetError, match="no network"):
         cut_out_live(clip, segmenter, None, sent.append)
@@ -118,7 +118,7 @@ def test_the_last_frame_after_an_error_has_only_the_background(tiny_clip):
 def test_frames_within_one_tick_of_the_coarse_clock_have_increasing_times(tiny_clip, monkeypatch):
     monkeypatch.setattr("gsanet.live.cutout.time", Mock(wraps=time, monotonic=lambda: 100.0))
     clip, segmenter = open_clip(tiny_clip), MagicMock()
-    result = result_from_masks(next(iter(clip)), np.ones((64, 96), np.float32)).copy_with(matting="none")
+    result = result_from_masks(next(iter(clip)), np.ones((64, 96), np.float32))
     step = Mock(side_effect=[result, result, GsanetError("the end")])
     segmenter.live.return_value = nullcontext(Mock(step=step))
     with pytest.raises(GsanetError, match="the end"):

@@ -16,17 +16,17 @@ from gsanet.segment.matting.network import INPUTS as MATTING_INPUTS
 from gsanet.segment.propagation.inputs import CHANNELS
 from gsanet.segment.propagation.memory import CELLS
 from gsanet.segment.propagation.network import INPUTS as PROPAGATION_INPUTS
-from gsanet.segment.propagation.network import Encoder
+from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.utils.errors import GsanetError
 from gsanet.weights.models import packaged_model
 from train_networks.checkpoint import NETWORKS, Checkpoints
 from train_networks.detector.network import FEATURES
-from train_networks.export import export_networks, exported_files
+from train_networks.export import export_networks, exported_model, file_of
 from train_networks.propagation.network import FEATURE_CHANNELS, FrozenEncoder
 from train_networks.training_data import FreeData
 
 FREE = Checkpoints(Path(train_networks.__file__).with_name("checkpoints") / "free", "free")
-PACKAGED = exported_files(packaged_model("free").tracker.parent, "free")
+PACKAGED = packaged_model("free")
 
 
 def inputs_of(name, image):
@@ -70,7 +70,7 @@ def assert_same_outputs(network, name, file, image):
 @pytest.mark.parametrize("name", NETWORKS)
 def test_the_master_copies_are_small_and_compute_what_the_package_does(name, tiny_frames):
     assert FREE.file(name).stat().st_size <= 5e6
-    assert_same_outputs(FREE.load(name), name, PACKAGED[name], tiny_frames[:1])
+    assert_same_outputs(FREE.load(name), name, file_of(PACKAGED, name), tiny_frames[:1])
 
 
 @pytest.mark.process
@@ -78,7 +78,7 @@ def test_propagation_trains_with_the_encoder_of_the_package(tiny_frames):
     encoder = FrozenEncoder(FreeData.propagation_backbone()).eval()
     with torch.no_grad():
         levels = encoder(torch.from_numpy(tiny_frames[:1]))
-    for level, expected in zip(levels, Encoder(PACKAGED["propagation"])(tiny_frames[0]), strict=True):
+    for level, expected in zip(levels, PropagationNetwork(PACKAGED.propagation).encode(tiny_frames[0]), strict=True):
         np.testing.assert_allclose(level[0], expected, atol=1e-3)
 
 
@@ -89,8 +89,8 @@ def test_propagation_trains_with_the_encoder_of_the_package(tiny_frames):
 )
 def test_an_exported_network_computes_what_its_master_copy_does(name, tiny_frames, tmp_path):
     export_networks(FREE, [name], tmp_path)
-    assert_same_outputs(FREE.load(name), name, exported_files(tmp_path, "free")[name], tiny_frames[:1])
-    assert all((PACKAGED[name].parent / file.name).exists() for file in tmp_path.iterdir())
+    assert_same_outputs(FREE.load(name), name, file_of(exported_model(tmp_path, "free"), name), tiny_frames[:1])
+    assert all((PACKAGED.folder / file.name).exists() for file in tmp_path.iterdir())
 
 
 def test_a_wrong_file_is_named_before_any_export(tmp_path):

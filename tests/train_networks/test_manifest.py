@@ -10,8 +10,7 @@ import train_networks
 from gsanet.model.backbone import build_backbone
 from gsanet.weights.header import read_header
 from gsanet.weights.imagenet import load_imagenet
-from gsanet.weights.models import packaged_model
-from gsanet.weights.packaged import PACKAGED_ENCODER
+from gsanet.weights.models import PACKAGED_ENCODER, packaged_model
 from train_networks.labels.credits import CREDITS_PAGE, format_credits
 from train_networks.labels.free_images import CREDITS, read_credits
 from train_networks.run import sha256
@@ -21,7 +20,7 @@ from train_networks.training_data import FreeData
 def test_all_bundled_networks_after_the_first_are_of_the_logged_run():
     manifest = json.loads((Path(train_networks.__file__).parent / "log" / "manifest.json").read_text())
     logged = {Path(name).name: digest for name, digest in (manifest["files"] | manifest["inputs"]).items()}
-    folder = packaged_model("lite").tracker.parent
+    folder = packaged_model("lite").folder
     for file in (*folder.glob("lite.refiner.*"), folder / "matting.onnx"):
         assert sha256(file) == logged.get(file.name), file.name
     assert sha256(PACKAGED_ENCODER) in manifest["inputs"].values()
@@ -29,7 +28,7 @@ def test_all_bundled_networks_after_the_first_are_of_the_logged_run():
 
 def test_every_input_of_the_model_free_allows_commercial_use():
     manifest = json.loads((Path(train_networks.__file__).parent / "log" / "free" / "manifest.json").read_text())
-    data, folder = FreeData(Path()), packaged_model("free").tracker.parent
+    data, folder = FreeData(Path()), packaged_model("free").folder
     assert manifest["inputs"] == {file.name: sha256(file) for file in (data.labels, *data.files, PACKAGED_ENCODER)}
     assert {CREDITS.name, "free.safetensors", "free.backbones.safetensors"} <= manifest["inputs"].keys()
     assert manifest["licenses"] == data.licenses()

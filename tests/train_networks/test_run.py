@@ -54,7 +54,7 @@ def quick_exports(monkeypatch):
 
     def export(checkpoints, names, folder):
         folder.mkdir(exist_ok=True)
-        for file in packaged_model("free").tracker.parent.glob("free.refiner.*"):
+        for file in packaged_model("free").folder.glob("free.refiner.*"):
             if not (folder / file.name).exists():
                 shutil.copy(file, folder)
 
@@ -74,14 +74,14 @@ def logged(folder, name):
 @pytest.mark.parametrize("stage", TRAINED)
 def test_each_loss_runs_on_another_device(library, stage):
     """A tensor that is made on the CPU, or a value that is read from the device, fails on the meta device."""
-    device, tracker, rng = torch.device("meta"), packaged_model("free").tracker, np.random.default_rng(0)
+    device, model, rng = torch.device("meta"), packaged_model("free"), np.random.default_rng(0)
     if stage == "tracker":
         objective = TrackerObjective(library, {}, 1, device, nullcontext)
     elif stage == "propagation":
         encoder = FrozenEncoder(FreeData.propagation_backbone()).to(device).eval()
-        objective = PropagationObjective(library, tracker, encoder, {}, nullcontext)
+        objective = PropagationObjective(library, model.tracker.decoder, encoder, {}, nullcontext)
     else:
-        objective = MattingObjective(library, tracker, 1, None)
+        objective = MattingObjective(library, model, 1, None)
     networks = torch.nn.ModuleDict({name: NETWORKS[name]() for name in objective.names}).to(device)
     (batch,) = objective.batches(rng, Clips.stack([objective.render(rng)] * 2, device), 1)
     sum(objective.losses(rng, networks, batch).values()).backward()
@@ -147,8 +147,7 @@ def two_detections(monkeypatch):
 def test_the_choice_is_fitted_for_the_exported_detector(free_data, tmp_path):
     make_run(free_data, tmp_path / "run", "choice.clips=3").run(["choice"], MASTER_COPIES)
     files = (
-        folder / "free.refiner.things.json"
-        for folder in (tmp_path / "run/weights", packaged_model("free").tracker.parent)
+        folder / "free.refiner.things.json" for folder in (tmp_path / "run/weights", packaged_model("free").folder)
     )
     fitted, packaged = (json.loads(file.read_text()) for file in files)
     assert fitted.keys() == packaged.keys() and fitted != packaged

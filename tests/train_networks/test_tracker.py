@@ -13,10 +13,10 @@ from gsanet import open_clip, sample_clip
 from gsanet.model.mask_refiner import _PatchEmbedding
 from gsanet.model.refiner_task import Task
 from gsanet.segment.networks.detector import Kind
-from gsanet.segment.networks.load import load_tracker
 from gsanet.segment.networks.merged_patches import single_patches
 from gsanet.video.color import brightness
 from gsanet.video.resize import resize
+from real_networks import open_tracker
 from train_networks.clips.library import Library, reader_of
 from train_networks.colors import brighten_shadows
 from train_networks.detector import loss as detector_loss
@@ -211,7 +211,7 @@ def test_features_in_bfloat16_differ_from_those_of_the_engine_by_less_than_the_n
     rgb = resize(frame.image, (84, 140))
     networks = KeyframeNetworks(load_encoder(), None, None, lambda: torch.autocast("cpu"))
     own = networks.encode(torch.from_numpy(rgb).permute(2, 0, 1)[None] / 255)[0].numpy()
-    assert 0 < (own - np.asarray(load_tracker("free").features(rgb, single_patches((84, 140))))).std() < NOISE
+    assert 0 < (own - np.asarray(open_tracker("free").features(rgb, single_patches((84, 140))))).std() < NOISE
 
 
 def test_patches_have_the_same_embedding_in_training():

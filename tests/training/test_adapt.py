@@ -5,7 +5,6 @@ import pytest
 import torch
 
 from gsanet import Segmenter
-from gsanet.segment.networks.correction_network import CorrectionNetwork
 from gsanet.training.adapt import adapt, sample_chunks, write_sequence
 from gsanet.utils.errors import GsanetError
 from gsanet.video.inputs.clip_spec import parse_clip
@@ -53,15 +52,12 @@ def test_model_learns_from_refined_masks(tiny_weights, tiny_clip, tmp_path, monk
     """Its weights are not averaged."""
     images = []
 
-    class Network(CorrectionNetwork):
-        def __init__(self):
-            pass
+    def network(image, probability):
+        images.append(image)
+        return np.ones(image.shape[:2], np.float32)
 
-        def __call__(self, image, probability):
-            images.append(image)
-            return np.ones(image.shape[:2], np.float32)
-
-    monkeypatch.setattr("gsanet.segment.networks.load.load_refinement_network", lambda *_: Network())
+    monkeypatch.setattr("gsanet.segment.networks.load._is_tracker", lambda file, device: False)
+    monkeypatch.setattr("gsanet.segment.networks.load._load_image_refiner", lambda *_: network)
     file = tmp_path / "refiner.onnx"
     file.touch()
     work = tmp_path / "work"

@@ -33,7 +33,7 @@ def control_groups(tmp_path, monkeypatch):
 )
 def test_cpu_count_with_a_container_limit(control_groups, monkeypatch, files, count):
     """With ``docker run --cpus 1.5``, the system still lists all processors."""
-    monkeypatch.setattr("os.sched_getaffinity", lambda process: set(range(6)), raising=False)
+    monkeypatch.setattr("os.process_cpu_count", lambda: 6)
     control_groups(**files)
     assert processes.cpu_count() == count
 

@@ -7,8 +7,8 @@ import pytest
 import torch
 
 from gsanet import GsanetError
-from gsanet.runtime import load
-from gsanet.runtime.load import resolve_device
+from gsanet.runtime import devices, load
+from gsanet.runtime.devices import CPU, choose_devices
 from gsanet.runtime.precision import choose_precision
 from gsanet.utils import device
 from gsanet.utils.device import choose_device
@@ -54,30 +54,34 @@ def test_the_probe_computes():
 @pytest.mark.parametrize(
     ("name", "torch_runs", "providers", "expected"),
     [
-        ("auto", True, [], "cuda"),
-        ("auto", False, ["CUDAExecutionProvider"], "auto"),
-        ("auto", False, [], "cpu"),
-        ("cuda:1", True, [], "cuda:1"),
-        ("cuda:1", False, ["CUDAExecutionProvider"], "cuda:1"),
-        ("coreml", True, ["CoreMLExecutionProvider"], "coreml"),
-        ("cpu", True, ["CUDAExecutionProvider"], "cpu"),
+        ("auto", True, [], ("cuda", "cpu")),
+        ("auto", True, ["CUDAExecutionProvider"], ("cuda", "cuda")),
+        ("auto", False, ["CUDAExecutionProvider"], ("cpu", "auto")),
+        ("auto", False, [], ("cpu", "cpu")),
+        ("cuda:1", True, [], ("cuda:1", "cpu")),
+        ("cuda:1", True, ["DmlExecutionProvider"], ("cuda:1", "auto")),
+        ("cuda:1", False, ["CUDAExecutionProvider"], ("cuda:1", "cuda:1")),
+        ("mps", True, [], ("mps", "cpu")),
+        ("coreml", True, ["CoreMLExecutionProvider"], ("cpu", "coreml")),
+        ("cpu", True, ["CUDAExecutionProvider"], ("cpu", "cpu")),
     ],
 )
-def test_the_tracker_alone_gets_the_device_of_both(gpu, monkeypatch, name, torch_runs, providers, expected):
+def test_the_devices_of_pytorch_and_of_onnx_runtime(gpu, monkeypatch, name, torch_runs, providers, expected):
     monkeypatch.setattr(device, "probe", lambda device: None)
-    monkeypatch.setattr(load, "has_gpu", lambda: torch_runs)
-    monkeypatch.setattr(load, "has_torch", lambda: torch_runs)
+    monkeypatch.setattr(devices, "has_gpu", lambda: torch_runs)
+    monkeypatch.setattr(devices, "has_torch", lambda: torch_runs)
     monkeypatch.setattr(onnxruntime, "get_available_providers", lambda: providers)
-    assert resolve_device(name) == expected
+    assert choose_devices(name) == expected
 
 
 @pytest.mark.process
 @pytest.mark.parametrize("missing", ["timm", "torchvision"])
 def test_pytorch_alone_runs_onnx_runtime_and_names_the_remedy(monkeypatch, caplog, missing):
     monkeypatch.setitem(sys.modules, missing, None)
-    monkeypatch.setattr(load, "_torch_has_gpu", lambda: True)
+    for module in (load, devices):
+        monkeypatch.setattr(module, "torch_has_gpu", lambda: True)
     runtime = load.load_runtime()
-    assert (runtime.name, runtime.device, resolve_device()) == ("onnx", "cpu", "cpu")
+    assert (runtime.name, runtime.device, choose_devices()) == ("onnx", "cpu", CPU)
     assert caplog.messages == [f"running on the CPU: for the GPU, {install_hint('torch')}"]
     with pytest.raises(GsanetError, match=r'pip install "torch>='):
         load.load_runtime(runtime="torch")

@@ -108,7 +108,7 @@ def test_its_flow_size_holds_unless_the_user_gives_one(segmenter):
 
 
 def test_without_the_file_of_lite_the_error_names_it(monkeypatch):
-    monkeypatch.setattr(shared_tensors, "packaged_files", lambda pattern: [])
+    monkeypatch.setattr(shared_tensors, "packaged_file", lambda name: None)
     with pytest.raises(GsanetError, match="needs the packaged weights 'lite', which this installation lacks"):
         read_arrays(FILE)
 

@@ -14,10 +14,10 @@ from gsanet.model.mask_refiner import MaskRefiner
 from gsanet.runtime.onnx.export import export_weights
 from gsanet.runtime.torch_refiner import open_refiner
 from gsanet.segment.networks.dino_tracker import DinoTracker
-from gsanet.segment.networks.load import load_refinement_network
 from gsanet.segment.networks.tracker import FULL_FRAME, Click
 from gsanet.utils.errors import GsanetError
 from gsanet.weights.checkpoint import load_any, load_model, load_saliency, save_model
+from real_networks import open_refinement, tracker_files
 
 
 @register_model
@@ -50,7 +50,7 @@ def test_other_commands_refuse_a_refiner(refiner):
     with pytest.raises(GsanetError, match="not one from `gsanet pretrain`"):
         load_saliency(refiner)
     with pytest.raises(GsanetError, match="write one with `gsanet export"):
-        load_refinement_network(str(refiner))
+        open_refinement(str(refiner))
 
 
 def test_networks_without_the_added_layers_load(tmp_path):
@@ -75,7 +75,7 @@ def test_networks_without_the_added_layers_load(tmp_path):
 def test_exported_refiner_predicts_like_pytorch(refiner, tiny_model, tiny_frames, tmp_path):
     pytest.importorskip("onnxscript")
     file = export_weights(refiner, tmp_path / "refiner.onnx")
-    network = load_refinement_network(str(file))
+    network = open_refinement(str(file))
     assert isinstance(network, DinoTracker)
     rng = np.random.default_rng(0)
     crop = network.encode(rng.integers(0, 256, (112, 196, 3), dtype=np.uint8), FULL_FRAME)
@@ -87,7 +87,7 @@ def test_exported_refiner_predicts_like_pytorch(refiner, tiny_model, tiny_frames
         expected = model(model.normalize(picture)).logits.sigmoid()[0, 0].numpy()
     np.testing.assert_allclose(output, expected, atol=0.02)  # the weights have 8 bits
     # On a GPU, PyTorch reads the weights from the exported file.
-    on_gpu = DinoTracker(*open_refiner(file, "cpu"))
+    on_gpu = DinoTracker(*open_refiner(tracker_files(file), "cpu"), tracker_files(file))
     clicks, memory = [Click(90, 60)], [network.remember(crop, mask)]
     np.testing.assert_allclose(
         on_gpu.encode(crop.rgb, FULL_FRAME).features, network.encode(crop.rgb, FULL_FRAME).features, atol=1e-2

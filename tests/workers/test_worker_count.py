@@ -5,8 +5,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from gsanet.runtime import load
-from gsanet.runtime.load import has_gpu
+from gsanet.runtime import devices
+from gsanet.runtime.devices import has_gpu
 from gsanet.workers import batch, process_pool
 from gsanet.workers.batch import default_worker_count
 
@@ -37,7 +37,7 @@ def test_amd_gpu_counts_if_pytorch_supports_it(monkeypatch, library, gpu):
 def test_nvidia_gpu_counts_if_pytorch_has_cuda(monkeypatch, tmp_path, line, gpu):
     (tmp_path / "version.py").write_text(f"__all__ = ['cuda', 'hip']\n{line}\nhip: Optional[str] = None\n")
     monkeypatch.setattr("shutil.which", lambda program: program)
-    monkeypatch.setattr(load.util, "find_spec", lambda name: SimpleNamespace(origin=str(tmp_path / "__init__.py")))
+    monkeypatch.setattr(devices.util, "find_spec", lambda name: SimpleNamespace(origin=str(tmp_path / "__init__.py")))
     assert has_gpu() == gpu
 
 

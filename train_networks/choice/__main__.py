@@ -8,7 +8,7 @@ from pathlib import Path
 
 from train_networks.choice.fit import fit_choice
 from train_networks.command import run_command
-from train_networks.export import exported_files
+from train_networks.export import exported_model
 from train_networks.pool import Pool, default_workers
 from train_networks.training_data import TRAINING_DATA
 
@@ -23,8 +23,8 @@ def main() -> None:
     parser.add_argument("--labels", type=Path, help="a file of train_networks.labels")
     arguments = parser.parse_args()
     data = TRAINING_DATA[arguments.model](arguments.data, arguments.labels)
-    tracker = exported_files(arguments.networks, arguments.model)["tracker"]
-    fit_choice(data, arguments.model, tracker, Pool(default_workers()), arguments.clips, seed=0)
+    model = exported_model(arguments.networks, arguments.model)
+    fit_choice(data, model, Pool(default_workers()), arguments.clips, seed=0)
 
 
 if __name__ == "__main__":

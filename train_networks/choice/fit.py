@@ -12,11 +12,11 @@ from numpy.typing import NDArray
 from sklearn.linear_model import LogisticRegression
 
 from gsanet import Segmenter
-from gsanet.runtime.onnx.metadata import part_file, subject_weights_file
 from gsanet.segment.engine.evidence import Evidence
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import write_text
 from gsanet.utils.types import Maps
+from gsanet.weights.models import Model
 from train_networks.choice.real_clips import ClipWithBoxes, ClipWithMasks, key_frames
 from train_networks.choice.rendered_clips import RenderedClip
 from train_networks.pool import Pool
@@ -50,13 +50,15 @@ class Examples(NamedTuple):
         return cls(names[0], *map(np.concatenate, others))
 
 
-def fit_choice(data: TrainingData, model: str, tracker: Path, pool: Pool, count: int, seed: int) -> None:
-    """Fits the choice of a *model* to the real clips and *count* rendered ones. It writes it beside the *tracker*.
+def fit_choice(data: TrainingData, model: Model, pool: Pool, count: int, seed: int) -> None:
+    """Fits the choice of a *model* to the real clips and *count* rendered ones. It writes its file.
 
     Raises:
         GsanetError: the tracker or its detector is missing, or that finds too little.
     """
-    for file in (tracker, part_file(tracker, "things")):
+    tracker = model.tracker
+    assert tracker.detector and tracker.choice
+    for file in (tracker.decoder, tracker.detector):
         if not file.is_file():
             raise GsanetError(f"there is no {file}: export it with `python -m train_networks.export`")
     clips, library = data.for_choice()
@@ -64,7 +66,7 @@ def fit_choice(data: TrainingData, model: str, tracker: Path, pool: Pool, count:
     @cache
     def segmenter() -> Segmenter:
         """Each worker opens its own."""
-        return Segmenter.from_pretrained(model, runtime="onnx", device="cpu", refine=str(tracker))
+        return Segmenter.from_pretrained(model.name, runtime="onnx", device="cpu", refine=tracker.decoder)
 
     def render(rng: Generator) -> Examples:
         return find_examples(segmenter(), RenderedClip(rng, library), data.folder)
@@ -83,7 +85,7 @@ def fit_choice(data: TrainingData, model: str, tracker: Path, pool: Pool, count:
     print(f"In the fitted clips, {describe_errors(Examples.join(fitted), weights)}")
     if held_out := [examples for clip, examples in zip(clips, real, strict=True) if clip.is_held_out]:
         print(f"In the held-out clips, {describe_errors(Examples.join(held_out), weights)}")
-    write_text(subject_weights_file(tracker), json.dumps(weights, indent=1) + "\n")
+    write_text(tracker.choice, json.dumps(weights, indent=1) + "\n")
 
 
 def find_examples(segmenter: Segmenter, clip: ClipWithBoxes | ClipWithMasks | RenderedClip, data: Path) -> Examples:

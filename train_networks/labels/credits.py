@@ -8,7 +8,7 @@ from gsanet.weights.models import packaged_model
 from train_networks.labels.free_images import Credit, read_credits
 from train_networks.labels.free_videos import REPOSITORY, read_video_names
 
-CREDITS_PAGE = packaged_model("free").tracker.with_name("CREDITS.md")
+CREDITS_PAGE = packaged_model("free").folder / "CREDITS.md"
 
 _COCO_HEADER = """\
 # Credits of the model `free`

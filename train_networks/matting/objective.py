@@ -2,13 +2,13 @@
 
 from collections import defaultdict
 from collections.abc import Sequence
-from pathlib import Path
 
 import numpy as np
 import torch
 from numpy.random import Generator
 from torch import Tensor, nn
 
+from gsanet.weights.models import Model
 from train_networks.clips.library import Library
 from train_networks.matting.loss import Batch, losses_of, scores_of
 from train_networks.matting.samples import render_crops
@@ -22,7 +22,7 @@ class MattingObjective:
     """An :class:`~train_networks.loop.Objective` with clips of a *library*. Each use of a clip has its own crop.
 
     Args:
-        tracker: an exported one, with a propagation network beside it. They make the maps.
+        model: its tracker and its propagation network make the maps.
         uses: of a clip.
         held_out: clips with :data:`VALIDATION_CROPS`.
     """
@@ -30,11 +30,11 @@ class MattingObjective:
     names: Sequence[str] = ("matting",)
     unit = "pairs"
 
-    def __init__(self, library: Library, tracker: Path, uses: int, held_out: Clips[None]) -> None:
-        self._library, self._tracker, self._uses, self._held_out = library, tracker, uses, held_out
+    def __init__(self, library: Library, model: Model, uses: int, held_out: Clips[None]) -> None:
+        self._library, self._model, self._uses, self._held_out = library, model, uses, held_out
 
     def render(self, rng: Generator) -> Rendered[None]:
-        return render_crops(self._library, self._tracker, self._uses, rng)
+        return render_crops(self._library, self._model, self._uses, rng)
 
     def batches(self, rng: Generator, clips: Clips[None], count: int) -> list[Clips[None]]:
         return clips.split(count)

@@ -1,6 +1,5 @@
 """Training samples of the matting network: two consecutive frames, with the maps of the propagation network."""
 
-from pathlib import Path
 from typing import NamedTuple
 
 import cv2
@@ -9,13 +8,15 @@ from numpy.random import Generator
 from numpy.typing import NDArray
 
 from gsanet.flow.dis import DISFlow
+from gsanet.runtime.devices import CPU
 from gsanet.segment.motion.frames import FrameInfo, Keyframe
-from gsanet.segment.networks.load import load_propagation_network, load_tracker
+from gsanet.segment.networks.load import load_propagation, load_tracker
 from gsanet.segment.networks.tracker import Tracker
 from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.segment.propagation.propagator import Propagator
 from gsanet.utils.types import ImageArray, Place
 from gsanet.video.resize import resize
+from gsanet.weights.models import Model, TrackerFiles
 from train_networks.clips.cutouts import NATURAL, PLAIN
 from train_networks.clips.library import Library
 from train_networks.clips.shots import draw_clip
@@ -75,12 +76,11 @@ class Crop(NamedTuple):
     flow: NDArray[np.float16]
 
 
-def render_crops(library: Library, tracker: Path, count: int, rng: Generator) -> Rendered[None]:
-    """So many crops of a new clip. An exported *tracker* and the propagation network beside it make their maps."""
-    network = load_tracker(str(tracker))
-    propagation = load_propagation_network(network)
-    assert propagation is not None
-    pair = draw_pair(library, network, propagation, rng)
+def render_crops(library: Library, model: Model, count: int, rng: Generator) -> Rendered[None]:
+    """So many crops of a new clip. The tracker and the propagation network of a *model* make their maps."""
+    assert model.propagation is not None
+    tracker = load_tracker(TrackerFiles(model.tracker.decoder), CPU)
+    pair = draw_pair(library, tracker, load_propagation(model.propagation, "cpu"), rng)
     arrays = map(np.stack, zip(*(random_crop(rng, pair, CROP) for _ in range(count)), strict=True))
     return Rendered.of(None, **dict(zip(Crop._fields, arrays, strict=True)))
 

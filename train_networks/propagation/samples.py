@@ -8,6 +8,7 @@ import cv2
 import numpy as np
 
 from gsanet.flow.warping import warp
+from gsanet.runtime.devices import CPU
 from gsanet.segment.motion.camera import CameraTracker
 from gsanet.segment.networks.load import load_tracker
 from gsanet.segment.propagation.background import MaskedImage, align_plate, update_plate
@@ -16,6 +17,7 @@ from gsanet.segment.propagation.memory import STRIDE, centroid, remember
 from gsanet.utils.masks import eroded, object_mask, random_pixel
 from gsanet.utils.types import Place
 from gsanet.video.resize import resize
+from gsanet.weights.models import TrackerFiles
 from train_networks.clips.cutouts import PLAIN
 from train_networks.clips.library import Library, reader_of
 from train_networks.clips.shots import draw_clip
@@ -82,7 +84,7 @@ def render_frames(library: Library, style: Style, tracker: Path, rng: np.random.
     }
     for time, chance in ((key_time, _REAL_KEYFRAME), (0, _REAL_START)):
         if rng.random() < chance:
-            known[time] = segment_keyframe(rng, load_tracker(str(tracker)), known[time])
+            known[time] = segment_keyframe(rng, load_tracker(TrackerFiles(tracker), CPU), known[time])
     if rng.random() < _HOLES:
         known[0] = _with_hole(rng, known[0])
     plate = update_plate(align_plate(known[plate_time], CameraTracker(*known[earlier_time])), known[earlier_time])

@@ -10,7 +10,7 @@ from torch import Tensor
 from gsanet.model.config import GSANetConfig
 from gsanet.model.mask_refiner import PATCH, MaskRefiner, Memory, RefinerOutput
 from gsanet.runtime.torch_refiner import load_refiner
-from gsanet.weights.packaged import find_refiner
+from gsanet.weights.models import packaged_model
 from train_networks.detector.network import Detector, Patches
 from train_networks.maps import resized
 
@@ -40,7 +40,7 @@ def new_decoder() -> MaskRefiner:
 
 def load_encoder() -> MaskRefiner:
     """A tracker with the bundled DINOv2, which all models share. Training only calls its method ``encode``."""
-    return load_refiner(find_refiner("free"))
+    return load_refiner(packaged_model("free").tracker)
 
 
 @dataclass(frozen=True)

@@ -1,7 +1,5 @@
 """``gsanet segment`` into folders: in this process or in several, on a cluster, in shares, and with a report."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from contextlib import closing, nullcontext

@@ -1,7 +1,5 @@
 """``gsanet score`` and ``gsanet evaluate``."""
 
-from __future__ import annotations
-
 import tempfile
 from dataclasses import dataclass
 from pathlib import Path

@@ -19,7 +19,8 @@ def info() -> None:
     """Show versions, devices, and the size and GFLOPs of each model."""
     import platform
 
-    from gsanet.runtime.load import has_torch, runtime_version
+    from gsanet.runtime.devices import has_torch
+    from gsanet.runtime.load import runtime_version
     from gsanet.utils.extras import install_hint
     from gsanet.utils.processes import cpu_count
     from gsanet.utils.version import __version__

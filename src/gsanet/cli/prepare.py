@@ -1,7 +1,5 @@
 """``gsanet prepare`` and ``gsanet flow``: datasets for training and evaluation, and their optical flow."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, cast

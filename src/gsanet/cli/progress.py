@@ -1,7 +1,5 @@
 """Progress bars, the preview and the results of clips, in a terminal or a log."""
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Callable, Iterable, Iterator

@@ -1,7 +1,5 @@
 """``gsanet segment`` and ``gsanet demo``: segment clips."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

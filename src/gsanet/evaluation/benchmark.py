@@ -1,7 +1,5 @@
 """Measures accuracy and speed of a model: segments a dataset and evaluates the masks."""
 
-from __future__ import annotations
-
 import logging
 import time
 from collections.abc import Mapping, Sequence

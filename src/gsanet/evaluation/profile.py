@@ -15,7 +15,8 @@ from typing import Any
 from gsanet.results.clip_folder import segment_clip
 from gsanet.results.resume.clip_jobs import ClipJob
 from gsanet.results.store.folder_writer import ClipWriter
-from gsanet.runtime.load import has_torch, runtime_version
+from gsanet.runtime.devices import has_torch
+from gsanet.runtime.load import runtime_version
 from gsanet.runtime.onnx.graph import Graph, observe_calls
 from gsanet.runtime.onnx.verdicts import auto_device
 from gsanet.segment.engine.open_pipeline import open_pipeline

@@ -75,7 +75,7 @@ def cut_out_live(
                 send(LiveImage(renderer(result).composite, start + result.time))
     except GsanetError:
         if result is not None:  # readers keep showing the last frame
-            empty = result.copy_with(probability=0 * result.low_res_probability, backdrop=None, matting="none")
+            empty = result.copy_with(probability=0 * result.low_res_probability, backdrop=None, matting=None)
             send(LiveImage(renderer(empty).composite, time.perf_counter()))
         raise
 

@@ -34,9 +34,19 @@ def step_file(path: Path) -> Path | None:
     return step if path.suffix == ".onnx" and step.is_file() else None
 
 
-def has_fixed_size(metadata: Mapping[str, Any]) -> bool:
-    """Whether gsanet 0.1 exported the file with this *metadata*."""
-    return metadata.get("format") == _FORMAT
+def open_fixed_size_export(
+    file: Path,
+    precision: str,
+    device: str,
+    open_session: Callable[[Path], Any],
+    read_metadata: Callable[[Path], Mapping[str, Any]],
+) -> FixedSizeGraph | None:
+    """The :class:`FixedSizeGraph` of a *file*. None if a later release has exported it."""
+    if read_metadata(file).get("format") != _FORMAT:
+        return None
+    if precision == "int8" or device not in ("auto", "cpu"):
+        raise GsanetError(f"{file} is of gsanet 0.1 and runs only on the CPU in float32: export the model again")
+    return FixedSizeGraph(file, open_session, read_metadata)
 
 
 class FixedSizeGraph:

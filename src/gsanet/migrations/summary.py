@@ -1,6 +1,7 @@
 """Converts the ``summary.json`` of earlier releases."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 from typing import Any
 
 from gsanet.migrations.options import migrate_options
@@ -56,6 +57,17 @@ _PRESETS: dict[str, _Presets] = {
     },
 }  # fmt: skip
 """Presets of the revisions whose summaries lack what the user gave. Later ones need no table here."""
+
+
+@dataclass(frozen=True)
+class EarlierRelease:
+    """Keys that only a migrated summary has."""
+
+    other_given: Sequence[Mapping[str, Any]] = ()
+    """Other choices of the user that lead to the same options, if the run did not record ``given``."""
+    has_all_shots: bool = True
+    model_lacked_matting: bool = False
+    """Whether ``matting`` is ``none`` because the model had no such network."""
 
 
 def migrate_summary(stored: Mapping[str, Any]) -> dict[str, Any]:

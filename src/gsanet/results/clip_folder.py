@@ -19,6 +19,7 @@ from gsanet.results.render.edits import Changes, split_changes
 from gsanet.results.render.two_passes import Progress, find_crop
 from gsanet.results.resume.clip_jobs import ClipJob, Existing, open_journal, plan_clips, skip_finished
 from gsanet.results.resume.settings import as_json, result_settings
+from gsanet.results.store.clip_summary import matting_file
 from gsanet.results.store.folder_locks import lock_folders
 from gsanet.results.store.folder_state import read_state
 from gsanet.results.store.folder_transaction import folder_transaction
@@ -99,7 +100,7 @@ def segment_clip(
             progress(0, clip.length)
         if job.added_outputs and job.previous_summary:
             stored = StoredResults(
-                job.folder, state, job.previous_summary, job.source, clip, options.matting, segmenter.networks.device
+                job.folder, state, job.previous_summary, job.source, clip, options.matting, segmenter.networks.devices
             )
             summary = _add_outputs(stored, job, background, progress, watch)
             return summary.replace(seconds=round(time.perf_counter() - started, 3))  # the file keeps the first run's
@@ -260,6 +261,7 @@ def _summary(
         },
         given_masks=" ".join(map(str, given_frames(clip, masks))) if masks else None,
         free_weights=segmenter.networks.free_weights,
+        matting_file=matting_file(segmenter.options.matting),
         device=segmenter.runtime.device,
         refine_device=segmenter.networks.tracker_device,
         saved=sorted(save),

@@ -1,13 +1,15 @@
 """Interface of all runtimes: NumPy arrays in, NumPy arrays out. This module does not import PyTorch."""
 
+from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import AbstractContextManager, nullcontext
-from typing import Literal, NamedTuple, Protocol
+from typing import Literal, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.model.config import GSANetConfig
+from gsanet.runtime.devices import CPU, Devices
 from gsanet.weights.models import Model
 
 RuntimeName = Literal["auto", "torch", "onnx"]
@@ -38,16 +40,15 @@ class Prediction(NamedTuple):
     """Slot maps by name (``GSANetOutput.slot_maps``), each (h/16,w/16). Empty unless requested."""
 
 
-class Runtime(Protocol):
-    """A model that is ready for inference, such as :class:`~gsanet.runtime.torch_runtime.TorchRuntime`.
-
-    Subclasses inherit the methods that do nothing.
-    """
+class Runtime(ABC):
+    """A model that is ready for inference, such as :class:`~gsanet.runtime.torch_runtime.TorchRuntime`."""
 
     name: RuntimeName
     """``torch`` or ``onnx``."""
     device: str
-    """``cpu``, ``cuda`` and so on."""
+    """Where it runs: ``cpu``, ``cuda`` and so on."""
+    devices: Devices = CPU
+    """Of all networks beside it."""
     precision: str
     """``float32``, ``bfloat16`` or ``int8``."""
     weights: str = ""
@@ -61,6 +62,7 @@ class Runtime(Protocol):
     """Best batch size for :meth:`__call__`."""
 
     @property
+    @abstractmethod
     def workers(self) -> int:
         """Number of threads that may call this runtime in parallel. Each call then computes on one thread."""
 
@@ -77,6 +79,7 @@ class Runtime(Protocol):
         """Context in which *timer* measures the parts ``rgb``, ``motion`` and ``slots``, if this runtime has them."""
         return nullcontext()
 
+    @abstractmethod
     def encode_references(self, inputs: Iterable[NetworkInput]) -> list[Reference]:
         """Encodes the reference frames of one view, and returns the features of each.
 
@@ -84,6 +87,7 @@ class Runtime(Protocol):
             inputs: may be a generator. A runtime can then encode the first images while later ones are prepared.
         """
 
+    @abstractmethod
     def __call__(
         self, inputs: Sequence[NetworkInput], references: Sequence[Reference], slots: bool = False
     ) -> list[Prediction]:

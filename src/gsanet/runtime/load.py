@@ -8,23 +8,19 @@
 - All other weights run in PyTorch. For ONNX Runtime, PyTorch exports them once into the cache folder.
 """
 
-from __future__ import annotations
-
 import logging
 import os
 import platform
-import re
-import shutil
 import sysconfig
 from contextlib import suppress
 from functools import cache
-from importlib import import_module, metadata, util
-from importlib.machinery import ModuleSpec
+from importlib import import_module, metadata
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, get_args
 
-from gsanet.migrations.fixed_size_export import FixedSizeGraph, has_fixed_size, step_file
+from gsanet.migrations.fixed_size_export import open_fixed_size_export, step_file
 from gsanet.runtime.allocator import give_back_freed_memory, share_freed_memory
+from gsanet.runtime.devices import Devices, choose_devices, has_gpu, has_torch, torch_has_gpu
 from gsanet.runtime.interface import Runtime, RuntimeName
 from gsanet.runtime.onnx.metadata import KEY, OnnxMetadata, packaged_graph
 from gsanet.runtime.onnx.providers import (
@@ -33,7 +29,6 @@ from gsanet.runtime.onnx.providers import (
     has_provider,
     import_onnxruntime,
     new_session,
-    session_providers,
 )
 from gsanet.runtime.onnx.session import OnnxSession, OpenGraphSession
 from gsanet.utils.errors import GsanetError
@@ -88,15 +83,14 @@ def make_runtime(
     _checked(runtime)
     if isinstance(model, str | os.PathLike):
         raise GsanetError(f"a name is no network: Segmenter.from_pretrained({os.fspath(model)!r}) loads its weights")
-    if isinstance(getattr(model, "name", None), str):
-        return model  # type: ignore[return-value]
+    if isinstance(model, Runtime):
+        return model
     if runtime == "onnx":
-        _require_onnx_can(device, precision)
-        return exported_session(model, "the model", device)  # type: ignore[arg-type]
+        return exported_session(model, "the model", _onnx_devices(device, precision))
     # Imported here, because PyTorch is optional.
     from gsanet.runtime.torch_runtime import TorchRuntime
 
-    return TorchRuntime(model, device, precision)  # type: ignore[arg-type]
+    return TorchRuntime(model, choose_devices(device), precision)
 
 
 def load_runtime(
@@ -127,16 +121,15 @@ def load_runtime(
     if exported is not None:
         if runtime == "torch":
             raise GsanetError(f"{name_or_path} is an exported model, which PyTorch cannot run: use the runtime onnx")
-        _require_onnx_can(device, precision)
-        return _open_exported(exported, precision, device)
+        return _open_exported(exported, precision, _onnx_devices(device, precision))
     with find_weights(name_or_path) as file:
         # With a packaged graph, PyTorch need not export the weights.
         has_graph = runtime != "torch" and file.suffix == ".safetensors" and bool(packaged_graph(read_config(file)))
         if runtime == "onnx" or (runtime == "auto" and _onnx_suffices(device, precision, has_graph)):
-            _require_onnx_can(device, precision)
-            if runtime == device == "auto" and not has_torch() and _torch_has_gpu() and not find_gpu():
+            devices = _onnx_devices(device, precision)
+            if runtime == device == "auto" and not has_torch() and torch_has_gpu() and not find_gpu():
                 log.warning("running on the CPU: for the GPU, %s", INSTALL_TORCH)
-            loaded: Runtime = _open_onnx(file, device, precision, has_graph)
+            loaded: Runtime = _open_onnx(file, devices, precision, has_graph)
         else:
             loaded = _open_torch(file, device, precision)
         loaded.weights, loaded.chooses_object = hash_weights(file), file_chooses_object(file)
@@ -148,6 +141,8 @@ def load_runtime(
 def has_free_weights(name_or_path: str | os.PathLike[str]) -> bool:
     """Whether these weights are those for commercial use, or come from them. No network is opened."""
     with suppress(GsanetError, OSError, KeyError, ValueError):  # :func:`load_runtime` reports the cause
+        if model := find_model(name_or_path):
+            return model.commercial_use
         if exported := _exported_file(name_or_path):
             return OnnxMetadata.from_json(read_metadata(exported.read_bytes())[KEY]).config.free_weights
         with find_weights(name_or_path) as file:
@@ -155,11 +150,12 @@ def has_free_weights(name_or_path: str | os.PathLike[str]) -> bool:
     return False
 
 
-def _require_onnx_can(device: str, precision: str) -> None:
-    """Checks that ONNX Runtime supports the device and the precision."""
-    session_providers(device)
+def _onnx_devices(device: str, precision: str) -> Devices:
+    """The devices of a run in ONNX Runtime. Raises a GsanetError if it lacks the device or the precision."""
+    devices = choose_devices(device, may_use_torch=False)
     if precision not in ("auto", "float32", "int8"):
         raise GsanetError(f"ONNX Runtime computes in float32 or int8: precision {precision!r} needs the runtime torch")
+    return devices
 
 
 def _exported_file(name_or_path: str | os.PathLike[str]) -> Path | None:
@@ -175,17 +171,18 @@ def _exported_file(name_or_path: str | os.PathLike[str]) -> Path | None:
     return files[0] if files else None
 
 
-def _open_exported(file: Path, precision: str, device: str) -> Runtime:
-    if not has_fixed_size(_exported_metadata(file)):
-        exported = OnnxSession.open(file, precision, device=device)
+def _open_exported(file: Path, precision: str, devices: Devices) -> Runtime:
+    if graph := open_fixed_size_export(file, precision, devices.onnx, _open_session, _exported_metadata):
+        exported: Runtime = OpenGraphSession(graph, graph.config)
+        exported.weights = graph.weights
+    else:
+        exported = OnnxSession.open(file, precision, devices=devices)
         exported.weights = hash_weights(file)
-        return exported
-    if precision == "int8" or device not in ("auto", "cpu"):
-        raise GsanetError(f"{file} is of gsanet 0.1 and runs only on the CPU in float32: export the model again")
-    graph = FixedSizeGraph(file, lambda part: new_session(str(part), str(part)), _exported_metadata)
-    exported = OpenGraphSession(graph, graph.config)
-    exported.weights = graph.weights
     return exported
+
+
+def _open_session(file: Path) -> Any:
+    return new_session(str(file), str(file))
 
 
 def _exported_metadata(file: Path) -> dict[str, Any]:
@@ -207,7 +204,7 @@ def _onnx_suffices(device: str, precision: str, has_graph: bool) -> bool:
     return has_graph and (device == "cpu" or (device == "auto" and not has_gpu()))
 
 
-def _open_onnx(file: Path, device: str, precision: str, has_graph: bool) -> OnnxSession:
+def _open_onnx(file: Path, devices: Devices, precision: str, has_graph: bool) -> OnnxSession:
     if not has_graph and precision != "int8":
         if not has_torch():
             raise GsanetError(
@@ -215,14 +212,14 @@ def _open_onnx(file: Path, device: str, precision: str, has_graph: bool) -> Onnx
             )
         from gsanet.weights.checkpoint import load_model
 
-        return exported_session(load_model(file), file.name, device)
+        return exported_session(load_model(file), file.name, devices)
     if has_graph and precision == "int8" and not has_int8_dot_product():
         log.warning("this processor has no VNNI, so int8 masks would be inexact: using float32")
         precision = "float32"
-    return OnnxSession.open(file, precision, device=device)
+    return OnnxSession.open(file, precision, devices=devices)
 
 
-def exported_session(model: GSANet, name: str, device: str) -> OnnxSession:
+def exported_session(model: GSANet, name: str, devices: Devices) -> OnnxSession:
     """Session of a PyTorch model, which is exported into the cache folder once.
 
     Args:
@@ -235,7 +232,7 @@ def exported_session(model: GSANet, name: str, device: str) -> OnnxSession:
     if not file.is_file():
         log.warning("exporting %s to ONNX into %s; this happens only once", name, file.parent)
         export_onnx(model, file)
-    return OnnxSession.open(file, device=device)
+    return OnnxSession.open(file, devices=devices)
 
 
 def _open_torch(file: Path, device: str, precision: str) -> Runtime:
@@ -249,64 +246,6 @@ def _open_torch(file: Path, device: str, precision: str) -> Runtime:
     del model
     give_back_freed_memory()
     return loaded
-
-
-def resolve_device(device: str = "auto") -> str:
-    """Device on which :func:`load_runtime` would run a model: ``cpu``, ``cuda``, ``cuda:1``, ``mps`` and so on.
-
-    It stays ``auto`` if the verdict of each graph decides (:mod:`gsanet.runtime.onnx.verdicts`).
-
-    Raises:
-        GsanetError: the device is unknown or unavailable.
-    """
-    if device == "cpu":
-        return "cpu"
-    if device == "auto" and not has_gpu():
-        return "auto" if find_gpu() else "cpu"
-    if has_torch() and device not in ONLY_ONNX and not has_provider(device):
-        from gsanet.utils.device import choose_device
-
-        return str(choose_device(device))
-    session_providers(device)
-    return device
-
-
-def graph_device(device: str) -> str:
-    """The device of ONNX graphs beside a *device* that perhaps only PyTorch has, such as ``mps``."""
-    if device == "cpu" or has_provider(device):
-        return device
-    return "auto" if find_gpu() else "cpu"
-
-
-def has_torch() -> bool:
-    """Whether the extra ``gsanet[torch]`` is installed. Other programs, such as ComfyUI, bring only a part of it."""
-    return all(map(_find_module, ("torch", "torchvision", "timm")))
-
-
-def _find_module(name: str) -> ModuleSpec | None:
-    """Finds a module without importing it, because that takes seconds."""
-    try:
-        return util.find_spec(name)
-    except ImportError, ValueError:  # raised by import hooks and by partly loaded modules
-        return None
-
-
-def has_gpu() -> bool:
-    """Whether the device ``auto`` is a GPU. Does not import PyTorch."""
-    return has_torch() and _torch_has_gpu()
-
-
-def _torch_has_gpu() -> bool:
-    """Whether there is a driver for GPUs of NVIDIA or AMD, and a PyTorch for them."""
-    spec = _find_module("torch")
-    if spec is None or spec.origin is None:
-        return False
-    package = Path(spec.origin).parent
-    if Path("/proc/driver/nvidia/version").exists() or shutil.which("nvidia-smi") is not None:
-        version = package / "version.py"  # frozen programs lack it
-        # PyPI's PyTorch for Windows has no CUDA, and says `cuda = None` there.
-        return not version.is_file() or re.search(r"^cuda\b.*= *['\"]", version.read_text("utf-8"), re.M) is not None
-    return Path("/dev/kfd").exists() and (package / "lib" / "libtorch_hip.so").exists()
 
 
 CPU_INFO = Path("/proc/cpuinfo")

@@ -33,9 +33,7 @@ def choose_precision(name: str, device: torch.device) -> str:
         with nullcontext() if device.index is None else torch.cuda.device(device):
             supported = torch.cuda.is_bf16_supported(including_emulation=False)  # of the current GPU
     else:
-        # These functions are private and change between releases. A missing function means no.
-        checks = ("_is_avx512_bf16_supported", "_is_amx_tile_supported")
-        supported = device.type == "cpu" and any(getattr(torch.cpu, check, bool)() for check in checks)
+        supported = device.type == "cpu" and any(map(torch.cpu.get_capabilities().get, ("avx512_bf16", "amx_tile")))
     return "bfloat16" if supported else "float32"
 
 

@@ -4,7 +4,6 @@ Its two parts have the inputs and outputs of the ONNX files, which are exported 
 """
 
 from collections.abc import Mapping
-from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -20,6 +19,7 @@ from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS
 from gsanet.runtime.onnx.weights import read_refiner
 from gsanet.utils.device import locks_device
 from gsanet.utils.errors import GsanetError, error_reason
+from gsanet.weights.models import TrackerFiles
 from gsanet.weights.state_dict import load_tensors
 
 
@@ -84,35 +84,35 @@ class TorchSession:
         return [output.cpu().numpy() for output in (outputs if isinstance(outputs, tuple) else [outputs])]
 
 
-def load_refiner(file: Path) -> MaskRefiner:
+def load_refiner(files: TrackerFiles) -> MaskRefiner:
     """Loads an exported network and its encoder, in eval mode. Its batch norms only add the biases of the convolutions.
 
     Raises:
         GsanetError: the file has no such network, or is of an earlier release.
     """
-    config, arrays = read_refiner(file)
+    config, arrays = read_refiner(files)
     model = MaskRefiner(config).eval()
     tensors = model.state_dict()
     for name, array in arrays.items():
         tensors[name if name in tensors else name.removesuffix("0.bias") + "1.bias"] = torch.from_numpy(np.array(array))
-    load_tensors(model, tensors, str(file))
+    load_tensors(model, tensors, str(files.decoder))
     return model
 
 
-def open_refiner(refiner: Path, device: str) -> tuple[TorchSession, TorchSession]:
+def open_refiner(files: TrackerFiles, device: str) -> tuple[TorchSession, TorchSession]:
     """Opens an exported network. Returns its session and that of its encoder.
 
     Raises:
         GsanetError: PyTorch cannot run the network on this device, or the file is of an earlier release.
     """
-    model = load_refiner(refiner)
+    model = load_refiner(files)
     fold_refiner(model)
     try:
         model.to(device)
         sessions = TorchSession(MaskDecoder(model), device), TorchSession(ImageEncoder(model), device)
         _rehearse(*sessions)
     except RuntimeError as error:  # too little memory, or an operation that the device lacks
-        raise GsanetError(f"PyTorch cannot run {refiner.name} on {device} ({error_reason(error)})") from None
+        raise GsanetError(f"PyTorch cannot run {files.decoder.name} on {device} ({error_reason(error)})") from None
     return sessions
 
 

@@ -11,6 +11,7 @@ import torch
 from torch import Tensor, nn
 
 from gsanet.model.network import GSANet, ReferenceFeatures
+from gsanet.runtime.devices import CPU, Devices
 from gsanet.runtime.fuse import fold_batch_norms
 from gsanet.runtime.interface import NetworkInput, Prediction, Reference, Runtime, Timer
 from gsanet.runtime.precision import choose_precision, compute_in_float32
@@ -45,8 +46,8 @@ class TorchRuntime(Runtime):
 
     name = "torch"
 
-    def __init__(self, model: GSANet, device: str = "auto", precision: str = "auto") -> None:
-        self._device = choose_device(device)
+    def __init__(self, model: GSANet, devices: Devices = CPU, precision: str = "auto") -> None:
+        self.devices, self._device = devices, choose_device(devices.torch)
         self.device = str(self._device)
         self.batch = _BATCH.get(self._device.type, 4)
         self.precision = choose_precision(precision, self._device)

@@ -3,6 +3,7 @@
 A driver may crash or hang, so the graphs run in a child process with a time limit.
 """
 
+import atexit
 import os
 import subprocess
 import sys
@@ -16,13 +17,13 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 
 import numpy as np
+import psutil
 
-from gsanet.runtime.load import graph_device, load_runtime
+from gsanet.runtime.load import load_runtime
 from gsanet.runtime.onnx.graph import Graph, GraphRun, Inputs, observe_calls
 from gsanet.runtime.onnx.providers import find_gpu
 from gsanet.runtime.onnx.verdicts import GRAPHS, Verdict, graphs_of, read_verdicts, verdicts_file, write_verdicts
 from gsanet.segment.engine.open_pipeline import open_pipeline
-from gsanet.segment.matting.network import matting_name
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.presets import preset
 from gsanet.utils.errors import GsanetError
@@ -30,6 +31,7 @@ from gsanet.utils.files import make_folder
 from gsanet.utils.locks import hold_lock
 from gsanet.utils.paths import VARIABLE, cache_folder
 from gsanet.utils.processes import cpu_count, thread_count
+from gsanet.utils.startup import stop_signal
 from gsanet.utils.worker_process import WorkerProcess
 from gsanet.video.open_clip import open_clip
 from gsanet.video.sample_clip import sample_clip
@@ -43,23 +45,23 @@ _TOLERANCE = 0.01
 
 _TIMED_PASSES = 2
 
-
-def uses_verdicts(networks: Networks) -> bool:
-    """Whether the verdicts choose the device of packaged graphs. The check opens all weights of their model."""
-    options, model = networks.options, networks.packaged.name
-    is_packaged = options.refine in (None, model) and matting_name(options.matting) in (DEFAULT_MODEL, model)
-    return is_packaged and graph_device(networks.device) == "auto"
+_POLL = 0.2
+"""Seconds between two looks at the program that has started the check."""
 
 
 @cache
 def start_check(model: str = DEFAULT_MODEL) -> None:
-    """Starts :func:`check_gpu` if a verdict is missing. Its process may outlive this one, so nothing waits for it."""
+    """Starts :func:`check_gpu` in another process if a verdict is missing. Nothing waits for it.
+
+    After a command, that process finishes its work. In any other program, it ends with the program.
+    """
     gpu = find_gpu()
     if gpu is None or not unchecked_graphs(gpu, model) or getattr(sys, "frozen", False):
         return
+    arguments = (gpu, model, None if stop_signal.running else os.getpid())
     with suppress(OSError, RuntimeError):  # a later run tries again
         process = subprocess.Popen(
-            [sys.executable, "-c", f"from {__name__} import check_gpu; check_gpu({gpu!r}, model={model!r})"],
+            [sys.executable, "-c", f"from {__name__} import check_beside; check_beside{arguments!r}"],
             stdin=subprocess.DEVNULL,
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,
@@ -69,6 +71,16 @@ def start_check(model: str = DEFAULT_MODEL) -> None:
             creationflags=getattr(subprocess, "CREATE_NO_WINDOW", 0),
         )
         threading.Thread(target=process.wait, daemon=True).start()
+        if not stop_signal.running:
+            atexit.register(process.kill)
+
+
+def check_beside(gpu: str, model: str, program: int | None) -> None:
+    """Main function of the process of :func:`start_check`. It ends if the process *program* is killed."""
+    check = threading.Thread(target=check_gpu, args=(gpu,), kwargs={"model": model}, daemon=True)
+    check.start()
+    while check.is_alive() and (program is None or psutil.pid_exists(program)):
+        check.join(_POLL)
 
 
 def unchecked_graphs(gpu: str, model: str = DEFAULT_MODEL) -> list[str]:

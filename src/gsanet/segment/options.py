@@ -1,7 +1,5 @@
 """Options that affect masks and their edges. ``summary.json`` stores them."""
 
-from __future__ import annotations
-
 import logging
 import os
 from collections.abc import Mapping, Sequence
@@ -20,7 +18,7 @@ from gsanet.utils.config import config_dataclass
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.limits import MAX_FLOW_SIDE, MAX_INPUT_SIDE, MAX_REFINE_SIDE, MAX_SCALE, THRESHOLD
 from gsanet.weights.models import DEFAULT_MODEL
-from gsanet.weights.packaged import MATTING_VARIABLE, find_refiner, is_tracker_file
+from gsanet.weights.packaged import MATTING_VARIABLE, check_onnx_file, is_tracker_file
 
 if TYPE_CHECKING:
     from gsanet.flow.sequence import Direction
@@ -105,7 +103,7 @@ class Options:
 
     Both sides for a square model. None: the size of the model."""
     flow: Annotated[str, BeforeValidator(_as_text)] = "dis-sharp"
-    """Method of optical flow. With --refine none, dis+raft-small averages both.
+    """Method of optical flow. With --refine none, dis+raft-small averages the masks of both methods.
 
     A name in :data:`gsanet.flow.methods.METHODS`, several with ``+`` between them, ``none``, or a folder of precomputed
     flow (:class:`gsanet.segment.motion.flow_source.FlowFolder`)."""
@@ -192,7 +190,7 @@ class Options:
     matting: Annotated[str | None, BeforeValidator(_as_text)] = None
     """Network for the edges of cut-outs: lite (non-commercial) or free, both inside the package; none, or an ONNX file.
 
-    None: ``none`` with ``fast``, and otherwise as for :func:`gsanet.segment.matting.network.matting_name`."""
+    None: see :attr:`chosen_matting`."""
 
     def __post_init__(self) -> None:
         if not isinstance(self.masks, Mapping) and self.masks:
@@ -209,7 +207,7 @@ class Options:
         if self.kind is not None and self.refine is None:
             raise GsanetError(f"object {self.object} needs the tracker: add refine {DEFAULT_MODEL}")
         if self.refine is not None and is_tracker_file(self.refine):
-            find_refiner(self.refine)
+            check_onnx_file(Path(self.refine))
         from gsanet.flow.methods import METHODS, check_methods
 
         if self.methods:
@@ -325,9 +323,11 @@ class Options:
 
     @property
     def chosen_matting(self) -> str | None:
-        """The option ``matting``. With the preset ``fast``, it is ``none`` unless the user chooses a network."""
-        is_left_out = self.quality == "fast" and not os.environ.get(MATTING_VARIABLE)
-        return self.matting or ("none" if is_left_out else None)
+        """The option ``matting``, else the variable ``GSANET_MATTING``, else ``none`` with the preset ``fast``.
+
+        None stands for the network of the model.
+        """
+        return self.matting or os.environ.get(MATTING_VARIABLE) or ("none" if self.quality == "fast" else None)
 
     @property
     def has_prompts(self) -> bool:

@@ -67,7 +67,7 @@ def evaluation_preset(config: GSANetConfig, model: str = DEFAULT_MODEL) -> Quali
     The tracker of the other presets has seen videos of DAVIS train. It would hide what *model* learned.
     """
     packaged = packaged_models().get(model)
-    has_own_tracker = packaged is not None and packaged.tracker_option == model
+    has_own_tracker = packaged is not None and packaged.tracker.decoder.parent == packaged.folder
     return DEFAULT_QUALITY if has_own_tracker and not config.square else "plain"
 
 

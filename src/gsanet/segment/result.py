@@ -21,7 +21,7 @@ from gsanet.segment.matting.alpha import AnyRegion, estimate_alpha, hold_mask, l
 from gsanet.segment.matting.colors import cut_out
 from gsanet.segment.matting.guided_filter import filter_alpha
 from gsanet.segment.matting.key import key_alpha
-from gsanet.segment.matting.network import matting_name, open_matting
+from gsanet.segment.matting.network import open_matting
 from gsanet.segment.matting.tiles import TileCache
 from gsanet.segment.options import AUTO
 from gsanet.segment.settings import SETTINGS
@@ -92,8 +92,7 @@ def no_image() -> ImageArray:
 class MattingFields(TypedDict):
     """The fields of a :class:`FrameResult` that choose its matting network."""
 
-    matting: str | None
-    free_weights: bool
+    matting: Path | None
     device: str
 
 
@@ -137,16 +136,14 @@ class FrameResult:
     """A pixel with a higher probability is in the mask."""
     predicted_iou: float | None = None
     """Estimate of the mask's intersection over union with the true one. None without the tracker."""
-    free_weights: bool = False
-    """Whether the cut-out avoids the packaged matting network for non-commercial use."""
     backdrop: Backdrop | None = None
     """The plain backdrop from which the mask was separated. Its ``name`` is its color, such as ``#00b140``."""
     backdrop_choice: str = AUTO
     """How the cut-out of a given or stored mask finds the backdrop in this frame, as the option ``backdrop``."""
     source_alpha: ImageArray | None = None
     """Of a transparent source, (H,W). The cut-out is never more opaque."""
-    matting: str | None = None
-    """Network for the edges of the cut-out, as the option ``matting``."""
+    matting: Path | None = None
+    """The network for the edges of the cut-out. None: a guided filter."""
     from_user: bool = False
     """Whether the mask is painted, clicked, or followed from such a one. A backdrop then changes only its outline."""
     device: str = "cpu"
@@ -232,7 +229,8 @@ class FrameResult:
         region: AnyRegion | None
         if backdrop is not None:
             region = key_alpha(image, probability, self.threshold, backdrop, keeps_mask=self.from_user)
-        elif network := open_matting(matting_name(self.matting, self.free_weights), self.device):
+        elif self.matting:
+            network = open_matting(self.matting, self.device)
             region = estimate_alpha(image, probability, self.threshold, network=network, tiles=tiles)
         else:
             region = filter_alpha(image, probability, self.threshold)

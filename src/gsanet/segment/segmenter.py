@@ -1,7 +1,5 @@
 """Segments clips and live frames: the Python API."""
 
-from __future__ import annotations
-
 import atexit
 import os
 from collections.abc import Generator, Mapping
@@ -20,7 +18,7 @@ from gsanet.segment.engine.live import keyframe_threads
 from gsanet.segment.engine.open_pipeline import open_pipeline
 from gsanet.segment.engine.pipeline import Pipeline
 from gsanet.segment.engine.private_pipeline import PrivatePipeline, check_private
-from gsanet.segment.gpu_check import start_check, uses_verdicts
+from gsanet.segment.gpu_check import start_check
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.options import OptionChanges, Options, Quality
 from gsanet.segment.presets import preset, preset_of
@@ -32,7 +30,7 @@ from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import DEFAULT_FPS, check_fps
 from gsanet.video.open_clip import Source, open_clip
 from gsanet.video.readers.memory import QueueClip, to_frames, to_rgb_array
-from gsanet.weights.models import DEFAULT_MODEL
+from gsanet.weights.models import DEFAULT_MODEL, model_for
 
 if TYPE_CHECKING:
     from typing import Unpack
@@ -57,8 +55,8 @@ class Segmenter:
     >>> for frame in segmenter.stream("clip.mp4"): ...  # doctest: +SKIP
 
     Args:
-        model: a PyTorch network, which is set to eval mode and moved to the device in place, or a
-            :class:`~gsanet.runtime.interface.Runtime`.
+        model: a PyTorch network, which is set to eval mode and moved to the device in place, or the
+            :attr:`runtime` of another segmenter.
         options: if None, those of the preset with *changes*.
         quality: the preset: ``fast``, ``balanced`` (the default) or ``best`` (:data:`gsanet.segment.presets.QUALITY`).
         device: ``auto``, ``cpu``, ``webgpu``, ``cuda``, ``cuda:1`` ...
@@ -181,7 +179,7 @@ class Segmenter:
         options = networks.options
         options.warn_without_effect()
         arguments: dict[str, Any] = {"batch": batch_size, "slots": slots, "images": images}
-        if resume is not None and _can_continue(options, resume):
+        if resume is not None and _can_continue(networks, resume):
             arguments["resume"] = resume
         if options.has_prompts or options.hint:
             results = follow_prompts(networks, clip, **arguments)
@@ -318,11 +316,12 @@ class LiveSegmenter:
         self.close()
 
 
-def _can_continue(options: Options, resume: ResumePoint) -> bool:
+def _can_continue(networks: Networks, resume: ResumePoint) -> bool:
     """Whether the engine can start where a run has stopped. Otherwise, it needs the earlier frames for their IDs."""
+    options = networks.options
     if options.choice is None or options.has_prompts or resume.last.from_user:
         return True
-    return options.refine is not None and is_decided(options.choice, resume)
+    return networks.refines and is_decided(options.choice, resume)
 
 
 def _after(index: int, results: Generator[FrameResult]) -> Generator[FrameResult]:
@@ -335,8 +334,8 @@ def _then_check_gpu(results: Generator[FrameResult], networks: Networks) -> Gene
     try:
         yield from results
     finally:
-        if uses_verdicts(networks):
-            start_check(networks.packaged.name)
+        if networks.devices.onnx == "auto":
+            start_check(model_for(networks.free_weights).name)
 
 
 def _resolve_options(options: Options | None, quality: Quality | None, changes: Mapping[str, Any]) -> Options:

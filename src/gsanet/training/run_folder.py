@@ -1,7 +1,5 @@
 """Run folder: its files, its lock, and the list of runs."""
 
-from __future__ import annotations
-
 import json
 import logging
 import os

@@ -1,7 +1,5 @@
 """Selects the PyTorch device and the precision on it, and locks GPUs."""
 
-from __future__ import annotations
-
 import logging
 import threading
 import warnings

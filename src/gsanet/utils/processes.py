@@ -27,7 +27,7 @@ _MEMORY_LIMITS = (
 
 def cpu_count() -> int:
     """Number of CPU cores that this process may use, within the limit of its container."""
-    count = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+    count = os.process_cpu_count() or 1
     for files in _CPU_LIMITS:
         with suppress(OSError, ValueError):  # no container, or one without a limit
             time, period = (int(number) for file in files for number in (CONTROL_GROUPS / file).read_text().split())

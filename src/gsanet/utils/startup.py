@@ -4,8 +4,6 @@
 their own handlers. This module imports only what Python has loaded already, except ``signal``.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

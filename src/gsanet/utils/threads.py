@@ -45,15 +45,13 @@ def heartbeat(beat: Callable[[], None]) -> Iterator[None]:
             except Exception as error:
                 raise _Cancelled from error
 
-    token = _check.set(check)
     try:
-        yield
+        with _check.set(check):
+            yield
     except _Cancelled as cancelled:
         if cancelled.__cause__ is None:  # this thread is closed
             raise
         raise cancelled.__cause__ from cancelled.__cause__.__cause__
-    finally:
-        _check.reset(token)
 
 
 class _End(NamedTuple):

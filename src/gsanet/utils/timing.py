@@ -69,9 +69,8 @@ def measure_stages(clock: Callable[[], float]) -> Iterator[defaultdict[str, floa
         before, running, started = running, stage, now
         return before
 
-    token = _switch.set(switch)
     try:
-        yield seconds
+        with _switch.set(switch):
+            yield seconds
     finally:
         switch("other")
-        _switch.reset(token)

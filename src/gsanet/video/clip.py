@@ -33,11 +33,8 @@ _NOTE_LEVEL = ContextVar("note_level", default=logging.INFO)
 @contextmanager
 def quiet_notes() -> Iterator[None]:
     """Clips that are opened in this block log their notes only for debugging."""
-    token = _NOTE_LEVEL.set(logging.DEBUG)
-    try:
+    with _NOTE_LEVEL.set(logging.DEBUG):
         yield
-    finally:
-        _NOTE_LEVEL.reset(token)
 
 
 def standard_rate(fps: Fraction) -> Fraction:

@@ -36,7 +36,7 @@ from gsanet.video.readers.stream import StreamClip
 from gsanet.video.readers.video_file import VideoFile
 from gsanet.video.trim import TimeRange, TrimmedClip
 
-type Source = "str | os.PathLike[str] | NDArray[np.uint8] | Iterable[ImageArray] | Clip | Any"
+type Source = str | os.PathLike[str] | NDArray[np.uint8] | Iterable[ImageArray] | Clip | Any
 """Path, array (T,H,W,3), iterable of frames (H,W,3), clip, or another source of :func:`open_clip`."""
 
 

@@ -1,7 +1,6 @@
 """Loads the weights of frozen encoders, from the package, a folder of the user or the hub."""
 
 import os
-from contextlib import suppress
 from pathlib import Path
 
 import torch
@@ -44,8 +43,6 @@ def _find_file(name: str) -> Path:
         return file
     from huggingface_hub import hf_hub_download
 
-    with suppress(OSError):
-        return Path(hf_hub_download(repository, HUB_FILE, revision=revision, local_files_only=True))
     try:
         return Path(hf_hub_download(repository, HUB_FILE, revision=revision))
     except Exception as error:  # each HTTP library has its own exceptions for a lost connection

@@ -1,27 +1,55 @@
 """A model is a folder with a ``model.json``, which names its networks and their license (docs/export.md)."""
 
+import json
 import os
-from dataclasses import dataclass, replace
+from collections.abc import Callable
+from dataclasses import asdict, dataclass, replace
 from functools import cache
 from pathlib import Path
+from typing import Any
 
+from gsanet.migrations.model import FORMAT, migrate_model
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.text_files import read_json
+from gsanet.utils.files import write_text
+from gsanet.utils.text_files import check_schema, read_json
 
 MODEL_FILE = "model.json"
 
 DEFAULT_MODEL = "lite"
 
-_PACKAGE = Path(__file__).parents[1]
+_PACKAGE = Path(__file__).parents[1].resolve()
 
 _FOLDERS = ("weights", "weights/base", "free_weights")
-"""Of the packaged models. A commercial product deletes the files of the others."""
+"""Of the packaged models. A commercial product deletes the folder ``weights``."""
+
+PACKAGED_ENCODER = _PACKAGE / "free_weights/dinov2.onnx"
+"""The DINOv2 of all packaged models."""
+
+
+@dataclass(frozen=True)
+class TrackerFiles:
+    """The networks that run on key frames. The detector takes the features of the tracker's encoder."""
+
+    decoder: Path
+    encoder: Path = PACKAGED_ENCODER
+    detector: Path | None = None
+    choice: Path | None = None
+    """The weights that choose the subjects among the detections."""
+
+
+@dataclass(frozen=True)
+class PropagationFiles:
+    """The network that segments every frame."""
+
+    encoder: Path
+    decoder: Path
 
 
 @dataclass(frozen=True)
 class Model:
-    """The content of a ``model.json``."""
+    """The content of a ``model.json``, with absolute paths."""
 
+    folder: Path
     name: str
     license: str
     commercial_use: bool
@@ -29,40 +57,56 @@ class Model:
     """The weights of GSA-Net."""
     chooses_object: bool
     """Whether the map of GSA-Net says what the object is. Otherwise, it is one input of the choice of subjects."""
-    tracker: Path
-    """The detector, the weights for the choice of subjects and the propagation network lie beside this file."""
+    tracker: TrackerFiles
     tracker_size: int
     """Long side of the tracker's input beside a GSA-Net with a frozen encoder, before the scale of a preset."""
-    matting: Path
+    propagation: PropagationFiles | None
+    """None: masks are warped along the flow."""
+    matting: Path | None
+    """None: a guided filter makes the edges."""
+    graphs: tuple[Path, ...] = ()
+    """Of a packaged model: ONNX graphs without weights, for any GSA-Net with its structure."""
 
     @classmethod
     def read(cls, folder: Path) -> Model | None:
-        """The model in a *folder*, with absolute paths. None if it has no :data:`MODEL_FILE`.
+        """The model in a *folder*. None if it has no :data:`MODEL_FILE`.
 
         Raises:
-            GsanetError: that file is damaged.
+            GsanetError: that file is damaged, or a newer gsanet has written it.
         """
-        if not (folder / MODEL_FILE).is_file():
+        if not (file := folder / MODEL_FILE).is_file():
             return None
-        model = read_json(folder / MODEL_FILE, cls)
-        gsanet, tracker, matting = (_absolute(folder / file) for file in (model.gsanet, model.tracker, model.matting))
-        return replace(model, gsanet=gsanet, tracker=tracker, matting=matting)
+        values = migrate_model(read_json(file, dict[str, Any]), folder) | {"folder": folder.resolve()}
+        if isinstance(number := values.get("format"), int) and number > FORMAT:
+            raise GsanetError(f"{file} was written by a newer gsanet: update gsanet to open this model")
+        model = check_schema({"propagation": None} | values, str(file), cls)
+        model = check_schema(_with_paths(asdict(model), lambda path: _absolute(folder / path)), str(file), cls)
+        if "propagation" not in values:
+            return replace(model, propagation=model_for(model.commercial_use).propagation)
+        return model
 
-    @property
-    def _packaged(self) -> Model | None:
-        """The packaged model with such a license, unless this installation lacks it."""
-        return commercial_model() if self.commercial_use else packaged_models().get(DEFAULT_MODEL)
+    def write(self) -> None:
+        """Writes its :data:`MODEL_FILE`. Files inside its folder get relative paths."""
+        values = _with_paths(asdict(self), self._relative)
+        del values["folder"], values["graphs"]
+        if self.tracker.encoder == PACKAGED_ENCODER:
+            del values["tracker"]["encoder"]
+        write_text(self.folder / MODEL_FILE, json.dumps({"format": FORMAT} | values, indent=2) + "\n")
 
-    @property
-    def tracker_option(self) -> str:
-        """The value of the option ``refine`` for its tracker: the name of a packaged model, or a path."""
-        packaged = self._packaged
-        return packaged.name if packaged and packaged.tracker == self.tracker else str(self.tracker)
+    def _relative(self, file: Path) -> str:
+        return (file.relative_to(self.folder) if file.is_relative_to(self.folder) else file).as_posix()
 
-    @property
-    def has_packaged_matting(self) -> bool:
-        """Whether its matting network is the one that runs without the option ``matting``."""
-        return self._packaged is not None and self._packaged.matting == self.matting
+
+def _with_paths(value: Any, convert: Callable[[Path], object]) -> Any:
+    """A copy of nested values whose paths are converted."""
+    match value:
+        case dict():
+            return {name: _with_paths(item, convert) for name, item in value.items()}
+        case tuple():
+            return [_with_paths(item, convert) for item in value]
+        case Path():
+            return convert(value)
+    return value
 
 
 def _absolute(file: Path) -> Path:
@@ -111,6 +155,6 @@ def find_model(name_or_path: str | os.PathLike[str]) -> Model | None:
     return packaged_model(name) if is_model_name(name) else Model.read(Path(name))
 
 
-def packaged_files(pattern: str) -> list[Path]:
-    """The files with weights or graphs inside the package whose names match a *pattern*."""
-    return sorted(file for folder in _FOLDERS for file in (_PACKAGE / folder).resolve().glob(pattern))
+def packaged_file(name: str) -> Path | None:
+    """The file with this *name* beside a packaged model, if this installation has it."""
+    return next(filter(Path.is_file, (model.folder / name for model in packaged_models().values())), None)

@@ -46,5 +46,5 @@ def _constants(content: bytes) -> dict[str, Array]:
 
 def packaged_encoder_names() -> dict[str, str]:
     """Maps each tensor of the packaged encoder, with its name in a tracker, to its constant."""
-    names = json.loads(read_metadata(commercial_model().tracker.read_bytes())[REFINER_WEIGHTS_KEY])
+    names = json.loads(read_metadata(commercial_model().tracker.decoder.read_bytes())[REFINER_WEIGHTS_KEY])
     return {name: constant for name, constant in names.items() if name.startswith(ENCODER_PREFIX)}

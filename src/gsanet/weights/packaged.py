@@ -4,14 +4,19 @@ import os
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
 
+from gsanet.migrations.model import networks_beside
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.extras import install_hint
 from gsanet.utils.shell import quote_argument
 from gsanet.weights.models import (
     DEFAULT_MODEL,
-    commercial_model,
+    MODEL_FILE,
+    Model,
+    PropagationFiles,
+    TrackerFiles,
     find_model,
     is_model_name,
     packaged_model,
@@ -23,9 +28,6 @@ HUB_FILE = "model.safetensors"
 
 BEST = "best.safetensors"
 """File name of the best weights in the folder of a training run."""
-
-PACKAGED_ENCODER = commercial_model().tracker.with_name("dinov2.onnx")
-"""Of all packaged trackers."""
 
 MATTING_VARIABLE = "GSANET_MATTING"
 """Names the matting network of runs without the option."""
@@ -75,25 +77,33 @@ def find_sam2(name_or_path: str | os.PathLike[str]) -> str | None:
     return name if is_repository or (path / "config.json").is_file() else None
 
 
+def with_tracker(model: Model, name_or_path: str | os.PathLike[str]) -> Model:
+    """A *model* with the tracker and the propagation network of another one.
+
+    Args:
+        name_or_path: the name of a packaged model, the folder of a model, or the ONNX file of a tracker's decoder.
+
+    Raises:
+        GsanetError: there is no such model or file.
+    """
+    name, file = os.fspath(name_or_path), Path(name_or_path)
+    if other := packaged_model(name) if is_model_name(name) else Model.read(file):
+        return replace(model, tracker=other.tracker, propagation=other.propagation)
+    found = networks_beside(check_onnx_file(file))
+    propagation = PropagationFiles(**found["propagation"]) if "propagation" in found else model.propagation
+    return replace(model, tracker=TrackerFiles(**found["tracker"]), propagation=propagation)
+
+
 def is_tracker_file(refine: str) -> bool:
-    """Whether this value of the option ``refine`` is an ONNX file of the user."""
+    """Whether this value of the option ``refine`` is a file or a model of the user."""
     return not is_model_name(refine) and find_sam2(refine) is None
 
 
-def find_refiner(name_or_path: str | os.PathLike[str]) -> Path:
-    """ONNX file of a network that refines masks.
-
-    Args:
-        name_or_path: the name of a packaged model, or a file.
-
-    Raises:
-        GsanetError: there is no such file.
-    """
-    name = os.fspath(name_or_path)
-    file = packaged_model(name).tracker if is_model_name(name) else Path(name)
+def check_onnx_file(file: Path) -> Path:
+    """Returns the *file* of the option ``refine``. Raises a GsanetError if it is missing, or has weights only."""
     if file.suffix == ".safetensors":
         raise GsanetError(f"refine takes an ONNX file: write one with `gsanet export {quote_argument(file)} -o FOLDER`")
-    if not file.is_file():
+    if not (file.is_file() or (file / MODEL_FILE).is_file()):
         raise GsanetError(f"refine takes {DEFAULT_MODEL}, {SAM2} or an ONNX file: there is no {file}")
     return file
 

@@ -12,9 +12,8 @@ from safetensors import safe_open
 
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.text_files import parse_json
-from gsanet.weights.models import packaged_files
+from gsanet.weights.models import PACKAGED_ENCODER, packaged_file
 from gsanet.weights.onnx_constants import ENCODER_PREFIX, packaged_encoder_names, read_tensors
-from gsanet.weights.packaged import PACKAGED_ENCODER
 
 SHARED_KEY = "shared"
 """Entry of a header, in JSON: for the stem of each packaged file, the names of the tensors to take from it."""
@@ -29,9 +28,8 @@ def read_shared_tensors(path: Path) -> dict[str, NDArray[Any]]:
     with safe_open(path, framework="np") as file:
         text = (file.metadata() or {}).get(SHARED_KEY, "{}")
     tensors: dict[str, NDArray[Any]] = {}
-    packaged = {file.stem: file for file in packaged_files("*.safetensors")}
     for model, names in parse_json(text, f"the header of {path}", dict[str, list[str]]).items():
-        if (source := packaged.get(model)) is None:
+        if (source := packaged_file(f"{model}.safetensors")) is None:
             raise GsanetError(f"{path} needs the packaged weights {model!r}, which this installation lacks")
         with safe_open(source, framework="np") as file:
             tensors |= {name: file.get_tensor(name) for name in sorted({*names} & {*file.keys()})}

@@ -6,7 +6,7 @@ from typing import Any
 
 from gsanet.results.resume.clip_jobs import ClipJob, check_existing, plan_clips
 from gsanet.results.store.folder_names import unique_folder_names
-from gsanet.runtime.load import has_gpu
+from gsanet.runtime.devices import has_gpu
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.paths import is_url
 from gsanet.utils.processes import cpu_count, free_memory

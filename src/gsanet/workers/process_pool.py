@@ -1,7 +1,5 @@
 """Pool of worker processes on this machine. Each loads the model and uses its share of the CPU cores."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from multiprocessing.connection import Connection

@@ -15,7 +15,7 @@ from functools import partial
 from typing import Any
 
 from gsanet.results.resume.clip_jobs import ClipJob
-from gsanet.runtime.load import has_torch
+from gsanet.runtime.devices import has_torch
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.worker_process import WorkerDiedError
 from gsanet.workers.task import BatchConfig, ClipResult

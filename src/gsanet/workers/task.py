@@ -3,8 +3,6 @@
 Worker processes import this module before they set the number of threads, so it must not import NumPy.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Literal

@@ -1,11 +1,15 @@
 """The device ``auto`` uses a GPU only for graphs that were right and faster there."""
 
+import subprocess
+import sys
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from functools import cache, partial
 from unittest.mock import Mock
 
 import numpy as np
 import onnxruntime
+import psutil
 import pytest
 from fake_gpu import GPU, FakeSession, judge_graphs, matting_inputs
 
@@ -16,6 +20,7 @@ from gsanet.runtime.onnx.verdicts import Verdict, auto_device, graphs_of, verdic
 from gsanet.segment import gpu_check
 from gsanet.utils.device import GPU_LOCK
 from gsanet.weights.models import packaged_model
+from waiting import wait_until
 
 pytestmark = pytest.mark.process
 
@@ -87,12 +92,37 @@ def test_a_call_locks_a_gpu_against_other_threads(trusted, monkeypatch, device):
         assert Graph.open(packaged_model("lite").matting, device=device).run(None, INPUTS) == [device == GPU]
 
 
-@pytest.mark.parametrize(("device", "matting", "checks"), [("auto", "", 1), ("cpu", "", 0), ("auto", "none", 0)])
-def test_the_check_starts_after_the_first_clip(tiny_frames, monkeypatch, device, matting, checks):
-    monkeypatch.setenv("GSANET_MATTING", matting)
+@pytest.mark.parametrize(("device", "checks"), [("auto", 1), ("cpu", 0)])
+def test_the_check_starts_after_the_first_clip(tiny_frames, monkeypatch, device, checks):
     monkeypatch.setattr("gsanet.segment.segmenter.start_check", cache(gpu_check.start_check.__wrapped__))
     monkeypatch.setattr(gpu_check, "subprocess", process := Mock())
     segmenter = Segmenter.from_pretrained(quality="plain", size=64, device=device)
     assert [process.Popen.called for _ in segmenter.stream(tiny_frames[:2])] == [False] * 2
     segmenter.segment(tiny_frames[:2])
     assert (segmenter.runtime.device, process.Popen.call_count) == ("cpu", checks)
+
+
+PROGRAM = """
+import os, subprocess
+from gsanet.segment import gpu_check
+
+def start(command, **options):
+    endless = "import time, gsanet.segment.gpu_check as own; own.check_gpu = lambda *_, **__: time.sleep(600); "
+    process = popen([*command[:2], endless + command[2]], **options)
+    print(process.pid, flush=True)
+    return process
+
+popen, subprocess.Popen = subprocess.Popen, start
+gpu_check.find_gpu, gpu_check.unchecked_graphs = lambda: "webgpu", lambda *_: ["matting"]
+gpu_check.start_check()
+"""
+
+
+@pytest.mark.parametrize("end", ["", "os._exit(1)"])
+def test_the_check_ends_with_a_program_that_calls_the_library(end):
+    def is_running(pid):
+        with suppress(psutil.NoSuchProcess):
+            return psutil.Process(pid).status() != psutil.STATUS_ZOMBIE
+
+    pid = int(subprocess.run([sys.executable, "-c", PROGRAM + end], stdout=subprocess.PIPE, check=False).stdout)
+    wait_until(lambda: not is_running(pid))

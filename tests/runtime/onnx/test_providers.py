@@ -67,7 +67,7 @@ class CoreMLSession(onnxruntime.InferenceSession):
 @pytest.mark.filterwarnings("ignore:Specified provider")
 def test_coreml_gets_no_empty_inputs(accelerated, tiny_frames, monkeypatch):
     monkeypatch.setattr(load, "multiply_in_int8", lambda content: content)
-    monkeypatch.setattr(load, "_open_network", cache(load._open_network.__wrapped__))
+    monkeypatch.setattr(load, "load_tracker", cache(load.load_tracker.__wrapped__))
     expected = Segmenter.from_pretrained("lite", device="cpu", size=96).segment(tiny_frames[:2])
     monkeypatch.setattr(onnxruntime, "InferenceSession", CoreMLSession)
     segmenter = Segmenter.from_pretrained("lite", device="coreml", size=96)

@@ -9,16 +9,15 @@ from movers import texture
 from states import SHAPE, empty_shot, moving, plan_for, square, through_shots
 
 from gsanet.migrations.tracker import SUBJECT_WEIGHTS
-from gsanet.runtime.onnx.metadata import subject_weights_file
 from gsanet.segment.engine.subjects import SubjectChoice
 from gsanet.segment.motion.frames import FrameInfo, Keyframe
 from gsanet.segment.networks.detector import Detection, Kind, detect
 from gsanet.segment.networks.dino_tracker import DinoTracker
 from gsanet.segment.networks.recognition import Appearance
 from gsanet.utils.errors import GsanetError
-from gsanet.weights.packaged import find_refiner
+from real_networks import LITE, tracker_files
 
-WEIGHTS = json.loads(subject_weights_file(find_refiner("lite")).read_text())
+WEIGHTS = json.loads(LITE.tracker.choice.read_text())
 NOTHING = np.zeros(SHAPE, np.float32)
 MAN, WOMAN = (Detection(square(left), Kind.PERSON, 0.9, 3) for left in (8, 26))
 CUSHION = np.roll(square(17), 10, 0)
@@ -71,9 +70,9 @@ def test_a_head_gets_its_body():
 
 def test_a_head_chooses_with_the_weights_beside_it(tmp_path):
     def weights():
-        session = SimpleNamespace(get_providers=lambda: ["cpu"])
-        return DinoTracker(session, None, file=tmp_path / "own.onnx").subject_weights
+        return DinoTracker(None, None, tracker_files(tmp_path / "own.onnx")).subject_weights
 
+    (tmp_path / "own.onnx").touch()
     assert weights() == SUBJECT_WEIGHTS
     (tmp_path / "own.things.json").write_text(json.dumps(WEIGHTS | {"bias": -99}))
     head = MAN.probability * (np.arange(SHAPE[0]) < 8)[:, None]

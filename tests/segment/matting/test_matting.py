@@ -8,10 +8,13 @@ import pytest
 
 from gsanet import GsanetError, open_clip
 from gsanet.segment.matting import network
+from gsanet.segment.networks.load import Networks
+from gsanet.segment.options import Options
 from gsanet.segment.result import FrameResult
 from gsanet.segment.segmenter import Segmenter
 from gsanet.video.color.layer import Layer
 from gsanet.weights.models import packaged_models
+from real_networks import LITE
 
 HEIGHT, WIDTH = 240, 426
 BACKGROUNDS = {"white": (255, 255, 255), "black": (0, 0, 0), "green": (0, 255, 0)}
@@ -22,8 +25,8 @@ def each_matting(request, monkeypatch):
     monkeypatch.setenv("GSANET_MATTING", request.param)
 
 
-def result_of(image, probability):
-    return FrameResult(0, 0.0, "00000", image, probability.astype(np.float32), image, {})
+def result_of(image, probability, matting=LITE.matting):
+    return FrameResult(0, 0.0, "00000", image, probability.astype(np.float32), image, {}, matting=matting)
 
 
 def texture(rng, color, grain):
@@ -213,7 +216,7 @@ def test_cutouts_without_the_network(monkeypatch):
     monkeypatch.setenv("GSANET_MATTING", "none")
     monkeypatch.delattr(network.Graph, "run")
     image, _, alpha, probability = scene(0, 4.0)
-    result = result_of(image, probability)
+    result = result_of(image, probability, Networks(Options()).matting_fields["matting"])
     edge = (distance_to(alpha > 0.5) < 8) & (distance_to(alpha <= 0.5) < 8)
     assert np.abs(result.matte / 65535 - alpha)[edge].mean() < np.abs(result.mask - alpha)[edge].mean()
     assert not result.cutout[distance_to(result.mask) > 10, 3].any()
@@ -224,7 +227,7 @@ def test_cutouts_without_the_network(monkeypatch):
 def test_the_guided_filter_takes_any_threshold_and_map_size(threshold, map_width):
     ramp = np.tile(np.linspace(-1, 2, map_width).clip(0, 1), (map_width // 2, 1))
     result = result_of(np.full((HEIGHT, WIDTH, 3), 100, np.uint8), ramp)
-    matte = result.copy_with(matting="none", backdrop_choice="none", threshold=threshold).matte / 65535
+    matte = result.copy_with(matting=None, backdrop_choice="none", threshold=threshold).matte / 65535
     assert matte.mean() == pytest.approx((2 - threshold) / 3, abs=0.01)
     assert not matte[:, : WIDTH // 3 - 8].any() and (matte[:, -WIDTH // 3 + 8 :] == 1).all()
 
@@ -233,7 +236,7 @@ def test_the_guided_filter_takes_any_threshold_and_map_size(threshold, map_width
 def test_the_guided_filter_keeps_a_tiny_object(side):
     image, mask = scene(0, 4.0)[0], np.zeros((HEIGHT, WIDTH), bool)
     mask[120 : 120 + side, 200 : 200 + side] = True
-    cutout = result_of(image, mask).copy_with(matting="none").cutout
+    cutout = result_of(image, mask).copy_with(matting=None).cutout
     np.testing.assert_array_equal(cutout[..., 3], 255 * mask)
     np.testing.assert_array_equal(cutout[mask, :3], image[mask])
 
@@ -257,12 +260,16 @@ def test_a_file_replaces_the_network(tmp_path, monkeypatch):
     (tmp_path / "own.onnx").write_bytes((weights / "matting.onnx").read_bytes())
     (tmp_path / "text.onnx").write_text("no network")
     monkeypatch.delitem(packaged_models(), "lite")
+
+    def chosen():
+        return Networks(Options(), model=LITE).matting_fields["matting"]
+
     monkeypatch.setenv("GSANET_MATTING", str(tmp_path / "own.onnx"))
-    np.testing.assert_array_equal(result_of(image, probability).matte, expected)
+    np.testing.assert_array_equal(result_of(image, probability, chosen()).matte, expected)
     for wrong in (tmp_path / "missing.onnx", tmp_path / "text.onnx", weights / "lite.refiner.onnx"):
         monkeypatch.setenv("GSANET_MATTING", str(wrong))
         with pytest.raises(GsanetError, match=wrong.name):
-            result_of(image, probability).matte  # noqa: B018
+            result_of(image, probability, chosen()).matte  # noqa: B018
 
 
 def test_alpha_of_a_frame_does_not_depend_on_what_was_read_before(tiny_runtime, tiny_frames):

@@ -1,6 +1,5 @@
 """Masks between keyframes."""
 
-
 import numpy as np
 import pytest
 from bright import Bright, red_square

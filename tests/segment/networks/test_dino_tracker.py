@@ -2,10 +2,11 @@
 
 import numpy as np
 
+from gsanet.migrations.tracker import MaskCorrector
 from gsanet.segment.motion.inputs import CropBox
-from gsanet.segment.networks.correction_network import CorrectionNetwork
-from gsanet.segment.networks.dino_tracker import DinoTracker
+from gsanet.segment.networks.dino_tracker import DinoTracker, crop_around_map
 from gsanet.segment.networks.tracker import Click, EncodedCrop
+from real_networks import LITE
 
 
 class Session:
@@ -22,7 +23,7 @@ def test_only_the_crop_around_the_object_is_corrected():
     session = Session()
     probability = np.zeros((480, 854), np.float32)
     probability[200:280, 400:500] = 0.9
-    corrected = CorrectionNetwork(session)(np.zeros((480, 854, 3), np.uint8), probability)
+    corrected = MaskCorrector(session, crop_around_map)(np.zeros((480, 854, 3), np.uint8), probability)
     height, width = session.inputs["mask"].shape[1:]
     assert session.inputs["rgb"].shape == (1, height, width, 3)
     assert height % 28 == width % 28 == 0 and 0.7 < height * width / 364**2 < 1.4
@@ -34,7 +35,9 @@ def test_only_the_crop_around_the_object_is_corrected():
 
 def test_large_objects_get_the_full_frame():
     session = Session()
-    corrected = CorrectionNetwork(session)(np.zeros((90, 160, 3), np.uint8), np.ones((90, 160), np.float32))
+    corrected = MaskCorrector(session, crop_around_map)(
+        np.zeros((90, 160, 3), np.uint8), np.ones((90, 160), np.float32)
+    )
     assert corrected.shape == (90, 160) and corrected.min() > 0.999
 
 
@@ -54,6 +57,6 @@ def test_the_memory_has_the_share_of_each_quarter_of_a_patch():
     mask = np.zeros((28, 28), np.float32)
     mask[:7, :14] = 1  # upper half of the first patch
     mask[21:, 21:] = 0.5  # last quarter of the last patch
-    memory = DinoTracker(Session(), None).remember(crop_of(CropBox(0, 1, 0, 1), (28, 28), (28, 28)), mask)
+    memory = DinoTracker(Session(), None, LITE.tracker).remember(crop_of(CropBox(0, 1, 0, 1), (28, 28), (28, 28)), mask)
     assert memory.masks.tolist() == [[1, 1, 0, 0], [0, 0, 0, 0], [0, 0, 0, 0], [0, 0, 0, 0.5]]
     assert memory.features.shape == (4, 2)

@@ -7,8 +7,8 @@ from follow_network import Network
 
 from gsanet.segment.motion.frames import FrameInfo, FrameState
 from gsanet.segment.motion.inputs import CropBox
-from gsanet.segment.networks.load import load_tracker
 from gsanet.segment.networks.tracker import FrameFeatures
+from real_networks import open_tracker
 
 BOX = CropBox(0.2, 0.8, 0.2, 0.8)
 
@@ -25,7 +25,7 @@ BOX = CropBox(0.2, 0.8, 0.2, 0.8)
     ids=["similar", "more pixels", "outside", "more detail", "fewer surroundings"],
 )
 def test_an_earlier_crop_serves_a_similar_one(tiny_frames, box, side, is_reused):
-    features = FrameFeatures(load_tracker(), tiny_frames[0])
+    features = FrameFeatures(open_tracker(), tiny_frames[0])
     earlier, crop = features.crop(BOX, 112), features.crop(box, side)
     assert (crop is earlier) == is_reused
     assert crop.box == (BOX if is_reused else box)

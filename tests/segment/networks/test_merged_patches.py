@@ -8,6 +8,7 @@ from gsanet.migrations.tracker import migrate_encoder
 from gsanet.segment.networks.dino_tracker import DinoTracker
 from gsanet.segment.networks.merged_patches import merge_patches, single_patches
 from gsanet.segment.networks.tracker import FULL_FRAME
+from real_networks import LITE
 
 
 def test_patches_are_merged_where_all_masks_are_certain():
@@ -35,6 +36,6 @@ def test_encoders_of_earlier_releases_get_the_image_alone():
     image = np.zeros((280, 420, 3), np.uint8)
     for inputs in (["rgb"], ["rgb", "merged"]):
         encoder = migrate_encoder(SimpleNamespace(encode=encode, inputs=inputs))
-        DinoTracker(None, encoder).encode(image, FULL_FRAME, side=70)
+        DinoTracker(None, encoder, LITE.tracker).encode(image, FULL_FRAME, side=70)
     rgb = received[0]["rgb"]
     assert received == [{"rgb": rgb}, {"rgb": rgb, "merged": (len(single_patches(rgb[1:3])), 4)}]

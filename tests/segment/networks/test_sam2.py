@@ -19,6 +19,7 @@ from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 from gsanet.video.resize import resize
 from gsanet.weights.packaged import SAM2_REPOSITORY
+from real_networks import open_refinement, open_tracker
 from tiny_transformers import save_sam2
 
 SIDE = 128
@@ -32,7 +33,7 @@ def folder(tmp_path_factory):
 
 @pytest.fixture
 def network(folder):
-    return refinement.load_refinement_network(str(folder), "cpu", SIDE)
+    return open_refinement(str(folder), SIDE)
 
 
 def test_masks_are_those_of_the_published_code(network, tiny_frames):
@@ -100,11 +101,11 @@ def test_clips_are_segmented_and_corrected(network, folder, tiny_runtime, short_
 def test_missing_packages_and_models(monkeypatch, folder, tmp_path):
     (tmp_path / "config.json").write_text('{"model_type": "vit"}')
     with pytest.raises(GsanetError, match=r"cannot load SAM 2 from .* of type vit"):
-        refinement.load_refinement_network(str(tmp_path))
+        open_refinement(str(tmp_path))
     monkeypatch.setitem(sys.modules, "transformers", None)
     monkeypatch.delitem(sys.modules, "gsanet.segment.networks.sam2")
     with pytest.raises(GsanetError, match=r'pip install .*"transformers>='):
-        refinement.load_refinement_network("sam2")
+        open_refinement("sam2")
 
 
 @pytest.mark.fake_networks
@@ -120,7 +121,9 @@ def test_the_cached_model_loads_without_a_request_or_a_message(tmp_path, monkeyp
     monkeypatch.setattr("huggingface_hub.constants.HF_HUB_CACHE", str(tmp_path))
     monkeypatch.setattr("huggingface_hub.constants.HF_HUB_OFFLINE", False)
     monkeypatch.setattr(httpx.Client, "send", lambda self, request, **options: requests.append(request) or 1 / 0)
-    assert refinement._open_sam2.__wrapped__(SAM2_REPOSITORY, "cpu", SIDE, "lite").device == "cpu" and not requests
+    assert (
+        refinement._load_sam2.__wrapped__(SAM2_REPOSITORY, "cpu", SIDE, open_tracker()).device == "cpu" and not requests
+    )
     assert capfd.readouterr() == ("", "")
 
 
@@ -128,4 +131,4 @@ def test_a_failed_download_names_the_offline_mode(tmp_path, monkeypatch):
     monkeypatch.setattr("huggingface_hub.constants.HF_HUB_CACHE", str(tmp_path))
     monkeypatch.setattr("huggingface_hub.constants.HF_HUB_OFFLINE", True)
     with pytest.raises(GsanetError, match=r"cannot load SAM 2 .* HF_HUB_OFFLINE=1"):
-        refinement._open_sam2.__wrapped__(SAM2_REPOSITORY, "cpu", SIDE, "lite")
+        refinement._load_sam2.__wrapped__(SAM2_REPOSITORY, "cpu", SIDE, open_tracker())

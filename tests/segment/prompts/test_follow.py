@@ -8,7 +8,7 @@ from follow_network import SIZE, TROUSERS, ClickNetwork, CompletingTracker, Netw
 
 import gsanet
 from gsanet import Options, open_clip
-from gsanet.segment.networks.load import Networks, load_tracker
+from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.tracker import Click, FrameFeatures
 from gsanet.segment.prompts import follow
 from gsanet.segment.prompts.other_objects import complete_masks, find_distractors
@@ -16,6 +16,7 @@ from gsanet.segment.prompts.user_prompts import OTHER, with_removed
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import eroded
 from gsanet.video.images.io import read_mask
+from real_networks import open_tracker
 
 ASSETS = Path(gsanet.__file__).parent / "assets"
 OPTIONS = Options(keyframe_interval=2, keyframe_overlap=0, refine_size=364)
@@ -55,7 +56,7 @@ def test_several_objects_keep_their_ids_and_never_overlap(frames):
 def test_the_packaged_network_follows_an_object():
     clip, truth = open_clip(ASSETS / "bunny.mp4", start=1.2, end=1.4), open_clip(ASSETS / "bunny-masks.mp4", end=0.2)
     masks = [frame.image[..., 0] > 127 for frame in truth]
-    results = list(follow_objects(clip, {0: masks[0].astype(np.uint16)}, load_tracker()))
+    results = list(follow_objects(clip, {0: masks[0].astype(np.uint16)}, open_tracker()))
     assert len(results) == len(masks) > 3
     assert all(overlap(result.mask, mask) > 0.85 for result, mask in zip(results, masks, strict=True))
 

@@ -15,10 +15,10 @@ from gsanet.segment.engine.shot import follow
 from gsanet.segment.motion.flow_source import ZeroFlow, compute_flow
 from gsanet.segment.motion.keyframes import continue_flow, mark_keyframes
 from gsanet.segment.motion.links import FlowLinker
-from gsanet.segment.networks.load import load_propagation_network, load_tracker
+from gsanet.segment.networks.load import Networks, load_propagation
 from gsanet.segment.propagation.live_propagator import LivePropagator
 from gsanet.segment.settings import SETTINGS
-from gsanet.weights.packaged import find_refiner
+from real_networks import LITE
 
 pytestmark = pytest.mark.process
 
@@ -66,7 +66,7 @@ def link_frames(clip, options):
 
 
 def bundled():
-    return load_propagation_network(load_tracker(device="cpu"))
+    return load_propagation(LITE.propagation, "cpu")
 
 
 def segment(frames, oracle, online=False, overlap=0):
@@ -165,14 +165,10 @@ def test_frames_of_any_size_that_are_empty_or_full(size, value):
     np.testing.assert_array_equal(segment(frames, Oracle(masks)), masks)
 
 
-def test_it_serves_the_tracker_of_a_user_unless_the_other_bundled_weights_are_left_out(tmp_path, monkeypatch):
-    """docs/training.md promises this for commercial use."""
-    own = load_tracker(str(shutil.copy(find_refiner("lite"), tmp_path / "own.onnx")), "cpu")
-    assert load_propagation_network(own) is bundled() is not None
-    assert load_propagation_network(own, "none") is None
-    monkeypatch.setenv("GSANET_MATTING", "none")
-    assert load_propagation_network(own) is None
-    assert bundled() is not None
+@pytest.mark.parametrize("matting", [None, "none"])
+def test_it_serves_the_tracker_of_a_user(tmp_path, matting):
+    own = shutil.copy(LITE.tracker.decoder, tmp_path / "own.onnx")
+    assert Networks(Options(refine=own, matting=matting)).propagation is bundled()
 
 
 def with_late_keyframe(frames, first, late):

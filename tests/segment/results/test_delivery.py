@@ -36,7 +36,7 @@ def rendered(box, pixel_aspect=1, **edits):
     clip, chosen = open_clip(np.full((1, 180, 320, 3), 150, np.uint8)), Edits.from_python(**edits)
     clip.pixel_aspect, mask = Fraction(pixel_aspect), np.zeros((180, 320), np.float32)
     mask[box[1] : box[1] + box[3], box[0] : box[0] + box[2]] = 1
-    result = result_from_masks(next(iter(clip)), mask).copy_with(backdrop_choice="none", matting="none")
+    result = result_from_masks(next(iter(clip)), mask).copy_with(backdrop_choice="none")
     return Renderer(clip, chosen, crop=choose_crop([[box]], [0], clip, chosen))(result), clip
 
 

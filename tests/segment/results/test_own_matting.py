@@ -33,4 +33,4 @@ def test_render_uses_the_unchanged_file_or_no_network(segmenter, clip, tmp_path,
     for out in ("a.mov", "other", None):
         caplog.clear()
         render(folder, out, overwrite=True)
-        assert used == {"none" if is_lost else str(file)} and ("without a network" in caplog.text) == is_lost
+        assert used == {None if is_lost else file} and ("without a network" in caplog.text) == is_lost

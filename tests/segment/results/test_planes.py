@@ -22,6 +22,7 @@ from gsanet.video.color.orientation import of_exif
 from gsanet.video.color.yuv import YuvImage, resized_rgb
 from gsanet.video.resize import resize
 from gsanet.video.writers.output_file import OutputFile
+from real_networks import LITE
 
 SIZE = (726, 1302)  # no multiple of a tile
 
@@ -41,7 +42,7 @@ def disc(x=300, y=160):
 
 def render(clip, name, content, probability, background=None, **fields):
     """What the file gets, and the same through RGB."""
-    first, second = (result_from_masks(next(iter(clip)), probability) for _ in "12")
+    first, second = (result_from_masks(next(iter(clip)), probability).copy_with(matting=LITE.matting) for _ in "12")
     second.image = second.image  # without its planes
     file = OutputFile(clip.path.with_name(name), clip)
     return [Renderer(clip, background=background, **fields)(own).for_file(content, file) for own in (first, second)]

@@ -25,14 +25,15 @@ from gsanet.results.doubtful_frames import DoubtfulFrames, Run, contains
 from gsanet.results.render.ground_truth import PANELS
 from gsanet.results.render.two_passes import Progress, Results
 from gsanet.results.store.annotations import encode_rle
+from gsanet.results.store.clip_summary import matting_file
 from gsanet.results.store.find_results import find_results
 from gsanet.results.store.folder_locks import lock_folders
 from gsanet.results.store.folder_transaction import OnCommit
 from gsanet.results.store.stored_masks import FROM_OBJECTS, find_masks
 from gsanet.results.store.stored_results import PendingResults, StoredResults
 from gsanet.results.store.summary import Summary
+from gsanet.segment.networks.choose import replaces_packaged_networks
 from gsanet.segment.networks.load import Networks
-from gsanet.segment.networks.own_networks import replaces_packaged_networks
 from gsanet.segment.options import Options
 from gsanet.segment.presets import preset
 from gsanet.segment.result import FrameResult
@@ -250,7 +251,7 @@ def _write_corrected(
         for name in OF_MASKS:
             value = getattr(written, name, None)
             setattr(new, name, getattr(summary, name) if value is None else value)
-        new.matting_file = written.matting_file or new.matting_file
+        new.matting_file = matting_file(stored.matting) or new.matting_file
         new.warnings = _warnings(stored, new)
         yield pending
 
@@ -329,7 +330,7 @@ def _networks(stored: StoredResults) -> Networks:
     is_own = not is_named_model and replaces_packaged_networks(refine, stored.matting)
     model = model_for(stored.summary.free_weights or is_own)
     refine = refine or model.name
-    if is_tracker_file(refine) and not Path(refine).is_file():
+    if is_tracker_file(refine) and not Path(refine).exists():
         terms = "" if model.commercial_use else ", and its license allows only non-commercial use"
         stored.clip.add_warning(
             f"{refine}, the tracker of the first run, is not there: the packaged one replaces it{terms}"
@@ -340,4 +341,4 @@ def _networks(stored: StoredResults) -> Networks:
     following = {name: value for name, value in (given if quality else stored.options).items() if name in _FOLLOWING}
     changes: dict[str, Any] = following | {"refine": refine, "matting": stored.matting}
     options = preset(quality, changes) if quality else Options(**changes)
-    return Networks(options, stored.device, model=model)
+    return Networks(options, stored.devices, model=model)

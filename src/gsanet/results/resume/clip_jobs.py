@@ -3,8 +3,6 @@
 Only names and summaries are read, so invalid arguments are reported before a model is loaded.
 """
 
-from __future__ import annotations
-
 import hashlib
 import logging
 import os

@@ -70,7 +70,7 @@ def hash_settings(
         "options": without_folders(as_json(stream_options(segmenter, clip).given)),
         **{name: value for name, value in masks if name.endswith("_hash") and value},
         "model": segmenter.name if segmenter.name in packaged_models() else masks.weights,
-        "matting": matting and matting_hash(matting, segmenter.networks.free_weights),
+        "matting": matting and matting_hash(segmenter.networks.chosen.model.matting),
         "part": time_range.to_dict(),
         "content": content,
         "background": backgrounds["background_hash"] or backgrounds["background"],

@@ -11,6 +11,7 @@ from dataclasses import fields
 from pathlib import Path
 from typing import Any, Self
 
+from gsanet.migrations.tracker import task_file
 from gsanet.results.render.background import background_hash
 from gsanet.results.render.behind import behind_hash
 from gsanet.results.render.edits import Edits
@@ -19,9 +20,9 @@ from gsanet.results.resume.journal import Differences, JournalHeader
 from gsanet.results.store.clip_summary import matting_hash
 from gsanet.results.store.folder_writer import CUTOUTS
 from gsanet.results.store.summary import MaskSettings, ResultSettings, Summary
-from gsanet.runtime.onnx.metadata import part_file, subject_weights_file
 from gsanet.segment.matting.network import NONE
 from gsanet.segment.motion.flow_source import flow_files
+from gsanet.segment.networks.choose import ChosenNetworks
 from gsanet.segment.options import Options
 from gsanet.segment.presets import DEFAULT_QUALITY, QUALITY, preset
 from gsanet.segment.prompts.mask_sources import hash_masks
@@ -31,8 +32,7 @@ from gsanet.utils.errors import GsanetError
 from gsanet.video.inputs.clip_spec import ClipSpec
 from gsanet.video.inputs.fingerprint import hash_files, source_fingerprint
 from gsanet.video.trim import TimeRange
-from gsanet.weights.models import DEFAULT_MODEL, is_model_name
-from gsanet.weights.packaged import is_tracker_file
+from gsanet.weights.models import DEFAULT_MODEL, is_model_name, packaged_models
 
 _FILES = ("masks", "refine", "flow", "flow_weights")
 """Options that may name files. These files may have moved, because their contents have hashes in the summary."""
@@ -102,14 +102,26 @@ def mask_settings(segmenter: Segmenter, clip: ClipSpec, time_range: TimeRange) -
     elif not options.methods and options.flow != "none":
         with suppress(GsanetError):  # segmentation reports missing files
             settings.flow_hash = hash_files([*flow_files(Path(options.flow), clip.name)[0].values()])
-    if options.refine and is_tracker_file(options.refine):
-        file = Path(options.refine)
-        files = [file, part_file(file, "clicks"), part_file(file, "things"), part_file(file, "subjects")]
-        files.append(subject_weights_file(file))
-        settings.refine_hash = hash_files([*filter(Path.is_file, files)])
+    if files := _own_files(segmenter.networks.chosen):
+        settings.refine_hash = hash_files(files)
     if options.masks:
         settings.masks_hash = hash_masks(options.masks)
     return settings
+
+
+def _own_files(networks: ChosenNetworks) -> list[Path]:
+    """The files of the user's network for images, or of the user's tracker."""
+    tracker = networks.model.tracker
+    if networks.image_network:
+        return [networks.image_network]
+    if not networks.refines or networks.sam2 or any(tracker == model.tracker for model in packaged_models().values()):
+        return []
+    clicks, subjects = task_file(tracker.decoder, "clicks"), task_file(tracker.decoder, "subjects")
+    return [
+        file
+        for file in (tracker.decoder, clicks, tracker.detector, subjects, tracker.choice)
+        if file and file.is_file()
+    ]
 
 
 def run_header(segmenter: Segmenter, clip: ClipSpec, time_range: TimeRange, save: Sequence[str] = ()) -> RunHeader:
@@ -139,7 +151,7 @@ def result_settings(
     if "composite" in save:
         values |= background_hash(background) | behind_hash(edits)
     if not CUTOUTS.isdisjoint(save):
-        values["matting"] = matting_hash(segmenter.options.chosen_matting, segmenter.networks.free_weights)
+        values["matting"] = matting_hash(segmenter.networks.chosen.model.matting)
         values["edits"] = edits.given()
     if not PANELS.isdisjoint(save):
         files = [] if truth is None else [*find_ground_truth(Path(truth), clip.name).values()]
@@ -188,10 +200,17 @@ def _as_in_this_run(stored: Summary, wanted: ResultSettings, options: Options) -
     is_left_out_by_preset = options.chosen_matting == NONE and options.matting is None
     if stored.matting == DEFAULT_MODEL and is_left_out_by_preset:
         same.add("matting")
-    if stored.model_lacked_matting and is_model_name(wanted.matting or NONE) and options.matting is None:
+    if (
+        stored.earlier_release.model_lacked_matting
+        and is_model_name(wanted.matting or NONE)
+        and options.matting is None
+    ):
         same.add("matting")
     current = without_folders(wanted.options)
-    possible = [_options_for(given, stored.options, current) for given in (stored.given, *stored.other_given)]
+    choices = (stored.given, *stored.earlier_release.other_given)
+    possible = [_options_for(given, stored.options, current) for given in choices]
+    if stored.refine_hash and stored.refine_hash == wanted.refine_hash:  # a folder and its tracker's file are the same
+        possible = [own | {"refine": current["refine"]} for own in possible]
     converted = stored.replace(
         **{name: getattr(wanted, name) for name in same}, options=current if current in possible else possible[0]
     )

@@ -10,9 +10,10 @@ from numpy.typing import NDArray
 
 from gsanet.results.doubtful_frames import DoubtfulFrames
 from gsanet.results.store.summary import MaskStatistics, ShotSummary
-from gsanet.segment.matting.network import is_matting_file, matting_name, open_matting
+from gsanet.segment.matting.network import NONE, open_matting
 from gsanet.segment.result import FrameResult
 from gsanet.video.inputs.fingerprint import hash_files
+from gsanet.weights.models import is_model_name, packaged_models
 
 
 def hash_mask(mask: NDArray[np.bool_]) -> str:
@@ -25,12 +26,19 @@ def name_pattern(name: str) -> str:
     return re.sub(r"\d+", "0", name)
 
 
-def matting_hash(chosen: str | None, free_weights: bool) -> str | None:
-    """Name or hash of the matting network. A wrong file raises a GsanetError, before the clip is segmented."""
-    if not is_matting_file(name := matting_name(chosen, free_weights)):
-        return name
-    open_matting(name, "cpu")
-    return hash_files([Path(name)])
+def matting_hash(file: Path | None) -> str | None:
+    """Name or hash of a matting network. A wrong file raises a GsanetError, before the clip is segmented."""
+    if file is None:
+        return NONE
+    if packaged := next((name for name, model in packaged_models().items() if model.matting == file), None):
+        return packaged
+    open_matting(file, "cpu")
+    return hash_files([file])
+
+
+def is_matting_file(name: str) -> bool:
+    """Whether the option ``matting`` or its :func:`matting_hash` stands for a file of the user."""
+    return name != NONE and not is_model_name(name)
 
 
 def matting_file(matting: str | None) -> str | None:
@@ -47,7 +55,6 @@ class ClipSummary:
         self._max_areas: dict[int, int] = {}
         self._has_ids = False
         self._patterns: dict[str, None] = {}
-        self._matting: str | None = None
         self._hashes: list[str] = []
         self._doubtful = DoubtfulFrames()
         self._ious: list[float] = []
@@ -62,7 +69,6 @@ class ClipSummary:
         self._ious += [] if result.predicted_iou is None else [result.predicted_iou]
         name, time = result.name, round(result.time, 3)
         self._patterns[name_pattern(name)] = None
-        self._matting = result.matting
         if result.shot == len(self._shots):
             self._shots.append({"first_frame": name, "last_frame": name, "start": time, "end": time})
         del self._shots[result.shot + 1 :]  # after a flash, the shot before it continues
@@ -96,6 +102,5 @@ class ClipSummary:
             unsure=self._doubtful.unsure if self._ious else None,
             empty=self._doubtful.empty,
             frame_patterns=[*self._patterns] if len(self._patterns) > 1 else None,
-            matting_file=matting_file(self._matting),
             mask_hashes=" ".join(self._hashes),
         )

@@ -18,7 +18,7 @@ from gsanet.results.render.behind import behind_hash
 from gsanet.results.render.edits import Edits
 from gsanet.results.render.looped_clip import source_hash
 from gsanet.results.render.two_passes import Progress, Results, find_crop
-from gsanet.results.store.clip_summary import hash_mask, matting_file, matting_hash
+from gsanet.results.store.clip_summary import hash_mask, is_matting_file, matting_file, matting_hash
 from gsanet.results.store.find_results import no_masks_error
 from gsanet.results.store.folder_replacement import copy_tree
 from gsanet.results.store.folder_state import FolderState, changed_files, is_mask, read_state, refuse_changes
@@ -28,9 +28,9 @@ from gsanet.results.store.output_paths import is_output_of, may_be_output_of
 from gsanet.results.store.stored_masks import find_masks, read_results, read_stored_mask
 from gsanet.results.store.summary import MaskStatistics, Summary, read_summary, source_mismatch, write_summary
 from gsanet.results.store.write_loop import write_results
-from gsanet.runtime.load import resolve_device
-from gsanet.segment.matting.network import is_matting_file
+from gsanet.runtime.devices import CPU, Devices, choose_devices
 from gsanet.segment.motion.flow_source import find_shots
+from gsanet.segment.networks.choose import choose_matting
 from gsanet.segment.options import NO_BACKDROP, Options
 from gsanet.segment.result import CutoutFields, FrameResult
 from gsanet.utils.config import parse_config
@@ -71,8 +71,7 @@ class StoredResults:
     clip: Clip
     chosen_matting: str | None = None
     """The option ``matting`` of this run."""
-    device: str = "cpu"
-    """Of the networks (:func:`gsanet.runtime.load.resolve_device`)."""
+    devices: Devices = CPU
 
     @classmethod
     def open(
@@ -95,7 +94,7 @@ class StoredResults:
         fps = Fraction(summary.fps * time_range.every).limit_denominator(1001)  # for images, which have none
         clip = open_clip(source, fps=fps, **time_range.to_dict())
         chosen_matting = None if matting is None else os.fspath(matting)
-        return cls(folder, state, summary, source, clip, chosen_matting, resolve_device(device))
+        return cls(folder, state, summary, source, clip, chosen_matting, choose_devices(device))
 
     @property
     def saved(self) -> frozenset[str]:
@@ -145,9 +144,8 @@ class StoredResults:
         """The fields of a :class:`FrameResult` that give its cut-out the edges of these results."""
         may_have_backdrop = self.summary.backdrop or self._has_prompts or "hint" in self.options
         return {
-            "matting": self.matting,
-            "device": self.device,
-            "free_weights": self.summary.free_weights,
+            "matting": choose_matting(self.matting, self.summary.free_weights),
+            "device": self.devices.onnx,
             "backdrop_choice": self.options.get("backdrop", NO_BACKDROP) if may_have_backdrop else NO_BACKDROP,
         }
 
@@ -183,7 +181,7 @@ class StoredResults:
     @cached_property
     def cuts(self) -> list[int]:
         """Index of the first frame of each shot after the first one."""
-        if not self.summary.has_all_shots:
+        if not self.summary.earlier_release.has_all_shots:
             return [shot.start for shot in find_shots(self.clip, Options().flow_size) if shot.start]
         indices = (self.clip.index_of(shot["first_frame"]) for shot in self.summary.shots[1:])
         return [index for index in indices if index]
@@ -289,7 +287,7 @@ class StoredResults:
             self.require_matting()
             summary = summary.replace(
                 crop_box=None,
-                matting=matting_hash(self.matting, summary.free_weights),
+                matting=matting_hash(self.cutout_fields["matting"]),
                 matting_file=matting_file(self.chosen_matting) or summary.matting_file,
                 edits=edits.given(),
             )

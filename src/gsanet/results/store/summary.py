@@ -6,7 +6,7 @@ from typing import Any, NotRequired, Self, TypedDict
 
 from pydantic import BaseModel, ConfigDict
 
-from gsanet.migrations.summary import FORMAT, migrate_summary
+from gsanet.migrations.summary import FORMAT, EarlierRelease, migrate_summary
 from gsanet.results.doubtful_frames import Run
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import write_text
@@ -62,8 +62,6 @@ class MaskStatistics(BaseModel):
     empty: list[Run]
     frame_patterns: list[str] | None = None
     """The names of the frames with 0 for each number, if they differ in that form."""
-    matting_file: str | None = None
-    """Path of a matting network of the user."""
     mask_hashes: str | None = None
     """One word for each frame. A list would have a line for each."""
 
@@ -100,7 +98,7 @@ class ResultSettings(MaskSettings):
 
 
 class Summary(MaskStatistics, ResultSettings):
-    """The content of ``summary.json``. Keys that other programs have added stay in it."""
+    """The content of ``summary.json``. Keys of earlier releases and of other programs stay in it."""
 
     model_config = ConfigDict(extra="allow")
 
@@ -114,15 +112,12 @@ class Summary(MaskStatistics, ResultSettings):
     fps: float
     clip_options: dict[str, Any] | None = None
     """The fields of the :class:`ClipSpec` for reading the clip."""
-    other_given: list[dict[str, Any]] = []
-    """Other choices of the user that lead to the same options, if the run did not record :attr:`given`."""
     given_masks: str | None = None
     """Indices of the frames whose masks the user gave."""
-    has_all_shots: bool = True
     free_weights: bool = False
     """Whether the networks beside GSA-Net allow commercial use. Corrections and cut-outs keep such networks."""
-    model_lacked_matting: bool = False
-    """Whether :attr:`matting` is ``none`` because the model had no such network."""
+    matting_file: str | None = None
+    """Path of a matting network of the user."""
     device: str
     refine_device: str | None
     plan: dict[str, Any] | None = None
@@ -144,6 +139,11 @@ class Summary(MaskStatistics, ResultSettings):
     warnings: list[str]
     notes: list[str]
     versions: dict[str, str | None]
+
+    @property
+    def earlier_release(self) -> EarlierRelease:
+        """What the release that made the masks did not record."""
+        return check_schema(self.model_extra, SUMMARY, EarlierRelease)
 
     def replace(self, **changes: Any) -> Self:
         """A copy with other values."""

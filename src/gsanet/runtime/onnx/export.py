@@ -1,7 +1,5 @@
 """Exports a network to an ONNX file. Networks with a packaged graph need no PyTorch."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path

@@ -7,6 +7,7 @@ from typing import Any
 import numpy as np
 import torch
 
+from gsanet.migrations.tracker import encoder_file
 from gsanet.model.input_size import REFINER_MULTIPLE
 from gsanet.model.mask_refiner import PATCH, MaskRefiner
 from gsanet.model.refiner_task import DETECTED_INPUT, TASK_INPUT, Task
@@ -15,7 +16,6 @@ from gsanet.runtime.onnx.metadata import (
     PROBABILITY,
     REFINER_INPUTS,
     REFINER_KEY,
-    part_file,
 )
 from gsanet.runtime.onnx.trace import MOST, export_module, require_exporter
 from gsanet.runtime.onnx.weights import match_weights
@@ -28,8 +28,7 @@ from gsanet.weights.onnx_constants import ENCODER_PREFIX, REFINER_WEIGHTS_KEY, p
 def export_refiner(weights: Path, file: Path) -> Path:
     """Exports the model in *weights* to *file*, and its encoder to a file beside it.
 
-    Weights are stored in 8 bits. All computations are in float32. Weights for clicks (:func:`part_file`) get no
-    encoder: they use that of the other weights.
+    Weights are stored in 8 bits. All computations are in float32.
     """
     require_exporter()
     model = load_any(weights)
@@ -40,8 +39,8 @@ def export_refiner(weights: Path, file: Path) -> Path:
     tokens = {0: torch.export.Dim("tokens", min=2, max=2**20)}
     encoder = export_module(ImageEncoder(model), (rgb, merged), (size, tokens), ENCODER_INPUTS, ["features"])
     decoder = _trace_decoder(model, _store_weights(encoder.graph, model, of_encoder=True))
-    if file != part_file(file.with_suffix(""), "clicks"):
-        save_graph(encoder, part_file(file, "encoder"))
+    if beside := encoder_file(file):
+        save_graph(encoder, beside)
     save_graph(decoder, file)
     return file
 

@@ -55,11 +55,8 @@ _max_threads: ContextVar[int | None] = ContextVar("max_threads", default=None)
 @contextmanager
 def limit_graph_threads(count: int) -> Iterator[None]:
     """Graphs that this thread opens or runs in the block use *count* CPU threads at most."""
-    token = _max_threads.set(count)
-    try:
+    with _max_threads.set(count):
         yield
-    finally:
-        _max_threads.reset(token)
 
 
 class Graph:

@@ -5,12 +5,12 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from functools import cache
 from pathlib import Path
-from typing import Any, Literal
+from typing import Any
 
 from gsanet.model.config import GSANetConfig
 from gsanet.utils.limits import THRESHOLD
 from gsanet.utils.text_files import parse_json
-from gsanet.weights.models import packaged_files
+from gsanet.weights.models import packaged_models
 from gsanet.weights.onnx_constants import TRANSPOSED
 from gsanet.weights.protobuf import read_metadata
 
@@ -42,16 +42,6 @@ and ``memory_masks`` (1,M,4) the object's share of each quarter of these patches
 
 REFINER_KEY = "gsanet_refiner"
 """Name of the entry in the metadata of this network that holds its configuration, in JSON."""
-
-
-def part_file(refiner: Path, part: Literal["encoder", "clicks", "subjects", "things", "propagation"]) -> Path:
-    """File beside *refiner* with one of its parts, such as its detector. It need not exist."""
-    return refiner.with_suffix(f".{part}.onnx")
-
-
-def subject_weights_file(refiner: Path) -> Path:
-    """JSON file beside the detector of *refiner*, with the weights that choose among its things. It need not exist."""
-    return part_file(refiner, "things").with_suffix(".json")
 
 
 PROBABILITY = "probability"
@@ -173,9 +163,6 @@ def same_network(a: GSANetConfig, b: GSANetConfig) -> bool:
     return relevant[0] == relevant[1]
 
 
-SUFFIX = ".graph.onnx"
-
-
 def packaged_graph(config: GSANetConfig, precision: str = "float32", weights: str = "") -> bytes | None:
     """Packaged graph for networks with this configuration. None if there is none.
 
@@ -192,5 +179,5 @@ def packaged_graph(config: GSANetConfig, precision: str = "float32", weights: st
 @cache
 def _graphs() -> list[tuple[OnnxMetadata, bytes]]:
     """All packaged graphs, two megabytes in total. Cached, because a start reads them several times."""
-    graphs = [file.read_bytes() for file in packaged_files(f"*{SUFFIX}")]
+    graphs = map(Path.read_bytes, sorted({file for model in packaged_models().values() for file in model.graphs}))
     return [(OnnxMetadata.from_json(read_metadata(graph)[KEY]), graph) for graph in graphs]

@@ -12,7 +12,7 @@ from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.extras import package_hint
 from gsanet.weights.protobuf import parse_model
 
-type Provider = "str | tuple[str, dict[str, Any]]"
+type Provider = str | tuple[str, dict[str, Any]]
 """Name of an execution provider, with its options if there are any."""
 
 CPU = "CPUExecutionProvider"
@@ -33,7 +33,7 @@ _OPTIONS: dict[str, dict[str, Any]] = {
 ONLY_ONNX = {
     "directml": "the package onnxruntime-directml",
     "coreml": "onnxruntime on macOS",
-    "webgpu": "a GPU with its driver, the package onnxruntime-ep-webgpu, and onnxruntime 1.24.4 or newer",
+    "webgpu": "a GPU with its driver, and the package onnxruntime-ep-webgpu",
 }
 """Devices that PyTorch does not have -> installation that has them."""
 

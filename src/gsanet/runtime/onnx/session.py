@@ -16,6 +16,7 @@ from numpy.typing import NDArray
 from gsanet.model.config import GSANetConfig
 from gsanet.model.input_size import MULTIPLE, SMALLEST, TOKEN_STRIDE
 from gsanet.runtime.allocator import give_back_freed_memory
+from gsanet.runtime.devices import CPU, Devices
 from gsanet.runtime.interface import NetworkInput, Prediction, Reference, Runtime
 from gsanet.runtime.onnx.graph import Graph
 from gsanet.runtime.onnx.metadata import (
@@ -28,7 +29,7 @@ from gsanet.runtime.onnx.metadata import (
     packaged_graph,
     reference_names,
 )
-from gsanet.runtime.onnx.providers import find_gpu, import_onnxruntime
+from gsanet.runtime.onnx.providers import import_onnxruntime
 from gsanet.runtime.onnx.split_encoder import encoder_graph, graph_after_encoder
 from gsanet.runtime.onnx.verdicts import GSANET, GSANET_AFTER_DINOV2
 from gsanet.runtime.onnx.weights import DINOV2_PREFIX, add_weights, fingerprint, read_arrays
@@ -79,11 +80,9 @@ class OnnxSession(Runtime):
         graph: content of an exported ONNX file.
         tensors: tensors of a checkpoint by name, for a graph without weights. Any float type.
         name: display name of the model, for error messages.
-        device: as for :class:`gsanet.runtime.onnx.graph.Graph`.
 
     Attributes:
         info: metadata of the graph.
-        chosen_device: the device for the other networks, which may be ``auto``.
 
     Raises:
         GsanetError: onnxruntime is not installed, the file is not a gsanet model, or the tensors do not fit the graph.
@@ -98,11 +97,11 @@ class OnnxSession(Runtime):
         tensors: Mapping[str, NDArray[Any]] | None = None,
         *,
         name: str = "the graph",
-        device: str = "cpu",
+        devices: Devices = CPU,
     ) -> None:
         import_onnxruntime()  # before the thread below needs it
         self._name = name
-        self.device = self.chosen_device = "cpu" if device == "auto" and find_gpu() is None else device
+        self.devices, self.device = devices, devices.onnx
         self.info = self._read_info(graph)
         self.precision = self.info.precision
         if self.info.plan is not None:
@@ -129,20 +128,19 @@ class OnnxSession(Runtime):
         )
 
     @classmethod
-    def open(cls, file: Path, precision: str = "auto", *, device: str = "cpu") -> OnnxSession:
+    def open(cls, file: Path, precision: str = "auto", *, devices: Devices = CPU) -> OnnxSession:
         """Opens an exported model (``.onnx``), or a checkpoint (``.safetensors``) for which the package has a graph.
 
         Args:
             precision: ``float32``, ``int8`` or ``auto``. ``int8`` is faster on processors with VNNI, and exists only
                 for the packaged weights. ``auto`` is the precision of the exported file, or float32 for a checkpoint.
-            device: as for the constructor.
 
         Raises:
             GsanetError: the file is neither, or there is no graph of this precision for it.
         """
         if file.suffix == ".onnx":
             try:
-                exported = cls(file.read_bytes(), name=file.name, device=device)
+                exported = cls(file.read_bytes(), name=file.name, devices=devices)
             except OSError as error:
                 raise GsanetError(f"{file} cannot be read: {error.strerror or error}") from None
             if precision not in ("auto", actual := exported.precision):
@@ -165,7 +163,7 @@ class OnnxSession(Runtime):
             )
         if shares_encoder:
             graph = graph_after_encoder(graph)
-        network = cls(graph, tensors, name=str(file), device=device)
+        network = cls(graph, tensors, name=str(file), devices=devices)
         network.config = config
         if network.device == "cpu":  # it has no other device to fall back to
             network._opening.add_done_callback(partial(_release_weights, graph, network.info, lambda: read()[1]))
@@ -183,7 +181,7 @@ class OnnxSession(Runtime):
         encoder = Graph(
             f"the encoder of {self._name}",
             lambda device: add_weights(graph, info, read_packaged_dinov2(DINOV2_PREFIX)),
-            device=self.chosen_device,
+            device=self.devices.onnx,
         )
         give_back_freed_memory()
         return encoder

@@ -10,7 +10,6 @@ from dataclasses import asdict, dataclass
 from importlib.metadata import distributions
 from pathlib import Path
 
-from gsanet.runtime.onnx.metadata import part_file
 from gsanet.runtime.onnx.providers import find_gpu, import_onnxruntime, provider_devices
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import make_folder, write_text
@@ -19,21 +18,21 @@ from gsanet.utils.text_files import read_json
 from gsanet.utils.version import __version__
 from gsanet.weights.header import read_config
 from gsanet.weights.models import Model, packaged_models
-from gsanet.weights.packaged import PACKAGED_ENCODER
 
 GSANET, GSANET_AFTER_DINOV2 = "GSA-Net", "GSA-Net after DINOv2"
 
 
 def _graph_files(model: Model) -> dict[Path, str]:
-    tracker = model.tracker
-    return {
-        PACKAGED_ENCODER: "tracker encoder",
-        tracker: "tracker decoder",
-        part_file(tracker, "things"): "detector",
-        part_file(part_file(tracker, "propagation"), "encoder"): "propagation encoder",
-        part_file(tracker, "propagation"): "propagation decoder",
-        model.matting: "matting",
+    tracker, propagation = model.tracker, model.propagation
+    files = {
+        "tracker encoder": tracker.encoder,
+        "tracker decoder": tracker.decoder,
+        "detector": tracker.detector,
+        "propagation encoder": propagation.encoder if propagation else None,
+        "propagation decoder": propagation.decoder if propagation else None,
+        "matting": model.matting,
     }
+    return {file: name for name, file in files.items() if file}
 
 
 GRAPH_FILES = {file: name for model in packaged_models().values() for file, name in _graph_files(model).items()}

@@ -23,13 +23,12 @@ from gsanet.runtime.onnx.metadata import (
     REFINER_KEY,
     OnnxMetadata,
     WeightMapping,
-    part_file,
 )
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.text_files import parse_json
 from gsanet.weights.header import not_finite, read_config
+from gsanet.weights.models import TrackerFiles
 from gsanet.weights.onnx_constants import ENCODER_PREFIX, REFINER_WEIGHTS_KEY, TRANSPOSED, Array, read_tensors
-from gsanet.weights.packaged import PACKAGED_ENCODER, find_refiner
 from gsanet.weights.protobuf import read_metadata, with_weights
 from gsanet.weights.shared_tensors import read_packaged_dinov2, read_shared_tensors
 
@@ -106,29 +105,23 @@ def match_weights(weights: Mapping[str, Array], constants: Mapping[str, Array]) 
     return matches
 
 
-def find_encoder(refiner: Path) -> Path:
-    """The encoder beside the network in *refiner*, or the packaged one. All networks of the recipe have the same."""
-    file = part_file(refiner, "encoder")
-    return file if file.is_file() else PACKAGED_ENCODER
-
-
-def read_refiner(refiner: Path) -> tuple[GSANetConfig, dict[str, Array]]:
+def read_refiner(files: TrackerFiles) -> tuple[GSANetConfig, dict[str, Array]]:
     """Configuration and float32 tensors, named as in a :class:`~gsanet.model.mask_refiner.MaskRefiner`.
 
     Raises:
         GsanetError: the file has no such network, or is of an earlier release.
     """
-    content = find_refiner(refiner).read_bytes()
+    content = files.decoder.read_bytes()
     try:
         metadata = read_metadata(content)
     except ValueError as error:
-        raise GsanetError(f"{refiner}: {error}") from None
+        raise GsanetError(f"{files.decoder}: {error}") from None
     if REFINER_WEIGHTS_KEY not in metadata:
-        raise GsanetError(f"{refiner} is of an earlier release, or no network for --refine: export it again")
+        raise GsanetError(f"{files.decoder} is of an earlier release, or no network for --refine: export it again")
     config, names = (
         parse_json(metadata[key], "its metadata", dict[str, Any]) for key in (REFINER_KEY, REFINER_WEIGHTS_KEY)
     )
     of_encoder = {name: constant for name, constant in names.items() if name.startswith(ENCODER_PREFIX)}
     of_decoder = {name: constant for name, constant in names.items() if name not in of_encoder}
-    tensors = read_tensors(find_encoder(refiner).read_bytes(), of_encoder) | read_tensors(content, of_decoder)
+    tensors = read_tensors(files.encoder.read_bytes(), of_encoder) | read_tensors(content, of_decoder)
     return GSANetConfig.from_dict(config), tensors

@@ -5,19 +5,16 @@ Closed-Form Solution to Natural Image Matting" (Levin, Lischinski and Weiss, 200
 each of the 16 pixels of a cell.
 """
 
-import os
 from functools import cache
 from pathlib import Path
 
 import numpy as np
 
-from gsanet.runtime.load import graph_device
 from gsanet.runtime.onnx.graph import Graph
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.processes import thread_count
 from gsanet.utils.types import ImageArray, ProbMap
-from gsanet.weights.models import DEFAULT_MODEL, commercial_model, is_model_name, packaged_model
-from gsanet.weights.packaged import MATTING_VARIABLE
+from gsanet.weights.models import DEFAULT_MODEL, commercial_model
 
 CELL = 4
 """Pixels along a side of a cell in the input."""
@@ -32,23 +29,6 @@ INPUTS, OUTPUTS = ("image", "probability"), ("alpha", "slopes")
 """Names in the ONNX file."""
 
 NONE = "none"
-
-
-def matting_name(chosen: str | None = None, free_weights: bool = False) -> str:
-    """The matting network: the name of a packaged model, ``none``, or an ONNX file.
-
-    It is the *chosen* one, else that of the variable ``GSANET_MATTING``, else a packaged one. With *free_weights*, a
-    packaged network for non-commercial use raises a GsanetError.
-    """
-    name = chosen or os.environ.get(MATTING_VARIABLE) or (commercial_model().name if free_weights else DEFAULT_MODEL)
-    if free_weights and is_model_name(name) and name != (allowed := commercial_model().name):
-        raise GsanetError(f"matting {name} is for non-commercial use: leave it out with the model {allowed}")
-    return name
-
-
-def is_matting_file(name: str) -> bool:
-    """Whether a :func:`matting_name` is a file of the user."""
-    return name != NONE and not is_model_name(name)
 
 
 def estimate(image: ImageArray, probability: ProbMap, network: Graph) -> tuple[ProbMap, ProbMap]:
@@ -74,14 +54,11 @@ def shift_alpha(alpha: ProbMap, slopes: ProbMap, change: ProbMap) -> ProbMap:
 
 
 @cache
-def open_matting(name: str, device: str) -> Graph | None:
-    """The network with a :func:`matting_name`; None for ``none``. Other files raise a GsanetError."""
-    if name == NONE:
-        return None
-    file = Path(name) if is_matting_file(name) else packaged_model(name).matting
+def open_matting(file: Path, device: str) -> Graph:
+    """Opens a matting network, once per process. Other files raise a GsanetError."""
     threads = max(1, thread_count() // 2)  # the other networks run beside it
-    graph = Graph.open(file, threads, graph_device(device)) if file.is_file() else None
+    graph = Graph.open(file, threads, device) if file.is_file() else None
     if graph is None or tuple(value.name for value in graph.outputs) != OUTPUTS:
         names = f"{DEFAULT_MODEL}, {commercial_model().name}"
-        raise GsanetError(f"matting takes {names}, {NONE} or the ONNX file of a matting network, not {name}")
+        raise GsanetError(f"matting takes {names}, {NONE} or the ONNX file of a matting network, not {file}")
     return graph

@@ -1,11 +1,7 @@
-"""The tracker of gsanet, in ONNX Runtime.
-
-``gsanet refiner`` trains it, and ``gsanet export`` writes its files.
-"""
+"""The tracker of gsanet. ``python -m train_networks`` trains it."""
 
 from collections.abc import Sequence
 from functools import cached_property
-from pathlib import Path
 from typing import Any, NamedTuple
 
 import cv2
@@ -13,11 +9,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.data.prompts import draw_clicks, less_certain
-from gsanet.migrations.tracker import SUBJECT_WEIGHTS
+from gsanet.migrations.tracker import read_choice
 from gsanet.model.input_size import REFINER_MULTIPLE
 from gsanet.model.refiner_task import DETECTED_INPUT, TASK_INPUT, Task
 from gsanet.runtime.onnx.graph import DeviceArray, Graph, batched
-from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS, part_file, subject_weights_file
+from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS
 from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.crops import crop_input_size
 from gsanet.segment.networks.detector import Detection, detect
@@ -31,16 +27,15 @@ from gsanet.segment.networks.tracker import (
     ScoredMap,
     Tracker,
     added_parts,
+    box_around,
 )
-from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import object_mask
 from gsanet.utils.processes import thread_count
-from gsanet.utils.text_files import read_json
 from gsanet.utils.timing import timed
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.color.brightness import brighten_shadows
 from gsanet.video.resize import limit_size, resize
-from gsanet.weights.packaged import PACKAGED_ENCODER
+from gsanet.weights.models import TrackerFiles
 
 _QUARTER = REFINER_MULTIPLE // 4
 """Side of a quarter of a patch, in pixels."""
@@ -68,21 +63,13 @@ class DinoTracker(Tracker):
 
     Args:
         decoder, encoder: each a :class:`Graph`, or its counterpart in PyTorch.
-        file: of the *decoder*. The detector lies beside it.
+        files: of the tracker, its detector and the choice of subjects.
         detector_device: of its graph.
     """
 
-    def __init__(
-        self,
-        decoder: Any,
-        encoder: Any,
-        *,
-        file: Path | None = None,
-        detector_device: str = "cpu",
-    ) -> None:
-        self._decoder, self._encoder, self.file, self._detector_device = decoder, encoder, file, detector_device
-        if file is not None and subject_weights_file(file).is_file():
-            self.subject_weights = _read_subject_weights(subject_weights_file(file))
+    def __init__(self, decoder: Any, encoder: Any, files: TrackerFiles, detector_device: str = "cpu") -> None:
+        self._decoder, self._encoder, self._files, self._detector_device = decoder, encoder, files, detector_device
+        self.subject_weights = read_choice(files.choice)
 
     @property
     def device(self) -> str:
@@ -91,19 +78,16 @@ class DinoTracker(Tracker):
 
     @cached_property
     def _detector(self) -> Graph | None:
-        file = self.file and part_file(self.file, "things")
-        return Graph.open(file, thread_count(), self._detector_device) if file and file.is_file() else None
+        file = self._files.detector
+        return Graph.open(file, thread_count(), self._detector_device) if file else None
 
     def encode(
         self, image: ImageArray, box: CropBox, side: int = INPUT_SIDE, expected: Maps | None = None
     ) -> EncodedCrop:
-        frame_size = (image.shape[0], image.shape[1])
-        rows, columns = box.pixels(frame_size)
-        size = crop_input_size(box, frame_size, side, REFINER_MULTIPLE)
-        rgb = brighten_shadows(resize(image[rows, columns], size), limit_size(image, side))
-        crop = EncodedCrop(box, frame_size, rgb, None)
+        crop = cut_crop(image, box, side)
+        size = (crop.rgb.shape[0], crop.rgb.shape[1])
         merged = single_patches(size) if expected is None else merge_patches(np.stack([*map(crop.take, expected)]))
-        return crop._replace(features=self.features(rgb, merged))
+        return crop._replace(features=self.features(crop.rgb, merged))
 
     def features(self, rgb: ImageArray, merged: MergedPatches) -> Features | DeviceArray:
         """Runs the encoder: (h,w,3) -> (h/14,w/14,2C)."""
@@ -158,8 +142,20 @@ class QuantizedDinoTracker(DinoTracker):
     @cached_property
     def _in_float32(self) -> DinoTracker:
         """Only prompts need it, so other runs save its memory."""
-        encoder = Graph.open(PACKAGED_ENCODER, thread_count())
-        return DinoTracker(self._decoder, encoder, file=self.file)
+        return DinoTracker(self._decoder, Graph.open(self._files.encoder, thread_count()), self._files)
+
+
+def cut_crop(image: ImageArray, box: CropBox, side: int = INPUT_SIDE) -> EncodedCrop:
+    """The input of the encoder for a crop of *image* (H,W,3). It has no features yet."""
+    frame_size = (image.shape[0], image.shape[1])
+    size = crop_input_size(box, frame_size, side, REFINER_MULTIPLE)
+    rgb = brighten_shadows(resize(image[box.pixels(frame_size)], size), limit_size(image, side))
+    return EncodedCrop(box, frame_size, rgb, None)
+
+
+def crop_around_map(image: ImageArray, probability: ProbMap) -> EncodedCrop:
+    """The :func:`cut_crop` around the object in a map (H,W) of the *image*."""
+    return cut_crop(image, box_around([probability], (), (image.shape[0], image.shape[1])))
 
 
 def _patch_masks(mask: ProbMap) -> Features:
@@ -187,10 +183,3 @@ def _without_excluded(probability: ProbMap, crop: EncodedCrop, memory: Sequence[
 
 def _normalized(features: Features) -> Features:
     return features / np.linalg.norm(features, axis=-1, keepdims=True)
-
-
-def _read_subject_weights(file: Path) -> dict[str, float]:
-    weights = read_json(file, dict[str, float])
-    if missing := SUBJECT_WEIGHTS.keys() - weights.keys():
-        raise GsanetError(f"{file} lacks the weight {min(missing)}: copy it again from the training run")
-    return weights

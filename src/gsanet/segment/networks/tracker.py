@@ -9,7 +9,6 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.data.prompts import add_click
-from gsanet.migrations.tracker import SUBJECT_WEIGHTS
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.crops import covers, crop_around, object_box, paste_crop
@@ -146,7 +145,7 @@ class ScoredMap(NamedTuple):
 class Tracker(Protocol):
     """Segments the object that a soft mask, clicks or earlier frames show. It decides nothing."""
 
-    subject_weights: Mapping[str, float] = SUBJECT_WEIGHTS
+    subject_weights: Mapping[str, float] = {}
     """Of the logistic regression that chooses subjects among its things. Each head scores them in its own way."""
 
     @property

@@ -13,10 +13,10 @@ from gsanet.results.correct.marks import corrected_ids, features_for_clicks
 from gsanet.results.correct.options import Correction
 from gsanet.results.correct.strokes import marks_in_frame, painted_pixels
 from gsanet.results.correct.things import list_things, segment_things
-from gsanet.runtime.load import resolve_device
+from gsanet.runtime.devices import choose_devices
+from gsanet.segment.networks.choose import replaces_packaged_networks
 from gsanet.segment.networks.detector import Kind
 from gsanet.segment.networks.load import Networks
-from gsanet.segment.networks.own_networks import replaces_packaged_networks
 from gsanet.segment.networks.tracker import FrameFeatures, box_around
 from gsanet.segment.options import Options
 from gsanet.segment.result import result_from_masks
@@ -84,7 +84,7 @@ def answer_clicks(pipe: Connection, device: str, free_weights: bool = False) -> 
 
     @cache
     def networks(is_free: bool) -> Networks:
-        return Networks(Options(), device, model=model_for(is_free))
+        return Networks(Options(), devices, model=model_for(is_free))
 
     @lru_cache(1)
     def open_frame(source: _UploadFrame, is_free: bool) -> tuple[Frame, FrameFeatures]:
@@ -96,7 +96,7 @@ def answer_clicks(pipe: Connection, device: str, free_weights: bool = False) -> 
         _, features = open_frame(source, is_free)
         return [*segment_things(features)], features.size
 
-    device = resolve_device(device)
+    devices = choose_devices(device)
     _ = networks(free_weights).tracker  # before the first click needs it
     pipe.send("ready")
     while True:

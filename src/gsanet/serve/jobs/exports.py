@@ -12,7 +12,7 @@ from gsanet.preview.download.request import ExportRequest
 from gsanet.preview.download.writer import DownloadWriter
 from gsanet.results import render_again
 from gsanet.results.render.two_passes import Progress
-from gsanet.runtime.load import resolve_device
+from gsanet.runtime.devices import choose_devices
 from gsanet.segment.segmenter import Segmenter
 from gsanet.serve.jobs.job import RESULTS, STORED, ServedJob
 from gsanet.serve.jobs.requests import RenderRequest
@@ -27,7 +27,7 @@ def run_exports(pipe: Connection, arguments: Mapping[str, Any]) -> None:
         pipe.send(("frames", done, total))
 
     def run(job: ServedJob) -> Messages:
-        request, device = job.request, resolve_device(arguments.get("device", "auto"))
+        request, device = job.request, arguments.get("device", "auto")
         if isinstance(request, RenderRequest):
             return _render_again(job, request, device, progress)
         assert isinstance(request, ExportRequest)
@@ -44,7 +44,7 @@ def run_exports(pipe: Connection, arguments: Mapping[str, Any]) -> None:
 def write_download(job: ServedJob, request: ExportRequest, device: str, progress: Progress) -> Messages:
     """Writes the result file of an export, in the current folder."""
     span, has_prompts = job.settings.span, job.settings.options.has_prompts
-    writer = DownloadWriter(request, job.clip, span, job.edges(device), has_prompts=has_prompts)
+    writer = DownloadWriter(request, job.clip, span, job.edges(choose_devices(device).onnx), has_prompts=has_prompts)
     writer.write(folder := Path(RESULTS, "clip"), progress)
     pack(job, folder)
     return writer.clip.warnings, writer.clip.notes

@@ -19,6 +19,7 @@ from gsanet.preview.finished_frames import FINISHED, read_finished
 from gsanet.preview.frames import PREVIEW, copy_to_preview
 from gsanet.preview.state import PreviewState
 from gsanet.results.correct.options import Correction
+from gsanet.segment.networks.choose import choose_matting
 from gsanet.segment.result import CutoutFields
 from gsanet.serve.jobs.probe import MediaInfo
 from gsanet.serve.jobs.progress import Progress
@@ -131,8 +132,7 @@ class ServedJob:
         options = self.settings.options
         return {
             "device": device,
-            "matting": options.chosen_matting,
-            "free_weights": self.free_weights,
+            "matting": choose_matting(options.chosen_matting, self.free_weights),
             "backdrop_choice": options.backdrop,
         }
 

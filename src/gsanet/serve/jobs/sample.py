@@ -8,6 +8,8 @@ import numpy as np
 
 from gsanet.preview.frames import PREVIEW, write_frame
 from gsanet.preview.state import Playback
+from gsanet.segment.networks.choose import choose_matting
+from gsanet.segment.options import Options
 from gsanet.segment.result import FrameResult, result_from_masks
 from gsanet.serve.jobs.folder import make_job_folder
 from gsanet.serve.jobs.job import ServedJob, Upload
@@ -62,7 +64,8 @@ def add_sample(queue: JobQueue) -> None:
     make_job_folder(folder)
     shutil.copyfile(sample_clip(), job.folder / job.clip)
     with (job.folder / PREVIEW).open("wb") as file:
-        results = (result.copy_with(free_weights=queue.free_weights) for result in sample_results())
+        matting = choose_matting(Options().chosen_matting, queue.free_weights)
+        results = (result.copy_with(matting=matting) for result in sample_results())
         job.preview.views = [write_frame(file, result, None) for result in results]
     job.model = DEFAULT_MODEL
     job.options = {"quality": QUALITY, **TIMES}

@@ -162,7 +162,7 @@ def _corrected_frames(
 ) -> Iterator[PreviewFrame]:
     request, networks, preview = job.request, segmenter.networks, job.preview
     assert isinstance(request, CorrectionRequest)
-    edges = job.edges(networks.device)
+    edges = job.edges(networks.devices.onnx)
     drafts = Drafts(preview.drafts, job.progress.total, edges, lambda index, view: pipe.send(("draft", index, view)))
     if request.repeats:
         has_ids = segmenter.options.choice or segmenter.options.has_prompts

@@ -4,8 +4,6 @@ Phones store photographs in Display P3, many cameras in Adobe RGB, and print ima
 colors look dull, also in cutouts.
 """
 
-from __future__ import annotations
-
 import io
 from contextlib import suppress
 from functools import lru_cache

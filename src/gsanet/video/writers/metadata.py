@@ -4,8 +4,6 @@ Photographs also keep their print resolution.
 They keep its location only with :attr:`Clip.keep_location`, because they are often published.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import UTC, datetime
 from fractions import Fraction
