@@ -45,7 +45,7 @@ def test_on_a_gpu_key_frames_and_propagation_run_at_the_same_time(tiny_runtime, 
 
         monkeypatch.setattr(owner, name, recorded)
 
-    record(SaliencyPredictor, "_predict_full_frames")
+    record(SaliencyPredictor, "_predict")
     record(SubjectFollower, "step")
     record(Propagator, "step")
     monkeypatch.setattr(tiny_runtime, "device", "directml")

@@ -3,6 +3,8 @@
 import numpy as np
 import pytest
 from bright import Bright, red_square
+from hypothesis import given
+from hypothesis import strategies as st
 from states import empty_shot, frame_state, moving, plan_for, square
 
 from gsanet.segment.engine.follower import Follower
@@ -95,3 +97,13 @@ def test_each_interval_and_each_shot_begin_with_a_keyframe():
     frames = [frame_state(i, None if i in (2, 6) else moving(0), is_keyframe=False) for i in range(2, 12)]
     planned = list(mark_keyframes(frames, interval=4))
     assert [frame.info.index for frame in planned if isinstance(frame, Keyframe)] == [2, 4, 6, 8]
+
+
+@given(st.sets(st.integers(1, 29)), st.integers(0, 29), st.integers(1, 8))
+def test_a_run_that_starts_later_has_the_same_key_frames(cuts, start, interval):
+    def keyframes(first):
+        links = {index: None if index in {first, *cuts} else moving(0) for index in range(first, 30)}
+        frames = mark_keyframes((frame_state(*item, is_keyframe=False) for item in links.items()), interval)
+        return {frame.info.index for frame in frames if isinstance(frame, Keyframe)}
+
+    assert keyframes(start) == {start} | {index for index in keyframes(0) if index > start}
