@@ -45,6 +45,7 @@ INSIDE = {
         "segment.label_images",
         "segment.object_choice",
         "segment.options",
+        "segment.presets",
         "segment.result",
         "segment.settings",
     },

@@ -12,6 +12,7 @@ from gsanet.runtime.devices import CPU
 from gsanet.segment.motion.frames import FrameInfo, Keyframe
 from gsanet.segment.networks.load import load_propagation, load_tracker
 from gsanet.segment.networks.tracker import Tracker
+from gsanet.segment.presets import QualityPreset
 from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.segment.propagation.propagator import Propagator
 from gsanet.utils.types import ImageArray, Place
@@ -90,7 +91,7 @@ def draw_pair(library: Library, network: Tracker, propagation: PropagationNetwor
     clip, key_time = draw_clip(rng, library, SIZE, STYLE), int(rng.choice([2, 4, 8]))
     truths = render_target(rng, clip, {0, 1, 2, key_time})
     first, keyframe = (segment_keyframe(rng, network, truths[time]) for time in (0, key_time))
-    propagator = Propagator(propagation, first, int(rng.choice(PROPAGATION_SIDES)))
+    propagator = Propagator(propagation, first, int(rng.choice(PROPAGATION_SIDES)), warps=QualityPreset.warps)
     propagator.set_keyframe(_as_frame(keyframe.image), keyframe.probability)
     rows = []
     for time in (1, 2):

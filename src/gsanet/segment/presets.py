@@ -12,7 +12,7 @@ from gsanet.weights.packaged import find_sam2
 
 
 @dataclass(frozen=True)
-class Preset:
+class QualityPreset:
     """The values of some options, and the settings that no option shows."""
 
     options: OptionChanges
@@ -38,8 +38,8 @@ class Preset:
 _SUBJECTS: OptionChanges = {"scales": (6 / 7,), "keyframe_interval": 8, "refine": DEFAULT_MODEL}
 """What the choice of subjects depends on. All presets with a tracker share it. Each model puts in its own tracker."""
 
-QUALITY: dict[Quality, Preset] = {
-    "fast": Preset(
+QUALITY: dict[Quality, QualityPreset] = {
+    "fast": QualityPreset(
         {**_SUBJECTS, "keyframe_overlap": 0.75, "refine_size": 280},
         tolerance=2,
         samples=(2, 8, 32),
@@ -49,9 +49,9 @@ QUALITY: dict[Quality, Preset] = {
         keeps_images=True,
         live_waits=False,
     ),
-    "balanced": Preset({**_SUBJECTS, "keyframe_overlap": 0.75}),
-    "best": Preset({**_SUBJECTS, "keyframe_overlap": 0.87, "refine_size": 476}),
-    "plain": Preset({"keyframes": False, "smooth": False, "clean": False, "backdrop": NO_BACKDROP}),
+    "balanced": QualityPreset({**_SUBJECTS, "keyframe_overlap": 0.75}),
+    "best": QualityPreset({**_SUBJECTS, "keyframe_overlap": 0.87, "refine_size": 476}),
+    "plain": QualityPreset({"keyframes": False, "smooth": False, "clean": False, "backdrop": NO_BACKDROP}),
 }
 """From ``fast`` to ``best``, the tracker and the propagation network see more pixels, and key frames come more often.
 
@@ -71,7 +71,7 @@ def evaluation_preset(config: GSANetConfig, model: str = DEFAULT_MODEL) -> Quali
     return DEFAULT_QUALITY if has_own_tracker and not config.square else "plain"
 
 
-def preset_of(options: Options) -> Preset:
+def preset_of(options: Options) -> QualityPreset:
     """The preset that the *options* come from. Without one, they have the settings of the default."""
     return QUALITY[options.quality or DEFAULT_QUALITY]
 

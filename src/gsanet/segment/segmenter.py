@@ -62,7 +62,7 @@ class Segmenter:
         device: ``auto``, ``cpu``, ``webgpu``, ``cuda``, ``cuda:1`` ...
         precision: for PyTorch: ``auto`` (bfloat16 where the device computes in it), ``float32`` or ``bfloat16``.
         runtime: ``torch``, ``onnx`` (exports the network once, into the cache folder) or ``auto``: ``torch``.
-        batch: frames per forward pass; a value for the device if None.
+        batch: frames per forward pass if GSA-Net runs alone; a value for the device if None.
         name: of the model, for the summary.
         changes: fields of :class:`~gsanet.segment.options.Options`, such as ``flow="none"`` or ``flip=True``.
 
@@ -221,7 +221,7 @@ class Segmenter:
             wait: whether a step waits for the large networks. If not, they run in another thread, and only the
                 propagation network runs in the step. Masks then depend on the speed of the machine. None: with the
                 preset ``fast``, only frames that come faster than *fps* wait.
-                Sessions with slot maps or tracked objects always wait.
+                Sessions with slot maps, tracked objects or GSA-Net alone always wait.
             private: keeps the room out of the masks, as ``gsanet live`` does. No step waits, and masks are empty
                 until a person, an animal or a moving thing is found. Results have no IDs.
             changes: fields of the options, which replace those of the segmenter.

@@ -52,7 +52,7 @@ class EngineSettings:
     camera_sides: tuple[int, int] = (112, 224)
     """Side of the propagation network's input on a slow machine, and on a fast one."""
     camera_warps: tuple[int, int] = (40, 2)
-    """As :attr:`gsanet.segment.presets.Preset.warps`."""
+    """As :attr:`gsanet.segment.presets.QualityPreset.warps`."""
     camera_load: float = 0.7
     """Share of the time between two frames that the propagation should take."""
     same_mask: float = 0.85

@@ -19,7 +19,7 @@ from gsanet.results.resume.clip_jobs import ClipJob
 from gsanet.results.resume.journal_records import encode_record, read_records
 from gsanet.segment.backdrop.screen import find_screen
 from gsanet.segment.backdrop.surface import Backdrop
-from gsanet.segment.presets import QUALITY, Preset
+from gsanet.segment.presets import QUALITY, QualityPreset
 from gsanet.segment.result import FrameResult, TrackedObject, result_from_masks
 from gsanet.segment.resume_point import ResumePoint
 from gsanet.utils.errors import GsanetError
@@ -154,7 +154,7 @@ def test_another_preset_is_named_instead_of_its_options(run):
 
 def test_a_run_continues_with_the_weights_and_presets_of_a_later_release(run, engine, monkeypatch):
     run(2, segmenter=Segmenter.from_pretrained())
-    monkeypatch.setitem(QUALITY, "balanced", Preset({**QUALITY["balanced"].options, "flip": True}))
+    monkeypatch.setitem(QUALITY, "balanced", QualityPreset({**QUALITY["balanced"].options, "flip": True}))
     monkeypatch.setattr((later := Segmenter.from_pretrained()).runtime, "weights", "retrained")
     run(segmenter=later)
     assert engine.point.last.index == 1

@@ -8,7 +8,7 @@ from gsanet.migrations.options import migrate_options
 from gsanet.results.resume.settings import as_json, other_settings
 from gsanet.results.store.summary import ResultSettings
 from gsanet.segment.options import Options
-from gsanet.segment.presets import QUALITY, Preset, preset
+from gsanet.segment.presets import QUALITY, QualityPreset, preset
 from summaries import summary_with
 
 
@@ -72,7 +72,7 @@ def test_results_are_kept_after_a_preset_has_changed(monkeypatch):
     options = preset(None, typed)
     summary = summary_with(options=options.to_dict(), given=options.given)
     changed = {"scales": (0.5,), "refine_size": 300, "flip": True}
-    monkeypatch.setitem(QUALITY, "balanced", Preset({**QUALITY["balanced"].options, **changed}))
+    monkeypatch.setitem(QUALITY, "balanced", QualityPreset({**QUALITY["balanced"].options, **changed}))
     for now, kept in ((typed, True), ({"threshold": 0.4}, False), ({**typed, "size": 512}, False)):
         assert (not differences(summary, **now)) == kept
 

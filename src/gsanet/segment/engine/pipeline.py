@@ -77,7 +77,7 @@ class Pipeline(ABC):
         self._reread_images = is_large and images
         """Whether results get their images from a second decoder."""
         self._image_side: int | None = None
-        needs_images = plan.with_ids or self.options.refine
+        needs_images = plan.with_ids or networks.refines
         if is_large or not (images or needs_images):
             self._image_side = NETWORK_SIDE if needs_images or plan.backdrop != NO_BACKDROP else 0
 
@@ -105,7 +105,7 @@ class Pipeline(ABC):
             self.flow_source,
             linker,
             image_side=self._image_side,
-            brighten=bool(self.options.refine),
+            brighten=self.networks.refines,
             link_side=self.plan.link_side,
             distinct=self._given_frames,
         )

@@ -90,7 +90,7 @@ class EnginePlan:
 def uses_tracker(networks: Networks, clip: Clip) -> bool:
     """Whether the tracker gives the masks of a *clip* without prompts."""
     if networks.image_refiner is None:
-        return networks.options.refine is not None
+        return networks.refines
     # In a video, a network for photographs only helps to choose the subjects.
     return networks.photo_network is not None and clip.length != 1
 
@@ -133,7 +133,7 @@ def make_plan(networks: Networks, clip: Clip, *, has_prompts: bool = False, wait
     interval = _regular_interval(options, fps) if sparse else 1
     counts_seconds = propagates and "keyframe_interval" not in options.given
     schedule = _schedule(options, fps, interval, counts_seconds=counts_seconds, with_ids=with_ids)
-    votes_on_flicker = options.clean and options.refine and not online  # without the tracker, smoothing does this job
+    votes_on_flicker = tracks and options.clean and networks.refines and not online
     return EnginePlan(
         gsanet_chooses=options.kind is None and networks.gsanet_chooses,
         view=options.views(clip.height, clip.width, networks.config)[0],

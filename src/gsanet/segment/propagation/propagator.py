@@ -10,7 +10,6 @@ from gsanet.flow.resize import resize_flow
 from gsanet.flow.warping import warp
 from gsanet.runtime.onnx.graph import Features
 from gsanet.segment.motion.frames import FlowLink, FrameState, Keyframe
-from gsanet.segment.presets import Preset
 from gsanet.segment.propagation.background import MaskedImage, update_plate
 from gsanet.segment.propagation.inputs import Alignment, Context
 from gsanet.segment.propagation.memory import STRIDE, KeyframeMemory, remember
@@ -52,7 +51,7 @@ class Propagator:
     Args:
         first: the frame before them.
         min_side: a bulky object may get a smaller side, down to this one.
-        warps: as :attr:`Preset.warps`.
+        warps: as :attr:`gsanet.segment.presets.QualityPreset.warps`.
     """
 
     def __init__(
@@ -62,7 +61,7 @@ class Propagator:
         side: int,
         min_side: int | None = None,
         *,
-        warps: tuple[int, int] = Preset.warps,
+        warps: tuple[int, int],
     ) -> None:
         self._noise, self._max_warps = warps
         self._network, self._side, self._side_limits = network, side, (min_side or side, side)
