@@ -1,5 +1,6 @@
 """Fake networks and a clip, for tests of following objects."""
 
+from pathlib import Path
 from types import SimpleNamespace
 
 import numpy as np
@@ -7,10 +8,11 @@ import numpy as np
 from gsanet.segment.networks.dino_tracker import DinoTracker
 from gsanet.segment.networks.tracker import Tracker
 from gsanet.video.resize import resize
-from real_networks import LITE
+from gsanet.weights.models import TrackerFiles
 
 SIZE = (96, 160)
 TROUSERS = (20, 20, 230)
+NO_FILES = TrackerFiles(Path())
 
 
 class Network(DinoTracker):
@@ -19,7 +21,7 @@ class Network(DinoTracker):
     predict, remember_given = Tracker.predict, Tracker.remember_given
 
     def __init__(self):
-        super().__init__(None, SimpleNamespace(device="cpu"), LITE.tracker)
+        super().__init__(None, SimpleNamespace(device="cpu"), NO_FILES)
 
     def features(self, rgb, merged):
         return np.ones((rgb.shape[0] // 14, rgb.shape[1] // 14, 2), np.float32)
@@ -44,7 +46,7 @@ class CompletingTracker(DinoTracker):
             is_blue = np.abs(inputs["rgb"].astype(int) - TROUSERS).max(-1) < 50
             return [((inputs["mask"] > 0.501) | is_blue).astype(np.float32)]
 
-        super().__init__(SimpleNamespace(run=run), SimpleNamespace(device="cpu"), LITE.tracker)
+        super().__init__(SimpleNamespace(run=run), SimpleNamespace(device="cpu"), NO_FILES)
 
     def features(self, rgb, merged):
         colors = resize(rgb, (rgb.shape[0] // 14, rgb.shape[1] // 14)) * np.float32(np.pi / 255)
